@@ -4,6 +4,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { Address, Connection } from '@kvorum/common';
 import { decodeReplies, encodeRequests, CLIENT_PROTOCOL_VERSION, CLIENT_SUBPROTOCOL } from '@kvorum/common';
+import { explainDialError } from '../src/adapters/dial-trouble.ts';
 import { defaultClientTimings } from '../src/core/index.ts';
 import { WsDialer } from '../src/index.ts';
 import type { FakeServerOptions } from './fake-server.ts';
@@ -70,6 +71,14 @@ test.each([
   }
   const bytes = Buffer.concat(chunks);
   expect(bytes.readUInt32BE(2) !== bytes.readUInt32BE(bytes.length / 2 + 2)).toBe(isMasked);
+});
+
+test('a name with several addresses is explained by their errors', () => {
+  const errorOf = (code: string): Error => Object.assign(new Error(`connect ${code}`), { code });
+  const errors = ['EADDRNOTAVAIL', 'ECONNREFUSED', 'ECONNREFUSED'].map(errorOf);
+  const error = Object.assign(new AggregateError(errors), { code: 'EADDRNOTAVAIL' });
+  const trouble = { reason: 'connect EADDRNOTAVAIL, connection refused', refused: true };
+  expect(explainDialError(error, undefined)).toEqual(trouble);
 });
 
 test('closing is told once, with the reason, and to the server', async () => {

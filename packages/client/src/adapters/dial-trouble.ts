@@ -24,6 +24,12 @@ const NO_UPGRADE =
   'a proxy dropped the WebSocket upgrade; configure it to use HTTP/1.1 and to forward the Upgrade and Connection headers';
 
 export function explainDialError(error: Error, localPort: number | undefined): DialTrouble {
+  // For a name with several addresses, Node.js reports one error for each, and no message of its own.
+  if (error instanceof AggregateError) {
+    const troubles = (error.errors as Error[]).map((each) => explainDialError(each, localPort));
+    const reasons = new Set(troubles.map(({ reason }) => reason));
+    return { reason: [...reasons].join(', '), refused: troubles.some(({ refused }) => refused) };
+  }
   const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
   switch (code) {
     case 'ECONNREFUSED':

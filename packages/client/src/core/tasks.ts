@@ -187,9 +187,12 @@ export class Tasks {
     for (const task of this.#tasks.values(({ attempts }) => attempts === 0)) task.lastError = trouble;
   }
 
-  /** The trouble is over, so it must not explain a later timeout. */
+  /** A layout has arrived, so earlier trouble must not explain a later timeout. A task that waits for more, such as a session, keeps its reason. */
   clearTrouble(): void {
-    if (this.#lastError !== NO_ANSWER) this.noteTrouble(NO_ANSWER);
+    if (this.#lastError === NO_ANSWER) return;
+    this.#lastError = NO_ANSWER;
+    for (const task of this.#tasks.values(({ attempts }) => attempts === 0))
+      if (task.stopWaiting === doNothing) task.lastError = NO_ANSWER;
   }
 }
 

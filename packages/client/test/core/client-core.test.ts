@@ -113,6 +113,20 @@ function answering(
   };
 }
 
+it('explains a timeout with the refusal of its session, also after a new layout', () => {
+  const clock = new ManualClock();
+  let refusals = 0;
+  const { core } = answering(clock, [1], () =>
+    refusals++ === 0 ? { type: 'refused', code: 'unavailable', message: 'disk full', leader: 0, epoch: 0 } : undefined,
+  );
+  const done = vi.fn();
+  core.submit({ type: 'put', key: encodeUtf8('k'), value: new Uint8Array(1) }, 200, done);
+  clock.advance(100);
+  core.adoptLayout({ host: 'a', port: 1 }, { type: 'layout', layout: { ...core.layout!, epoch: 2 } });
+  clock.advance(1000);
+  expect(done.mock.lastCall?.[0]).toMatchObject({ code: 'unavailable', message: expect.stringContaining('disk full') });
+});
+
 it('does not explain a timeout with trouble that is over', () => {
   const clock = new ManualClock();
   const { core, refuse } = answering(clock, [1, 2], () => undefined);
