@@ -15,11 +15,18 @@ export function isEncodedText(text: string): boolean {
   return bytes !== undefined && isUtf8(bytes) && !/[^\P{Cc}\t\r\n]/u.test(bytes.toString());
 }
 
+/** A word or a number such as "true" or "8080", which is valid base64 by chance. */
+export function isLikelyWord(text: string): boolean {
+  return /^[a-z\d]+$/i.test(text) && !isEncodedText(text);
+}
+
 export class Base64Evidence {
   /** True while there are no texts. */
   isAllValid = true;
   /** The first text that is valid base64. */
   example: string | undefined;
+  /** No word ends in "=", so one such text that decodes to text is strong evidence. */
+  hasPaddedText = false;
   #count = 0;
   #encodedTexts = 0;
 
@@ -32,6 +39,8 @@ export class Base64Evidence {
     this.#count += 1;
     if (isPaddedBase64(text)) this.example ??= text;
     else this.isAllValid = false;
-    if (isEncodedText(text)) this.#encodedTexts += 1;
+    if (!isEncodedText(text)) return;
+    this.#encodedTexts += 1;
+    this.hasPaddedText ||= text.endsWith('=');
   }
 }

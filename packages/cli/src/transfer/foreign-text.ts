@@ -49,7 +49,10 @@ const objects: Signatures = [
     `is a reply of etcd's v2 API; run: ${ETCD_2_FILTER} FILE | kvorum client import -`,
   ],
   [/"(?:mod_revision|raft_term)"\s*:/, `is output of etcd, but not that of one "get"; run: ${FROM_ETCD}`],
-  [/"LockIndex"\s*:|"KV"\s*:\s*\{\s*"Verb"/, `is output of Consul, but not a list of keys; run: ${FROM_CONSUL}`],
+  [
+    /"LockIndex"\s*:|"flags"\s*:\s*\d+\s*,\s*"value"\s*:\s*"[\w+/=]*"|"KV"\s*:\s*\{\s*"Verb"/,
+    `is output of Consul, but not a list of keys; run: ${FROM_CONSUL}`,
+  ],
   [
     /^\s*\{\s*"error"\s*:\s*"[^]*"(?:code"\s*:\s*\d|outcome"\s*:\s*"(?:unknown|not-applied)")|^\s*\{\s*"errorCode"\s*:\s*\d+,\s*"message"/,
     'is the error reply of a server, not a list of keys; repeat the request that wrote the file',

@@ -7,7 +7,7 @@
  */
 import { counted } from '../cluster/change-text.ts';
 import type { Format } from '../commands/transfer.ts';
-import { Base64Evidence, isEncodedText, isPaddedBase64 } from './base64-evidence.ts';
+import { Base64Evidence, isEncodedText, isLikelyWord, isPaddedBase64 } from './base64-evidence.ts';
 import type { Fields, Members, OnEntry } from './entry.ts';
 import { BadInput, entryOf, optionalFields, quote, quoteAll } from './entry.ts';
 import type { Tool } from './record-kinds.ts';
@@ -40,6 +40,8 @@ export class RecordDecoder {
   /** The tool of the records that have its members and were not decoded as its own. */
   #undecoded: Tool | undefined;
   #hasOwnRecords = false;
+  /** Whether every value that was decoded as Consul's could also be plain text. Undefined before the first. */
+  #hasOnlyWords: boolean | undefined;
   readonly #keys = new Base64Evidence();
   readonly #values = new Base64Evidence();
   readonly #ignored = new Set<string>();
@@ -81,6 +83,8 @@ export class RecordDecoder {
     if (decodedAs !== undefined || valueName === 'valueBase64') fields.encoding ||= 'base64';
     this.#onEntry(entryOf(line, fields));
 
+    if (decodedAs === 'consul' && value !== '')
+      this.#hasOnlyWords = this.#hasOnlyWords !== false && isLikelyWord(value);
     if (tool === undefined) this.#hasOwnRecords ||= isOwnRecord(members);
     else if (tool !== decodedAs && value !== '') this.#undecoded = tool;
     if (!fields.keyEncoding && tool !== 'consul' && (tool || this.#keys.isAllValid)) this.#keys.add(key);
@@ -136,10 +140,19 @@ export class RecordDecoder {
 
   #checkEvidence(): void {
     const [{ known, plain }, tool, keys, values] = [this.#origin, this.#undecoded, this.#keys, this.#values];
+    if (known === undefined && this.#hasOnlyWords === true) {
+      const remedy = `give --format consul to decode them, or --format ${plain} to keep them`;
+      throw new BadInput(
+        undefined,
+        `the records have the members of Consul, but their values look like text; ${remedy}`,
+      );
+    }
     // A named format settles the doubt, unless the members contradict it.
     if (tool === undefined && (this.#hasOwnRecords || (known !== undefined && known !== 'consul'))) return;
     const isSuspect = (evidence: Base64Evidence): boolean =>
-      evidence.isMostlyEncodedText && (evidence.isAllValid || tool !== undefined);
+      evidence.isMostlyEncodedText
+        ? evidence.isAllValid || tool !== undefined
+        : evidence.isAllValid && evidence.hasPaddedText;
     const refuse = (what: string, { example = '' }: Base64Evidence, format: Tool): never => {
       const canKeep = known === undefined && (tool === undefined || !(isSuspect(keys) || isSuspect(values)));
       const remedy = `give --format ${format} to decode them${canKeep ? `, or --format ${plain} to keep them` : ''}`;
@@ -148,11 +161,10 @@ export class RecordDecoder {
     const mayBeBinary = tool === 'etcd' && known === undefined && keys.isAllValid && values.isAllValid;
     if (isSuspect(keys) || mayBeBinary) {
       if (values.isAllValid || isSuspect(values)) refuse('keys and values', keys, 'etcd');
-      if (tool === 'etcd')
-        throw new BadInput(
-          undefined,
-          'the keys are base64, but the values are not; import the unchanged output of etcd',
-        );
+      const problem = 'the keys are base64, but the values are not; import the unchanged output of etcd';
+      if (tool === 'etcd') throw new BadInput(undefined, problem);
+      if (known === undefined && keys.hasPaddedText)
+        throw new BadInput(undefined, `${problem}, or give --format ${plain} to keep them`);
     }
     if (isSuspect(values)) refuse('values', values, 'consul');
   }

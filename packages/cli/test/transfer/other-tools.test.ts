@@ -177,3 +177,24 @@ test.each<[string | Buffer, string]>([
 ])('refuses %j', async (input, message) => {
   expect(await refusalOf(input)).toContain(message);
 });
+
+test('unmarked values are refused even if most of them are binary', async () => {
+  const text = lines({ key: 'a', value: '//4BAg==' }, { key: 'b', value: base64('hello') });
+  expect((await afterRemedy(text, 'decode'))[1]).toEqual(['b', 'hello']);
+});
+
+test("etcd's keys are not stored as base64 after a filter has decoded only the values", async () => {
+  const text = lines({ key: base64('shop'), value: 'Corner Bakery' });
+  expect(await afterRemedy(text, 'keep')).toEqual([['c2hvcA==', 'Corner Bakery']]);
+});
+
+test("Consul's decoded values are not decoded again if they are valid base64 by chance", async () => {
+  const text = lines({ key: 'on', flags: 0, value: 'true' }, { key: 'port', flags: 0, value: '8080' });
+  expect((await afterRemedy(text, 'keep')).map(([, value]) => value)).toEqual(['true', '8080']);
+});
+
+test("Consul's records are not stored as the values of an object", async () => {
+  const records = recordsOf(consul);
+  for (const wrapped of [{ items: records }, { first: records[0] }])
+    expect(await refusalOf(json(wrapped))).toContain('consul kv export');
+});
