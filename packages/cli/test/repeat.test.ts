@@ -123,6 +123,15 @@ posix('a repeat is refused with other arguments, input or file contents', async 
   expect(await withInput(words, 'secret')).toMatchObject(refused);
 });
 
+posix('a repeat with another access token is refused', async () => {
+  const words = printed(await run(['add', 'rotated'], { client: await losingReplies() }));
+  const client = Object.assign(await cluster().connect(), { accessToken: () => 'kvorum_other' });
+  expect(await run(words, { client })).toMatchObject({
+    status: 1,
+    err: expect.stringContaining('and token') as unknown,
+  });
+});
+
 posix('a repeat without an answer prints the same key, until that expires', async () => {
   const words = printed(await run(['add', 'again'], { client: await losingReplies() }));
   const unreachable = await cluster().connect();

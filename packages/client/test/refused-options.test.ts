@@ -106,13 +106,38 @@ it('only warns of harmless options', async () => {
   warn.mockRestore();
 });
 
+it('takes shared options that change no write', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const shared = { ttlMs: 60_000, overwrite: true, dryRun: false, appVersion: '1.2', token: 'kvorum_abc' };
+  for (const options of [shared, new AbortController()]) {
+    await client.put('shared', '1', options);
+    expect(await client.delete('shared', options)).toMatchObject({ existed: true });
+  }
+  // The earlier warning must not let another value pass.
+  for (const options of [{ overwrite: false }, { dryRun: true }, { token: 7 }])
+    await expect(client.put('shared', '1', options as never)).rejects.toMatchObject(refusal('bad-request'));
+  warn.mockRestore();
+});
+
+it("takes the servers from a program's configuration", async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const config = { servers: '127.0.0.1:7', port: 3000, nodeEnv: 'test', name: 'worker:1' };
+  const module = Object.create(null, { [Symbol.toStringTag]: { value: 'Module' } }) as object;
+  for (const created of [config, Object.assign(module, config)].map(createClient)) {
+    expect(created.servers).toEqual([{ host: '127.0.0.1', port: 7 }]);
+    await created.close();
+  }
+  expect(() => createClient({ port: 3000 } as never)).toThrow(/no option "port"/);
+  warn.mockRestore();
+});
+
 it('refuses an option in the wrong place', async () => {
   const ttl = { ttlMs: 1000 };
   const call = (target: object, method: string, ...args: unknown[]): unknown =>
     (target as Record<string, (...args: unknown[]) => unknown>)[method]?.(...args);
   for (const misuse of [
     () => call(client, 'put', KEY, '1', undefined, ttl),
-    () => call(client, 'delete', KEY, ttl),
+    () => call(client, 'delete', KEY, { lease: '00000000000001' }),
     () => call(client, 'cas', KEY, { expectedVersion: 0, ...ttl }, '1'),
     () => call(client, 'mutex', 'm', {}, ttl),
     () => call(bucket, 'put', 'k', 1, {}, ttl),

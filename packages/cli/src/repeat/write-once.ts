@@ -5,7 +5,8 @@
  */
 import type { CallOptions, IdempotencyOptions } from '@kvorum/client';
 import { createIdempotencyKey, DEFAULT_TIMEOUT_MS, hideTokens, KvorumError } from '@kvorum/client';
-import { hasIdempotencyKeys, idempotencyKeyExpiryMs } from '@kvorum/client/internal';
+import { accessTokenOf, hasIdempotencyKeys, idempotencyKeyExpiryMs } from '@kvorum/client/internal';
+import type { Layout } from '@kvorum/common';
 import { formatAddress, showDuration } from '@kvorum/common';
 import type { CommandContext } from '../command.ts';
 import { connect, layoutOf } from '../command.ts';
@@ -30,6 +31,7 @@ export async function writeOnce<Result>(
   const given = request.given.flags.get(idempotencyFlag.name)?.text;
   if (given !== undefined) return repeat(request, context, given, send);
   const layout = await layoutOf(context);
+  const scope = scopeOf(layout, context);
   const idempotencyKey = hasIdempotencyKeys(layout) ? createIdempotencyKey() : undefined;
   try {
     return await send({ ...(await connect(context)), idempotencyKey, isFirstAttempt: true });
@@ -37,7 +39,7 @@ export async function writeOnce<Result>(
     if (!(error instanceof KvorumError) || error.outcome !== 'unknown') throw error;
     if (idempotencyKey === undefined)
       throw new UnknownWrite(error, { hint: `It cannot be repeated safely: ${NO_KEYS}. ${MAY_APPLY_TWICE}` });
-    const key = `${idempotencyKey}+${checksumOf(request, context.values, layout.clusterId)}`;
+    const key = `${idempotencyKey}+${checksumOf(request, context.values, scope)}`;
     throw withRepeat(error, request, context, key);
   }
 }
@@ -54,8 +56,8 @@ async function repeat<Result>(
       throw new KvorumError('idempotency-expired', 'the idempotency key has expired, so this repeat was refused');
     const layout = await layoutOf(context);
     if (!hasIdempotencyKeys(layout)) throw new UsageError(`${NO_KEYS}; nothing was sent`);
-    if (checksum !== undefined && checksum !== checksumOf(request, context.values, layout.clusterId)) {
-      const remedy = 'a repeat needs the same arguments, files, standard input and cluster as the first attempt';
+    if (checksum !== undefined && checksum !== checksumOf(request, context.values, scopeOf(layout, context))) {
+      const remedy = 'a repeat needs the same arguments, files, standard input, cluster and token as the first attempt';
       throw new KvorumError(
         'idempotency-conflict',
         `the idempotency key belongs to a different write, so nothing was sent; ${remedy}`,
@@ -67,6 +69,11 @@ async function repeat<Result>(
     const unanswered: number[] = [exitStatus.unknown, exitStatus.unreachable, exitStatus.interrupted];
     throw unanswered.includes(statusOfError(error)) ? withRepeat(error, request, context, key) : error;
   }
+}
+
+/** A cluster stores results per access token, so a repeat with another token would be a new write. */
+function scopeOf({ clusterId }: Layout, { client }: CommandContext): string {
+  return `${clusterId} ${accessTokenOf(client) ?? ''}`;
 }
 
 function withRepeat(error: KvorumError, request: WriteRequest, context: CommandContext, key: string): UnknownWrite {

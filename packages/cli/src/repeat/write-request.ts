@@ -25,12 +25,12 @@ const PLAIN = /^[\w@./-][\w@.,:/+=-]*$/;
 /** A flag, a file or standard input, unless it is quoted or escaped. */
 const SPECIAL = /^(?:--|@|-$)/;
 
-/** Covers the contents of files and standard input, and the cluster. */
-export function checksumOf(request: WriteRequest, values: ValueSource, clusterId: string): string {
+/** Covers the contents of files and standard input, and the `scope` in which the key is known. */
+export function checksumOf(request: WriteRequest, values: ValueSource, scope: string): string {
   const bytesOf = (part: Part): Uint8Array =>
     typeof part === 'string' ? encodeUtf8(part) : (values.originOf(part)?.bytes ?? part.bytes);
   const digests = commandsOf(request).map((parts) => digestOf(parts.map(bytesOf)));
-  return Buffer.from(digestOf([encodeUtf8(clusterId), ...digests])).toString('hex', 0, CHECKSUM_BYTES);
+  return Buffer.from(digestOf([encodeUtf8(scope), ...digests])).toString('hex', 0, CHECKSUM_BYTES);
 }
 
 export function readsInput(request: WriteRequest, values: ValueSource): boolean {

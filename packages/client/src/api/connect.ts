@@ -17,6 +17,8 @@ import type { OpenTransport } from './transport.ts';
 import { dialerTransport, webSocketTransport } from './transport.ts';
 import { isRecord, warnOfUnknownOptions } from './unknown-options.ts';
 
+/** Connects to the cluster at an address, a URL, or a list of them. */
+export function connect(servers: Servers, options?: Omit<ConnectOptions, 'servers'>): Promise<Client>;
 /**
  * Connects to a cluster and fetches its layout.
  *
@@ -26,8 +28,6 @@ import { isRecord, warnOfUnknownOptions } from './unknown-options.ts';
  *   compatible protocol version, `cancelled` if `signal` is aborted.
  */
 export function connect(options?: ConnectOptions): Promise<Client>;
-/** Connects to the cluster at an address, a URL, or a list of them. */
-export function connect(servers: Servers, options?: Omit<ConnectOptions, 'servers'>): Promise<Client>;
 export async function connect(...args: unknown[]): Promise<Client> {
   const options = optionsOf('connect', args);
   const client = newClient(options);
@@ -40,14 +40,14 @@ export async function connect(...args: unknown[]): Promise<Client> {
   }
 }
 
+/** Creates a client of the cluster at an address, a URL, or a list of them. */
+export function createClient(servers: Servers, options?: Omit<ConnectOptions, 'servers'>): Client;
 /**
  * Like {@link connect}, but returns at once; the first operation connects.
  *
  * @throws A `KvorumError` with the code `bad-request` for an invalid option.
  */
 export function createClient(options?: ConnectOptions): Client;
-/** Creates a client of the cluster at an address, a URL, or a list of them. */
-export function createClient(servers: Servers, options?: Omit<ConnectOptions, 'servers'>): Client;
 export function createClient(...args: unknown[]): Client {
   return newClient(optionsOf('createClient', args));
 }
@@ -85,7 +85,15 @@ export function transactionPartsOf(client: Client): TransactionParts {
   return (client as NetworkClient).transactionParts();
 }
 
-function optionsOf(method: 'connect' | 'createClient', [first, second, third]: readonly unknown[]): ConnectOptions {
+/** @internal */
+export function accessTokenOf(client: Client): string | undefined {
+  return (client as NetworkClient).accessToken();
+}
+
+function optionsOf(method: 'connect' | 'createClient', args: readonly unknown[]): ConnectOptions {
+  // `list.map(connect)` also passes an index and the list.
+  const isMapped = typeof args[1] === 'number' && Array.isArray(args[2]);
+  const [first, second, third] = isMapped ? [args[0]] : args;
   const check = warnOfUnknownOptions[method];
   if (isRecord(first)) {
     check(first, second);

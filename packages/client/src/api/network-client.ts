@@ -358,6 +358,10 @@ export class NetworkClient implements Client {
     return new TransactionParts(this.#context);
   }
 
+  accessToken(): string | undefined {
+    return this.#context.connections.transport.token?.();
+  }
+
   leaderOf(group: GroupId): NodeId {
     return this.#context.core.leaderOf(group);
   }

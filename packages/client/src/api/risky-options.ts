@@ -6,7 +6,7 @@ import { closestName } from '@kvorum/common';
 import { parseSeed } from './arguments.ts';
 
 /** Returns the remedy if ignoring the option is unsafe. */
-export type Risk = (name: string, value: unknown) => string | undefined;
+export type Risk = (name: string, options: Readonly<Record<string, unknown>>) => string | undefined;
 
 interface Family {
   /** Matches the lowercase words of a name, joined by spaces. */
@@ -58,13 +58,14 @@ const writeFamilies = [
   ),
 ];
 
+const addressFamily = family(
+  'give the addresses as servers, such as { servers: "HOST:PORT" }',
+  'servers? host\\w* ports? urls? uris? endpoints? addr\\w* nodes? seeds? peers? members? brokers? cluster sentinels? dsn href',
+  'socket(?:.path)? path ips? target contact.points connection(?:.?string)?',
+  ['servers'],
+);
+
 const connectFamilies = [
-  family(
-    'give the addresses as servers, such as { servers: "HOST:PORT" }',
-    'servers? host\\w* ports? urls? uris? endpoints? addr\\w* nodes? seeds? peers? members? brokers? cluster sentinels? dsn href',
-    'socket(?:.path)? path ips? target contact.points connection(?:.?string)?',
-    ['servers'],
-  ),
   family(
     'the options for security are tls, token and tokenFile',
     'tls ssl secure https ca cert\\w* token\\w* auth\\w* credentials? pass(?:word)? secret',
@@ -87,13 +88,28 @@ function remedyIn(families: readonly Family[], name: string): string | undefined
   return (families.find(({ pattern }) => pattern.test(words)) ?? families.find(isMisspelt))?.remedy;
 }
 
-/** A condition, a bound, a lifetime, or anything else that decides what is written. */
-export const writeRisk: Risk = (name) => remedyIn(writeFamilies, name);
+/** These settings ask for what a write does anyway. An access token is not a fencing token. */
+const DEFAULT_SETTING =
+  /^(?:(?:overwrite|replace|upsert|force)=true|(?:dry_?run|recursive|[nx]x)=false|encoding=utf-?8|token=kvorum_.*)$/i;
+/** These versions are the calling program's, not the key's. */
+const PROGRAM_VERSION = /^(?:app|api|client|service|sdk)_?version$/i;
 
-/** An address under any name, a credential, or a setting that decides what is written. */
-export const connectRisk: Risk = (name, value) => {
+/** A condition, a bound, a lifetime, or anything else that decides what is written. */
+export const writeRisk: Risk = (name, { [name]: value }) => {
+  const isDefault =
+    (typeof value === 'boolean' || typeof value === 'string') && DEFAULT_SETTING.test(`${name}=${value}`);
+  return isDefault || PROGRAM_VERSION.test(name) ? undefined : remedyIn(writeFamilies, name);
+};
+
+/** A program may give `put` and `delete` the same options, and a deleted key has no TTL. */
+export const deleteRisk: Risk = (name, options) =>
+  name === 'ttlMs' || name === 'keepTtl' ? undefined : writeRisk(name, options);
+
+/** A credential, a setting that decides what is written, or an address under any name if the default would replace it. */
+export const connectRisk: Risk = (name, { [name]: value, servers }) => {
+  if (servers !== undefined) return remedyIn(connectFamilies, name);
   const hasAddress = [value].flat().some((each) => each instanceof URL || isAddress(each));
-  return remedyIn(connectFamilies, hasAddress ? 'servers' : name);
+  return hasAddress ? addressFamily.remedy : remedyIn([addressFamily, ...connectFamilies], name);
 };
 
 function isAddress(value: unknown): boolean {

@@ -10,6 +10,8 @@ import { defaultClientTimings } from '../core/index.ts';
 export interface Transport {
   readonly dialer: Dialer;
   readonly connectTimeoutMs: number;
+  /** The access token that a new connection presents. */
+  token?(): string | undefined;
   /** Why the last connection to the address failed, if that is known. */
   trouble(address: Address): DialTrouble | undefined;
   /** Resolves once every connection has closed, or was cut off after `timeoutMs`. */
@@ -26,6 +28,7 @@ export function webSocketTransport(options: Pick<WsDialerOptions, 'credentials' 
     return {
       dialer,
       connectTimeoutMs: options.credentials ? tlsConnectTimeoutMs : connectTimeoutMs,
+      token: () => options.credentials?.().token,
       trouble: (address) => dialer.trouble(address),
       closed: (timeoutMs) => dialer.closed(timeoutMs),
     };

@@ -14,7 +14,7 @@ import type { LeaseOptions, RequestOptions } from './leases/leases.ts';
 import type { BreakLockOptions, ListLocksOptions } from './locks/lock-directory.ts';
 import type { LockOptions } from './locks/locks.ts';
 import type { Risk } from './risky-options.ts';
-import { connectRisk, writeRisk } from './risky-options.ts';
+import { connectRisk, deleteRisk, writeRisk } from './risky-options.ts';
 import type { WaitForOptions, WatchOptions } from './watch/watch.ts';
 import type {
   CallOptions,
@@ -106,14 +106,13 @@ function checkOf(method: string, names: object, riskOf?: Risk): OptionCheck {
   return (options, extra) => {
     if (riskOf !== undefined) checkShape(method, list, options, extra);
     if (typeof options !== 'object') return;
-    for (const name in options) {
-      if (known.has(name) || warned.has(name) || hasOwnRefusal(known, name)) continue;
-      const value = (options as Record<string, unknown>)[name];
-      if (value === undefined) continue;
-      const remedy = riskOf?.(name, value);
+    const given = options as Record<string, unknown>;
+    for (const name in given) {
+      if (known.has(name) || given[name] === undefined || hasOwnRefusal(known, name)) continue;
+      const remedy = riskOf?.(name, given);
       if (remedy !== undefined)
         throw new KvorumError('bad-request', `${method}() has no option "${name}"; ${list}; ${remedy}`);
-      if (warned.size === WARNINGS_MAX) continue;
+      if (warned.has(name) || warned.size === WARNINGS_MAX) continue;
       warned.add(name);
       process.emitWarning(`${method}() ignores the unknown option "${name}"; ${list}`, {
         type: 'KvorumWarning',
@@ -161,7 +160,8 @@ export function refuseExtra(method: string, extra: unknown): void {
 export function isRecord(value: unknown): value is object {
   if (typeof value !== 'object' || value === null) return false;
   if (Object.getPrototypeOf(value) === Object.prototype) return true;
-  return Object.prototype.toString.call(value) === '[object Object]' && !(Symbol.asyncDispose in value);
+  const hasFields = /^\[object (?:Object|Module|AbortController)\]$/.test(Object.prototype.toString.call(value));
+  return hasFields && !(Symbol.asyncDispose in value);
 }
 
 export const warnOfUnknownOptions = {
@@ -177,7 +177,7 @@ export const warnOfUnknownOptions = {
   cas: checkOf('cas', { ...write, ...internal }, writeRisk),
   add: checkOf('add', { ...write, ...internal }, writeRisk),
   expectation: checkOf('the expectation of cas', { expected: true, expectedVersion: true }, writeRisk),
-  delete: checkOf('delete', { ...guarded, ...internal }, writeRisk),
+  delete: checkOf('delete', { ...guarded, ...internal }, deleteRisk),
   backup: checkOf('backup', backup),
   restore: checkOf('restore', restore, writeRisk),
   verify: checkOf('verify', verify),
