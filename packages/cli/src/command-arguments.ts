@@ -66,7 +66,7 @@ export function splitFlags(spec: CommandSpec, words: readonly Word[]): Given {
     if (inline === undefined) i += 1;
     const value = inline === undefined ? words[i] : withoutPrefix(word, `${name}=`);
     if (value === undefined) throw new UsageError(`${name} needs a value: ${name} ${flag.value}`);
-    if (name !== '--timeout' && !equalBytes(value.bytes, (flags.get(name) ?? value).bytes))
+    if (name !== '--timeout' && name !== '--level' && !equalBytes(value.bytes, (flags.get(name) ?? value).bytes))
       throw new UsageError(`${name} is given twice, with different values; give it once`);
     flags.set(name, value);
   }

@@ -180,3 +180,7 @@ test('a flag of the program is refused with two values, unless it is a list', ()
   expect(() => parseInvocation(['--token-file', 'a', '--token-file', 'b'])).toThrow('given twice');
   expect(parseInvocation(['-s', 'a:1', '-s', 'b:2']).servers).toEqual(['a:1', 'b:2']);
 });
+
+test('a later read level replaces an earlier one', async () => {
+  expect(await run(['count', '--level', 'eventual', '--level', 'linearizable'])).toMatchObject({ status: 0 });
+});
