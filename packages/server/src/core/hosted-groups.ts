@@ -488,7 +488,8 @@ export class HostedGroups implements Member {
       onEvent: (id, event) => this.#onEvent(id, event),
     };
     const budgets = { ...noServices, expiryBudget: this.#expiryBudget, workBudget: this.#workBudget };
-    const open = (services: NodeServices): GroupReplica => new GroupReplica(protocol, { ...context, services }, host);
+    const open = (services: NodeServices): GroupReplica =>
+      new GroupReplica(protocol, { ...context, ...services }, host);
     const openDataGroup = (changes: NodeServices['changes']): GroupReplica =>
       open({
         ...budgets,

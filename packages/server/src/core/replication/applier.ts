@@ -43,7 +43,7 @@ export class Applier<T extends LogTypes> {
     this.#proposals = proposals;
     this.#sink = sink;
     this.#duration = seat.metrics.histogram('stage_duration_seconds', { stage: 'apply' });
-    this.#prefetcher = new Prefetcher(seat.stateStorage, seat.services.wake, true);
+    this.#prefetcher = new Prefetcher(seat.stateStorage, seat.wake, true);
     this.#lookAhead = new LookAhead(seat.stateStorage, log, state);
   }
 

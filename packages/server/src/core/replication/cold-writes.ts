@@ -55,7 +55,7 @@ export class ColdWrites {
     const queue = command.session || -ticket;
     const prefetcher = new Prefetcher(this.#seat.stateStorage, () => {
       this.#loaded.push(held);
-      this.#seat.services.wake();
+      this.#seat.wake();
     });
     const held: Held = { ticket, command, queue, prefetcher, isWarm: false };
     if (this.#queues.get(queue)?.push(held) === undefined) this.#queues.set(queue, [held]);

@@ -12,7 +12,6 @@ import { extended } from '../extended.ts';
 import { noAnswer } from '../replies.ts';
 import { DeprecatedGroupView } from './deprecated-group-view.ts';
 import { IntentWaits } from './intent-waits.ts';
-import { noServices } from './node-services.ts';
 import type {
   AppliedState,
   LogPosition,
@@ -80,11 +79,13 @@ export class GroupReplica extends DeprecatedGroupView {
       isDiskSlow: () => seat.stateStorage.isSlow === true,
       run: (request, waiter) => this.#start({ request, waiter, isRerun: true }),
     });
-    const services = extended(seat.services ?? noServices, {
-      wake: () => host.wake(seat.group),
-      budgetOf: (ticket: number) => this.#waiting.get(ticket)?.waiter.budget,
-    });
-    this.#replica = protocol.open(extended(seat, { services, awaited: (ticket: number) => this.#awaited(ticket) }));
+    this.#replica = protocol.open(
+      extended(seat, {
+        wake: () => host.wake(seat.group),
+        awaited: (ticket: number) => this.#awaited(ticket),
+        budgetOf: (ticket: number) => this.#waiting.get(ticket)?.waiter.budget,
+      }),
+    );
     // What it found on disk may leave something to do.
     host.wake(this.group);
   }

@@ -76,9 +76,8 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly #events: ReplicaEvent[] = [];
 
   constructor(protocol: LogProtocol<T>, given: ReplicaSeat) {
-    const seat = extended(given, { services: given.services ?? noServices });
-    const { changes } = seat.services;
-    const { group, settings, metrics, stateStorage } = seat;
+    const seat = extended(noServices, given);
+    const { group, settings, metrics, stateStorage, changes } = seat;
     this.#seat = seat;
     this.#proposals = new Proposals(settings.limits, metrics, this.#arena, (elapsedMs, commands) =>
       this.#time.expiryLimit(elapsedMs, commands),
@@ -228,14 +227,14 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   #apply(nowMs: number, share: number): void {
-    const { group, services } = this.#seat;
+    const { group, workBudget } = this.#seat;
     const { applied, totalWorkBytes } = this.#state;
     const mayWait = !this.#proposals.isAwaited && !this.#reads.isWaiting && !this.#isApplying;
-    if (mayWait && services.workBudget.postpones(group, this.#log.applicableIndex - applied.index)) return;
+    if (mayWait && workBudget.postpones(group, this.#log.applicableIndex - applied.index)) return;
     if (!this.#applier.apply(nowMs, share)) return;
     this.#events.push({ type: 'applied' });
     const workBytes = this.#state.totalWorkBytes - totalWorkBytes;
-    if (workBytes > 0) services.workBudget.charge(workBytes, workBytes * this.#applier.msPerByte);
+    if (workBytes > 0) workBudget.charge(workBytes, workBytes * this.#applier.msPerByte);
   }
 
   urgencyOf(input: ReplicaInput): Urgency {
@@ -254,7 +253,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   /** Whether a reader, a watch, a deadline or a proposal from before a leadership transfer waits for this follower to apply entries. */
   get #isAwaited(): boolean {
     const isRead = this.#reads.hasLocalReaders || this.#reads.isWaiting;
-    return isRead || this.#proposals.pendingBytes > 0 || this.#seat.services.isObserved() || this.#time.hasDeadlines;
+    return isRead || this.#proposals.pendingBytes > 0 || this.#seat.isObserved() || this.#time.hasDeadlines;
   }
 
   /** Hands the queued reads and writes to the log. */
@@ -268,7 +267,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     if (!hasQueued && (nowMs < this.#tickAtMs || this.#tickInMs(nowMs) > 0)) return;
     const passed = this.#time.passed(nowMs);
     const tombstoneLimit = this.#time.tombstoneLimit(this.#proposals, passed, nowMs);
-    const stamp = this.#seat.services.stamp();
+    const stamp = this.#seat.stamp();
     const proposals = hasQueued
       ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, tombstoneLimit, stamp)
       : [this.#proposals.tick(passed, nowMs, tombstoneLimit, stamp)];

@@ -6,6 +6,7 @@ import { unwatched } from '../state/change-sink.ts';
 import type { ExpiryBudget } from './expiry-budget.ts';
 import type { WorkBudget } from './work-budget.ts';
 
+/** @internal */
 export interface NodeServices {
   /** Takes the changes of the applied state. */
   readonly changes: ChangeSink;

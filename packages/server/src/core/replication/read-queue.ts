@@ -114,7 +114,7 @@ export class ReadQueue {
   #newPrefetcher(): Prefetcher {
     return new Prefetcher(this.#seat.stateStorage, () => {
       this.#hasLoaded = true;
-      this.#seat.services.wake();
+      this.#seat.wake();
     });
   }
 
@@ -278,7 +278,7 @@ export class ReadQueue {
   /** Returns false if the read must wait for the next turn. */
   #serveRead(read: Read, served: Served, prefetcher = this.#prefetcher): boolean {
     const request = this.#seat.awaited(read.ticket);
-    const budget = this.#seat.services.budgetOf(read.ticket);
+    const budget = this.#seat.budgetOf(read.ticket);
     if (request === undefined) this.#finish(read);
     else if (!('query' in request)) {
       if (this.#isEarly(read)) return this.#awaitTick(read);

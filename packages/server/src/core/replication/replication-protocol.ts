@@ -111,7 +111,7 @@ export function unknownProtocol(layout: Layout, node: NodeId, known: ProtocolTab
 }
 
 /** What a replica is given: its place in the group and the storage it starts from. It writes through its effects only. */
-export interface ReplicaSeat {
+export interface ReplicaSeat extends Partial<NodeServices> {
   readonly group: GroupId;
   readonly self: NodeId;
   /** In order of preference as leader. This node is among them, unless it is a newcomer to the group. */
@@ -130,12 +130,10 @@ export interface ReplicaSeat {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   /** The request of the ticket; undefined when nobody waits for its outcome any more. */
   awaited(ticket: number): GroupRequest | undefined;
-  /** Default: `noServices`. @internal */
-  readonly services?: NodeServices;
 }
 
-/** The seat as the parts of a log replica get it. @internal */
-export type LogSeat = ReplicaSeat & { readonly services: NodeServices };
+/** The seat with every service, as the parts of a log replica get it. @internal */
+export type LogSeat = ReplicaSeat & NodeServices;
 
 export type ReplicaInput =
   /** Serve this. `ticket` comes back with the outcome, in this step or a later one. */

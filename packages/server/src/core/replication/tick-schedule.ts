@@ -29,17 +29,17 @@ export class TickSchedule<T extends LogTypes> {
   readonly #state: GroupState;
   readonly #pace: Pace;
 
-  constructor({ services, settings, clock }: LogSeat, log: ReplicatedLog<T>, state: GroupState) {
-    this.#services = services;
+  constructor(seat: LogSeat, log: ReplicatedLog<T>, state: GroupState) {
+    this.#services = seat;
     this.#log = log;
     this.#state = state;
-    this.clock = new LogClock(settings.timings, clock.monotonicMs());
+    this.clock = new LogClock(seat.settings.timings, seat.clock.monotonicMs());
     this.expiryPacer = new ExpiryPacer({
       appliedIndex: () => state.applied.index,
       logLength: () => log.logLength,
-      needsPause: services.shouldPaceExpiry,
+      needsPause: seat.shouldPaceExpiry,
     });
-    this.#pace = { isPaused: () => this.expiryPacer.isPaused, intervalMs: () => services.expiryBudget.intervalMs() };
+    this.#pace = { isPaused: () => this.expiryPacer.isPaused, intervalMs: () => seat.expiryBudget.intervalMs() };
   }
 
   /** Then steps keep the account of outages by which leases are extended, and the estimate of log time. */

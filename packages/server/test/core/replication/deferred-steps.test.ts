@@ -2,7 +2,6 @@
 import type { GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { defaultTimings, equalBytes, Writer } from '@kvorum/common';
 import { beforeEach, expect, it, vi } from 'vitest';
-import { noServices } from '../../../src/core/replication/node-services.ts';
 import { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 import { sequencePaxos } from '../../../src/core/replication/protocols.ts';
 import { b, seatOf } from '../values.ts';
@@ -18,7 +17,7 @@ class Member {
   heartbeat: Uint8Array = new Uint8Array();
 
   constructor(self: NodeId) {
-    const seat = seatOf(1, { self, members: MEMBERS, services: { ...noServices, isObserved: () => this.isObserved } });
+    const seat = seatOf(1, { self, members: MEMBERS, isObserved: () => this.isObserved });
     this.replica = new GroupReplica(sequencePaxos, seat, {
       wake: () => (this.isAwake = true),
       onEvent: () => undefined,

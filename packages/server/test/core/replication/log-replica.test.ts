@@ -18,7 +18,6 @@ import type { LogProtocol } from '../../../src/core/replication/log-protocol.ts'
 import type { ReadBudget } from '../../../src/core/read-budget.ts';
 import { OVER_BUDGET } from '../../../src/core/read-budget.ts';
 import { LogReplica } from '../../../src/core/replication/log-replica.ts';
-import { noServices } from '../../../src/core/replication/node-services.ts';
 import type { ApplyContext } from '../../../src/core/state/state-machine.ts';
 import { ColdStorage } from '../cold-storage.ts';
 import { add, b, put, seatOf, text } from '../values.ts';
@@ -137,7 +136,8 @@ class Rig {
         metrics,
         clock,
         awaited,
-        services: { ...noServices, budgetOf, wake: () => (this.wakes += 1) },
+        budgetOf,
+        wake: () => (this.wakes += 1),
       }),
     );
     return this.replica;
