@@ -133,8 +133,8 @@ describe.concurrent('the fixture with TTLs, leases and locks', () => {
     expect(await client.ttl(`${name}/cleared`)).toMatchObject({ expiresInMs: undefined });
   }
 
-  it('opens, and its leases and locks go on working', async ({ at }) => {
-    const expected = unpack('format-5-coordination', at('.'));
+  it.for([5, 7])('opens in format %i, and its leases and locks go on working', async (format, { at }) => {
+    const expected = unpack(`format-${format}-coordination`, at('.'));
     const recorded = JSON.parse(readFileSync(at('coordination.json'), 'utf8')) as {
       name: string;
       lease: string;
