@@ -49,8 +49,9 @@ const cases = {
   'replies, encoded and decoded': { bytes: 130, round: replies() },
   'through gateway and router, and answered': { bytes: 60, round: gateway() },
   'consensus of three members': { bytes: 160, round: consensus() },
-  'applied to the state': { bytes: 150, round: applied(() => undefined) },
-  'applied, and made records of': { bytes: 1100, round: applied(takeRecords) },
+  // The history copies each change into a segment, and every flush writes the open segment again.
+  'applied to the state': { bytes: 320, round: applied(() => undefined) },
+  'applied, and made records of': { bytes: 1650, round: applied(takeRecords) },
   'synced to the log': { bytes: 200, round: await log() },
   'checked for linearizability': { bytes: 2100, round: checked() },
   // The change rings double at 32,768 and 65,536 puts. The measured rounds lie in between, so that only garbage counts.
@@ -231,7 +232,8 @@ function applied(then) {
   const metrics = new MetricsRegistry();
   const machine = new CoordinationMachine(GROUP, storage, { cache: new RecordCache(2 ** 24), metrics });
   const state = new GroupState(GROUP, storage, machine, { settings: defaultSettings, metrics });
-  const elapsed = { elapsedMs: 0, outageMs: 0 };
+  // The stamp turns the history on.
+  const elapsed = { elapsedMs: 0, outageMs: 0, stamp: { wallMs: 0, shares: 1, clusterVersion: 4 } };
   state.apply(0, encodeBatch({ ...elapsed, commands: [{ type: 'open-session' }] }));
   const payloads = Array.from({ length: 2 * ROUNDS }, (_, round) => {
     const execute = {

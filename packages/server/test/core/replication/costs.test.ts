@@ -1,0 +1,56 @@
+/** What a put costs a node with the history on, in counts that do not depend on the machine. benchmarks/micro.js counts allocations. */
+import { encodeCommands } from '@kvorum/common';
+import { Noise } from '@kvorum/testing';
+import { expect, it, vi } from 'vitest';
+import { toGroup } from '../access/secured-cluster.ts';
+import { MemoryCluster } from '../changes/memory-cluster.ts';
+import { GROUP } from '../state/coordination/rig.ts';
+import { put } from '../values.ts';
+
+/** One of twelve partitions of the benchmarks' 100,000 keys. */
+const KEYS = 8333;
+const VALUE = 'v'.repeat(100);
+
+function start() {
+  const cluster = MemoryCluster.form(3, { partitions: 1 });
+  cluster.run(3000);
+  const replicas = [1, 2, 3].map((port) => cluster.server(port).node.group(GROUP));
+  const leader = 1 + replicas.findIndex(({ serves }) => serves);
+  const { session } = cluster.ask(leader, toGroup({ type: 'open-session', group: GROUP }));
+  const noise = new Noise(1);
+  let sequence = 0;
+  const write = (count) => {
+    const floor = sequence + 1;
+    const next = () => ({ sequence: (sequence += 1), command: put(`key-${noise.below(KEYS)}`, VALUE) });
+    const commands = encodeCommands(Array.from({ length: count }, next));
+    const reply = cluster.ask(leader, toGroup({ type: 'execute', group: GROUP, session, floor, after: 0, commands }));
+    expect(reply.type).toBe('results');
+  };
+  return { server: cluster.server(leader), replicas, write };
+}
+
+it('a busy group hands the storage its history, and the last value of each key once per flush', () => {
+  const { server, write } = start();
+  const commit = server.stateStorage.commit.bind(server.stateStorage);
+  let bytes = 0;
+  let flushes = 0;
+  vi.spyOn(server.stateStorage, 'commit').mockImplementation((mutations, done) => {
+    for (const { group, records } of mutations) {
+      if (group === GROUP) flushes += 1;
+      for (const { start, end } of records) bytes += end - start;
+    }
+    commit(mutations, done);
+  });
+  let puts = 0;
+  for (; flushes < 2; puts += 250) write(250);
+  expect(puts / flushes).toBeGreaterThanOrEqual(29_000);
+  expect(bytes / puts).toBeLessThan(150);
+});
+
+it('a put takes few steps of the three replicas', () => {
+  const { replicas, write } = start();
+  const turns = replicas.map((replica) => vi.spyOn(replica, 'turn'));
+  for (let puts = 0; puts < 100; puts += 1) write(1);
+  // Two steps of the leader and one of each follower, and a few for heartbeat rounds.
+  expect(turns.reduce((sum, { mock }) => sum + mock.calls.length, 0) / 100).toBeLessThan(4.3);
+});
