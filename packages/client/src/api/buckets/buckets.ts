@@ -9,7 +9,6 @@ import type {
   GetManyOptions,
   GetOptions,
   GuardOptions,
-  IdempotencyOptions,
   PutResult,
   ScanOptions,
   ServedBy,
@@ -84,7 +83,7 @@ export type BucketCasResult<Value> =
     };
 
 /** Options of `Bucket.update`. `timeoutMs` limits the wait for earlier updates and all attempts together. */
-export interface UpdateOptions extends Omit<WriteOptions, keyof IdempotencyOptions> {
+export interface UpdateOptions extends Omit<WriteOptions, 'idempotencyKey' | 'isFirstAttempt'> {
   /** As for `Client.transaction`. */
   readonly attempts?: number | undefined;
 }

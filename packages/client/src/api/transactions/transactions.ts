@@ -3,15 +3,7 @@
  */
 import type { Version } from '@kvorum/common';
 import type { Bucket, BucketEntry } from '../buckets/buckets.ts';
-import type {
-  Bytes,
-  ExpiryOptions,
-  GetResult,
-  Guard,
-  GuardOptions,
-  IdempotencyOptions,
-  ServedBy,
-} from '../key-value.ts';
+import type { Bytes, ExpiryOptions, GetResult, Guard, GuardOptions, ServedBy } from '../key-value.ts';
 
 /** A condition on a key. `{ version: 0 }` and `{ absent: true }` mean the same. */
 export type Check<Value = Bytes> =
@@ -129,7 +121,7 @@ export interface BucketTransaction<Output, Input = Output> {
  * Options of `Client.transaction`. `timeoutMs` limits all attempts together. Without it, each read and each commit has the
  * client's default timeout.
  */
-export interface TransactionOptions extends Omit<GuardOptions, keyof IdempotencyOptions> {
+export interface TransactionOptions extends Omit<GuardOptions, 'idempotencyKey' | 'isFirstAttempt'> {
   /** How often the body may run before the call rejects with `conflict`; `Infinity` for no limit. Default: 100. */
   readonly attempts?: number | undefined;
 }
