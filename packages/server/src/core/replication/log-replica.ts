@@ -261,7 +261,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     if (this.#reads.hasQueued)
       this.#inputs.push({
         type: 'read',
-        ticket: this.#reads.closeBatch(this.#time.readHorizon(this.#proposals, nowMs)),
+        ticket: this.#reads.closeBatch(this.#time.readHorizon(nowMs)),
       });
     const hasQueued = this.#hasProposals;
     if (!hasQueued && (nowMs < this.#tickAtMs || this.#tickInMs(nowMs) > 0)) return;

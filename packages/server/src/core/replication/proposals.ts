@@ -23,7 +23,6 @@ interface QueuedCommand {
 
 interface Proposed {
   readonly proposedMs: number;
-  readonly elapsed: Elapsed;
   readonly payload: Uint8Array;
   readonly commands: number;
   /** Of its requests, in their order. */
@@ -65,16 +64,6 @@ export class Proposals {
   /** Of what is proposed and not decided. */
   get pendingBytes(): number {
     return this.#pendingBytes;
-  }
-
-  /** The log time in the entries that are proposed and not applied, and `after` them. */
-  pendingTime(after: Elapsed): Elapsed {
-    let { elapsedMs, outageMs } = after;
-    for (const { elapsed } of this.#pending) {
-      elapsedMs += elapsed.elapsedMs;
-      outageMs += elapsed.outageMs;
-    }
-    return { elapsedMs, outageMs };
   }
 
   /** Whether a request waits for a proposed entry. Nobody waits for a tick. */
@@ -134,14 +123,7 @@ export class Proposals {
       const batch = { elapsedMs, outageMs, commands: logged, tombstoneBytesMax, expiredKeysMax, stamp };
       const payload = encodeBatch(batch, revision, this.#arena);
       this.#lastProposal += 1;
-      this.#proposed.set(this.#lastProposal, {
-        proposedMs: nowMs,
-        elapsed,
-        payload,
-        commands,
-        tickets,
-        index: undefined,
-      });
+      this.#proposed.set(this.#lastProposal, { proposedMs: nowMs, payload, commands, tickets, index: undefined });
       elapsed = noTime;
       proposals.push({ ticket: this.#lastProposal, payload });
     }
@@ -162,7 +144,6 @@ export class Proposals {
     this.#lastProposal += 1;
     this.#proposed.set(this.#lastProposal, {
       proposedMs: nowMs,
-      elapsed: passed,
       payload,
       commands: 0,
       tickets: none,

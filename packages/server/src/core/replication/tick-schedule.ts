@@ -6,7 +6,7 @@
  */
 import type { Effects, Entry, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import type { Elapsed, LoggedCommand } from '../state/batch.ts';
-import { isBlank } from '../state/batch.ts';
+import { elapsedIn, isBlank } from '../state/batch.ts';
 import { tablesOf } from '../state/coordination-machine.ts';
 import type { GroupState } from '../state/group-state.ts';
 import type { LogTime } from '../state/state-machine.ts';
@@ -63,10 +63,10 @@ export class TickSchedule<T extends LogTypes> {
   }
 
   /** Undefined unless a deadline may lie between the applied time and the horizon of a read that arrives now. */
-  readHorizon(proposals: Proposals, nowMs: number): LogTime | undefined {
+  readHorizon(nowMs: number): LogTime | undefined {
     const tables = tablesOf(this.#state.machine);
     if (tables === undefined || tables.keys.timers.size + tables.leases.size === 0) return undefined;
-    const horizon = readHorizon(this.#state.applied, proposals.pendingTime(this.clock.peek(nowMs)));
+    const horizon = readHorizon(this.#state.applied, this.#sinceApplied(nowMs));
     return tables.overdue.mayExistAt(horizon) ? horizon : undefined;
   }
 
@@ -93,6 +93,19 @@ export class TickSchedule<T extends LogTypes> {
   onStepEnd(isFollowing: boolean, nowMs: number): void {
     this.clock.onTurnEnd(this.#log.hasQuorum || (isFollowing && this.#isLeaderTicking(nowMs)));
     this.estimate.update(this.#state.applied, nowMs);
+  }
+
+  /** The time in the entries that are not applied yet, whoever proposed them, and since the last one. */
+  #sinceApplied(nowMs: number): Elapsed {
+    const { compactedIndex, logLength } = this.#log;
+    const from = Math.min(Math.max(this.#state.applied.index, compactedIndex), logLength);
+    let { elapsedMs, outageMs } = this.passed(nowMs);
+    for (const { kind, payload } of this.#log.entries(from, logLength)) {
+      const told = kind === 'command' ? elapsedIn(payload) : noTime;
+      elapsedMs += told.elapsedMs;
+      outageMs += told.outageMs;
+    }
+    return { elapsedMs, outageMs };
   }
 
   /** Neither a stop-sign does, nor the blank entry with which the leaders of some protocols begin their term. */

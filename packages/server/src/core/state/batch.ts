@@ -1,8 +1,8 @@
 /**
  * What a log entry of a group holds: the commands of one turn, and how much time had passed since the entry before it.
  */
-import type { Arena, CommandBlock, Reader, Version } from '@kvorum/common';
-import { decodeAll, OtherFormat, readCommandBlock, writeCommandBlock, Writer } from '@kvorum/common';
+import type { Arena, CommandBlock, Version } from '@kvorum/common';
+import { decodeAll, OtherFormat, readCommandBlock, Reader, writeCommandBlock, Writer } from '@kvorum/common';
 import { AUTHOR_BYTES_MAX } from '@kvorum/common/internal';
 
 /** `principal` is the authenticated sender, who must own the session. It is absent for an anonymous client, and needs cluster version 2. */
@@ -152,6 +152,12 @@ export function encodeBatch(
 /** Whether the entry has neither commands nor time. @internal */
 export function isBlank(payload: Uint8Array): boolean {
   return payload.every((byte) => byte === 0);
+}
+
+/** The time that an entry tells, without decoding its commands. @internal */
+export function elapsedIn(payload: Uint8Array): Elapsed {
+  const reader = new Reader(payload);
+  return { elapsedMs: reader.uint(), outageMs: reader.uint() };
 }
 
 export function decodeBatch(payload: Uint8Array): Batch {

@@ -66,7 +66,7 @@ function blockedBy({ intents, group }: Tables, wanted: Locks | undefined): Block
   if (wanted === undefined || intents.blockerOf(wanted) === Infinity) return undefined;
   const message =
     `a transaction across partitions has locked this data in group ${group} and has not finished; ` +
-    'retry later, and check with "kvorum status" that every partition has a quorum';
+    'retry later, and check with "kvorum client status" that every partition has a quorum';
   return { code: 'busy', message, wanted };
 }
 
