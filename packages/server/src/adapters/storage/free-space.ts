@@ -58,11 +58,7 @@ export class SpaceMeter {
 function unitOf(directory: string, { blocks, bsize, frsize }: StatsFs & { frsize?: number }): number | undefined {
   if (frsize !== undefined && frsize > 0) return frsize;
   if (process.platform !== 'linux' || blocks === 0) return bsize;
-  const df = spawnSync('df', ['-Pk', '--', directory], {
-    encoding: 'utf8',
-    timeout: DF_TIMEOUT_MS,
-    killSignal: 'SIGKILL',
-  });
+  const df = spawnSync('df', ['-Pk', '--', directory], { encoding: 'utf8', timeout: DF_TIMEOUT_MS });
   const totalKib = df.status === 0 ? Number(/\s(\d+) +\d+ +-?\d+ +(?:\d+%|-) /.exec(df.stdout)?.[1] ?? 0) : 0;
   if (totalKib === 0) return undefined;
   // The size of a pooled file system, such as ZFS, may have changed a little between the two calls.
