@@ -121,7 +121,8 @@ function filled(): MetricsRegistry {
   metrics.gauge('peer_clock_offset_seconds', { peer: 'n2' }).set(-1.5);
   metrics.gauge('tls_certificate_warning_time_seconds', { certificate: 'node' }).set(1_824_219_595);
   metrics.counter('log_lines_dropped_total').add(1);
-  for (const name of ['connection_slots', 'connection_slots_used', 'tokens_expiring'] as const) metrics.gauge(name).set(1);
+  for (const name of ['connection_slots', 'connection_slots_used', 'tokens_expiring'] as const)
+    metrics.gauge(name).set(1);
   return metrics;
 }
 
