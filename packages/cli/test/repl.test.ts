@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { temporaryDirectory } from './temporary-directory.ts';
 import type { TestCluster } from '@kvorum/testing';
@@ -97,6 +98,8 @@ test('Ctrl-C cancels the running command, drops the lines behind it, and says wh
   cluster.partition([1], [cluster.client]);
   terminal.type('put a 1\rget a\r');
   await until(() => calls.length === 1);
+  // The client sends at the end of the turn. A put that is cancelled before that has a known outcome.
+  await setImmediate();
   terminal.type(CTRL_C);
   await terminal.see('^C');
   await terminal.see(PROMPT);
