@@ -19,6 +19,7 @@ const LAYERS = {
     'membership',
     'changes',
     'access',
+    'member-parts.ts',
     'hosted-groups.ts',
     'lifecycle',
     'node.ts',

@@ -1,0 +1,286 @@
+/** Creates the parts that a member's replicas share, layer by layer. A part reaches one of a later layer through `MemberHost.parts`. */
+import type { GroupId, GroupLayout, GroupRequest, Layout, NodeId } from '@kvorum/common';
+import { nodeName } from '@kvorum/common';
+import type { HostOptions, HostPorts } from './host-options.ts';
+import { isLayoutChange } from './layout/replicated-layout.ts';
+import { LayoutManager } from './membership/layout-manager.ts';
+import { LeaderBalancer } from './membership/leader-balancer.ts';
+import { LearnerGroups } from './membership/learner-groups.ts';
+import { RebuildGuard } from './membership/rebuild-guard.ts';
+import type { NodeLoop } from './node-loop.ts';
+import { PeerDispatcher } from './peer-dispatch.ts';
+import type { PeerMessage } from './peer-protocol.ts';
+import { ClockWatch } from './peers/clock-watch.ts';
+import { Heartbeats } from './peers/heartbeats.ts';
+import type { HeartbeatReplies } from './peers/liveness.ts';
+import { PeerLiveness } from './peers/liveness.ts';
+import { ExpiryBudget } from './replication/expiry-budget.ts';
+import type { FlusherHost } from './replication/flusher.ts';
+import { Flusher } from './replication/flusher.ts';
+import type { GroupReplica, Waiter } from './replication/group-replica.ts';
+import { ReplicaSet } from './replication/replica-set.ts';
+import { SnapshotReceiver } from './replication/snapshot-receiver.ts';
+import { SnapshotSender } from './replication/snapshot-sender.ts';
+import { WorkBudget } from './replication/work-budget.ts';
+import { DiskGuard } from './requests/disk-guard.ts';
+import { Exports } from './requests/exports.ts';
+import { PeerReadBudgets } from './requests/peer-read-budgets.ts';
+import { Router } from './requests/router.ts';
+import { ClusterSnapshots } from './snapshots/cluster-snapshots.ts';
+import type { SnapshotHost } from './snapshots/snapshot-host.ts';
+import { expired } from './snapshots/snapshot-host.ts';
+import { Coordinator } from './transactions/coordinator.ts';
+import { supports } from './versions/features.ts';
+import { WatchHub } from './watch/watch-hub.ts';
+
+/** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
+const TRANSFERS_PER_INCARNATION = 2 ** 20;
+/** And its barriers, pins and cluster snapshots within one of this size. */
+const SNAPSHOT_IDS_PER_INCARNATION = 2 ** 28;
+
+interface MembershipParts {
+  readonly set: ReplicaSet;
+  readonly learning: LearnerGroups;
+  readonly clocks: ClockWatch;
+  readonly heartbeats: Heartbeats;
+  readonly liveness: PeerLiveness;
+  readonly balancer: LeaderBalancer;
+  readonly layouts: LayoutManager;
+}
+
+interface ReplicationParts {
+  readonly sender: SnapshotSender;
+  readonly receiver: SnapshotReceiver;
+  readonly flusher: Flusher;
+  readonly workBudget: WorkBudget;
+  readonly expiryBudget: ExpiryBudget;
+  readonly rebuildGuard: RebuildGuard;
+}
+
+interface RequestParts {
+  readonly diskGuard: DiskGuard;
+  readonly transactions: Coordinator;
+  readonly readBudgets: PeerReadBudgets;
+  readonly router: Router;
+}
+
+interface StreamParts {
+  readonly exports: Exports;
+  readonly snapshots: ClusterSnapshots;
+  readonly watches: WatchHub;
+}
+
+export interface MemberParts extends MembershipParts, ReplicationParts, RequestParts, StreamParts {
+  readonly dispatcher: PeerDispatcher;
+}
+
+/** What the parts ask of their member. */
+export interface MemberHost {
+  readonly ports: HostPorts;
+  readonly options: HostOptions;
+  readonly loop: NodeLoop;
+  /** Available once `wireParts` has returned. */
+  readonly parts: () => MemberParts;
+  readonly createReplica: (group: GroupLayout) => GroupReplica;
+  readonly onClosed: (group: GroupId) => void;
+  readonly onHeartbeatRound: (replies: HeartbeatReplies) => void;
+  readonly connect: (layout: Layout) => void;
+  readonly onLayoutAdopted: (layout: Layout, former: Layout) => void;
+  /** A request has waited for a slow link. */
+  readonly onDelayed: () => void;
+  readonly isFlushHung: () => boolean;
+  readonly leadsReadOnly: (replica: GroupReplica) => boolean;
+}
+
+export function wireParts(host: MemberHost): MemberParts {
+  const membership = wireMembership(host);
+  const shared = sharedOf(host, membership);
+  const replication = wireReplication(host, shared, membership);
+  const requests = wireRequests(host, shared, { ...membership, ...replication });
+  const parts = { ...membership, ...replication, ...requests };
+  const streams = wireStreams(host, shared, parts);
+  const dispatcher = new PeerDispatcher(host.ports, host.options, { ...shared, ...parts, ...streams });
+  return { ...parts, ...streams, dispatcher };
+}
+
+function wireMembership(host: MemberHost): MembershipParts {
+  const { ports, options, loop, parts } = host;
+  const { clock, logger } = ports;
+  const { self, instance, measures } = options;
+  const { timings } = options.settings;
+  const whenCommitted = (done: () => void): void => loop.whenCommitted(done);
+  const setHost = { self, instance, create: host.createReplica, onClosed: host.onClosed, whenCommitted };
+  const set = new ReplicaSet(ports, setHost, options.layout);
+  const { replicas } = set;
+  const send = (to: NodeId, message: PeerMessage): void => loop.send(to, message);
+  const layout = (): Layout => layouts.current;
+  const learning = new LearnerGroups(options.learning, {
+    self,
+    layout,
+    submit: (request, reply) => parts().router.submitInternal(request, { reply }),
+    onUnhosted: options.onLearnt,
+  });
+  const clocks = new ClockWatch(clock, logger, { send, layout });
+  const heartbeatHost = {
+    send,
+    onHeartbeatRound: host.onHeartbeatRound,
+    onRoundTrip: (ms: number) => measures.heartbeatRoundTrip.observe(ms / 1000),
+    onSuspected: () => measures.suspicions.add(1),
+  };
+  const heartbeats = new Heartbeats(clock, logger, [], heartbeatHost, timings);
+  const liveness = new PeerLiveness(options, { heartbeats, replicas, layout, send });
+  const balancer = new LeaderBalancer(clock, timings, {
+    self,
+    replicas,
+    liveness,
+    shouldHandOver: (replica) => host.isFlushHung() || parts().diskGuard.shouldHandOver(replica),
+  });
+  const layouts: LayoutManager = new LayoutManager(ports, options, {
+    replicas,
+    heartbeats,
+    isUpToDate: (node) => (node === self ? learning.isEmpty : liveness.isAvailable(node)),
+    submit: (request) => parts().router.submitInternal(request, { reply: () => undefined }),
+    connect: host.connect,
+    onAdopted: host.onLayoutAdopted,
+  });
+  return { set, learning, clocks, heartbeats, liveness, balancer, layouts };
+}
+
+/** What the hosts of most parts have in common. */
+function sharedOf({ ports, options, loop, parts }: MemberHost, membership: MembershipParts) {
+  const { set, layouts, heartbeats, liveness } = membership;
+  const { replicas } = set;
+  return {
+    self: options.self,
+    clock: ports.clock,
+    settings: options.settings,
+    replicas,
+    layout: (): Layout => layouts.current,
+    applied: (group: GroupId) => replicas.get(group)?.applied,
+    send: (to: NodeId, message: PeerMessage): void => loop.send(to, message),
+    sendToLeader: (request: GroupRequest, waiter: Waiter): void => parts().router.submitInternal(request, waiter),
+    incarnationOf: (node: NodeId) => heartbeats.incarnationOf(node),
+    isAlive: (node: NodeId) => !heartbeats.suspects.has(node),
+    isAvailable: (node: NodeId) => liveness.isAvailable(node),
+    isDelayed: (node: NodeId) => heartbeats.slowLinks.isDelayed(node),
+    isDiskFull: () => ports.logStorage.isFull,
+  };
+}
+
+type Shared = ReturnType<typeof sharedOf>;
+
+function wireReplication(
+  { ports, options, loop }: MemberHost,
+  shared: Shared,
+  { learning }: MembershipParts,
+): ReplicationParts {
+  const { self, clock, settings, replicas, layout } = shared;
+  const { metrics, checkpointDuration } = options.measures;
+  const transferHost = {
+    ...shared,
+    othersOf: (group: GroupId) => replicas.get(group)?.hosts.filter((node) => node !== self) ?? [],
+    onInstalled: (group: GroupId) => replicas.get(group)?.input({ type: 'snapshot-installed' }),
+  };
+  const firstTransfer = options.incarnation * TRANSFERS_PER_INCARNATION;
+  const sender = new SnapshotSender(ports.stateStorage, transferHost, settings, metrics);
+  const receiver = new SnapshotReceiver(ports, transferHost, firstTransfer, settings, metrics);
+  const flusherHost: FlusherHost = {
+    self,
+    replicas,
+    retainFrom: (group) => sender.retainFrom(group),
+    onWritten: (mutation) => {
+      if (supports(layout(), 'transfersFollowFlushes')) sender.onFlushed(mutation);
+    },
+  };
+  const flusher = new Flusher(clock, ports.stateStorage, flusherHost, settings, checkpointDuration);
+  const workBudget = new WorkBudget(clock, settings.limits, (group) => loop.wake(group));
+  const expiryBudget = new ExpiryBudget({ replicas, layout, costMs: () => workBudget.costMs }, settings.limits);
+  const rebuildHost = { ...shared, flusher, isLearner: () => !learning.isEmpty, rebuild: () => options.onRebuild?.() };
+  const rebuildGuard = new RebuildGuard(ports, rebuildHost, firstTransfer);
+  return { sender, receiver, flusher, workBudget, expiryBudget, rebuildGuard };
+}
+
+/** A write passes the router, the coordinator of transactions and the disk guard, and then reaches its replica. */
+function wireRequests(
+  host: MemberHost,
+  shared: Shared,
+  { heartbeats, flusher }: MembershipParts & ReplicationParts,
+): RequestParts {
+  const { ports, options, parts } = host;
+  const { incarnation, protocols, measures } = options;
+  const diskGuard = new DiskGuard({
+    ...shared,
+    space: ports.logStorage.space,
+    stateStorage: ports.stateStorage,
+    flusher,
+    leadsReadOnly: host.leadsReadOnly,
+    missedForMs: (peer) => heartbeats.missedForMs(peer),
+  });
+  const transactions = new Coordinator(
+    { ...shared, admit: (replica, request, waiter) => diskGuard.submit(replica, request, waiter) },
+    measures.metrics,
+  );
+  const readBudgets = new PeerReadBudgets(ports.transport, options.settings.limits);
+  const router = new Router({
+    ...shared,
+    incarnation,
+    protocols,
+    replica: (group) => shared.replicas.get(group),
+    isLayoutChange: (request) => isLayoutChange(request, shared.layout().clusterId),
+    mayUseTokenTable: (peer, request) => options.access?.mayUseTable(peer, request) === true,
+    admit: (replica, request, waiter) => transactions.admit(replica, request, waiter),
+    readPin: (from, request, waiter) => parts().snapshots.pins.read(from, request, waiter),
+    readBudgetOf: (peer) => readBudgets.of(peer),
+    onForward: (reason, to) => {
+      measures.forwards[reason].add(1);
+      heartbeats.need(to);
+    },
+    onDelayed: host.onDelayed,
+    onRedirect: (reason) => measures.redirects[reason].add(1),
+  });
+  return { diskGuard, transactions, readBudgets, router };
+}
+
+function wireStreams(
+  { ports: { stateStorage }, options, loop }: MemberHost,
+  shared: Shared,
+  { heartbeats, flusher, router }: MembershipParts & ReplicationParts & RequestParts,
+): StreamParts {
+  const { self, clock, settings } = shared;
+  const { metrics } = options.measures;
+  const exportHost = {
+    ...shared,
+    read: (request: GroupRequest, waiter: Waiter) => router.submit(request, false, waiter),
+    flush: (done: () => void) => flusher.flushAll(done),
+  };
+  const exports = new Exports(stateStorage, clock, exportHost, settings);
+  let lastSnapshotId = options.incarnation * SNAPSHOT_IDS_PER_INCARNATION;
+  const snapshotHost: SnapshotHost = {
+    ...shared,
+    roundTripMs: () => heartbeats.roundTripMs,
+    nextId: () => (lastSnapshotId += 1),
+    hasRestarted: (node, id) => id < heartbeats.incarnationOf(node) * SNAPSHOT_IDS_PER_INCARNATION,
+    send: (to, body) =>
+      to === self ? clock.defer(() => snapshots.onMessage(self, body)) : shared.send(to, { type: 'pin', body }),
+    readPin: (node, request, waiter) => {
+      if (node === self) return snapshots.pins.read(self, request, waiter);
+      if (heartbeats.hasEnded(node)) return waiter.reply(expired(`${nodeName(node)} has stopped`));
+      // A silent node may still have its pins, so the read is retried for as long as a silent link is kept.
+      const { peerSilenceRoundsMax, heartbeatRoundMs } = settings.timings;
+      if (heartbeats.missedForMs(node) > peerSilenceRoundsMax * heartbeatRoundMs)
+        return waiter.reply(expired(`${nodeName(node)} does not answer`));
+      heartbeats.need(node);
+      router.forwardTo(node, request, waiter);
+    },
+  };
+  const snapshots = new ClusterSnapshots(snapshotHost, stateStorage, metrics);
+  const watches = new WatchHub({
+    ...shared,
+    protocols: options.protocols,
+    metrics,
+    stateStorage,
+    schedule: () => loop.schedule(),
+    onWatched: (group) => loop.wake(group),
+  });
+  return { exports, snapshots, watches };
+}
