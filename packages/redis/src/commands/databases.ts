@@ -1,6 +1,6 @@
 /**
- * There is only database 0. Some clients go on after a refused SELECT, so whoever has asked for another database gets no access to keys
- * until it selects 0 again.
+ * There is only database 0. Some clients go on after a refused SELECT, so a connection that has selected another database cannot access
+ * keys until it selects 0 again.
  */
 import { parseInteger } from '../data/numbers.ts';
 import type { Reply } from '../resp/reply.ts';

@@ -95,7 +95,7 @@ export class TickSchedule<T extends LogTypes> {
     this.estimate.update(this.#state.applied, nowMs);
   }
 
-  /** The time in the entries that are not applied yet, whoever proposed them, and since the last one. */
+  /** Sums the elapsed time in all unapplied entries, including those of earlier leaders, and the time since the last entry. */
   #sinceApplied(nowMs: number): Elapsed {
     const { compactedIndex, logLength } = this.#log;
     const from = Math.min(Math.max(this.#state.applied.index, compactedIndex), logLength);
@@ -108,7 +108,7 @@ export class TickSchedule<T extends LogTypes> {
     return { elapsedMs, outageMs };
   }
 
-  /** Neither a stop-sign does, nor the blank entry with which the leaders of some protocols begin their term. */
+  /** Stop-signs carry no time, and neither does the blank entry with which the leaders of some protocols begin their term. */
   #tellsTime({ kind, payload }: Entry): boolean {
     return kind === 'command' && !(this.#log.leading && isBlank(payload));
   }
