@@ -12,6 +12,7 @@ import type { Applier } from './applier.ts';
 import type { ColdWrites } from './cold-writes.ts';
 import type { ExpiryPacer } from './expiry-pacer.ts';
 import { encodeOpaque } from './log-protocol.ts';
+import { entriesAfter } from './log-view.ts';
 import { canLoad } from './peer-input.ts';
 import type { AppliedState, LogSeat } from './replication-protocol.ts';
 import type { TickSchedule } from './tick-schedule.ts';
@@ -135,9 +136,7 @@ export class AppliedView<T extends LogTypes> implements AppliedState {
   }
 
   isRepeat(request: ExecuteRequest): boolean {
-    const { compactedIndex, logLength } = this.#log;
-    const from = Math.min(Math.max(this.#state.applied.index, compactedIndex), logLength);
-    return isRepeat(request, this.#state, this.#log.entries(from, logLength), this.#coldWrites.held);
+    return isRepeat(request, this.#state, entriesAfter(this.#log, this.#state.applied.index), this.#coldWrites.held);
   }
 
   canInstall(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean {

@@ -1,5 +1,5 @@
 /** A replicated log as the node and the checkers read it. */
-import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
+import type { Entry, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import type { LogView } from './replication-protocol.ts';
 
 export function logViewOf<T extends LogTypes>(log: ReplicatedLog<T>): LogView {
@@ -24,4 +24,10 @@ export function logViewOf<T extends LogTypes>(log: ReplicatedLog<T>): LogView {
     },
     entries: (from, to) => log.entries(from, to),
   };
+}
+
+/** The entries that the log still holds after its first `count`. */
+export function entriesAfter<T extends LogTypes>(log: ReplicatedLog<T>, count: number): readonly Entry[] {
+  const { compactedIndex, logLength } = log;
+  return log.entries(Math.min(Math.max(count, compactedIndex), logLength), logLength);
 }

@@ -12,6 +12,7 @@ import type { GroupState } from '../state/group-state.ts';
 import type { LogTime } from '../state/state-machine.ts';
 import { ExpiryPacer } from './expiry-pacer.ts';
 import { LogClock } from './log-clock.ts';
+import { entriesAfter } from './log-view.ts';
 import type { NodeServices } from './node-services.ts';
 import type { Proposals } from './proposals.ts';
 import { noTime } from './proposals.ts';
@@ -97,10 +98,8 @@ export class TickSchedule<T extends LogTypes> {
 
   /** Sums the elapsed time in all unapplied entries, including those of earlier leaders, and the time since the last entry. */
   #sinceApplied(nowMs: number): Elapsed {
-    const { compactedIndex, logLength } = this.#log;
-    const from = Math.min(Math.max(this.#state.applied.index, compactedIndex), logLength);
     let { elapsedMs, outageMs } = this.passed(nowMs);
-    for (const { kind, payload } of this.#log.entries(from, logLength)) {
+    for (const { kind, payload } of entriesAfter(this.#log, this.#state.applied.index)) {
       const told = kind === 'command' ? elapsedIn(payload) : noTime;
       elapsedMs += told.elapsedMs;
       outageMs += told.outageMs;
