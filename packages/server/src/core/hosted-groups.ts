@@ -266,7 +266,12 @@ export class HostedGroups implements Member {
       wakeToWrite: (id) => this.#loop.wakeToWrite(id),
       onEvent: (id, event) => this.#onEvent(id, event),
     };
-    const budgets = { ...noServices, expiryBudget: this.#parts.expiryBudget, workBudget: this.#parts.workBudget };
+    const budgets = {
+      ...noServices,
+      workBudget: this.#parts.workBudget,
+      limitsExpiry: () => supports(this.layout, 'expiryLimits'),
+      overdueGroups: () => [...this.replicas.values()].filter(({ applied }) => applied?.hasOverdue === true).length,
+    };
     const open = (services: NodeServices): GroupReplica =>
       new GroupReplica(protocol, { ...context, ...services }, host);
     const openDataGroup = (changes: NodeServices['changes']): GroupReplica =>

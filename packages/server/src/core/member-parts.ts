@@ -14,7 +14,6 @@ import { ClockWatch } from './peers/clock-watch.ts';
 import { Heartbeats } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
 import { PeerLiveness } from './peers/liveness.ts';
-import { ExpiryBudget } from './replication/expiry-budget.ts';
 import type { FlusherHost } from './replication/flusher.ts';
 import { Flusher } from './replication/flusher.ts';
 import type { GroupReplica, Waiter } from './replication/group-replica.ts';
@@ -53,7 +52,6 @@ interface ReplicationParts {
   readonly receiver: SnapshotReceiver;
   readonly flusher: Flusher;
   readonly workBudget: WorkBudget;
-  readonly expiryBudget: ExpiryBudget;
   readonly rebuildGuard: RebuildGuard;
 }
 
@@ -194,10 +192,9 @@ function wireReplication(
   };
   const flusher = new Flusher(clock, ports.stateStorage, flusherHost, settings, checkpointDuration);
   const workBudget = new WorkBudget(clock, settings.limits, (group) => loop.wake(group));
-  const expiryBudget = new ExpiryBudget({ replicas, layout, costMs: () => workBudget.costMs }, settings.limits);
   const rebuildHost = { ...shared, flusher, isLearner: () => !learning.isEmpty, rebuild: () => options.onRebuild?.() };
   const rebuildGuard = new RebuildGuard(ports, rebuildHost, firstTransfer);
-  return { sender, receiver, flusher, workBudget, expiryBudget, rebuildGuard };
+  return { sender, receiver, flusher, workBudget, rebuildGuard };
 }
 
 /** A write passes the router, the coordinator of transactions and the disk guard, and then reaches its replica. */

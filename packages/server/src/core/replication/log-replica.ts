@@ -79,9 +79,6 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const seat = extended(noServices, given);
     const { group, settings, metrics, stateStorage, changes } = seat;
     this.#seat = seat;
-    this.#proposals = new Proposals(settings.limits, metrics, this.#arena, (elapsedMs, commands) =>
-      this.#time.expiryLimit(elapsedMs, commands),
-    );
     this.#protocol = protocol;
     this.#codec = protocol.codec;
     const machine = seat.createMachine(group, stateStorage, changes);
@@ -89,6 +86,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#isLearner = seat.isLearner;
     this.#log = openLog(protocol, seat, this.#state);
     this.#time = new TickSchedule(seat, this.#log, this.#state);
+    this.#proposals = new Proposals(settings.limits, metrics, this.#arena, this.#time.expiryPacer);
     this.#deferral = new Deferral(this.#log, this.#codec, () => this.#isAwaited);
     this.#heartbeats = new PeerHeartbeats(this.#codec);
     this.#rounds = new RedundantRounds(settings.timings, {
@@ -266,11 +264,10 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const hasQueued = this.#hasProposals;
     if (!hasQueued && (nowMs < this.#tickAtMs || this.#tickInMs(nowMs) > 0)) return;
     const passed = this.#time.passed(nowMs);
-    const tombstoneLimit = this.#time.tombstoneLimit(this.#proposals, passed, nowMs);
     const stamp = this.#seat.stamp();
     const proposals = hasQueued
-      ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, tombstoneLimit, stamp)
-      : [this.#proposals.tick(passed, nowMs, tombstoneLimit, stamp)];
+      ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, stamp)
+      : [this.#proposals.tick(passed, nowMs, stamp)];
     for (const { ticket, payload } of proposals) {
       this.#inputs.push({ type: 'propose', ticket, entry: { kind: 'command', payload } });
     }

@@ -3,7 +3,6 @@ import type { ReadBudget } from '../read-budget.ts';
 import type { Stamp } from '../state/batch.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
 import { unwatched } from '../state/change-sink.ts';
-import type { ExpiryBudget } from './expiry-budget.ts';
 import type { WorkBudget } from './work-budget.ts';
 
 /** @internal */
@@ -22,10 +21,12 @@ export interface NodeServices {
   readonly spareForHistory: () => number | undefined;
   /** Whether the tombstones of a mass expiry would use up a disk reserve. */
   readonly shouldPaceExpiry: () => boolean;
-  /** Limits what the entries of this replica expire. */
-  readonly expiryBudget: Pick<ExpiryBudget, 'limitOf' | 'intervalMs'>;
+  /** Whether the cluster's version lets an entry limit the keys that it expires. */
+  readonly limitsExpiry: () => boolean;
+  /** The number of the node's groups that have overdue keys, led or followed. */
+  readonly overdueGroups: () => number;
   /** Spreads costly entries of the node's groups over turns. */
-  readonly workBudget: Pick<WorkBudget, 'postpones' | 'charge'>;
+  readonly workBudget: Pick<WorkBudget, 'postpones' | 'charge' | 'costMs'>;
 }
 
 /** For a replica outside a node: it has no limits, no history and no watches, and applies entries at once. */
@@ -37,6 +38,7 @@ export const noServices: NodeServices = {
   stamp: () => undefined,
   spareForHistory: () => undefined,
   shouldPaceExpiry: () => false,
-  expiryBudget: { limitOf: () => undefined, intervalMs: () => 0 },
-  workBudget: { postpones: () => false, charge: () => undefined },
+  limitsExpiry: () => false,
+  overdueGroups: () => 0,
+  workBudget: { postpones: () => false, charge: () => undefined, costMs: 0 },
 };

@@ -8,7 +8,7 @@ import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common'
 import { NumberMap } from '@kvorum/common';
 import type { Elapsed, LoggedCommand, Stamp } from '../state/batch.ts';
 import { encodeBatch, loggedBytes, loggedCount } from '../state/batch.ts';
-import { hasRevocation } from '../state/growing-commands.ts';
+import type { ExpiryPacer } from './expiry-pacer.ts';
 
 /** An entry to be ordered. */
 export interface Proposal {
@@ -31,16 +31,13 @@ interface Proposed {
   index: number | undefined;
 }
 
-/** Returns the `expiredKeysMax` of an entry with this time and these commands. */
-type ExpiryLimitOf = (elapsedMs: number, commands: readonly LoggedCommand[]) => number | undefined;
-
 const none: readonly never[] = [];
 export const noTime: Elapsed = { elapsedMs: 0, outageMs: 0 };
 
 export class Proposals {
   readonly #limits: Limits;
   readonly #arena: Arena;
-  readonly #expiryLimitOf: ExpiryLimitOf;
+  readonly #pacer: ExpiryPacer;
   readonly #replication: Histogram;
   #queue: QueuedCommand[] = [];
   #queueBytes = 0;
@@ -54,8 +51,8 @@ export class Proposals {
   #pendingCommands = 0;
 
   /** `arena`: where the group's entries are. */
-  constructor(limits: Limits, metrics: Metrics, arena: Arena, expiryLimitOf: ExpiryLimitOf) {
-    this.#expiryLimitOf = expiryLimitOf;
+  constructor(limits: Limits, metrics: Metrics, arena: Arena, pacer: ExpiryPacer) {
+    this.#pacer = pacer;
     this.#arena = arena;
     this.#limits = limits;
     this.#replication = metrics.histogram('stage_duration_seconds', { stage: 'replicate' });
@@ -88,18 +85,8 @@ export class Proposals {
     return this.#queue.length > 0;
   }
 
-  get hasQueuedRevocation(): boolean {
-    return this.#queue.some(({ command }) => command.type === 'execute' && hasRevocation(command.commands));
-  }
-
-  /** What was taken, as few entries, for a group that has reached this revision. The first one gets all of `tombstoneLimit`. */
-  propose(
-    passed: Elapsed,
-    nowMs: number,
-    revision: Version,
-    tombstoneLimit?: number,
-    stamp?: Stamp,
-  ): readonly Proposal[] {
+  /** Encodes the queued commands as few entries, for a group that has reached this revision. */
+  propose(passed: Elapsed, nowMs: number, revision: Version, stamp?: Stamp): readonly Proposal[] {
     if (this.#queue.length === 0) return none;
     const proposals: Proposal[] = [];
     // All that passed belongs to the first of them.
@@ -118,8 +105,7 @@ export class Proposals {
         commands += loggedCount(command);
       }
       const { elapsedMs, outageMs } = elapsed;
-      const tombstoneBytesMax = tombstoneLimit === undefined || proposals.length === 0 ? tombstoneLimit : 0;
-      const expiredKeysMax = this.#expiryLimitOf(elapsedMs, logged);
+      const { tombstoneBytesMax, expiredKeysMax } = this.#pacer.limitsOf(elapsed, logged, proposals.length, nowMs);
       const batch = { elapsedMs, outageMs, commands: logged, tombstoneBytesMax, expiredKeysMax, stamp };
       const payload = encodeBatch(batch, revision, this.#arena);
       this.#lastProposal += 1;
@@ -134,13 +120,9 @@ export class Proposals {
   }
 
   /** An entry without commands, which only advances log time. */
-  tick(passed: Elapsed, nowMs: number, tombstoneBytesMax?: number, stamp?: Stamp): Proposal {
-    const expiredKeysMax = this.#expiryLimitOf(passed.elapsedMs, none);
-    const payload = encodeBatch(
-      { ...passed, commands: none, tombstoneBytesMax, expiredKeysMax, stamp },
-      0,
-      this.#arena,
-    );
+  tick(passed: Elapsed, nowMs: number, stamp?: Stamp): Proposal {
+    const limits = this.#pacer.limitsOf(passed, none, 0, nowMs);
+    const payload = encodeBatch({ ...passed, commands: none, ...limits, stamp }, 0, this.#arena);
     this.#lastProposal += 1;
     this.#proposed.set(this.#lastProposal, {
       proposedMs: nowMs,

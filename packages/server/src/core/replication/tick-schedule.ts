@@ -5,7 +5,7 @@
  * State: the replica's clock, and its estimate of the present log time.
  */
 import type { Effects, Entry, LogTypes, ReplicatedLog } from '@kvorum/consensus';
-import type { Elapsed, LoggedCommand } from '../state/batch.ts';
+import type { Elapsed } from '../state/batch.ts';
 import { elapsedIn, isBlank } from '../state/batch.ts';
 import { tablesOf } from '../state/coordination-machine.ts';
 import type { GroupState } from '../state/group-state.ts';
@@ -14,11 +14,9 @@ import { ExpiryPacer } from './expiry-pacer.ts';
 import { LogClock } from './log-clock.ts';
 import { entriesAfter } from './log-view.ts';
 import type { NodeServices } from './node-services.ts';
-import type { Proposals } from './proposals.ts';
 import { noTime } from './proposals.ts';
 import type { LogSeat } from './replication-protocol.ts';
-import type { Pace } from './ticker.ts';
-import { dueAfterMs, readHorizon, silenceMsMax, tickInMs } from './ticker.ts';
+import { readHorizon, silenceMsMax, tickInMs } from './ticker.ts';
 import { TimeEstimate } from './time-estimate.ts';
 
 export class TickSchedule<T extends LogTypes> {
@@ -28,19 +26,13 @@ export class TickSchedule<T extends LogTypes> {
   readonly #services: NodeServices;
   readonly #log: ReplicatedLog<T>;
   readonly #state: GroupState;
-  readonly #pace: Pace;
 
   constructor(seat: LogSeat, log: ReplicatedLog<T>, state: GroupState) {
     this.#services = seat;
     this.#log = log;
     this.#state = state;
     this.clock = new LogClock(seat.settings.timings, seat.clock.monotonicMs());
-    this.expiryPacer = new ExpiryPacer({
-      appliedIndex: () => state.applied.index,
-      logLength: () => log.logLength,
-      needsPause: seat.shouldPaceExpiry,
-    });
-    this.#pace = { isPaused: () => this.expiryPacer.isPaused, intervalMs: () => seat.expiryBudget.intervalMs() };
+    this.expiryPacer = new ExpiryPacer(seat, log, state);
   }
 
   /** Then steps keep the account of outages by which leases are extended, and the estimate of log time. */
@@ -60,7 +52,7 @@ export class TickSchedule<T extends LogTypes> {
     const passed = this.clock.peek(nowMs);
     const spareBytes = this.#services.spareForHistory();
     const historyMs = tablesOf(machine)?.history.tickInMs(applied.logMs, passed.elapsedMs, spareBytes);
-    return Math.min(tickInMs(machine, applied, passed, this.#pace), historyMs ?? Infinity);
+    return Math.min(tickInMs(machine, applied, passed, this.expiryPacer), historyMs ?? Infinity);
   }
 
   /** Undefined unless a deadline may lie between the applied time and the horizon of a read that arrives now. */
@@ -69,19 +61,6 @@ export class TickSchedule<T extends LogTypes> {
     if (tables === undefined || tables.keys.timers.size + tables.leases.size === 0) return undefined;
     const horizon = readHorizon(this.#state.applied, this.#sinceApplied(nowMs));
     return tables.overdue.mayExistAt(horizon) ? horizon : undefined;
-  }
-
-  /** The `tombstoneBytesMax` of the next entry. */
-  tombstoneLimit(proposals: Proposals, passed: Elapsed, nowMs: number): number | undefined {
-    if (this.expiryPacer.bytesMax === undefined) return undefined;
-    const { machine, applied } = this.#state;
-    return this.expiryPacer.take(dueAfterMs(machine, applied, passed) <= 0 || proposals.hasQueuedRevocation, nowMs);
-  }
-
-  /** The `expiredKeysMax` of an entry. */
-  expiryLimit(elapsedMs: number, commands: readonly LoggedCommand[]): number | undefined {
-    const { machine, applied } = this.#state;
-    return this.#services.expiryBudget.limitOf(machine.dueInMs?.(applied) ?? Infinity, elapsedMs, commands);
   }
 
   /** Restarts the clock if the log got an entry that tells the time. A refused proposal leaves its time to the next one. */

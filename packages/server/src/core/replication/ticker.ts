@@ -21,7 +21,7 @@ const NEAR_INTERVAL_MS = 1000;
 const FAR_INTERVAL_MS = 10_000;
 
 /** How quickly a group may work off overdue deadlines. */
-export interface Pace {
+interface Pace {
   /** Whether the disks need a pause. */
   isPaused(): boolean;
   /** The time between two ticks otherwise. */
@@ -29,12 +29,12 @@ export interface Pace {
 }
 
 /** The time until the next tick or the next look at a pause: at most 0 if a tick is due, or Infinity. `applied` is the time of the last entry. */
-export function tickInMs(machine: StateMachine, applied: LogTime, passed: Elapsed, pace?: Pace): number {
+export function tickInMs(machine: StateMachine, applied: LogTime, passed: Elapsed, pace: Pace): number {
   const { elapsedMs } = passed;
   const dueAfterEntryMs = machine.dueInMs?.(applied) ?? Infinity;
   if (dueAfterEntryMs === Infinity) return Infinity;
   if (dueAfterEntryMs <= 0) {
-    const waitMs = pace?.isPaused() === true ? PAUSE_MS_MIN : Math.ceil(pace?.intervalMs() ?? 0) - elapsedMs;
+    const waitMs = pace.isPaused() ? PAUSE_MS_MIN : Math.ceil(pace.intervalMs()) - elapsedMs;
     return Math.min(waitMs, NEAR_INTERVAL_MS - elapsedMs);
   }
   const dueInMs = dueAfterMs(machine, applied, passed);

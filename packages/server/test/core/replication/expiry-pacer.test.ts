@@ -1,34 +1,91 @@
-import { expect, it } from 'vitest';
+import { defaultSettings } from '@kvorum/common';
+import { describe, expect, it } from 'vitest';
 import { ExpiryPacer } from '../../../src/core/replication/expiry-pacer.ts';
+import type { LogSeat } from '../../../src/core/replication/replication-protocol.ts';
+import type { LoggedCommand } from '../../../src/core/state/batch.ts';
+import type { GroupState } from '../../../src/core/state/group-state.ts';
 import { FEW_TOMBSTONE_BYTES } from '../../../src/core/state/tombstone-limit.ts';
+import { execute, names, putAll, ttl } from '../state/coordination/rig.ts';
+import { put } from '../values.ts';
 
-function rig() {
-  const log = { applied: 5, length: 5, needsPause: false };
-  const pacer = new ExpiryPacer({
-    appliedIndex: () => log.applied,
-    logLength: () => log.length,
-    needsPause: () => log.needsPause,
-  });
-  pacer.bytesMax = 50_000;
-  const append = (nowMs: number, hasUse = true): number => {
-    const limit = pacer.take(hasUse, nowMs);
-    log.length += 1;
-    return limit;
+function rig({ overdueGroups = 1, limitsExpiry = true, costMs = 0.5 } = {}) {
+  const group = { dueInMs: 0, needsPause: false, logLength: 5, applied: { index: 5, logMs: 0, leaseMs: 0 } };
+  const seat = {
+    settings: defaultSettings,
+    workBudget: { costMs },
+    limitsExpiry: () => limitsExpiry,
+    overdueGroups: () => overdueGroups,
+    shouldPaceExpiry: () => group.needsPause,
   };
-  return { log, append };
+  const state = { applied: group.applied, machine: { dueInMs: () => group.dueInMs } };
+  const pacer = new ExpiryPacer(seat as unknown as LogSeat, group, state as unknown as GroupState);
+  const limitsOf = (dueInMs: number, elapsedMs: number, commands: LoggedCommand[], earlier = 0, nowMs = 0) => {
+    group.dueInMs = dueInMs;
+    return pacer.limitsOf({ elapsedMs, outageMs: 0 }, commands, earlier, nowMs);
+  };
+  return {
+    group,
+    pacer,
+    keysMax: (dueInMs: number, elapsedMs: number, commands: LoggedCommand[] = []) =>
+      limitsOf(dueInMs, elapsedMs, commands).expiredKeysMax,
+    /** Appends the entries of one step, and returns their tombstone limits. */
+    append: (nowMs: number, dueInMs = 0, entries = 1) => {
+      pacer.bytesMax = 50_000;
+      const limits = names(entries).map((_, earlier) => limitsOf(dueInMs, 0, [], earlier, nowMs).tombstoneBytesMax);
+      group.logLength += entries;
+      return limits;
+    },
+  };
 }
 
-it('gives the full limit to one entry at a time, and only to one that has a use for it', () => {
-  const { log, append } = rig();
-  expect([append(0, false), append(1), append(2)]).toEqual([0, 50_000, 0]);
-  log.applied = 6;
-  expect(append(3)).toBe(0);
-  log.applied = 7;
-  expect(append(4)).toBe(50_000);
+describe('the limit on expired keys', () => {
+  it('is absent without deadlines, and while release 0.2 may read the entry', () => {
+    expect([rig().keysMax(Infinity, 0), rig({ limitsExpiry: false }).keysMax(0, 0)]).toEqual([undefined, undefined]);
+  });
+
+  it('grows with the deadlines that the commands can set', () => {
+    const commands = [execute([put('k', 'v'), putAll(names(100), ttl(500))])];
+    expect([rig().keysMax(0, 4), rig().keysMax(0, 4, commands)]).toEqual([64, 64 + 101]);
+  });
+
+  it('is earned with time, so that writes do not hasten a backlog', () => {
+    const many = rig({ overdueGroups: 12 });
+    const intervals = [rig(), many, rig({ overdueGroups: 12, limitsExpiry: false })].map(({ pacer }) =>
+      pacer.intervalMs(),
+    );
+    expect(intervals).toEqual([4, 48, 0]);
+    expect([0, 12, 48, 96].map((elapsedMs) => many.keysMax(0, elapsedMs))).toEqual([0, 16, 64, 64]);
+  });
+
+  it('is smaller, and earned more slowly, where keys are slow to apply', () => {
+    const slow = rig({ costMs: 6 });
+    expect([slow.keysMax(60, 0), slow.pacer.intervalMs(), slow.keysMax(0, 12)]).toEqual([16, 12, 16]);
+  });
+
+  it('grows with a long round trip, unless the node has enough to do, or the group was only idle', () => {
+    const limits = [rig().keysMax(0, 128), rig({ overdueGroups: 12 }).keysMax(0, 128), rig().keysMax(60, 128)];
+    expect(limits).toEqual([256, 64, 64]);
+  });
 });
 
-it('gives a small limit once a second during a pause, however many entries there are', () => {
-  const { log, append } = rig();
-  log.needsPause = true;
-  expect([0, 1, 999, 1000].map((nowMs) => append(nowMs))).toEqual([FEW_TOMBSTONE_BYTES, 0, 0, FEW_TOMBSTONE_BYTES]);
+describe('the limit on tombstones', () => {
+  it('goes in full to one entry at a time, and only to one that has a use for it', () => {
+    const { group, append } = rig();
+    expect([append(0, 60), append(1), append(2)].flat()).toEqual([0, 50_000, 0]);
+    group.applied.index = 6;
+    expect(append(3)).toEqual([0]);
+    group.applied.index = 7;
+    expect(append(4, 0, 2)).toEqual([50_000, 0]);
+  });
+
+  it('is small, and given once a second, during a pause, however many entries there are', () => {
+    const { group, append } = rig();
+    group.needsPause = true;
+    expect([0, 1, 999, 1000].flatMap((nowMs) => append(nowMs))).toEqual([
+      FEW_TOMBSTONE_BYTES,
+      0,
+      0,
+      FEW_TOMBSTONE_BYTES,
+    ]);
+  });
 });

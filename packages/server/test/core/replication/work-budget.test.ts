@@ -1,47 +1,14 @@
-import type { Command, Layout } from '@kvorum/common';
+import type { Command } from '@kvorum/common';
 import { defaultLimits, encodeCommands, groupOfKey, settingsWith } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
-import { describe, expect, it, vi } from 'vitest';
-import { ExpiryBudget } from '../../../src/core/replication/expiry-budget.ts';
+import { expect, it, vi } from 'vitest';
 import { WorkBudget } from '../../../src/core/replication/work-budget.ts';
 import { encodeBatch } from '../../../src/core/state/batch.ts';
 import { KEY_WORK_BYTES } from '../../../src/core/state/state-machine.ts';
 import { toGroup } from '../access/secured-cluster.ts';
 import { MemoryCluster } from '../changes/memory-cluster.ts';
-import { execute, grant, names, putAll, Rig, ttl } from '../state/coordination/rig.ts';
+import { grant, names, putAll, Rig, ttl } from '../state/coordination/rig.ts';
 import { b, put } from '../values.ts';
-
-describe('the limit of an entry', () => {
-  function budget(overdueGroups = 1, clusterVersion = 3, costMs = 0.5): ExpiryBudget {
-    const replicas = new Map(names(12).map((_, group) => [group, { applied: { hasOverdue: group < overdueGroups } }]));
-    const layout = () => ({ clusterVersion }) as Layout;
-    return new ExpiryBudget({ replicas, layout, costMs: () => costMs }, defaultLimits);
-  }
-
-  it('is absent without deadlines, and while release 0.2 may read the entry', () => {
-    expect([budget().limitOf(Infinity, 0, []), budget(1, 2).limitOf(0, 0, [])]).toEqual([undefined, undefined]);
-  });
-
-  it('grows with the deadlines that the commands can set', () => {
-    const commands = [execute([put('k', 'v'), putAll(names(100), ttl(500))])];
-    expect([budget().limitOf(0, 4, []), budget().limitOf(0, 4, commands)]).toEqual([64, 64 + 101]);
-  });
-
-  it('is earned with time, so that writes do not hasten a backlog', () => {
-    expect([budget(1).intervalMs(), budget(12).intervalMs(), budget(12, 2).intervalMs()]).toEqual([4, 48, 0]);
-    expect([0, 12, 48, 96].map((elapsedMs) => budget(12).limitOf(0, elapsedMs, []))).toEqual([0, 16, 64, 64]);
-  });
-
-  it('is smaller, and earned more slowly, where keys are slow to apply', () => {
-    const slow = budget(1, 3, 6);
-    expect([slow.limitOf(60, 0, []), slow.intervalMs(), slow.limitOf(0, 12, [])]).toEqual([16, 12, 16]);
-  });
-
-  it('grows with a long round trip, unless the node has enough to do, or the group was only idle', () => {
-    const limits = [budget(1).limitOf(0, 128, []), budget(12).limitOf(0, 128, []), budget(1).limitOf(60, 128, [])];
-    expect(limits).toEqual([256, 64, 64]);
-  });
-});
 
 it('postponed groups apply in their order, after a rest, and at once if they fall behind', () => {
   const woken: number[] = [];
