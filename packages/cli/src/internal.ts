@@ -7,5 +7,3 @@ export { endByInterrupt, endByInterruptIfReported } from './interrupt.ts';
 export { explainLookalike } from './lookalikes.ts';
 export { explainAlteredArguments } from './process-arguments.ts';
 export { guardStandardOutput } from './standard-streams.ts';
-export type { TextLine } from './text-lines.ts';
-export { TextLines, UnsupportedEncoding } from './text-lines.ts';

@@ -2,10 +2,11 @@
  * Turns the bytes of a script into commands, and knows the line where each one began.
  */
 import { defaultLimits } from '@kvorum/common';
+import { UnsupportedEncoding } from '@kvorum/common/internal';
 import type { Open } from './command-reader.ts';
 import { CommandReader } from './command-reader.ts';
 import type { TextLine } from './text-lines.ts';
-import { TextLines, UnsupportedEncoding } from './text-lines.ts';
+import { TextLines } from './text-lines.ts';
 import type { Word } from './words.ts';
 import { UsageError } from './words.ts';
 

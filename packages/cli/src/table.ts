@@ -2,23 +2,13 @@
  * Columns of text, aligned by the width they have on a terminal.
  */
 import { stripVTControlCharacters } from 'node:util';
+import { textTable } from '@kvorum/common/internal';
 import type { Paint } from './style.ts';
 
-/** Rows of cells as lines; the last column is not padded, and no cell begins a new line. */
+/** Rows of cells as lines. No cell begins a new line. */
 export function alignColumns(cells: readonly (readonly string[])[]): string[] {
   const rows = cells.map((row) => row.map((cell) => cell.replaceAll('\n', '\\x0a')));
-  const widths: number[] = [];
-  for (const row of rows) {
-    row.forEach((cell, column) => (widths[column] = Math.max(widths[column] ?? 0, displayWidth(cell))));
-  }
-  return rows.map((row) =>
-    row
-      .map((cell, column) =>
-        column === row.length - 1 ? cell : cell + ' '.repeat((widths[column] ?? 0) - displayWidth(cell)),
-      )
-      .join('  ')
-      .trimEnd(),
-  );
+  return textTable(rows, [], { widthOf: displayWidth });
 }
 
 /** A table under a row of bold titles. */

@@ -42,6 +42,20 @@ test.each([
   expect(read(bytes, 3, 8).map((line) => line.fault)).toEqual([undefined, fault]);
 });
 
+test.each(encoders)('a saved U+FFFD is no fault, even beside a malformed line: encoding %#', (encode) => {
+  const malformed = encode === encoders[0] ? Buffer.of(0xe2, 0x0a) : encode('\ud800\n');
+  const lines = read(Buffer.concat([encode('a\ufffd\n'), malformed, encode('\ufffd')]));
+  expect(lines.map(({ text, fault }) => [text, fault !== undefined])).toEqual([
+    ['a\ufffd', false],
+    ['\ufffd', true],
+    ['\ufffd', false],
+  ]);
+});
+
+test('a line is complete with its line ending, whatever character comes before it', () => {
+  expect(new TextLines(10).push(Buffer.from('get ö\n'))).toMatchObject([{ text: 'get ö' }]);
+});
+
 test('input shorter than a byte order mark', () => {
   expect(read(Buffer.alloc(0))).toEqual([]);
   expect(read(Buffer.from('a\nb')).map((line) => line.text)).toEqual(['a', 'b']);

@@ -11,6 +11,7 @@ export {
 } from './access/token-set.ts';
 export type { SkippedToken } from './access/tokens.ts';
 export { featureAfterProtocol11 } from './client-protocol/protocol-11.ts';
+export { editDistance } from './closest-name.ts';
 export { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from './clock-offset.ts';
 export { DISK_REFUSAL } from './errors.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
@@ -71,6 +72,8 @@ export {
 } from './limits.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './partial-records.ts';
 export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './receipts.ts';
+export type { Encoding } from './saved-text.ts';
+export { encodingOf, malformedAt, replaceMalformed, SavedTextDecoder, UnsupportedEncoding } from './saved-text.ts';
 export type {
   GroupStatus,
   LatencyCounts,
@@ -84,7 +87,9 @@ export type {
   Unchecked,
   Vitals,
 } from './status.ts';
-export { fieldsOf, statusFieldsOf } from './status.ts';
+export { fieldsOf, refusesGrowth, statusFieldsOf } from './status.ts';
+export type { Alignment } from './text-table.ts';
+export { textTable } from './text-table.ts';
 export { roundTripMsMax, timingsFor } from './timings.ts';
 export { floorReasons, isCaughtUp } from './watch/watch-protocol.ts';
 export type { SystemError } from './system-error.ts';

@@ -4,6 +4,7 @@
  */
 import type { SecurityStatus } from './access/tokens.ts';
 import type { GroupId, NodeId } from './ids.ts';
+import { METADATA_GROUP } from './ids.ts';
 import type { NodeLayout } from './layout/layout.ts';
 
 export type NodeStatus = {
@@ -203,4 +204,13 @@ export function statusFieldsOf(json: string): Unchecked<NodeStatus> {
   } catch {
     return {};
   }
+}
+
+/** Whether a group refuses writes that add data, given its members' disks: one is low on space, and those with space are no majority. */
+export function refusesGrowth(
+  group: GroupId,
+  disks: readonly ('ok' | 'low' | 'full' | 'stalled' | undefined)[],
+): boolean {
+  const isShort = disks.includes('low') || disks.includes('full');
+  return group !== METADATA_GROUP && isShort && 2 * disks.filter((disk) => disk === 'ok').length <= disks.length;
 }

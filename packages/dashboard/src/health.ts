@@ -3,6 +3,7 @@
  */
 import type { NodeStatus } from '@kvorum/client';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
+import { refusesGrowth } from '@kvorum/common/internal';
 import type { GroupView, Health, NodeView } from './view/cluster-view.ts';
 
 /** More nodes than this are counted instead of named. */
@@ -29,7 +30,13 @@ export function clusterHealth(nodes: readonly NodeView[], groups: readonly Group
     const effect = outageOf(failed, partitions, nodes);
     return { level: 'unavailable', sentence: sentenceOf(faults.length > 0 ? `${effect}: ${list(faults)}` : effect) };
   }
-  const refusing = groups.filter((group) => refusesGrowth(group, nodes)).length;
+  const disks = new Map(nodes.map(({ id, report }) => [id, report?.diskState]));
+  const refusing = groups.filter(({ id, members }) =>
+    refusesGrowth(
+      id,
+      members.map((node) => disks.get(node)),
+    ),
+  ).length;
   if (refusing > 0) {
     const which = refusing === partitions ? 'the cluster refuses' : `${refusing} of ${partitions} partitions refuse`;
     return {
@@ -67,12 +74,6 @@ function faultsOf(nodes: readonly NodeView[]): string[] {
     ...fault(({ report }) => report?.diskState === 'stalled', 'has a stalled disk', 'have stalled disks'),
     ...fault(({ report }) => report?.recovering === true, 'is recovering lost data', 'are recovering lost data'),
   ];
-}
-
-function refusesGrowth({ id, members }: GroupView, nodes: readonly NodeView[]): boolean {
-  const disks = nodes.filter((node) => members.includes(node.id)).map(({ report }) => report?.diskState);
-  const withSpace = disks.filter((state) => state === 'ok').length;
-  return id !== METADATA_GROUP && (disks.includes('low') || disks.includes('full')) && 2 * withSpace <= members.length;
 }
 
 function outageOf(failed: readonly GroupView[], partitions: number, nodes: readonly NodeView[]): string {

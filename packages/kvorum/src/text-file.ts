@@ -1,8 +1,7 @@
-/**
- * Reads a small text file or pipe with the decoder of the client's scripts.
- */
+/** Reads a small text file or pipe. */
 import { closeSync, openSync, readSync } from 'node:fs';
-import { expandHome, TextLines, UnsupportedEncoding } from '@kvorum/cli/internal';
+import { expandHome } from '@kvorum/cli/internal';
+import { malformedAt, replaceMalformed, SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
 
 const FILE_BYTES_MAX = 256 * 1024;
 
@@ -20,13 +19,16 @@ export function readTextFile(file: string): TextFile {
     throw new Error(`${file} is larger than ${FILE_BYTES_MAX / 1024} KiB: is it the right one?`);
   }
   try {
-    const decoder = new TextLines(FILE_BYTES_MAX);
-    const lines = [...decoder.push(bytes), ...decoder.end()];
-    const bad = lines.findIndex((line) => line.fault !== undefined);
+    const decoder = new SavedTextDecoder();
+    const lines = decoder
+      .decode(bytes, true)
+      .replace(/(?:\r\n?|\n)$/, '')
+      .split(/\r\n?|\n/);
+    const bad = lines.findIndex((line) => malformedAt(line) !== -1);
     return {
-      text: lines.map((line) => line.text).join('\n'),
+      text: replaceMalformed(lines.join('\n')),
       malformed:
-        bad === -1 ? undefined : `${file}:${bad + 1}: the line is ${lines[bad]?.fault}; save the file as UTF-8`,
+        bad === -1 ? undefined : `${file}:${bad + 1}: the line is not ${decoder.encoding}; save the file as UTF-8`,
     };
   } catch (error) {
     throw error instanceof UnsupportedEncoding ? new Error(`${file} ${error.message}`) : error;

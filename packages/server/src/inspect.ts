@@ -4,6 +4,7 @@
 import path from 'node:path';
 import { Command } from 'commander';
 import { formatAddress, nodeName } from '@kvorum/common';
+import { textTable } from '@kvorum/common/internal';
 import { DirectoryUnusable } from './adapters/storage/data-directory.ts';
 import type { GroupInspection, Inspection } from './adapters/storage/inspection.ts';
 import { inspect, NoDataDirectory } from './adapters/storage/inspection.ts';
@@ -49,8 +50,8 @@ function describe(found: Inspection): string {
   ].filter(([, value]) => value !== '');
   const header = ['GROUP', 'PROTOCOL', 'LOG', 'LOG BYTES', 'APPLIED', 'KEYS', 'STATE BYTES'];
   return [
-    ...columns(facts),
-    ...(groups.length === 0 ? [] : ['', ...columns([header, ...groups.map(row)]), '']),
+    ...textTable(facts),
+    ...(groups.length === 0 ? [] : ['', ...textTable([header, ...groups.map(row)]), '']),
     ...tagLines(groups),
     ...(damage.length === 0
       ? ['No corruption found.']
@@ -67,20 +68,10 @@ function tagLines(groups: readonly GroupInspection[]): string[] {
   const largest = tags.sort((a, b) => b.bytes - a.bytes).slice(0, TAGS_SHOWN_MAX);
   if (largest.length === 0) return [];
   const rows = largest.map(({ tag, group, keys, bytes }) => [`{${tag}}`, group, keys, bytes].map(String));
-  return [...columns([['LARGEST TAGS', 'GROUP', 'KEYS', 'BYTES'], ...rows]), ''];
+  return [...textTable([['LARGEST TAGS', 'GROUP', 'KEYS', 'BYTES'], ...rows]), ''];
 }
 
 function row({ group, protocol, log, appliedIndex, keys, bytes }: GroupInspection): string[] {
   const entries = log === undefined ? '-' : `${log.begin} to ${log.end}`;
   return [group, protocol, entries, log?.bytes ?? '-', appliedIndex ?? '-', keys ?? '-', bytes ?? '-'].map(String);
-}
-
-function columns(rows: readonly (readonly string[])[]): string[] {
-  const widthOf = (column: number): number => Math.max(...rows.map((cells) => cells[column]?.length ?? 0));
-  return rows.map((cells) =>
-    cells
-      .map((cell, column) => cell.padEnd(widthOf(column) + 2))
-      .join('')
-      .trimEnd(),
-  );
 }

@@ -3,7 +3,7 @@
  */
 import { count, duration, several, speed } from './figures.ts';
 import { formatRanges } from './number-ranges.ts';
-import { markdownTable } from './table.ts';
+import { markdownTable } from './markdown-table.ts';
 import type { ScenarioTally, Tally } from './tally.ts';
 import { extremeRows, failedSeeds, marksNeverHit, totalOf } from './tally.ts';
 

@@ -12,7 +12,7 @@ import type { Branch } from '../world/random-stream.ts';
 import { randomParts } from '../world/random-stream.ts';
 import { invocation } from './bundled.ts';
 import { parseBranches } from './branches.ts';
-import { nearNames } from './near-names.ts';
+import { suggestion } from './near-names.ts';
 import { parseRanges } from './number-ranges.ts';
 import { sourceNow } from './source.ts';
 import { NODES_MIN } from './task.ts';
@@ -83,9 +83,7 @@ export function markNames(text: string): string[] {
   const names = text.split(',');
   for (const name of names) {
     if (known.includes(name)) continue;
-    const near = nearNames(name, known);
-    const hint = near.length === 0 ? '' : ` Did you mean ${near.join(' or ')}?`;
-    throw new InvalidArgumentError(`There is no such mark: ${name}.${hint}`);
+    throw new InvalidArgumentError(`There is no such mark: ${name}.${suggestion(name, known)}`);
   }
   return names;
 }
@@ -149,8 +147,7 @@ function scenarioOf(scenarios: readonly Scenario[]): (name: string) => Scenario 
     const found = scenarios.find((scenario) => scenario.name === name);
     if (found !== undefined) return found;
     const names = scenarios.map((scenario) => scenario.name);
-    const near = nearNames(name, names);
-    const hint = near.length === 0 ? '' : ` Did you mean ${near.join(' or ')}?`;
+    const hint = suggestion(name, names);
     throw new InvalidArgumentError(`There is no such scenario.${hint} "${invocation('simulate')} --list" shows all.`);
   };
 }

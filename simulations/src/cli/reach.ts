@@ -1,6 +1,6 @@
 /** What runs together reached: how many runs reached each thing. */
+import { textTable } from '@kvorum/common/internal';
 import { several } from './figures.ts';
-import { textTable } from './table.ts';
 import type { Outcome } from './task.ts';
 
 /** What fewer of a hundred runs reach is worth a line. */

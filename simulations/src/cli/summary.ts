@@ -1,11 +1,11 @@
 /**
  * What came of many runs, for the terminal.
  */
+import { textTable } from '@kvorum/common/internal';
 import { countDescriptions } from './count-labels.ts';
 import { faultDescriptions } from './fault-descriptions.ts';
 import { count, duration, several, speed } from './figures.ts';
 import { formatRanges } from './number-ranges.ts';
-import { textTable } from './table.ts';
 import type { ScenarioTally, Tally } from './tally.ts';
 import { extremeRows, failedSeeds, marksNeverHit, totalOf } from './tally.ts';
 import { wrap } from './wrap.ts';

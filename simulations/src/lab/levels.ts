@@ -3,12 +3,12 @@
  */
 import { Command } from 'commander';
 import { marked } from '@kvorum/common';
+import type { Alignment } from '@kvorum/common/internal';
 import type { LevelRead } from '../checkers/index.ts';
 import { checkLevels } from '../checkers/index.ts';
 import { terminalOutput } from '../cli/console.ts';
 import { several } from '../cli/figures.ts';
-import type { Alignment } from '../cli/table.ts';
-import { markdownTable } from '../cli/table.ts';
+import { markdownTable } from '../cli/markdown-table.ts';
 import type { AskedLevel } from '../workload/level-load.ts';
 import { freshnessOf, LevelLoad } from '../workload/level-load.ts';
 import type { World } from '../world/world.ts';

@@ -1,7 +1,8 @@
 /**
  * The tables of the lab for a terminal and as Markdown.
  */
-import { markdownTable, textTable } from '../cli/table.ts';
+import { textTable } from '@kvorum/common/internal';
+import { markdownTable } from '../cli/markdown-table.ts';
 import { definitionLines, wrap } from '../cli/wrap.ts';
 import { protocolLegend } from './protocol-descriptions.ts';
 import type { Table } from './tables.ts';

@@ -1,8 +1,8 @@
 /**
  * The results of the lab as tables, each with the conditions of its experiment and the meaning of its columns.
  */
+import type { Alignment } from '@kvorum/common/internal';
 import { milliseconds, several } from '../cli/figures.ts';
-import type { Alignment } from '../cli/table.ts';
 import type { Definition } from '../cli/wrap.ts';
 import type { LabFlags } from './flags.ts';
 import { LOAD_DELAY_MS } from './flags.ts';

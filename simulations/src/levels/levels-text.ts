@@ -1,9 +1,9 @@
 /**
  * A run of a levels file, for people.
  */
+import type { Alignment } from '@kvorum/common/internal';
+import { textTable } from '@kvorum/common/internal';
 import { milliseconds } from '../cli/figures.ts';
-import type { Alignment } from '../cli/table.ts';
-import { textTable } from '../cli/table.ts';
 import { wrap } from '../cli/wrap.ts';
 import type { AnsweredRequest, LevelsRun } from './run-levels-file.ts';
 

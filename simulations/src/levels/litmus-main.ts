@@ -5,7 +5,7 @@
 import { Command } from 'commander';
 import { terminalOutput } from '../cli/console.ts';
 import { positiveInteger } from '../cli/flag-values.ts';
-import { markdownTable } from '../cli/table.ts';
+import { markdownTable } from '../cli/markdown-table.ts';
 import { forbids, litmusLevels, litmusTests, surprises } from './litmus.ts';
 
 new Command('litmus')

@@ -2,6 +2,7 @@
 import type { GroupView, NodeStatus } from '@kvorum/client';
 import type { NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
+import { refusesGrowth } from '@kvorum/common/internal';
 
 interface Answer {
   readonly id: NodeId;
@@ -13,13 +14,10 @@ export const LOW_DISK = 'low on disk space';
 export function diskWarnings(answers: readonly Answer[], groups: readonly GroupView[]): string[] {
   const low = answers.filter(({ status }) => status?.diskLow === true).map(({ id }) => id);
   if (low.length === 0) return [];
-  const hasSpace = (node: NodeId): boolean =>
-    !low.includes(node) && answers.some(({ id, status }) => id === node && status !== undefined);
+  const diskOf = (node: NodeId): 'low' | 'ok' | undefined =>
+    low.includes(node) ? 'low' : answers.find(({ id }) => id === node)?.status && 'ok';
   const partitions = groups.filter(({ id }) => id !== METADATA_GROUP);
-  const refusing = partitions.filter(
-    ({ members }) =>
-      members.some((node) => low.includes(node)) && 2 * members.filter(hasSpace).length <= members.length,
-  );
+  const refusing = partitions.filter(({ id, members }) => refusesGrowth(id, members.map(diskOf)));
   const effect =
     refusing.length === 0
       ? 'writes continue on the other nodes'

@@ -7,6 +7,7 @@ import type { BackupKind, Difference, TokenReport } from '@kvorum/client';
 import { checkBackup, warningOf } from '@kvorum/client/internal';
 import { writeNewFile } from '@kvorum/client/new-file';
 import { KvorumError, nodeName } from '@kvorum/common';
+import { SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
 import { tokenCounts, tokenNotices } from '../access/token-report.ts';
 import { counted } from '../cluster/change-text.ts';
 import type { Given } from '../command-arguments.ts';
@@ -22,7 +23,6 @@ import type { Report } from '../report.ts';
 import { ok } from '../report.ts';
 import { bytesToJson, showBytes } from '../show-bytes.ts';
 import { isSpecialFile, writeSpecialFile } from '../special-file.ts';
-import { TextLines, UnsupportedEncoding } from '../text-lines.ts';
 import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
 
@@ -230,9 +230,7 @@ async function verifyReplicas({
 /** Every backup has control characters in its first block. */
 function isText(start: Uint8Array): boolean {
   try {
-    const lines = new TextLines(SAMPLE_BYTES);
-    const text = [...lines.push(start.subarray(0, SAMPLE_BYTES)), ...lines.end()].map((line) => line.text).join('');
-    return /^[\P{Cc}\t]+$/u.test(text);
+    return /^[\P{Cc}\t\r\n]+$/u.test(new SavedTextDecoder().decode(start.subarray(0, SAMPLE_BYTES), true));
   } catch (error) {
     if (error instanceof UnsupportedEncoding) return false;
     throw error;

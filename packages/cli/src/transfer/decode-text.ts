@@ -1,45 +1,39 @@
-/**
- * Decodes UTF-8 or UTF-16 as a stream. Unlike TextLines it keeps line endings, which a CSV value may contain, and allows lines of any length.
- *
- * Invariant: the text does not depend on where the chunks end, and no piece ends inside a character.
- */
-import { isUtf8 } from 'node:buffer';
+/** Decodes a file to import, and names the cause if it is no text. Line endings stay, because a CSV value may contain them. */
 import { constants, gunzipSync } from 'node:zlib';
 import { fileKindOf } from '@kvorum/client/internal';
-import type { Encoding } from '../text-lines.ts';
-import { encodingOf, UnsupportedEncoding } from '../text-lines.ts';
+import type { Encoding } from '@kvorum/common/internal';
+import { encodingOf, malformedAt, SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
 import { BadInput } from './entry.ts';
 
-const SIGNATURE_BYTES = 32;
 const SAMPLE_BYTES = 1024;
 
 const BACKUP_SIGNATURE = /^.{10}kvorum backup/s;
 
 /** Drops a byte order mark. Throws a BadInput. */
 export async function* decodeText(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void, undefined> {
-  let rest: Buffer = Buffer.alloc(0);
-  let encoding: Encoding | undefined;
+  const decoder = new SavedTextDecoder((start) => detectEncoding(Buffer.from(start)), SAMPLE_BYTES);
   let line = 1;
   let afterCr = false;
-  const take = (isLast: boolean): string => {
-    const isFirst = encoding === undefined;
-    encoding ??= detectEncoding(rest);
-    const length = isLast ? rest.length : wholeLength(rest, encoding);
-    const { text, isValid } = decodeValid(rest.subarray(0, length), encoding);
-    if (!isValid && encoding === 'UTF-8' && rest.includes(0))
-      throw new BadInput(undefined, 'it is binary data; import reads JSON, CSV and TSV');
-    rest = rest.subarray(length);
-    line += countLineEnds(text) - Number(afterCr && text.startsWith('\n'));
+  const take = (chunk: Uint8Array, isLast: boolean): string => {
+    const text = decoder.decode(chunk, isLast);
+    const malformed = malformedAt(text);
+    line +=
+      countLineEnds(malformed === -1 ? text : text.slice(0, malformed)) - Number(afterCr && text.startsWith('\n'));
     if (text !== '') afterCr = text.endsWith('\r');
-    if (isValid) return isFirst ? text.replace(/^\ufeff+/, '') : text;
-    const remedy = 'save the file as UTF-8, or convert it: iconv -f WINDOWS-1252 -t UTF-8';
-    throw new BadInput(line, `the text is not ${encoding}; ${encoding === 'UTF-8' ? remedy : 'it may be truncated'}`);
+    if (malformed === -1) return text;
+    if (decoder.encoding !== 'UTF-8')
+      throw new BadInput(line, `the text is not ${decoder.encoding}; it may be truncated`);
+    if (text.includes('\0')) throw new BadInput(undefined, 'it is binary data; import reads JSON, CSV and TSV');
+    throw new BadInput(
+      line,
+      'the text is not UTF-8; save the file as UTF-8, or convert it: iconv -f WINDOWS-1252 -t UTF-8',
+    );
   };
   for await (const chunk of chunks) {
-    rest = Buffer.concat([rest, chunk]);
-    if (encoding !== undefined || rest.length >= SAMPLE_BYTES) yield take(false);
+    const text = take(chunk, false);
+    if (text !== '') yield text;
   }
-  yield take(true);
+  yield take(new Uint8Array(0), true);
 }
 
 /** Counts LF, CRLF and CR. */
@@ -51,7 +45,7 @@ export function countLineEnds(text: string): number {
 }
 
 function detectEncoding(start: Buffer): Encoding {
-  const signature = start.toString('hex', 0, SIGNATURE_BYTES);
+  const signature = start.toString('hex', 0, 3);
   const problem = binaryProblem(start.subarray(0, SAMPLE_BYTES));
   if (problem !== undefined) throw new BadInput(undefined, `it is ${problem}`);
   try {
@@ -90,30 +84,4 @@ function unmarkedUtf16(start: Buffer): Encoding | undefined {
   const isTable = (text: string): boolean => /[\r\n]/.test(text) && /[,;|\t]/.test(text);
   if (isTable(sample.toString('utf16le'))) return 'UTF-16LE';
   return isTable(sample.swap16().toString('utf16le')) ? 'UTF-16BE' : undefined;
-}
-
-/** The length without a last character that may continue in the next chunk. */
-function wholeLength(bytes: Buffer, encoding: Encoding): number {
-  if (encoding === 'UTF-8') {
-    for (let at = bytes.length - 1; at >= Math.max(0, bytes.length - 3); at -= 1)
-      if ((bytes[at] as number) >= 0xc0) return at;
-    return bytes.length;
-  }
-  const even = bytes.length - (bytes.length % 2);
-  const high = bytes[encoding === 'UTF-16LE' ? even - 1 : even - 2] ?? 0;
-  return high >= 0xd8 && high <= 0xdb ? even - 2 : even;
-}
-
-/** If the bytes are invalid, `text` ends within the first invalid line. */
-function decodeValid(bytes: Buffer, encoding: Encoding): { readonly text: string; readonly isValid: boolean } {
-  if (encoding === 'UTF-8') {
-    if (isUtf8(bytes)) return { text: bytes.toString(), isValid: true };
-    const lines = bytes.toString('latin1').split(/(?<=[\r\n])/);
-    const invalid = lines.findIndex((line) => !isUtf8(Buffer.from(line, 'latin1')));
-    return { text: lines.slice(0, invalid).join(''), isValid: false };
-  }
-  const even = bytes.subarray(0, bytes.length - (bytes.length % 2));
-  const text = (encoding === 'UTF-16BE' ? even.swap16() : even).toString('utf16le');
-  const lone = text.search(/\p{Surrogate}/u);
-  return lone === -1 ? { text, isValid: even.length === bytes.length } : { text: text.slice(0, lone), isValid: false };
 }

@@ -1,8 +1,6 @@
-/**
- * Reads a small text file or pipe as editors and shells save it: UTF-8 or UTF-16, with or without a byte order mark, with any
- * line ending.
- */
+/** Reads a small configuration file or pipe. */
 import { closeSync, openSync, readSync } from 'node:fs';
+import { malformedAt, SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
 import { ConfigError } from './setting.ts';
 
 const FILE_BYTES_MAX = 256 * 1024;
@@ -13,21 +11,13 @@ export function readText(file: string): string {
   if (bytes.length > FILE_BYTES_MAX) {
     throw new ConfigError(`${file} is larger than ${FILE_BYTES_MAX / 1024} KiB; is it the right file?`);
   }
-  const text = decode(bytes);
-  // UTF-32 decodes as UTF-16 with NUL characters.
-  if (text === undefined || text.includes('\0')) throw new ConfigError(`${file} is not UTF-8 text; save it as UTF-8`);
-  return text.replaceAll(/\r\n?/g, '\n');
-}
-
-/** Without a byte order mark, the zero byte of the first character reveals UTF-16. */
-function decode(bytes: Buffer): string | undefined {
-  const start = bytes.toString('hex', 0, 2);
-  const utf16 = /^(?:fffe|..00)/.test(start) ? 'utf-16le' : /^(?:feff|00)/.test(start) ? 'utf-16be' : undefined;
   try {
-    return new TextDecoder(utf16 ?? 'utf-8', { fatal: true }).decode(bytes);
-  } catch {
-    return undefined;
+    const text = new SavedTextDecoder().decode(bytes, true);
+    if (malformedAt(text) === -1 && !text.includes('\0')) return text.replaceAll(/\r\n?/g, '\n');
+  } catch (error) {
+    if (!(error instanceof UnsupportedEncoding)) throw error;
   }
+  throw new ConfigError(`${file} is not UTF-8 text; save it as UTF-8`);
 }
 
 /** A pipe or a device has no size to check beforehand. */

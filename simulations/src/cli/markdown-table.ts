@@ -1,0 +1,12 @@
+import type { Alignment } from '@kvorum/common/internal';
+import { textTable } from '@kvorum/common/internal';
+
+/** A table in the form that Prettier leaves alone. The first row is the head. */
+export function markdownTable(rows: readonly (readonly string[])[], alignments: readonly Alignment[]): string[] {
+  const rule = alignments.map((alignment, column) => {
+    const width = Math.max(3, ...rows.map((row) => row[column]?.length ?? 0));
+    return (alignment === 'right' ? ':' : '').padStart(width, '-');
+  });
+  const closed = rows.toSpliced(1, 0, rule).map((row) => [...rule.map((_, column) => row[column] ?? ''), '']);
+  return textTable(closed, alignments, { gap: ' | ' }).map((line) => `| ${line}`);
+}
