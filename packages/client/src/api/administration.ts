@@ -28,9 +28,11 @@ import { countKeys } from './range-reads.ts';
 import { fenceForRestore } from './restore-fence.ts';
 import type { RestoreTarget } from './restore.ts';
 import { restoreInto, verifyBackup } from './restore.ts';
-import { warnOfUnknownOptions } from './unknown-options.ts';
+import { known, refuseRiskyOptions, warnOfUnknownOptions } from './unknown-options.ts';
 import type { Verification } from './verify.ts';
 import { verifyGroups } from './verify.ts';
+
+const RESTORE_OPTIONS = { ...known.progress, tokens: true, onTokens: true, onKind: true } as const;
 
 const doNothing = (): void => undefined;
 
@@ -39,11 +41,11 @@ export function clusterCalls(context: ClientContext): Client['cluster'] {
     ...clusterChanges((options) => clusterContext(context, options)),
     ...historyAdministration(context),
     enforceSecurity: async (options = {}) => {
-      warnOfUnknownOptions.enforceSecurity(options);
+      refuseRiskyOptions('cluster.enforceSecurity', options, known.wait);
       return enforceSecurity(await clusterContext(context, options));
     },
     finalize: async (options = {}) => {
-      warnOfUnknownOptions.finalize(options);
+      refuseRiskyOptions('cluster.finalize', options, known.call);
       return finalizeUpgrade(await clusterContext(context, options));
     },
   };
@@ -60,7 +62,7 @@ export async function* backUp(
   context: ClientContext,
   options: TakeBackupOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  warnOfUnknownOptions.backup(options);
+  warnOfUnknownOptions('backup', options, { ...RESTORE_OPTIONS, snapshot: true });
   const wantsTokens = checkFlag('tokens', options.tokens, true);
   const needsSnapshot = options.snapshot === undefined ? undefined : checkFlag('snapshot', options.snapshot, true);
   const layout = context.core.layout ?? (await context.ready(options));
@@ -78,7 +80,7 @@ export async function restore(
   read: () => AsyncIterable<Uint8Array>,
   options: BackupTokenOptions,
 ): Promise<number> {
-  warnOfUnknownOptions.restore(options);
+  refuseRiskyOptions('restore', options, RESTORE_OPTIONS);
   const { core } = context;
   const wantsTokens = checkFlag('tokens', options.tokens, true);
   const settings = backupSettings(context, options);
@@ -120,7 +122,7 @@ function reportTokens(report: TokenReport | undefined, { onTokens }: BackupToken
 }
 
 export async function verify(context: ClientContext, options: BackupOptions): Promise<Verification> {
-  warnOfUnknownOptions.verify(options);
+  warnOfUnknownOptions('verify', options, known.progress);
   const { groups } = context.core.layout ?? (await context.ready(options));
   const ofKeys = groups.filter(({ id }) => id !== METADATA_GROUP);
   return verifyGroups(context.core, ofKeys, backupSettings(context, options));
@@ -138,7 +140,7 @@ function backupSettings(context: ClientContext, options: BackupOptions) {
 }
 
 export async function inspect(context: ClientContext, address: Address, options: CallOptions): Promise<NodeStatus> {
-  warnOfUnknownOptions.inspect(options);
+  warnOfUnknownOptions('inspect', options, known.call);
   const { core, connections } = context;
   const request = asking(core, address, { type: 'status' }, context.timeoutOf(options));
   const { answer } = await toPromise(request, options.signal, 'the status request');

@@ -235,3 +235,8 @@ export function counterDelta(delta: number | bigint, what = 'delta'): bigint {
   }
   return exact;
 }
+
+export function checkInteger(name: string, value: unknown, min: number, max: number): number {
+  if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value;
+  throw new KvorumError('bad-request', `${name} must be an integer from ${min} to ${max}; got ${describe(value)}`);
+}

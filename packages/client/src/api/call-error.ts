@@ -7,7 +7,6 @@
 import { isUtf8 } from 'node:buffer';
 import { defaultLimits, KvorumError } from '@kvorum/common';
 import { backgroundClock } from '../adapters/system-clock.ts';
-import { InvalidValueError } from './buckets/invalid-value-error.ts';
 import { hideTokens } from './secret.ts';
 
 const SHOWN_KEY_LENGTH_MAX = 100;
@@ -42,8 +41,9 @@ export function keepingErrors<Callback>(callback: Callback): Callback {
 /** Returns the error to throw to the caller. Without `key`, it keeps the key of the step that failed. */
 export function callError(error: unknown, operation: string, key?: unknown): unknown {
   if (!(error instanceof KvorumError) || thrownByApplication.has(error)) return error;
-  if (error instanceof InvalidValueError) return withCallerStack(Object.assign(error, { operation }), error.stack);
-  if (error.constructor !== KvorumError) return error;
+  // A copy would lose the fields of a subclass.
+  if (error.constructor !== KvorumError)
+    return error.code === 'invalid-value' ? withCallerStack(Object.assign(error, { operation }), error.stack) : error;
   const { code, detail, cause, outcome } = error;
   const named = boundedKey(key ?? error.key);
   const call = named === undefined ? operation : `${operation} ${quote(named)}`;

@@ -7,8 +7,8 @@
 import type { CancelTimer, Clock } from '@kvorum/common';
 import { clientClosed } from '../core/procedures/errors.ts';
 import { callError, rejectInCaller } from './call-error.ts';
-import type { RunningBody } from './locks/nested-runs.ts';
-import { enclosingBodies } from './locks/nested-runs.ts';
+import type { RunningBody } from './nested-runs.ts';
+import { enclosingBodies } from './nested-runs.ts';
 
 /**
  * How a call relates to `close`. `finite`: refused afterwards, and awaited. `waiting`: may wait indefinitely, so it is not awaited.

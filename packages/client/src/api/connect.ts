@@ -11,11 +11,12 @@ import type { CallOptions, Client, ConnectOptions, Servers } from './client.ts';
 import { ClientContext } from './context.ts';
 import { resolveCredentials } from './credentials.ts';
 import { NetworkClient } from './network-client.ts';
+import { connectRisk } from './risky-options.ts';
 import { parseToken } from './session-token.ts';
 import type { TransactionParts } from './transactions/transaction-parts.ts';
 import type { OpenTransport } from './transport.ts';
 import { dialerTransport, webSocketTransport } from './transport.ts';
-import { isRecord, warnOfUnknownOptions } from './unknown-options.ts';
+import { isRecord, refuseRiskyOptions } from './unknown-options.ts';
 
 /** Connects to the cluster at an address, a URL, or a list of them. */
 export function connect(servers: Servers, options?: Omit<ConnectOptions, 'servers'>): Promise<Client>;
@@ -90,11 +91,24 @@ export function accessTokenOf(client: Client): string | undefined {
   return (client as NetworkClient).accessToken();
 }
 
+const CONNECT_OPTIONS = {
+  servers: true,
+  timeoutMs: true,
+  localPort: true,
+  giveUpRefusedMs: true,
+  signal: true,
+  after: true,
+  tls: true,
+  token: true,
+  tokenFile: true,
+} as const;
+
 function optionsOf(method: 'connect' | 'createClient', args: readonly unknown[]): ConnectOptions {
   // `list.map(connect)` also passes an index and the list.
   const isMapped = typeof args[1] === 'number' && Array.isArray(args[2]);
   const [first, second, third] = isMapped ? [args[0]] : args;
-  const check = warnOfUnknownOptions[method];
+  const check = (options: unknown, extra: unknown): void =>
+    refuseRiskyOptions(method, options as ConnectOptions, CONNECT_OPTIONS, extra, connectRisk);
   if (isRecord(first)) {
     check(first, second);
     return first;

@@ -32,7 +32,7 @@ import { Connections } from './connections.ts';
 import type { CallOptions, GetOptions, ServedBy } from './key-value.ts';
 import type { Convert } from './results.ts';
 import { servedBy } from './results.ts';
-import { Turns } from './transactions/turns.ts';
+import { Turns } from './turns.ts';
 import type { OpenTransport } from './transport.ts';
 
 export interface ContextOptions {

@@ -14,11 +14,11 @@ import { describe, keyBytes } from './arguments.ts';
 import type { BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup.ts';
 import type { FormatOptions } from './buckets/bucket-format.ts';
 import type { Bucket } from './buckets/buckets.ts';
-import { ClientBucket } from './buckets/client-bucket.ts';
 import { keepingErrors, rejectInCaller } from './call-error.ts';
 import type { Boundary } from './calls.ts';
 import { withinCall } from './calls.ts';
 import { catchUp } from './catch-up.ts';
+import { ClientBucket } from './client-bucket.ts';
 import type { Client, CloseOptions } from './client.ts';
 import type { ClientContext } from './context.ts';
 import type { HistoryEntry, HistoryOptions, RevertOptions, RevertResult } from './history/history.ts';
@@ -54,6 +54,7 @@ import { publicAtomic, publicBucket, publicLock, publicMethods } from './public-
 import { countKeys, scanKeys, scanValues } from './range-reads.ts';
 import type { Convert } from './results.ts';
 import { addResult, casResult, deleteResult, getResult, putResult } from './results.ts';
+import { deleteRisk } from './risky-options.ts';
 import { formatToken } from './session-token.ts';
 import { getSnapshot, wantsSnapshot } from './snapshot-reads.ts';
 import { statusEvents } from './status-events.ts';
@@ -62,7 +63,13 @@ import { runTransaction } from './transactions/run-transaction.ts';
 import { TransactionParts } from './transactions/transaction-parts.ts';
 import type { Atomic, Transaction, TransactionOptions } from './transactions/transactions.ts';
 import { UpdateQueue } from './transactions/update-queue.ts';
-import { refuseExtra, refuseUnknownOptions, warnOfUnknownOptions } from './unknown-options.ts';
+import {
+  known,
+  refuseExtra,
+  refuseRiskyOptions,
+  refuseUnknownOptions,
+  warnOfUnknownOptions,
+} from './unknown-options.ts';
 import type { Verification } from './verify.ts';
 import { openMirror } from './watch/open-mirror.ts';
 import { OpenWatch } from './watch/open-watch.ts';
@@ -83,6 +90,8 @@ import {
 import type { DeletePrefixOptions, DeletePrefixResult } from './writes/prefix-deletion.ts';
 
 const NO_OPTIONS = {};
+const WRITE_OPTIONS = { ...known.write, ...known.internal };
+const LOCK_OPTIONS = { ttlMs: true, label: true } as const;
 
 export class NetworkClient implements Client {
   readonly cluster: Client['cluster'];
@@ -114,13 +123,13 @@ export class NetworkClient implements Client {
   // ---- reads ----
 
   get(key: Bytes, options: GetOptions = NO_OPTIONS): Promise<GetResult | undefined> {
-    warnOfUnknownOptions.get(options);
+    warnOfUnknownOptions('get', options, known.get);
     return this.#call('get', key, () => ({ type: 'get', key: keyBytes(key) }), options, getResult);
   }
 
   getMany(keys: readonly Bytes[], options: GetManyOptions = {}): Promise<(GetResult | undefined)[]> {
     return this.#boundary.run('getMany', undefined, () => {
-      warnOfUnknownOptions.getMany(options);
+      warnOfUnknownOptions('getMany', options, known.getMany);
       const isList: boolean = Array.isArray(keys);
       if (!isList) throw new KvorumError('bad-request', 'getMany takes an array of keys');
       if (wantsSnapshot(options)) return getSnapshot(this.#context, keys, options);
@@ -175,27 +184,27 @@ export class NetworkClient implements Client {
 
   touch(key: Bytes, ttlMs: number, options: GuardOptions = {}, extra?: unknown): Promise<TouchResult> {
     return this.#boundary.run('touch', key, async () => {
-      refuseUnknownOptions.touch(options, extra);
+      refuseUnknownOptions('touch', options, known.repeatable, extra);
       return touch(this.#context, key, ttlMs, options);
     });
   }
 
   persist(key: Bytes, options: GuardOptions = {}, extra?: unknown): Promise<TouchResult> {
     return this.#boundary.run('persist', key, async () => {
-      refuseUnknownOptions.persist(options, extra);
+      refuseUnknownOptions('persist', options, known.repeatable, extra);
       return persist(this.#context, key, options);
     });
   }
 
   ttl(key: Bytes, options: CallOptions = {}): Promise<TtlResult | undefined> {
     return this.#boundary.run('ttl', key, () => {
-      refuseUnknownOptions.ttl(options);
+      refuseUnknownOptions('ttl', options, known.call);
       return readTtl(this.#context, key, options);
     });
   }
 
   atomic(options?: unknown): Atomic {
-    refuseUnknownOptions.atomic(options);
+    refuseUnknownOptions('atomic', options, {});
     return publicAtomic(this.#boundary, new AtomicBuilder(this.#context));
   }
 
@@ -207,13 +216,13 @@ export class NetworkClient implements Client {
     // A bucket's `update` has its own body, whose errors are not the application's.
     const given = this.#boundary === withinCall ? body : keepingErrors(body);
     return this.#boundary.run('transaction', undefined, () => {
-      refuseUnknownOptions.transaction(options, extra);
+      refuseUnknownOptions('transaction', options, known.transaction, extra);
       return runTransaction(this.#context, given, options);
     });
   }
 
   bucket<Output, Input>(name: string, options: FormatOptions<Output> = {}, extra?: unknown): Bucket<Output, Input> {
-    refuseUnknownOptions.bucket(options, extra);
+    refuseUnknownOptions('bucket', options, { codec: true, schema: true, ttlMs: true, onInvalid: true }, extra);
     this.#inner ??= new NetworkClient(this.#context, withinCall, this.#leaseContext);
     return publicBucket<Output, Input>(
       this.#boundary,
@@ -242,7 +251,10 @@ export class NetworkClient implements Client {
     convert: Convert<Result>,
   ): Promise<Result> {
     try {
-      if (options !== NO_OPTIONS || extra !== undefined) warnOfUnknownOptions[method](options, extra);
+      if (options !== NO_OPTIONS || extra !== undefined) {
+        if (method === 'delete') refuseRiskyOptions<GuardOptions>(method, options, known.repeatable, extra, deleteRisk);
+        else refuseRiskyOptions(method, options, WRITE_OPTIONS, extra);
+      }
     } catch (error) {
       return rejectInCaller(error, method, key);
     }
@@ -266,13 +278,13 @@ export class NetworkClient implements Client {
   // ---- coordination ----
 
   watch(options: WatchOptions): Watch {
-    refuseUnknownOptions.watch(options);
+    refuseUnknownOptions('watch', options, { key: true, prefix: true, from: true, start: true, signal: true });
     return new OpenWatch(this.#context, options);
   }
 
   mirror(prefix: Bytes, options: MirrorOptions = {}): Promise<Mirror> {
     const start = (): Promise<Mirror> => {
-      refuseUnknownOptions.mirror(options);
+      refuseUnknownOptions('mirror', options, known.wait);
       return openMirror(this.#context, prefix, options);
     };
     return this.#boundary.run('mirror', prefix, start, 'waiting');
@@ -280,7 +292,7 @@ export class NetworkClient implements Client {
 
   waitFor(...[key, predicate, options = {}]: Parameters<Watching['waitFor']>): ReturnType<Watching['waitFor']> {
     const start = (): ReturnType<Watching['waitFor']> => {
-      refuseUnknownOptions.waitFor(options);
+      refuseUnknownOptions('waitFor', options, known.wait);
       return waitFor(this.#context, key, keepingErrors(predicate), options);
     };
     return this.#boundary.run('waitFor', key, start, 'waiting');
@@ -294,17 +306,17 @@ export class NetworkClient implements Client {
   }
 
   mutex(name: Bytes, options?: LockOptions, extra?: unknown): Lock {
-    refuseUnknownOptions.mutex(options, extra);
+    refuseUnknownOptions('mutex', options, LOCK_OPTIONS, extra);
     return publicLock(this.#boundary, 'mutex', name, createLock(this.#leaseContext, name, 1, options));
   }
 
   semaphore(name: Bytes, permits: number, options?: LockOptions, extra?: unknown): Lock {
-    refuseUnknownOptions.semaphore(options, extra);
+    refuseUnknownOptions('semaphore', options, LOCK_OPTIONS, extra);
     return publicLock(this.#boundary, 'semaphore', name, createLock(this.#leaseContext, name, permits, options));
   }
 
   election(name: Bytes, options?: LockOptions, extra?: unknown): Election {
-    refuseUnknownOptions.election(options, extra);
+    refuseUnknownOptions('election', options, LOCK_OPTIONS, extra);
     return publicLock(this.#boundary, 'election', name, createElection(this.#leaseContext, name, options));
   }
 
@@ -371,14 +383,14 @@ export class NetworkClient implements Client {
   }
 
   ready(options: CallOptions = {}): Promise<Layout> {
-    warnOfUnknownOptions.ready(options);
+    warnOfUnknownOptions('ready', options, known.call);
     return this.#boundary.run('ready', undefined, () => this.#context.ready(options), 'waiting');
   }
 
   close(options?: CloseOptions): Promise<void> {
     // As an event listener, this method receives arguments that are no options.
     const { timeoutMs, force } = options ?? {};
-    warnOfUnknownOptions.close(options);
+    warnOfUnknownOptions('close', options, { timeoutMs: true, force: true });
     if (timeoutMs === undefined || (typeof timeoutMs === 'number' && timeoutMs >= 0))
       return this.#context.close(timeoutMs, force === true);
     const message = `timeoutMs must be a number from 0 on; got ${describe(timeoutMs)}`;

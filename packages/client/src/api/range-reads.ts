@@ -12,13 +12,13 @@ import { unexpected, withKeyText, withText } from './results.ts';
 import type { AskForPage, Scanned } from './scan.ts';
 import { countGroups, scanGroups } from './scan.ts';
 import { runReads, wantsSnapshot } from './snapshot-reads.ts';
-import { warnOfUnknownOptions } from './unknown-options.ts';
+import { known, warnOfUnknownOptions } from './unknown-options.ts';
 
 export async function* scanValues(
   context: ClientContext,
   options: ScanOptions,
 ): AsyncGenerator<ScanResult, void, undefined> {
-  warnOfUnknownOptions.scan(options);
+  warnOfUnknownOptions('scan', options, known.scan);
   for await (const { key, version, value, served, expiresInMs, lease } of scan(context, options, 'values')) {
     if (value === undefined) throw unexpected({ type: 'page without values' });
     const entry = { key: new Uint8Array(key), value: new Uint8Array(value), version, served };
@@ -31,13 +31,13 @@ export async function* scanKeys(
   context: ClientContext,
   options: ScanOptions,
 ): AsyncGenerator<KeyResult, void, undefined> {
-  warnOfUnknownOptions.keys(options);
+  warnOfUnknownOptions('keys', options, known.scan);
   for await (const { key, version, served } of scan(context, options, 'keys'))
     yield withKeyText({ key: new Uint8Array(key), version, served });
 }
 
 export async function countKeys(context: ClientContext, options: RangeOptions): Promise<number> {
-  warnOfUnknownOptions.count(options);
+  warnOfUnknownOptions('count', options, known.range);
   const wanted = { range: keyRange(options), reverse: false, limit: Infinity };
   const { groups, ask, snapshot } = await sourceOf(context, options);
   try {

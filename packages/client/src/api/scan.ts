@@ -4,7 +4,7 @@
  */
 import type { GroupId, KeyRange, Page, PageEntry, ScanDetail, ScanQuery } from '@kvorum/common';
 import { bytesToMapKey, PAGE_KEYS_MAX } from '@kvorum/common';
-import type { ServedBy } from './client.ts';
+import type { ServedBy } from './key-value.ts';
 import { timeSlice } from './time-slices.ts';
 
 export interface PartOfRange {

@@ -8,9 +8,9 @@ import { run } from '../core/procedures/steps.ts';
 import { checkLevel, checkSignal, describe, keyBytes } from './arguments.ts';
 import { toPromise } from './bridge.ts';
 import type { ClientContext } from './context.ts';
+import { requireLog } from './current-layout.ts';
 import type { Bytes, CallOptions, GetManyOptions, GetResult } from './key-value.ts';
 import { getResult } from './results.ts';
-import { requireLog } from './transactions/current-layout.ts';
 
 /** Throws if the option is no boolean, or comes with a weaker level. */
 export function wantsSnapshot(options: GetManyOptions | null): boolean {

@@ -5,81 +5,43 @@
  */
 import { KvorumError } from '@kvorum/common';
 import { describe } from './arguments.ts';
-import type { BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup.ts';
-import type { SchemaBucketOptions, UpdateOptions } from './buckets/buckets.ts';
-import type { CloseOptions, ConnectOptions } from './client.ts';
-import type { ChangeOptions, ClusterOptions } from './cluster/cluster.ts';
-import type { HistoryChange, HistoryOptions, RevertOptions } from './history/history.ts';
-import type { LeaseOptions, RequestOptions } from './leases/leases.ts';
-import type { BreakLockOptions, ListLocksOptions } from './locks/lock-directory.ts';
-import type { LockOptions } from './locks/locks.ts';
 import type { Risk } from './risky-options.ts';
-import { connectRisk, deleteRisk, writeRisk } from './risky-options.ts';
-import type { WaitForOptions, WatchOptions } from './watch/watch.ts';
-import type {
-  CallOptions,
-  ExpiryOptions,
-  GetManyOptions,
-  GetOptions,
-  GuardOptions,
-  RangeOptions,
-  ScanOptions,
-  WriteOptions,
-} from './key-value.ts';
-import type { CounterOptions, TransactionOptions } from './transactions/transactions.ts';
-import type { DeletePrefixOptions } from './writes/prefix-deletion.ts';
+import { writeRisk } from './risky-options.ts';
 
 /** Options of the HTTP API and the command line. Some calls accept them, and no message lists them. */
 const internal = { idempotency: true, isFirstAttempt: true } as const;
 
-/** An option that is added to an interface does not compile without its entry. */
-type Names<Options> = Readonly<Record<Exclude<keyof Options, keyof typeof internal>, true>>;
+/** The names that a call accepts, in the order of its messages. A call does not compile if its options have a name without an entry. */
+type Names<Options> = NoInfer<{
+  readonly [
+    Name in Exclude<keyof Options, keyof typeof internal> as Options[Name] extends undefined ? never : Name
+  ]: true;
+}>;
 
-const call: Names<CallOptions> = { signal: true, timeoutMs: true, onServed: true };
-const get: Names<GetOptions> = { level: true, fallback: true, ...call };
-const getMany: Names<GetManyOptions> = { snapshot: true, ...get };
-const range: Names<RangeOptions> = { prefix: true, from: true, to: true, snapshot: true, ...get };
-const scan: Names<ScanOptions> = { ...range, reverse: true, limit: true, cursor: true };
-const guarded: Names<GuardOptions> = { guard: true, idempotencyKey: true, ...call };
-const expiry: Names<ExpiryOptions> = { ttlMs: true, keepTtl: true, lease: true };
-const write: Names<WriteOptions> = { ...expiry, ...guarded };
-const counter: Names<Omit<CounterOptions, 'guard'>> = { min: true, max: true, ...expiry };
-const transaction: Names<TransactionOptions> = { attempts: true, guard: true, ...call };
-const update: Names<UpdateOptions> = { ...expiry, ...transaction };
-const deletePrefix: Names<DeletePrefixOptions> = { all: true, onProgress: true, ...call };
-const bucket: Names<SchemaBucketOptions<unknown, unknown>> = {
-  codec: true,
-  schema: true,
-  ttlMs: true,
-  onInvalid: true,
-};
-const verify: Names<BackupOptions> = { signal: true, timeoutMs: true, onProgress: true };
-const restore: Names<BackupTokenOptions> = { ...verify, tokens: true, onTokens: true, onKind: true };
-const backup: Names<TakeBackupOptions> = { ...restore, snapshot: true };
-const cluster: Names<ClusterOptions> = { signal: true, timeoutMs: true };
-const change: Names<ChangeOptions> = { ...cluster, onProgress: true };
-const watch: Names<WatchOptions> = { key: true, prefix: true, from: true, start: true, signal: true };
-const wait: Names<WaitForOptions> = { signal: true, timeoutMs: true };
-const request: Names<RequestOptions> = { signal: true, timeoutMs: true };
-const lease: Names<LeaseOptions> = { ...request, ttlMs: true, renew: true };
-const lock: Names<LockOptions> = { ttlMs: true, label: true };
-const listLocks: Names<ListLocksOptions> = { prefix: true, limit: true, cursor: true, ...request };
-const breakLock: Names<BreakLockOptions> = { token: true, ...request };
-const history: Names<HistoryOptions> = { key: true, prefix: true, since: true, limit: true, cursor: true, ...call };
-const revert: Names<RevertOptions> = { expectedVersion: true, idempotencyKey: true, ...call };
-const historyChange: Names<HistoryChange> = { enabled: true, ageMs: true, bytes: true, keepPrevious: true };
-const close: Names<CloseOptions> = { timeoutMs: true, force: true };
-const connect: Names<ConnectOptions> = {
-  servers: true,
-  timeoutMs: true,
-  localPort: true,
-  giveUpRefusedMs: true,
-  signal: true,
-  after: true,
-  tls: true,
-  token: true,
-  tokenFile: true,
-};
+const wait = { signal: true, timeoutMs: true } as const;
+const call = { ...wait, onServed: true } as const;
+const get = { level: true, fallback: true, ...call } as const;
+const range = { prefix: true, from: true, to: true, snapshot: true, ...get } as const;
+const guarded = { guard: true, idempotencyKey: true, ...call } as const;
+const expiry = { ttlMs: true, keepTtl: true, lease: true } as const;
+
+/** The names that several calls share. */
+export const known = {
+  internal,
+  wait,
+  progress: { ...wait, onProgress: true },
+  call,
+  get,
+  getMany: { snapshot: true, ...get },
+  range,
+  scan: { ...range, reverse: true, limit: true, cursor: true },
+  guarded,
+  repeatable: { ...guarded, ...internal },
+  expiry,
+  counter: { min: true, max: true, ...expiry },
+  write: { ...expiry, ...guarded },
+  transaction: { attempts: true, guard: true, ...call },
+} as const;
 
 /** Bounds the warnings of one method, for a program that passes data as options. */
 const WARNINGS_MAX = 20;
@@ -89,64 +51,79 @@ const GUARD_ELSEWHERE =
 
 const NOT_REPEATABLE = '; put, cas, add, delete, touch, persist, revert and atomic().commit() take an idempotency key';
 
-/** `extra` is the argument after the options. */
-export type OptionCheck = (options: unknown, extra?: unknown) => void;
+/** The unknown names that each method has warned of. */
+const warned = new Map<string, Set<string>>();
+
+/** Warns once per process for each unknown name, but throws `bad-request` if `riskOf` finds it unsafe to ignore. */
+export function warnOfUnknownOptions<Options>(
+  method: string,
+  options: Options | null | undefined,
+  names: Names<Options>,
+  riskOf?: Risk,
+): void {
+  if (typeof options !== 'object') return;
+  const given = options as Record<string, unknown>;
+  for (const name in given) {
+    if (Object.hasOwn(names, name) || given[name] === undefined || hasOwnRefusal(names, name)) continue;
+    const remedy = riskOf?.(name, given);
+    if (remedy !== undefined) throw noSuchOption(method, name, names, `; ${remedy}`);
+    const earlier = warned.get(method) ?? new Set();
+    if (earlier.has(name) || earlier.size === WARNINGS_MAX) continue;
+    warned.set(method, earlier.add(name));
+    process.emitWarning(`${method}() ignores the unknown option "${name}"; ${listOf(names)}`, {
+      type: 'KvorumWarning',
+      code: 'KVORUM_UNKNOWN_OPTION',
+    });
+  }
+}
+
+/** Throws `bad-request` for anything that is unsafe to ignore, and warns of the rest. `extra` is the argument after the options. */
+export function refuseRiskyOptions<Options>(
+  method: string,
+  options: Options | null | undefined,
+  names: Names<Options>,
+  extra?: unknown,
+  riskOf = writeRisk,
+): void {
+  checkShape(method, options, names, extra);
+  warnOfUnknownOptions(method, options, names, riskOf);
+}
+
+/** Throws `bad-request` for an unknown name, and for options that are not an object. `extra` is the argument after the options. */
+export function refuseUnknownOptions<Options>(
+  method: string,
+  options: Options | null | undefined,
+  names: Names<Options>,
+  extra?: unknown,
+): void {
+  checkShape(method, options, names, extra);
+  const given = options as Record<string, unknown> | undefined;
+  for (const name in given) {
+    if (Object.hasOwn(names, name) || (name === 'ttl' && hasOwnRefusal(names, name))) continue;
+    if (name === 'guard' || name === 'lock')
+      throw noSuchOption(method, name, names, 'guard' in names ? '; pass a held lock as guard' : GUARD_ELSEWHERE);
+    if (given[name] !== undefined)
+      throw noSuchOption(method, name, names, name === 'idempotencyKey' ? NOT_REPEATABLE : '');
+  }
+}
+
+function noSuchOption(method: string, name: string, names: object, remedy: string): KvorumError {
+  return new KvorumError('bad-request', `${method}() has no option "${name}"; ${listOf(names)}${remedy}`);
+}
 
 function listOf(names: object): string {
-  return Object.keys(names)
-    .filter((name) => !(name in internal))
-    .join(', ');
-}
-
-/** Warns once per process for each unknown name. With `riskOf`, it throws `bad-request` for anything that is unsafe to ignore. */
-function checkOf(method: string, names: object, riskOf?: Risk): OptionCheck {
-  const known = new Set(Object.keys(names));
-  const list = `its options are ${listOf(names)}`;
-  const warned = new Set<string>();
-  return (options, extra) => {
-    if (riskOf !== undefined) checkShape(method, list, options, extra);
-    if (typeof options !== 'object') return;
-    const given = options as Record<string, unknown>;
-    for (const name in given) {
-      if (known.has(name) || given[name] === undefined || hasOwnRefusal(known, name)) continue;
-      const remedy = riskOf?.(name, given);
-      if (remedy !== undefined)
-        throw new KvorumError('bad-request', `${method}() has no option "${name}"; ${list}; ${remedy}`);
-      if (warned.has(name) || warned.size === WARNINGS_MAX) continue;
-      warned.add(name);
-      process.emitWarning(`${method}() ignores the unknown option "${name}"; ${list}`, {
-        type: 'KvorumWarning',
-        code: 'KVORUM_UNKNOWN_OPTION',
-      });
-    }
-  };
-}
-
-/** Throws `bad-request` for an unknown name, and for options that are not an object. */
-function refusalOf(method: string, names: object): OptionCheck {
-  const known = new Set(Object.keys(names));
-  const list = known.size === 0 ? 'it takes no options' : `its options are ${listOf(names)}`;
-  return (options, extra) => {
-    checkShape(method, list, options, extra);
-    for (const name in options as object | undefined) {
-      if (known.has(name) || (name === 'ttl' && hasOwnRefusal(known, name))) continue;
-      const isGuard = name === 'guard' || name === 'lock';
-      if (!isGuard && (options as Record<string, unknown>)[name] === undefined) continue;
-      const guardRemedy = known.has('guard') ? '; pass a held lock as guard' : GUARD_ELSEWHERE;
-      const remedy = isGuard ? guardRemedy : name === 'idempotencyKey' ? NOT_REPEATABLE : '';
-      throw new KvorumError('bad-request', `${method}() has no option "${name}"; ${list}${remedy}`);
-    }
-  };
+  const listed = Object.keys(names).filter((name) => !(name in internal));
+  return listed.length === 0 ? 'it takes no options' : `its options are ${listed.join(', ')}`;
 }
 
 /** The checks of the TTL and the guard refuse `ttl` and `lock` with better messages. */
-function hasOwnRefusal(known: ReadonlySet<string>, name: string): boolean {
-  return (name === 'ttl' && known.has('ttlMs')) || (name === 'lock' && known.has('guard'));
+function hasOwnRefusal(names: object, name: string): boolean {
+  return (name === 'ttl' && 'ttlMs' in names) || (name === 'lock' && 'guard' in names);
 }
 
-function checkShape(method: string, list: string, options: unknown, extra: unknown): void {
+function checkShape(method: string, options: unknown, names: object, extra: unknown): void {
   if (options !== undefined && !isRecord(options))
-    throw new KvorumError('bad-request', `${method}() got ${describe(options)} as its options; ${list}`);
+    throw new KvorumError('bad-request', `${method}() got ${describe(options)} as its options; ${listOf(names)}`);
   refuseExtra(method, extra);
 }
 
@@ -163,90 +140,3 @@ export function isRecord(value: unknown): value is object {
   const hasFields = /^\[object (?:Object|Module|AbortController)\]$/.test(Object.prototype.toString.call(value));
   return hasFields && !(Symbol.asyncDispose in value);
 }
-
-export const warnOfUnknownOptions = {
-  connect: checkOf('connect', connect, connectRisk),
-  createClient: checkOf('createClient', connect, connectRisk),
-  close: checkOf('close', close),
-  get: checkOf('get', get),
-  getMany: checkOf('getMany', getMany),
-  scan: checkOf('scan', scan),
-  keys: checkOf('keys', scan),
-  count: checkOf('count', range),
-  put: checkOf('put', { ...write, ...internal }, writeRisk),
-  cas: checkOf('cas', { ...write, ...internal }, writeRisk),
-  add: checkOf('add', { ...write, ...internal }, writeRisk),
-  expectation: checkOf('the expectation of cas', { expected: true, expectedVersion: true }, writeRisk),
-  delete: checkOf('delete', { ...guarded, ...internal }, deleteRisk),
-  backup: checkOf('backup', backup),
-  restore: checkOf('restore', restore, writeRisk),
-  verify: checkOf('verify', verify),
-  ready: checkOf('ready', call),
-  inspect: checkOf('inspect', call),
-  finalize: checkOf('cluster.finalize', call, writeRisk),
-  enforceSecurity: checkOf('cluster.enforceSecurity', cluster, writeRisk),
-  createToken: checkOf('tokens.create', cluster, writeRisk),
-  listTokens: checkOf('tokens.list', cluster),
-  revokeToken: checkOf('tokens.revoke', cluster, writeRisk),
-  plan: checkOf('cluster.plan', cluster),
-  change: checkOf('cluster.change', change, writeRisk),
-  changeRequest: checkOf(
-    'the request of cluster.change',
-    { type: true, addresses: true, nodes: true, factor: true },
-    writeRisk,
-  ),
-  progress: checkOf('cluster.progress', cluster),
-  canStop: checkOf('cluster.canStop', cluster),
-  planRecovery: checkOf('cluster.planRecovery', cluster),
-  recover: checkOf('cluster.recover', change, writeRisk),
-};
-
-export const refuseUnknownOptions = {
-  touch: refusalOf('touch', { ...guarded, ...internal }),
-  persist: refusalOf('persist', { ...guarded, ...internal }),
-  ttl: refusalOf('ttl', call),
-  deletePrefix: refusalOf('deletePrefix', deletePrefix),
-  putStep: refusalOf("a transaction's put", expiry),
-  addStep: refusalOf("a transaction's add", counter),
-  commit: refusalOf('commit', { ...guarded, ...internal }),
-  transaction: refusalOf('transaction', transaction),
-  bucket: refusalOf('bucket', bucket),
-  update: refusalOf('update', update),
-  lease: refusalOf('lease', { ...lease, ...internal }),
-  getLease: refusalOf('leases.get', request),
-  listLeases: refusalOf('leases.list', request),
-  renewLease: refusalOf('leases.renew', request),
-  keepLease: refusalOf('leases.keep', request),
-  revokeLease: refusalOf('revoke', request),
-  mutex: refusalOf('mutex', lock),
-  semaphore: refusalOf('semaphore', lock),
-  election: refusalOf('election', lock),
-  acquire: refusalOf('acquire', { ...request, ...internal }),
-  tryAcquire: refusalOf('tryAcquire', { ...request, ...internal }),
-  release: refusalOf('release', request),
-  lockState: refusalOf('state', request),
-  listLocks: refusalOf('locks.list', listLocks),
-  getLock: refusalOf('locks.get', request),
-  breakLock: refusalOf('locks.break', breakLock),
-  history: refusalOf('history', history),
-  revert: refusalOf('revert', { ...revert, ...internal }),
-  historyChange: refusalOf('cluster.setHistory', historyChange),
-  setHistory: refusalOf('cluster.setHistory', cluster),
-  purgeHistory: refusalOf('cluster.purgeHistory', cluster),
-  observe: refusalOf('observe', { signal: true }),
-  watch: refusalOf('watch', watch),
-  mirror: refusalOf('mirror', wait),
-  waitFor: refusalOf('waitFor', wait),
-  atomic: refusalOf('atomic', {}),
-  checkStep: refusalOf("a transaction's check", {}),
-  condition: refusalOf("a transaction's check", { version: true, exists: true, absent: true, value: true }),
-  getStep: refusalOf("a transaction's get", {}),
-  deleteStep: refusalOf("a transaction's delete", {}),
-  bucketGetMany: refusalOf("a bucket's getMany", getMany),
-  bucketGet: refusalOf("a bucket's get", get),
-  bucketScan: refusalOf("a bucket's scan", scan),
-  bucketKeys: refusalOf("a bucket's keys", scan),
-  bucketPut: refusalOf("a bucket's put", write),
-  bucketCas: refusalOf("a bucket's cas", write),
-  bucketDelete: refusalOf("a bucket's delete", guarded),
-};

@@ -3,9 +3,9 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
-/** From the bottom up, as in docs/internals/architecture.md and state.md. */
+/** From the bottom up, as in docs/internals/architecture.md, state.md and client.md. */
 const LAYERS = {
-  core: [
+  'server/src/core': [
     'storage',
     'state',
     'versions',
@@ -25,7 +25,7 @@ const LAYERS = {
     'node.ts',
     'lab',
   ],
-  'core/state': [
+  'server/src/core/state': [
     'key-value',
     'expiry',
     'history',
@@ -37,6 +37,24 @@ const LAYERS = {
     'tables.ts',
     'commands',
     'coordination-machine.ts',
+  ],
+  'client/src/api': [
+    'arguments.ts',
+    'unknown-options.ts',
+    'context.ts',
+    'writes',
+    'watch',
+    'buckets',
+    'transactions',
+    'leases',
+    'locks',
+    'cluster',
+    'access',
+    'history',
+    'client.ts',
+    'client-bucket.ts',
+    'network-client.ts',
+    'connect.ts',
   ],
 };
 
@@ -58,7 +76,7 @@ function importsIn(root: string): Map<string, Set<string>> {
 }
 
 describe.each(Object.entries(LAYERS))('%s', (folder, layers) => {
-  const imports = importsIn(fileURLToPath(new URL(`../../src/${folder}`, import.meta.url)));
+  const imports = importsIn(fileURLToPath(new URL(`../../../${folder}`, import.meta.url)));
 
   /** For each unit that `start` depends on, a shortest chain of imports that leads there. */
   function dependenciesOf(start: string): Map<string, string> {

@@ -10,7 +10,7 @@ import type { ClusterOptions } from '../cluster/cluster.ts';
 import { submitAccess } from '../cluster/submit.ts';
 import type { ClusterContext } from '../cluster/survey.ts';
 import { generateToken, hideTokens } from '../secret.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../unknown-options.ts';
 import type { EnforceResult, TokenRequest, Tokens } from './access.ts';
 import { awaitEnforced, awaitSpread } from './await-spread.ts';
 
@@ -19,7 +19,7 @@ const FIELDS: readonly string[] = ['name', 'role', 'prefixes', 'expiresAtMs'] sa
 export function tokenManagement(contextOf: (options: ClusterOptions) => Promise<ClusterContext>): Tokens {
   return {
     async create(request, options = {}) {
-      warnOfUnknownOptions.createToken(options);
+      refuseRiskyOptions('tokens.create', options, known.wait);
       const grant = checkGrant(request);
       const context = await contextOf(options);
       const { token, hash } = generateToken();
@@ -30,12 +30,12 @@ export function tokenManagement(contextOf: (options: ClusterOptions) => Promise<
     },
 
     async list(options = {}) {
-      warnOfUnknownOptions.listTokens(options);
+      warnOfUnknownOptions('tokens.list', options, known.wait);
       return (await submitAccess(await contextOf(options), { type: 'list' })).tokens;
     },
 
     async revoke(name, options = {}) {
-      warnOfUnknownOptions.revokeToken(options);
+      refuseRiskyOptions('tokens.revoke', options, known.wait);
       checkName(name);
       const context = await contextOf(options);
       // The reply to a revocation cannot tell, because the request may have been retried.

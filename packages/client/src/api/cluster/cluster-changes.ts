@@ -4,7 +4,7 @@
  */
 import type { GroupLayout, NodeId } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP, nodeName } from '@kvorum/common';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../unknown-options.ts';
 import { awaitChange } from './await-change.ts';
 import { canStop } from './can-stop.ts';
 import { describePlan, hasNode } from './change-plan.ts';
@@ -17,13 +17,15 @@ import { submitChange } from './submit.ts';
 import type { ClusterContext, Survey } from './survey.ts';
 import { survey } from './survey.ts';
 
+const REQUEST_FIELDS = { type: true, addresses: true, nodes: true, factor: true } as const;
+
 /** A node counts as lost only after this long without an answer. */
 const LOST_AFTER_MS = 3000;
 
 export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<ClusterContext>): ClusterChanges {
   return {
     async plan(request, options = {}) {
-      warnOfUnknownOptions.plan(options);
+      warnOfUnknownOptions('cluster.plan', options, known.wait);
       const context = await contextOf(options);
       const before = await surveyBeforeChange(context);
       const change = await resolveChange(context, before.layout, request);
@@ -31,8 +33,8 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     },
 
     async change(request, options = {}) {
-      warnOfUnknownOptions.change(options);
-      warnOfUnknownOptions.changeRequest(request);
+      refuseRiskyOptions('cluster.change', options, known.progress);
+      refuseRiskyOptions('the request of cluster.change', request, REQUEST_FIELDS);
       const context = await contextOf(options);
       const before = await surveyBeforeChange(context);
       const change = await resolveChange(context, before.layout, request);
@@ -42,17 +44,17 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     },
 
     async progress(options = {}) {
-      warnOfUnknownOptions.progress(options);
+      warnOfUnknownOptions('cluster.progress', options, known.wait);
       return describeProgress(await survey(await contextOf(options)));
     },
 
     async canStop(node, options = {}) {
-      warnOfUnknownOptions.canStop(options);
+      warnOfUnknownOptions('cluster.canStop', options, known.wait);
       return canStop(await contextOf(options), node);
     },
 
     async planRecovery(options = {}) {
-      warnOfUnknownOptions.planRecovery(options);
+      warnOfUnknownOptions('cluster.planRecovery', options, known.wait);
       const context = await contextOf(options);
       const survivors = await survey(context, LOST_AFTER_MS);
       const plan = requireLoss(survivors);
@@ -62,7 +64,7 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     },
 
     async recover(confirmed, options = {}) {
-      warnOfUnknownOptions.recover(options);
+      refuseRiskyOptions('cluster.recover', options, known.progress);
       const context = await contextOf(options);
       const survivors = await survey(context, LOST_AFTER_MS);
       const plan = requireLoss(survivors);

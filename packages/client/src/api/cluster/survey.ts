@@ -8,7 +8,7 @@ import { formatAddress, isSameAddress, KvorumError, nodeName } from '@kvorum/com
 import type { ClientCore } from '../../core/index.ts';
 import { asking } from '../../core/procedures/requests.ts';
 import { throwIfAborted, toPromise } from '../bridge.ts';
-import type { CallOptions, Client } from '../client.ts';
+import type { CallOptions } from '../key-value.ts';
 import type { NodeStatus } from '../node-status.ts';
 import { parseNodeStatus } from '../node-status.ts';
 import { askAll } from './ask-all.ts';
@@ -53,7 +53,9 @@ interface Surveyor {
   fetchLayout?(address: Address): Promise<void>;
 }
 
-type Inspector = Pick<Client, 'inspect'>;
+interface Inspector {
+  inspect(address: Address, options?: CallOptions): Promise<NodeStatus>;
+}
 
 const STATUS_TIMEOUT_MS = 1000;
 

@@ -3,23 +3,27 @@ import { KvorumError, NO_KEY, operationProblem, defaultLimits } from '@kvorum/co
 import type { HistoryPolicyResult, HistorySetCommand } from '@kvorum/common/internal';
 import { HISTORY_BYTES_MAX, HISTORY_BYTES_MIN } from '@kvorum/common/internal';
 import { withOutcome } from '../../core/procedures/errors.ts';
-import { describe, rangeBytes } from '../arguments.ts';
+import { checkInteger, describe, rangeBytes } from '../arguments.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 import type { ClientContext } from '../context.ts';
-import { checkInteger } from '../leases/lease-arguments.ts';
 import { resultIn, textDecoder, unexpected } from '../results.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
+import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
 
 export function historyAdministration(context: ClientContext): HistoryAdministration {
   return {
     async setHistory(change, options = {}) {
-      refuseUnknownOptions.historyChange(change ?? null);
-      refuseUnknownOptions.setHistory(options);
+      refuseUnknownOptions('cluster.setHistory', change ?? null, {
+        enabled: true,
+        ageMs: true,
+        bytes: true,
+        keepPrevious: true,
+      });
+      refuseUnknownOptions('cluster.setHistory', options, known.wait);
       return sendToAll(context, commandOf(change), options);
     },
     async purgeHistory(options = {}) {
-      refuseUnknownOptions.purgeHistory(options);
+      refuseUnknownOptions('cluster.purgeHistory', options, known.wait);
       return sendToAll(context, { ...commandOf({}), purges: true }, options);
     },
   };

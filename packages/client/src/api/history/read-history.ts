@@ -8,7 +8,7 @@ import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
 import { unexpected, withGetter, withKeyText, withText } from '../results.ts';
 import { timeSlice } from '../time-slices.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
+import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import type { HistoryEntry, HistoryOptions } from './history.ts';
 
 /** Where a group's remaining changes end. */
@@ -69,7 +69,14 @@ export async function* readHistory(
   context: ClientContext,
   options: HistoryOptions,
 ): AsyncGenerator<HistoryEntry, void, undefined> {
-  refuseUnknownOptions.history(options);
+  refuseUnknownOptions('history', options, {
+    key: true,
+    prefix: true,
+    since: true,
+    limit: true,
+    cursor: true,
+    ...known.call,
+  });
   const { key: givenKey, prefix, since, cursor } = options ?? {};
   if ((givenKey === undefined) === (prefix === undefined))
     throw new KvorumError('bad-request', 'history() needs either a key or a prefix, as in history({ key })');

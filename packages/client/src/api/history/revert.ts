@@ -2,13 +2,12 @@
 import type { Version } from '@kvorum/common';
 import { encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
 import { throwAsNotApplied } from '../../core/procedures/errors.ts';
-import { checkVersion, keyBytes } from '../arguments.ts';
+import { checkInteger, checkVersion, keyBytes } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes, CallOptions } from '../key-value.ts';
-import { checkInteger } from '../leases/lease-arguments.ts';
 import { unexpected } from '../results.ts';
 import { AtomicBuilder } from '../transactions/atomic-builder.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
+import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import { idempotencyOf } from '../writes/idempotency-key.ts';
 import type { RevertOptions, RevertResult } from './history.ts';
 import { filterOf, GroupHistory, rangeOfKey } from './read-history.ts';
@@ -21,7 +20,12 @@ export async function revert(
   version: Version,
   options: RevertOptions,
 ): Promise<RevertResult> {
-  refuseUnknownOptions.revert(options);
+  refuseUnknownOptions('revert', options, {
+    expectedVersion: true,
+    idempotencyKey: true,
+    ...known.call,
+    ...known.internal,
+  });
   const { expectedVersion, signal, timeoutMs, onServed } = options;
   const key = keyBytes(givenKey).slice();
   checkInteger('the version', version, 1, Number.MAX_SAFE_INTEGER);

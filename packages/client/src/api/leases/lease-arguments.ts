@@ -1,7 +1,7 @@
 /** Validates the arguments of leases and locks. Stateless. */
 import type { LeaseId } from '@kvorum/common';
 import { KvorumError, LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, parseLeaseId } from '@kvorum/common';
-import { checkSignal, describe } from '../arguments.ts';
+import { checkInteger, checkSignal, describe } from '../arguments.ts';
 
 export function checkLeaseId(id: unknown): LeaseId {
   const lease = typeof id === 'string' ? parseLeaseId(id) : undefined;
@@ -15,9 +15,4 @@ export function checkLeaseTtl(options: unknown, defaultMs?: number): number {
   const { ttl, ttlMs = defaultMs } = options as { readonly ttl?: unknown; readonly ttlMs?: unknown };
   if (ttl !== undefined) throw new KvorumError('bad-request', 'the option ttl has no unit; use ttlMs, in milliseconds');
   return checkInteger('ttlMs', ttlMs, LEASE_TTL_MS_MIN, LEASE_TTL_MS_MAX);
-}
-
-export function checkInteger(name: string, value: unknown, min: number, max: number): number {
-  if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value;
-  throw new KvorumError('bad-request', `${name} must be an integer from ${min} to ${max}; got ${describe(value)}`);
 }

@@ -4,7 +4,7 @@ import { formatLeaseId, KvorumError } from '@kvorum/common';
 import { describeLease, listLeases } from '../../core/leases/lease-protocol.ts';
 import { throwAsNotApplied } from '../../core/procedures/errors.ts';
 import { describe } from '../arguments.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
+import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import { checkLeaseId, checkLeaseTtl } from './lease-arguments.ts';
 import type { LeaseContext } from './lease-context.ts';
 import { LeaseHandle } from './lease-handle.ts';
@@ -12,7 +12,7 @@ import type { Lease, LeaseInfo, LeaseOptions, Leases } from './leases.ts';
 
 export async function grantLease(context: LeaseContext, options: LeaseOptions): Promise<Lease> {
   const ttlMs = checkLeaseTtl(options ?? {});
-  refuseUnknownOptions.lease(options);
+  refuseUnknownOptions('lease', options, { ...known.wait, ttlMs: true, renew: true, ...known.internal });
   const { renew = true, idempotency } = options;
   if (typeof renew !== 'boolean')
     throw new KvorumError('bad-request', `renew must be a boolean; got ${describe(renew)}`);
@@ -25,7 +25,7 @@ export function leasesById(context: LeaseContext): Leases {
   const { engine } = context;
   return {
     async get(id, options = {}) {
-      refuseUnknownOptions.getLease(options);
+      refuseUnknownOptions('leases.get', options, known.wait);
       const lease = checkLeaseId(id);
       try {
         const status = await context.request(options, engine.procedure(describeLease, lease));
@@ -37,25 +37,25 @@ export function leasesById(context: LeaseContext): Leases {
     },
 
     async list(options = {}) {
-      refuseUnknownOptions.listLeases(options);
+      refuseUnknownOptions('leases.list', options, known.wait);
       const leases = await context.request(options, engine.procedure(listLeases)).catch(throwAsNotApplied);
       return leases.sort((a, b) => a.lease - b.lease).map(infoOf);
     },
 
     async renew(id, options = {}) {
-      refuseUnknownOptions.renewLease(options);
+      refuseUnknownOptions('leases.renew', options, known.wait);
       const lease = checkLeaseId(id);
       const ttlMs = await context.request(options, engine.renew(lease));
       return infoOf({ lease, ttlMs, remainingMs: ttlMs });
     },
 
     async keep(id, options = {}) {
-      refuseUnknownOptions.keepLease(options);
+      refuseUnknownOptions('leases.keep', options, known.wait);
       return new LeaseHandle(context, await context.request(options, engine.keep(checkLeaseId(id))));
     },
 
     async revoke(id, options = {}) {
-      refuseUnknownOptions.revokeLease(options);
+      refuseUnknownOptions('revoke', options, known.wait);
       return { existed: await context.revoke(checkLeaseId(id), options) };
     },
   };

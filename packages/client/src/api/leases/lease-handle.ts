@@ -6,7 +6,7 @@
 import { formatLeaseId } from '@kvorum/common';
 import type { KeptLease } from '../../core/index.ts';
 import { checkSignal } from '../arguments.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
+import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import type { LeaseContext } from './lease-context.ts';
 import type { Lease, RequestOptions } from './leases.ts';
 import { lossSignal } from './loss-signal.ts';
@@ -44,7 +44,7 @@ export class LeaseHandle implements Lease {
   }
 
   async revoke(options: RequestOptions = {}): Promise<void> {
-    refuseUnknownOptions.revokeLease(options);
+    refuseUnknownOptions('revoke', options, known.wait);
     await this.#context.calls.run('lease.revoke', undefined, () => this.end(options), 'cleanup');
   }
 

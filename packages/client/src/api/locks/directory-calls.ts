@@ -3,13 +3,12 @@ import { formatLeaseId, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ListedHolder, ListedLock } from '@kvorum/common/internal';
 import { breakClaim, describeLock, listLocks } from '../../core/leases/lock-listing.ts';
 import { throwAsNotApplied } from '../../core/procedures/errors.ts';
-import { keyBytes, scanRange } from '../arguments.ts';
+import { checkInteger, keyBytes, scanRange } from '../arguments.ts';
 import type { Bytes } from '../key-value.ts';
-import { checkInteger } from '../leases/lease-arguments.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import type { RequestOptions } from '../leases/leases.ts';
 import { textDecoder } from '../results.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
+import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import { holderOf } from './leader-observer.ts';
 import type { LockHolderInfo, LockInfo, Locks } from './lock-directory.ts';
 
@@ -23,7 +22,7 @@ export function locksByName(context: LeaseContext): Locks {
   };
   return {
     async list(options = {}) {
-      refuseUnknownOptions.listLocks(options);
+      refuseUnknownOptions('locks.list', options, { prefix: true, limit: true, cursor: true, ...known.wait });
       const range = scanRange(options);
       const limit = checkInteger('limit', options.limit ?? DEFAULT_LIMIT, 1, PAGE_KEYS_MAX);
       const page = await context.request(options, engine.procedure(listLocks, range, limit)).catch(throwAsNotApplied);
@@ -32,13 +31,13 @@ export function locksByName(context: LeaseContext): Locks {
     },
 
     async get(name, options = {}) {
-      refuseUnknownOptions.getLock(options);
+      refuseUnknownOptions('locks.get', options, known.wait);
       const lock = await find(name, options);
       return lock && lockInfoOf(lock);
     },
 
     async break(name, options = {}) {
-      refuseUnknownOptions.breakLock(options);
+      refuseUnknownOptions('locks.break', options, { token: true, ...known.wait });
       const { token } = options;
       if (token !== undefined) checkInteger('token', token, 1, Number.MAX_SAFE_INTEGER);
       const holder = choose((await find(name, options))?.holders ?? [], token);

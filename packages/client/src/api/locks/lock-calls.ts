@@ -1,16 +1,16 @@
 /** Implements `client.mutex`, `client.semaphore` and `client.election`. A lock object has no state: each acquisition is a claim. */
 import { defaultLimits, KvorumError, LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '@kvorum/common';
-import { checkSignal, describe, valueBytes } from '../arguments.ts';
+import { checkInteger, checkSignal, describe, valueBytes } from '../arguments.ts';
 import type { Bytes } from '../key-value.ts';
-import { checkInteger, checkLeaseTtl } from '../leases/lease-arguments.ts';
+import { checkLeaseTtl } from '../leases/lease-arguments.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import type { RequestOptions } from '../leases/leases.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
+import { runBody, warnIfNested } from '../nested-runs.ts';
+import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import { holderOf, observeLeader } from './leader-observer.ts';
 import { LockHandle } from './lock-handle.ts';
 import { checkLabel } from './lock-label.ts';
 import type { AcquireOptions, Election, Lock, LockOptions, LockState } from './locks.ts';
-import { runBody, warnIfNested } from './nested-runs.ts';
 
 const DEFAULT_TTL_MS = 10_000;
 const NO_VALUE = new Uint8Array();
@@ -31,7 +31,7 @@ export function createLock(context: LeaseContext, name: Bytes, permits: number, 
   return {
     acquire: (options = {}) => acquire(lock, NO_VALUE, options),
     async tryAcquire(options = {}) {
-      refuseUnknownOptions.tryAcquire(options);
+      refuseUnknownOptions('tryAcquire', options, { ...known.wait, ...known.internal });
       return claim(lock, NO_VALUE, false, options);
     },
     async run(body, options = {}) {
@@ -50,7 +50,7 @@ export function createElection(context: LeaseContext, name: Bytes, options: Lock
       acquire(lock, boundedBytes(value, "the candidate's value", LOCK_VALUE_BYTES_MAX), options),
     leader: async (options = {}) => (await stateOf(lock, options)).holders[0],
     observe(options = {}) {
-      refuseUnknownOptions.observe(options);
+      refuseUnknownOptions('observe', options, { signal: true });
       return observeLeader(context.engine, lock.name, checkSignal(options));
     },
   };
@@ -79,7 +79,7 @@ function boundedBytes(value: Bytes, what: string, limit: number): Uint8Array {
 }
 
 async function acquire(lock: Definition, value: Uint8Array, options: AcquireOptions): Promise<LockHandle> {
-  refuseUnknownOptions.acquire(options);
+  refuseUnknownOptions('acquire', options, { ...known.wait, ...known.internal });
   const signal = checkSignal(options);
   const timeoutMs = options.timeoutMs ?? Infinity;
   warnIfNested(lock);
@@ -107,7 +107,7 @@ async function claim(
 }
 
 async function stateOf({ context, name }: Definition, options: RequestOptions): Promise<LockState> {
-  refuseUnknownOptions.lockState(options);
+  refuseUnknownOptions('state', options, known.wait);
   const { holders, waiting } = await context.request(options, context.engine.lockState(name));
   return { holders: holders.map(holderOf), waiting };
 }

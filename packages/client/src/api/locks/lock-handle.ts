@@ -12,7 +12,7 @@ import type { LeaseContext } from '../leases/lease-context.ts';
 import { LeaseHandle } from '../leases/lease-handle.ts';
 import type { RequestOptions } from '../leases/leases.ts';
 import { lossSignal } from '../leases/loss-signal.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
+import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import type { Leadership } from './locks.ts';
 
 export class LockHandle implements Leadership {
@@ -60,7 +60,7 @@ export class LockHandle implements Leadership {
   }
 
   async release(options: RequestOptions = {}): Promise<void> {
-    refuseUnknownOptions.release(options);
+    refuseUnknownOptions('release', options, known.wait);
     const isHeld = this.#kept.isHeld;
     const { heldUntilMs } = this.#kept;
     this.#isReleased ||= isHeld;

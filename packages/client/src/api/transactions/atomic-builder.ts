@@ -13,10 +13,10 @@ import type { Bucket } from '../buckets/buckets.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes, ExpiryOptions, Guard, GuardOptions, ServedBy } from '../key-value.ts';
 import { unexpected, withCounterJson, withKeyText, withText } from '../results.ts';
-import { refuseExtra, refuseUnknownOptions } from '../unknown-options.ts';
+import { known, refuseExtra, refuseUnknownOptions } from '../unknown-options.ts';
 import { guardCheck } from '../writes/write-options.ts';
-import type { Verdict } from './commit.ts';
-import { atomicCommand, commit } from './commit.ts';
+import type { Verdict } from '../writes/commit.ts';
+import { atomicCommand, commit } from '../writes/commit.ts';
 import { addStep, checkStep, putStep } from './steps.ts';
 import type {
   Atomic,
@@ -40,7 +40,7 @@ export class AtomicBuilder implements Atomic {
   }
 
   check(key: Bytes, check: Check, options?: unknown, extra?: unknown): this {
-    refuseUnknownOptions.checkStep(options, extra);
+    refuseUnknownOptions("a transaction's check", options, {}, extra);
     return this.#append(
       this.#checks,
       checkStep(key, check, (value) => value),
@@ -53,22 +53,22 @@ export class AtomicBuilder implements Atomic {
   }
 
   put(key: Bytes, value: Bytes, options?: ExpiryOptions, extra?: unknown): this {
-    refuseUnknownOptions.putStep(options, extra);
+    refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
     return this.#append(this.#operations, putStep(key, value, options));
   }
 
   add(key: Bytes, delta: number | bigint, options?: CounterOptions, extra?: unknown): this {
-    refuseUnknownOptions.addStep(options, extra);
+    refuseUnknownOptions("a transaction's add", options, known.counter, extra);
     return this.#append(this.#operations, addStep(key, delta, options));
   }
 
   delete(key: Bytes, options?: unknown, extra?: unknown): this {
-    refuseUnknownOptions.deleteStep(options, extra);
+    refuseUnknownOptions("a transaction's delete", options, {}, extra);
     return this.#append(this.#operations, { type: 'delete', key: keyBytes(key) });
   }
 
   get(key: Bytes, options?: unknown): this {
-    refuseUnknownOptions.getStep(options);
+    refuseUnknownOptions("a transaction's get", options, {});
     return this.#append(this.#operations, { type: 'get', key: keyBytes(key) });
   }
 
@@ -76,7 +76,7 @@ export class AtomicBuilder implements Atomic {
     const format = formatOf(bucket);
     const view: BucketAtomic<Input> = {
       check: (key, check, options?: unknown, extra?: unknown) => {
-        refuseUnknownOptions.checkStep(options, extra);
+        refuseUnknownOptions("a transaction's check", options, {}, extra);
         this.#append(
           this.#checks,
           checkStep(format.fullKey(key), check, (value) => format.encode(key, value)),
@@ -84,7 +84,7 @@ export class AtomicBuilder implements Atomic {
         return view;
       },
       put: (key, value, options, extra?: unknown) => {
-        refuseUnknownOptions.putStep(options, extra);
+        refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
         const { bytes, validation } = format.prepare(key, value);
         this.#append(this.#operations, putStep(format.fullKey(key), bytes, options, format.expiry));
         if (validation !== undefined) (this.#validations ??= []).push(validation);
@@ -103,7 +103,7 @@ export class AtomicBuilder implements Atomic {
   /** Not `async`: a small transaction should cost one promise, as a put does. */
   commit(options: GuardOptions = {}): Promise<AtomicResult> {
     try {
-      refuseUnknownOptions.commit(options);
+      refuseUnknownOptions('commit', options, known.repeatable);
       this.#requireOpen();
       this.#isCommitted = true;
       const command = atomicCommand(this.#checks, this.#operations, checkOptions(options));

@@ -16,7 +16,7 @@ import { formatOf } from '../buckets/bucket-format.ts';
 import type { Bucket } from '../buckets/buckets.ts';
 import type { Bytes, ExpiryOptions } from '../key-value.ts';
 import { withText } from '../results.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
+import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import { addStep, putStep } from './steps.ts';
 import type { BucketTransaction, CounterOptions, Transaction, TransactionRead } from './transactions.ts';
 
@@ -66,19 +66,19 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
 
   put(key: Bytes, value: Bytes, options?: ExpiryOptions, extra?: unknown): void {
     if (!this.#admitsWrite()) return;
-    refuseUnknownOptions.putStep(options, extra);
+    refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
     this.#buffer(putStep(key, value, options));
   }
 
   add(key: Bytes, delta: number | bigint, options?: CounterOptions, extra?: unknown): void {
     if (!this.#admitsWrite()) return;
-    refuseUnknownOptions.addStep(options, extra);
+    refuseUnknownOptions("a transaction's add", options, known.counter, extra);
     this.#buffer(addStep(key, delta, options));
   }
 
   delete(key: Bytes, options?: unknown, extra?: unknown): void {
     if (!this.#admitsWrite()) return;
-    refuseUnknownOptions.deleteStep(options, extra);
+    refuseUnknownOptions("a transaction's delete", options, {}, extra);
     this.#buffer({ type: 'delete', key: keyBytes(key) });
   }
 
@@ -92,7 +92,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
         }),
       put: (key, value, options, extra?: unknown) => {
         if (!this.#admitsWrite()) return;
-        refuseUnknownOptions.putStep(options, extra);
+        refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
         const { bytes, validation } = format.prepare(key, value);
         this.#buffer(putStep(format.fullKey(key), bytes, options, format.expiry));
         if (validation !== undefined) this.#validations.push(validation);
@@ -142,7 +142,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   }
 
   async #read(key: Bytes, options: unknown): Promise<TransactionRead | undefined> {
-    refuseUnknownOptions.getStep(options);
+    refuseUnknownOptions("a transaction's get", options, {});
     const bytes = keyBytes(key);
     this.firstKey ??= bytes;
     const name = bytesToMapKey(bytes);

@@ -13,13 +13,13 @@ import { transact } from '../../core/procedures/transaction.ts';
 import { checkSignal, checkTimeout, describe } from '../arguments.ts';
 import { awaiting, runProcedure, throwIfAborted, toPromise } from '../bridge.ts';
 import type { ClientContext } from '../context.ts';
+import { currentLayout, requireLog } from '../current-layout.ts';
 import type { CallOptions } from '../key-value.ts';
 import { getResult } from '../results.ts';
 import { runReads } from '../snapshot-reads.ts';
+import { commit } from '../writes/commit.ts';
 import { guardOf } from '../writes/write-options.ts';
 import { Attempt } from './attempt.ts';
-import { commit } from './commit.ts';
-import { currentLayout, requireLog } from './current-layout.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
 
 const DEFAULT_ATTEMPTS = 100;

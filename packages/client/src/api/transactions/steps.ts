@@ -15,7 +15,7 @@ const conditions = ['version', 'exists', 'absent', 'value'] as const;
 export function checkStep<Value>(key: Bytes, check: Check<Value>, encode: (value: Value) => Bytes): TransactionCheck {
   const bytes = keyBytes(key);
   const given: Partial<Record<(typeof conditions)[number], unknown>> = typeof check === 'object' ? (check ?? {}) : {};
-  refuseUnknownOptions.condition(given);
+  refuseUnknownOptions("a transaction's check", given, { version: true, exists: true, absent: true, value: true });
   const named = conditions.filter((name) => given[name] !== undefined);
   const condition = named.length === 1 ? named[0] : undefined;
   if (condition === 'version') return { type: 'version', key: bytes, version: checkVersion(given.version) };

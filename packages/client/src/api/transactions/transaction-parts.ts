@@ -8,8 +8,8 @@ import { awaiting } from '../bridge.ts';
 import type { ClientContext } from '../context.ts';
 import { unexpected } from '../results.ts';
 import { runReads } from '../snapshot-reads.ts';
-import type { Verdict } from './commit.ts';
-import { atomicCommand, commit } from './commit.ts';
+import type { Verdict } from '../writes/commit.ts';
+import { atomicCommand, commit } from '../writes/commit.ts';
 
 export interface RecordRead extends KeyRead {
   /** Undefined if the key never expires, or if its TTL was not read. */

@@ -13,7 +13,7 @@ import type { ClientContext } from '../context.ts';
 import type { Bytes, CallOptions } from '../key-value.ts';
 import { resultIn, unexpected } from '../results.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from './prefix-deletion.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
+import { known, refuseUnknownOptions } from '../unknown-options.ts';
 
 const GROUPS_AT_ONCE = 8;
 
@@ -24,7 +24,7 @@ export async function deletePrefix(
 ): Promise<DeletePrefixResult> {
   if ('guard' in checkOptions(options))
     throw new KvorumError('bad-request', 'deletePrefix cannot be guarded; delete the keys in a guarded transaction');
-  refuseUnknownOptions.deletePrefix(options);
+  refuseUnknownOptions('deletePrefix', options, { all: true, onProgress: true, ...known.call });
   const { all, onProgress } = options;
   const range = keysWith(rangeBytes(prefix, 'the prefix'));
   if (range.start.length === 0 && all !== true)

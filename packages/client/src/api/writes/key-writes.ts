@@ -10,9 +10,9 @@ import type { ClientContext } from '../context.ts';
 import type { Bytes, CallOptions, Expectation, GuardOptions, ServedBy, WriteOptions } from '../key-value.ts';
 import type { Convert } from '../results.ts';
 import { unexpected } from '../results.ts';
-import type { Verdict } from '../transactions/commit.ts';
-import { atomicCommand, commit } from '../transactions/commit.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { refuseRiskyOptions } from '../unknown-options.ts';
+import type { Verdict } from './commit.ts';
+import { atomicCommand, commit } from './commit.ts';
 import { idempotencyOf } from './idempotency-key.ts';
 import type { TouchResult, TtlResult } from './key-expiry.ts';
 import { checkCounterExpiry, checkExpiry, guardOf, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
@@ -32,7 +32,7 @@ export function casCommand(key: Bytes, expectation: Expectation, next: Bytes): B
   if ('expected' in named === byVersion) {
     throw new KvorumError('bad-request', 'cas takes either { expected } or { expectedVersion }');
   }
-  warnOfUnknownOptions.expectation(named);
+  refuseRiskyOptions('the expectation of cas', named, { expected: true, expectedVersion: true });
   const common = { key: keyBytes(key), next: valueBytes(next, 'the next value') };
   if (byVersion) return { type: 'cas-version', ...common, expectedVersion: checkVersion(named.expectedVersion) };
   const { expected } = named as { expected: Bytes | undefined | null };

@@ -16,12 +16,12 @@ import { admissionProblem, hasDistributed, homeKey } from '../../core/admission.
 import { throwAsNotApplied } from '../../core/procedures/errors.ts';
 import { checkSignal } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
+import { currentLayout } from '../current-layout.ts';
 import type { CallOptions, GuardOptions, ServedBy } from '../key-value.ts';
 import type { Convert } from '../results.ts';
 import { resultIn, unexpected } from '../results.ts';
-import { idempotencyOf } from '../writes/idempotency-key.ts';
-import { guardOf } from '../writes/write-options.ts';
-import { currentLayout } from './current-layout.ts';
+import { idempotencyOf } from './idempotency-key.ts';
+import { guardOf } from './write-options.ts';
 
 export type Verdict = Committed | Rejected;
 

@@ -2,8 +2,8 @@
  * A bucket: passes each call to the client, with keys and values translated by its `BucketFormat`.
  */
 import { KvorumError } from '@kvorum/common';
-import { checkLimit, checkOptions, describe } from '../arguments.ts';
-import type { Client } from '../client.ts';
+import { checkLimit, checkOptions, describe } from './arguments.ts';
+import type { Client } from './client.ts';
 import type {
   CallOptions,
   DeleteResult,
@@ -16,17 +16,17 @@ import type {
   PutResult,
   ScanOptions,
   WriteOptions,
-} from '../key-value.ts';
-import type { UpdateQueue } from '../transactions/update-queue.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
-import type { MirrorOptions, Watch } from '../watch/watch.ts';
-import type { TouchResult, TtlResult } from '../writes/key-expiry.ts';
-import type { DeletePrefixOptions, DeletePrefixResult } from '../writes/prefix-deletion.ts';
-import { checkCounterExpiry, checkExpiry } from '../writes/write-options.ts';
-import type { FormatOptions } from './bucket-format.ts';
-import { BucketFormat, registerFormat } from './bucket-format.ts';
-import { DecodedMirror } from './bucket-mirror.ts';
-import { BucketWatch } from './bucket-watch.ts';
+} from './key-value.ts';
+import type { UpdateQueue } from './transactions/update-queue.ts';
+import { known, refuseUnknownOptions } from './unknown-options.ts';
+import type { MirrorOptions, Watch } from './watch/watch.ts';
+import type { TouchResult, TtlResult } from './writes/key-expiry.ts';
+import type { DeletePrefixOptions, DeletePrefixResult } from './writes/prefix-deletion.ts';
+import { checkCounterExpiry, checkExpiry } from './writes/write-options.ts';
+import type { FormatOptions } from './buckets/bucket-format.ts';
+import { BucketFormat, registerFormat } from './buckets/bucket-format.ts';
+import { DecodedMirror } from './buckets/bucket-mirror.ts';
+import { BucketWatch } from './buckets/bucket-watch.ts';
 import type {
   Bucket,
   BucketCasResult,
@@ -37,8 +37,8 @@ import type {
   BucketScanOptions,
   BucketWatchOptions,
   UpdateOptions,
-} from './buckets.ts';
-import { InvalidValueError } from './invalid-value-error.ts';
+} from './buckets/buckets.ts';
+import { InvalidValueError } from './buckets/invalid-value-error.ts';
 
 export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   readonly name: string;
@@ -55,14 +55,14 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   }
 
   async get(key: string, options?: GetOptions): Promise<BucketResult<Output> | undefined> {
-    refuseUnknownOptions.bucketGet(options);
+    refuseUnknownOptions("a bucket's get", options, known.get);
     return this.#resultOf(key, await this.#client.get(this.#format.fullKey(key), options));
   }
 
   async getMany(keys: readonly string[], options?: GetManyOptions): Promise<(BucketResult<Output> | undefined)[]> {
     const isList: boolean = Array.isArray(keys);
     if (!isList) throw new KvorumError('bad-request', 'getMany takes an array of keys');
-    refuseUnknownOptions.bucketGetMany(options);
+    refuseUnknownOptions("a bucket's getMany", options, known.getMany);
     const names = [...keys];
     const found = await this.#client.getMany(
       names.map((key) => this.#format.fullKey(key)),
@@ -72,7 +72,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   }
 
   async put(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
-    refuseUnknownOptions.bucketPut(options);
+    refuseUnknownOptions("a bucket's put", options, known.write);
     const { bytes, validation } = this.#format.prepare(key, value);
     if (validation !== undefined) await validation;
     return this.#client.put(this.#format.fullKey(key), bytes, this.#withDefaultTtl(options));
@@ -84,7 +84,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     next: Input,
     options: WriteOptions = {},
   ): Promise<BucketCasResult<Output>> {
-    refuseUnknownOptions.bucketCas(options);
+    refuseUnknownOptions("a bucket's cas", options, known.write);
     const format = this.#format;
     const { bytes, validation } = format.prepare(key, next);
     const encoded = this.#encodeExpectation(key, expectation);
@@ -100,7 +100,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     change: (current: Output | undefined) => Next | Promise<Next>,
     options: UpdateOptions = {},
   ): Promise<undefined extends Next ? Output | undefined : Output> {
-    refuseUnknownOptions.update(options);
+    refuseUnknownOptions('update', options, { ...known.expiry, ...known.transaction });
     if (typeof change !== 'function')
       throw new KvorumError('bad-request', `update takes a function; got ${describe(change)}`);
     const format = this.#format;
@@ -129,7 +129,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   }
 
   async delete(key: string, options?: GuardOptions): Promise<DeleteResult> {
-    refuseUnknownOptions.bucketDelete(options);
+    refuseUnknownOptions("a bucket's delete", options, known.guarded);
     return this.#client.delete(this.#format.fullKey(key), options);
   }
 
@@ -146,7 +146,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   }
 
   async *scan(options: BucketScanOptions = {}): AsyncGenerator<BucketResult<Output>, void, undefined> {
-    refuseUnknownOptions.bucketScan(options);
+    refuseUnknownOptions("a bucket's scan", options, known.scan);
     const format = this.#format;
     const range = this.#rangeOf(options);
     let left = checkLimit(options.limit);
@@ -172,7 +172,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   }
 
   async *keys(options: BucketScanOptions = {}): AsyncGenerator<Omit<BucketResult<Output>, 'value'>, void, undefined> {
-    refuseUnknownOptions.bucketKeys(options);
+    refuseUnknownOptions("a bucket's keys", options, known.scan);
     for await (const { keyText, version, served } of this.#client.keys(this.#rangeOf(options)))
       yield { key: this.#format.shortKey(keyText), version, served };
   }

@@ -1,11 +1,11 @@
 /** What the layout allows a transaction. Invariant: none is refused for the cluster version of a cached layout. */
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf, hasLeader, KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
-import { waiting } from '../../core/procedures/steps.ts';
-import { checkSignal } from '../arguments.ts';
-import { toPromise } from '../bridge.ts';
-import type { ClientContext } from '../context.ts';
-import type { CallOptions } from '../key-value.ts';
+import { waiting } from '../core/procedures/steps.ts';
+import { checkSignal } from './arguments.ts';
+import { toPromise } from './bridge.ts';
+import type { ClientContext } from './context.ts';
+import type { CallOptions } from './key-value.ts';
 
 /** Asks all nodes, and takes the first answer. Returns the cached layout if it is final, or if no node answers. */
 export async function currentLayout(context: ClientContext, cached: Layout, options: CallOptions): Promise<Layout> {

@@ -5,14 +5,17 @@
  * tracking slows every promise of the process before Node.js 24.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { textDecoder } from '../results.ts';
-import type { HeldLock } from './locks.ts';
+import { textDecoder } from './results.ts';
 
 interface LockIdentity {
   /** Stands for the client. */
   readonly context: { readonly calls: object };
   readonly name: Uint8Array;
   readonly permits: number;
+}
+
+interface HeldLock {
+  readonly lease: { readonly signal: AbortSignal };
 }
 
 export interface RunningBody {
