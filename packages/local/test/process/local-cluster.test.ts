@@ -112,13 +112,15 @@ test.runIf(isLinux)('who holds the data is named: another kvorum local', async (
     other.stdin.end();
     await ended;
   });
-  let out = '';
-  other.stdout.on('data', (chunk: Buffer) => (out += chunk.toString()));
   other.stdin.write('put a 1; get a\n');
-  await until(
-    () => out.includes('\n1\n'),
-    () => out,
-  );
+  // The program has a deadline of its own for the start, and reports a missed one.
+  let out = '';
+  await new Promise((resolve) => {
+    void ended.then(resolve);
+    for (const stream of [other.stdout, other.stderr])
+      stream.on('data', (chunk: Buffer) => (out += chunk.toString()).includes('\n1\n') && resolve(undefined));
+  });
+  expect(out).toContain('\n1\n');
   const cluster = await start(path.join(directory, '.kvorum', 'local'));
   await expect(cluster.ready()).rejects.toThrow(
     new RegExp(
