@@ -1,10 +1,9 @@
 /**
- * What protocols must not forget: logs go to the write-ahead log, records by key to a tree, which can replace a record without
- * writing the others again. A write is whole or is not there; of one commit the writes of some groups may survive a crash and those
- * of others not.
+ * The durable storage of the replication protocols. Log entries go to the WAL, and register records to an LSM tree, which can replace one
+ * record without rewriting the others. Each group's write is atomic, but a crash may keep only some groups' writes of a commit.
  *
- * State: the commits that were asked for; the first is under way. What the log had come to is noted elsewhere soon after a commit:
- * from then on a log that ends earlier is known to be damaged.
+ * State: the queue of commits, the first of which is in flight. Soon after a commit the WAL's position is persisted outside the WAL, so
+ * that a restart can tell a truncated log from a torn write.
  */
 import type { CancelTimer, Clock, Gauge, GroupId, Histogram, Limits, Logger, Metrics, Timings } from '@kvorum/common';
 import type { LogWrite, ReplicatedLogStorage, StateRecord, StoredLog } from '../../core/index.ts';

@@ -1,7 +1,9 @@
 /**
- * Blocks and values of value files that were read lately, up to so many bytes. State: those of the present time and of the one before it; once the present has half
- * of the room, a new one begins, and what was not read since is forgotten. A block is admitted at its second miss: among far more blocks
- * than fit, most are not read again in time, and fresh memory for each costs more than reading it.
+ * Caches table blocks and the values of value files, within a byte limit. A block is admitted at its second miss: when the data far
+ * exceeds the cache, most blocks are not read again in time, and allocating memory for each costs more than reading it.
+ *
+ * State: two generations, which approximate LRU, and the recent misses. When the current generation fills half of the limit, the older one
+ * is dropped, except for the entries that were read meanwhile.
  */
 import { Arena } from '@kvorum/common';
 import { Block } from './block.ts';
