@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
+import { listExports } from '../../../scripts/api/src/exports.ts';
 import { checkList } from '../../../scripts/api/src/list.ts';
 import { temporaryDirectory } from '../../cli/test/temporary-directory.ts';
 
@@ -12,4 +13,20 @@ it('fails on a removal, also after the list was regenerated', () => {
   expect(checkList(file, items, true)).toEqual(['removed: --old']);
   expect(checkList(file, items, false)).toEqual(['removed: --old']);
   expect(checkList(file, [...items, '--old'], false)).toEqual([]);
+});
+
+it('leaves out the exports and members that are tagged @internal', () => {
+  const packageDirectory = temporaryDirectory();
+  const declarations = path.join(packageDirectory, 'index.d.ts');
+  const source = `
+    /** @internal */
+    export declare function hidden(): void;
+    export interface Seat {
+      readonly group: number;
+      /** Asks for a step. @internal */
+      wake?(): void;
+    }`;
+  writeFileSync(declarations, source);
+  const items = [...listExports([{ specifier: 'p', packageDirectory, declarations }])];
+  expect(items).toEqual(['p', 'p type Seat', 'p type Seat.group']);
 });

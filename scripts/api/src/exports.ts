@@ -1,7 +1,7 @@
 /**
  * Lists what programs can rely on in the built declarations: entry points, exported names, their members, the variants
  * of unions and the accepted numbers of arguments. Asking the type checker makes the list independent of how a type is
- * spelled, so moving a member to a base type is no removal.
+ * spelled, so moving a member to a base type is no removal. Exports and members tagged `@internal` are left out.
  */
 import ts from 'typescript';
 import type { EntryPoint } from './workspace.ts';
@@ -49,6 +49,7 @@ export function* listExports(entryPoints: readonly EntryPoint[]): Iterable<strin
   function isOwnPublicMember({ name, declarations = [] }: ts.Symbol): boolean {
     // Private fields, symbol keys and tuple elements have no stable name.
     if (/^(#|__@|\d|prototype$)/.test(name)) return false;
+    if (declarations.length > 0 && declarations.every(isInternal)) return false;
     return !declarations.some((node) => isPrivate(node) || node.getSourceFile().fileName.includes('/node_modules/'));
   }
 
@@ -87,6 +88,10 @@ function hasInlineObjectType(node: ts.Declaration): boolean {
   if (!isProperty || node.type === undefined) return false;
   const parts = ts.isIntersectionTypeNode(node.type) ? node.type.types : [node.type];
   return parts.some((part) => ts.isTypeLiteralNode(part));
+}
+
+function isInternal(node: ts.Declaration): boolean {
+  return ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal');
 }
 
 function isPrivate(node: ts.Declaration): boolean {
