@@ -133,7 +133,7 @@ function gateway() {
   const [clock, reply, settings] = [new ManualClock(), written(), defaultSettings];
   const layout = { routing: 'tag', groups: [0, GROUP].map((id) => ({ id, protocol: 'sequence-paxos', members: [1] })) };
   let served = 0;
-  const submit = (_, waiter) => {
+  const admit = (_replica, _request, waiter) => {
     served += 1;
     waiter.reply(reply);
   };
@@ -144,7 +144,8 @@ function gateway() {
     settings,
     protocols,
     layout: () => layout,
-    replica: () => ({ serves: true, submit }),
+    replica: () => ({ serves: true }),
+    admit,
   });
   const metrics = new MetricsRegistry();
   const measures = { clock, metrics, requests: new RequestMetrics(metrics) };

@@ -1,6 +1,7 @@
 /** Creates the parts that a member's replicas share, layer by layer. A part reaches one of a later layer through `MemberHost.parts`. */
 import type { GroupId, GroupLayout, GroupRequest, Layout, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
+import { admitRequest } from './admit-request.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import { isLayoutChange } from './layout/replicated-layout.ts';
 import { LayoutManager } from './membership/layout-manager.ts';
@@ -24,6 +25,7 @@ import { WorkBudget } from './replication/work-budget.ts';
 import { DiskGuard } from './requests/disk-guard.ts';
 import { Exports } from './requests/exports.ts';
 import { PeerReadBudgets } from './requests/peer-read-budgets.ts';
+import type { RouterHost } from './requests/router.ts';
 import { Router } from './requests/router.ts';
 import { ClusterSnapshots } from './snapshots/cluster-snapshots.ts';
 import type { SnapshotHost } from './snapshots/snapshot-host.ts';
@@ -197,7 +199,6 @@ function wireReplication(
   return { sender, receiver, flusher, workBudget, rebuildGuard };
 }
 
-/** A write passes the router, the coordinator of transactions and the disk guard, and then reaches its replica. */
 function wireRequests(
   host: MemberHost,
   shared: Shared,
@@ -213,10 +214,10 @@ function wireRequests(
     leadsReadOnly: host.leadsReadOnly,
     missedForMs: (peer) => heartbeats.missedForMs(peer),
   });
-  const transactions = new Coordinator(
-    { ...shared, admit: (replica, request, waiter) => diskGuard.submit(replica, request, waiter) },
-    measures.metrics,
-  );
+  const admit: RouterHost['admit'] = (replica, request, waiter, type) =>
+    admitRequest(stages, replica, request, waiter, type);
+  const transactions = new Coordinator({ ...shared, admit }, measures.metrics);
+  const stages = { transactions, diskGuard };
   const readBudgets = new PeerReadBudgets(ports.transport, options.settings.limits);
   const router = new Router({
     ...shared,
@@ -225,7 +226,7 @@ function wireRequests(
     replica: (group) => shared.replicas.get(group),
     isLayoutChange: (request) => isLayoutChange(request, shared.layout().clusterId),
     mayUseTokenTable: (peer, request) => options.access?.mayUseTable(peer, request) === true,
-    admit: (replica, request, waiter) => transactions.admit(replica, request, waiter),
+    admit,
     readPin: (from, request, waiter) => parts().snapshots.pins.read(from, request, waiter),
     readBudgetOf: (peer) => readBudgets.of(peer),
     onForward: (reason, to) => {

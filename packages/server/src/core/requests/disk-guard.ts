@@ -42,14 +42,14 @@ interface PeerSpace {
 export interface DiskGuardHost {
   readonly self: NodeId;
   readonly space: DiskSpace | undefined;
-  readonly stateStorage?: Pick<AppliedStateStorage, 'prefetch'>;
+  readonly stateStorage: Pick<AppliedStateStorage, 'prefetch'>;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly flusher: Pick<Flusher, 'unwrittenBytes' | 'flushAll' | 'trimLogs'>;
   layout(): Layout;
   /** Whether a write is waiting for disk space. */
-  isDiskFull?(): boolean;
+  isDiskFull(): boolean;
   /** Whether this node is the sole member of the group, and its WAL waits for disk space. */
-  leadsReadOnly?(replica: GroupReplica): boolean;
+  leadsReadOnly(replica: GroupReplica): boolean;
   isAlive(peer: NodeId): boolean;
   /** For how long the peer has been suspected; 0 while it is not. */
   missedForMs(peer: NodeId): number;
@@ -125,36 +125,36 @@ export class DiskGuard {
     return this.#isCrowded(ENTRY_TOMBSTONE_BYTES * expiring.length);
   }
 
-  submit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void {
-    if (
-      (request.type === 'execute' || request.type === 'open-session') &&
-      this.#host.leadsReadOnly?.(replica) === true
-    ) {
-      const cause = `the disk of ${nodeName(this.#host.self)} is full, so group ${request.group} serves only reads`;
-      return waiter.reply(refusal('unavailable', `${cause}; free disk space or raise the quota`));
+  /** Returns the waiter with which the request may go on to its replica. Otherwise the guard answers it, or submits it later (rule 5). */
+  admit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): Waiter | undefined {
+    if (request.type !== 'execute' && request.type !== 'open-session') return waiter;
+    const { group } = request;
+    if (this.#host.leadsReadOnly(replica)) {
+      const cause = `the disk of ${nodeName(this.#host.self)} is full, so group ${group} serves only reads`;
+      return void waiter.reply(refusal('unavailable', `${cause}; free disk space or raise the quota`));
     }
     const isWatched = !this.#isAmple || this.isLow || this.#reports.size > 0;
-    if (!isWatched || this.#host.space === undefined || request.type !== 'execute' || request.group === METADATA_GROUP)
-      return replica.submit(request, waiter);
-    if (onlyDeletes(request.commands) && this.shouldPaceDeletes(request.group))
-      return waiter.reply(
-        refusal('busy', `group ${request.group} is reclaiming the disk space of earlier deletes; retry later`),
+    if (!isWatched || this.#host.space === undefined || request.type !== 'execute' || group === METADATA_GROUP)
+      return waiter;
+    if (onlyDeletes(request.commands) && this.shouldPaceDeletes(group))
+      return void waiter.reply(
+        refusal('busy', `group ${group} is reclaiming the disk space of earlier deletes; retry later`),
       );
-    if (growingCommands(request.commands).next().done === true) return replica.submit(request, waiter);
+    if (growingCommands(request.commands).next().done === true) return waiter;
     const low = this.#blockingMembers(replica);
-    if (low.length > 0) return this.#refuse(replica, request, this.#refusalFor(low, request.group), waiter);
+    if (low.length > 0) return void this.#refuse(replica, request, this.#refusalFor(low, group), waiter);
     if (!this.#hasSpace(replica)) {
       this.#flush();
-      return waiter.reply(refusal('busy', `group ${request.group} is nearly out of disk space; retry later`));
+      return void waiter.reply(refusal('busy', `group ${group} is nearly out of disk space; retry later`));
     }
     const { weight } = request.commands;
     this.#admittedBytes += weight;
-    replica.submit(request, {
+    return {
       reply: (reply) => {
         this.#completedBytes += weight;
         waiter.reply(reply);
       },
-    });
+    };
   }
 
   onReport(from: NodeId, report: SpaceReport): void {
@@ -196,9 +196,7 @@ export class DiskGuard {
   }
 
   #isCrowded(furtherBytes: number): boolean {
-    return (
-      this.#host.flusher.unwrittenBytes + furtherBytes > this.#flushableBytes && this.#host.isDiskFull?.() !== true
-    );
+    return this.#host.flusher.unwrittenBytes + furtherBytes > this.#flushableBytes && !this.#host.isDiskFull();
   }
 
   /** Rules 6 and 7. Every member may lead groups, so each takes only its share of the space for tombstones. */
@@ -210,7 +208,7 @@ export class DiskGuard {
       let peerBytes = Infinity;
       for (const node of members)
         peerBytes = Math.min(peerBytes, this.#reports.get(node)?.report.spareBytes ?? Infinity);
-      const ownBytes = this.#host.isDiskFull?.() === true ? 0 : this.#flushableBytes / 2 / members.length;
+      const ownBytes = this.#host.isDiskFull() ? 0 : this.#flushableBytes / 2 / members.length;
       const bytes = Math.min(ENTRY_TOMBSTONE_BYTES, ownBytes, Math.max(LOW_PEER_TOMBSTONE_BYTES, peerBytes));
       const leastBytes = Math.min(spareBytes, peerBytes);
       applied.expiryPacer.bytesMax = canLimit && leastBytes < LIMITED_BELOW_BYTES ? Math.floor(bytes) : undefined;
@@ -268,7 +266,7 @@ export class DiskGuard {
     };
     const { group } = request;
     const confirm = (): void => replica.submit({ type: 'revision', group, atLeast: 0 }, { reply });
-    const prefetcher = new Prefetcher(this.#host.stateStorage ?? {}, () => {
+    const prefetcher = new Prefetcher(this.#host.stateStorage, () => {
       if (this.#host.replicas.get(group) === replica) confirm();
       else waiter.reply(refusal('unavailable', `group ${group} is no longer served by this node`));
     });

@@ -86,7 +86,7 @@ export class Forwarder {
       }
       this.#received.add(name);
     }
-    return { reply, budget: this.#host.readBudgetOf?.(from) };
+    return { reply, budget: this.#host.readBudgetOf(from) };
   }
 
   onReply(from: NodeId, message: Extract<PeerMessage, { type: 'forwarded' }>): void {
@@ -104,7 +104,7 @@ export class Forwarder {
       this.#received = new Set();
     }
     for (const [id, request] of this.#inFlight) {
-      if (this.#host.isDelayed?.(request.to) === true) this.#host.onDelayed?.();
+      if (this.#host.isDelayed(request.to)) this.#host.onDelayed();
       else request.roundsLeft -= 1;
       const restarted = this.#host.incarnationOf(request.to) !== request.incarnation;
       if (request.roundsLeft > 0 && this.#host.isAlive(request.to) && !restarted) continue;

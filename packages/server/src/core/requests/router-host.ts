@@ -1,7 +1,7 @@
 /**
  * The interface through which the router and its parts see their node.
  */
-import type { Clock, GroupId, GroupRequest, Layout, NodeId, Settings } from '@kvorum/common';
+import type { Clock, GroupId, GroupRequest, Layout, NodeId, OperationType, Settings } from '@kvorum/common';
 import type { PeerMessage } from '../peer-protocol.ts';
 import type { ReadBudget } from '../read-budget.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
@@ -21,23 +21,23 @@ export interface RouterHost {
   /** Whether the failure detector does not suspect the peer. */
   isAlive(node: NodeId): boolean;
   /** Whether messages to or from the peer may still be queued on a slow link. */
-  isDelayed?(node: NodeId): boolean;
+  isDelayed(node: NodeId): boolean;
   /** A forwarded request has waited for such a link in this heartbeat round. */
-  onDelayed?(): void;
+  onDelayed(): void;
   send(to: NodeId, message: PeerMessage): void;
   /** Whether the request proposes a new layout. */
   isLayoutChange(request: GroupRequest): boolean;
-  /** Whether the request reads or changes the token table, and the peer may forward it. Default: no peer may. */
-  mayUseTokenTable?(peer: NodeId, request: GroupRequest): boolean;
+  /** Whether the request reads or changes the token table, and the peer may forward it. */
+  mayUseTokenTable(peer: NodeId, request: GroupRequest): boolean;
   /** Bounds the replies to the reads that a peer forwards. */
-  readBudgetOf?(peer: NodeId): ReadBudget;
-  /** Hands a request to this node's replica, unless it is a transaction across groups or lacks disk space. Default: always. */
-  admit?(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void;
-  /** Serves a read of a pin that this node holds for the coordinator `from`. @internal */
-  readPin?(from: NodeId, request: Extract<GroupRequest, { type: 'read' }>, waiter: Waiter): void;
+  readBudgetOf(peer: NodeId): ReadBudget;
+  /** Takes a request for this node's replica. `type` is that of its only command, if that has been read. See admit-request.ts. */
+  admit(replica: GroupReplica, request: GroupRequest, waiter: Waiter, type?: OperationType): void;
+  /** Serves a read of a pin that this node holds for the coordinator `from`. */
+  readPin(from: NodeId, request: Extract<GroupRequest, { type: 'read' }>, waiter: Waiter): void;
   /** For metrics, and so that the failure detector monitors the target. */
-  onForward?(reason: ElsewhereReason, to: NodeId): void;
-  onRedirect?(reason: ElsewhereReason): void;
+  onForward(reason: ElsewhereReason, to: NodeId): void;
+  onRedirect(reason: ElsewhereReason): void;
 }
 
 /** Why this node does not answer a request itself. */

@@ -4,10 +4,11 @@
  *
  * State: none of its own; see `Forwarder` and `FollowerReads`. Invariant: each request is answered once, and never dropped silently.
  */
-import type { GroupReply, GroupRequest, NodeId } from '@kvorum/common';
+import type { GroupReply, GroupRequest, NodeId, OperationType } from '@kvorum/common';
 import { isLayoutRead } from '../layout/replicated-layout.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import type { Waiter } from '../replication/group-replica.ts';
+import { soleCommand } from '../replication/sole-command.ts';
 import { notLeader } from '../replies.ts';
 import { supports } from '../versions/features.ts';
 import { FollowerReads } from './follower-reads.ts';
@@ -33,19 +34,20 @@ export class Router {
   /** Serves a client's request. Unless `forward` is set, a request for another node is answered with a redirect. */
   submit(request: GroupRequest, forward: boolean, waiter: Waiter): void {
     const { clock, settings } = this.#host;
-    const refused = this.#validator.check(request);
-    if (refused !== undefined) waiter.reply(refused);
-    else this.#route(capClaimedRevision(request, clock), forward ? 0 : settings.limits.forwardHopsMax, waiter);
+    const checked = this.#validator.check(request);
+    if (typeof checked === 'object') waiter.reply(checked);
+    else this.#route(capClaimedRevision(request, clock), checked, forward ? 0 : settings.limits.forwardHopsMax, waiter);
   }
 
   /** Serves a request of the node itself, without validation. */
   submitInternal(request: GroupRequest, waiter: Waiter): void {
-    this.#route(request, 0, waiter);
+    this.#route(request, request.type === 'execute' ? soleCommand(request)?.type : undefined, 0, waiter);
   }
 
   /** Returns the refusal of an invalid request. @internal */
   check(request: GroupRequest): GroupReply | undefined {
-    return this.#validator.check(request);
+    const checked = this.#validator.check(request);
+    return typeof checked === 'object' ? checked : undefined;
   }
 
   /** Forwards a request to the given node, even if it does not lead the group. @internal */
@@ -60,10 +62,10 @@ export class Router {
     const { request, hops } = message;
     const isMetadata =
       this.#host.isLayoutChange(request) || isLayoutRead(request) || this.#mayUseTokenTable(from, request);
-    const refused = isMetadata ? undefined : this.#validator.checkForwarded(request);
-    if (refused !== undefined) waiter.reply(refused);
-    else if (request.type === 'read' && request.snapshot !== undefined) this.#host.readPin?.(from, request, waiter);
-    else this.#route(request, hops, waiter);
+    const checked = isMetadata ? undefined : this.#validator.checkForwarded(request);
+    if (typeof checked === 'object') waiter.reply(checked);
+    else if (request.type === 'read' && request.snapshot !== undefined) this.#host.readPin(from, request, waiter);
+    else this.#route(request, checked, hops, waiter);
   }
 
   /** Delivers the reply to a request that this node forwarded. */
@@ -82,32 +84,29 @@ export class Router {
   }
 
   #mayUseTokenTable(peer: NodeId, request: GroupRequest): boolean {
-    if (this.#host.mayUseTokenTable?.(peer, request) !== true) return false;
+    if (!this.#host.mayUseTokenTable(peer, request)) return false;
     const layout = this.#host.layout();
     return layout !== undefined && supports(layout, 'tokens');
   }
 
-  #route(request: GroupRequest, hops: number, waiter: Waiter): void {
+  #route(request: GroupRequest, type: OperationType | undefined, hops: number, waiter: Waiter): void {
     const replica = this.#host.replica(request.group);
     if (request.type === 'local-read' && replica?.applied !== undefined && replica.isVoter) {
       this.#followerReads.serve(request, replica.applied.revision, waiter);
       return;
     }
     // A candidate accepts requests too: waiting for its election is faster than a round of redirects.
-    if (replica !== undefined && (replica.serves || replica.leader === this.#host.self)) {
-      if (this.#host.admit === undefined) replica.submit(request, waiter);
-      else this.#host.admit(replica, request, waiter);
-      return;
-    }
+    if (replica !== undefined && (replica.serves || replica.leader === this.#host.self))
+      return this.#host.admit(replica, request, waiter, type);
     const reason = replica?.isVoter === true ? 'not-leader' : 'not-member';
     const known = replica?.leader ?? 0;
     const leader = reason === 'not-member' && known === 0 ? this.#forwarder.likelyLeader(request.group) : known;
     const target = this.#forwarder.nextHop(request, hops, leader);
     if (target === 0) {
-      this.#host.onRedirect?.(reason);
+      this.#host.onRedirect(reason);
       waiter.reply(notLeader(request.group, leader));
     } else {
-      this.#host.onForward?.(reason, target);
+      this.#host.onForward(reason, target);
       this.#forwarder.forward(target, request, hops, waiter);
     }
   }

@@ -46,6 +46,9 @@ const NOT_RAISED = refusal('unavailable', 'this node does not know yet that the 
 /** The commands of two-phase commit that travel between nodes. A `decide` never leaves its coordinator. */
 const BETWEEN_NODES: ReadonlySet<OperationType> = new Set(['prepare', 'finish', 'resolve', 'forget']);
 
+/** The refusal of an invalid request. A valid one yields the type of its only command, unless that was checked without decoding it. */
+export type Validation = GroupReply | OperationType | undefined;
+
 export class RequestValidator {
   readonly #host: RouterHost;
 
@@ -53,8 +56,7 @@ export class RequestValidator {
     this.#host = host;
   }
 
-  /** Returns the refusal for an invalid request, or undefined for a valid one. */
-  check(request: GroupRequest): GroupReply | undefined {
+  check(request: GroupRequest): Validation {
     const layout = this.#host.layout();
     if (layout === undefined) return refusal('unavailable', 'the cluster is still being formed');
     if (request.group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
@@ -70,17 +72,18 @@ export class RequestValidator {
   }
 
   /** Like `check`, for a request that a peer has forwarded. Followers would reject an invalid command in this node's log. */
-  checkForwarded(request: GroupRequest): GroupReply | undefined {
+  checkForwarded(request: GroupRequest): Validation {
     const { group } = request;
     const layout = this.#host.layout();
     const command = request.type === 'execute' && request.session === 0 ? soleCommand(request)?.decode() : undefined;
     if (command === undefined || !BETWEEN_NODES.has(command.type) || layout === undefined || group === METADATA_GROUP)
       return this.check(request);
-    return !supports(layout, 'distributedTransactions') ? NOT_RAISED : this.#checkOperation(command, group, layout);
+    if (!supports(layout, 'distributedTransactions')) return NOT_RAISED;
+    return this.#checkOperation(command, group, layout) ?? command.type;
   }
 
   /** One invalid command refuses the batch. The client can resend the others without it. */
-  #checkCommands({ session, group, commands }: ExecuteRequest, layout: Layout): GroupReply | undefined {
+  #checkCommands({ session, group, commands }: ExecuteRequest, layout: Layout): Validation {
     if (session === 0) return refusal('bad-request', 'session 0 is reserved');
     const offered = this.#host.protocols.get(layout.groups[group]?.protocol ?? '')?.traits.operations;
     for (const command = new CommandCursor(commands); command.next();) {
@@ -95,7 +98,7 @@ export class RequestValidator {
       // A client sends it only after it has seen the cluster version.
       if (type === 'distributed' && !supports(layout, 'distributedTransactions')) return NOT_RAISED;
       const problem = this.#checkOperation(decoded, group, layout);
-      if (problem !== undefined) return problem;
+      if (problem !== undefined || commands.length === 1) return problem ?? type;
     }
     return commands.length === 1
       ? undefined

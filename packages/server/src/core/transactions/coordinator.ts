@@ -1,18 +1,17 @@
 /**
- * The transactions across groups that this node coordinates. It stands between the router and the replicas, and passes all other requests
- * through.
+ * The transactions across groups that this node coordinates.
  *
  * State: the running transactions and those just refused, by session and sequence number. Invariants: a client's retry joins its running
  * transaction, or keeps the age of the refused one, so that younger ones do not starve it; an intent of a running attempt is not
  * resolved, so a slow transaction is not aborted as long as its coordinator lives.
  */
-import type { Counter, ExecuteRequest, GroupReply, GroupRequest, Metrics } from '@kvorum/common';
-import { unwrapped } from '@kvorum/common';
-import type { ResolveCommand } from '@kvorum/common/internal';
+import type { Counter, ExecuteRequest, GroupReply, Metrics, NumberedCommand } from '@kvorum/common';
+import { decodeCommands, unwrapped } from '@kvorum/common';
+import type { DistributedCommand, ResolveCommand } from '@kvorum/common/internal';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { nodeRequest, soleCommand } from '../replication/sole-command.ts';
 import { refusal } from '../replies.ts';
-import type { CoordinationParts, Transaction } from './coordination.ts';
+import type { CoordinationParts } from './coordination.ts';
 import { Coordination } from './coordination.ts';
 import { Finisher } from './finisher.ts';
 import type { TransactionHost } from './transaction-host.ts';
@@ -52,22 +51,6 @@ export class Coordinator {
     this.#parts = { host, finisher: new Finisher(host), attempts };
   }
 
-  /** Takes a request for a group that this node leads. */
-  admit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void {
-    const cursor = request.type === 'execute' ? soleCommand(request) : undefined;
-    if (cursor?.type === 'distributed' || cursor?.type === 'idempotent' || cursor?.type === 'resolve') {
-      const decoded = cursor.decode();
-      const command = unwrapped(decoded);
-      if (command.type === 'resolve') return this.#resolve(replica, command, waiter);
-      if (command.type === 'distributed') {
-        const idempotency = decoded.type === 'idempotent' ? decoded.idempotency : undefined;
-        const { sequence } = cursor;
-        return this.#start(replica, { request: request as ExecuteRequest, sequence, command, idempotency }, waiter);
-      }
-    }
-    this.#node.admit(replica, request, waiter);
-  }
-
   onHeartbeatRound(): void {
     this.#parts.finisher.onHeartbeatRound();
     for (const [name, refused] of this.#refused) if ((refused.roundsLeft -= 1) === 0) this.#refused.delete(name);
@@ -78,9 +61,13 @@ export class Coordinator {
     this.#isStopped = true;
   }
 
-  #start(home: GroupReplica, transaction: Omit<Transaction, 'arrivedMs'>, waiter: Waiter): void {
-    const { group, principal = 0, session } = transaction.request;
-    const name = `${group} ${principal} ${session} ${transaction.sequence}`;
+  /** Takes a `distributed` command for a group that this node leads. */
+  start(home: GroupReplica, request: ExecuteRequest, waiter: Waiter): void {
+    const [{ sequence, command: outer }] = decodeCommands(request.commands) as [NumberedCommand];
+    const command = unwrapped(outer) as DistributedCommand;
+    const idempotency = outer.type === 'idempotent' ? outer.idempotency : undefined;
+    const { group, principal = 0, session } = request;
+    const name = `${group} ${principal} ${session} ${sequence}`;
     const running = this.#running.get(name);
     if (running !== undefined) return void running.waiters.push(waiter);
     const arrivedMs = this.#refused.get(name)?.arrivedMs ?? this.#node.clock.monotonicMs();
@@ -91,12 +78,15 @@ export class Coordinator {
         this.#refused.set(name, { arrivedMs, roundsLeft: REFUSED_ROUNDS });
       for (const each of waiters) each.reply(reply);
     };
-    const coordination = new Coordination(this.#parts, home, { ...transaction, arrivedMs }, done);
+    const transaction = { request, sequence, command, idempotency, arrivedMs };
+    const coordination = new Coordination(this.#parts, home, transaction, done);
     this.#running.set(name, { coordination, waiters });
     coordination.attempt();
   }
 
-  #resolve(home: GroupReplica, command: ResolveCommand, waiter: Waiter): void {
+  /** Takes a `resolve` command for a group that this node leads. */
+  resolve(home: GroupReplica, request: ExecuteRequest, waiter: Waiter): void {
+    const command = soleCommand(request)?.decode() as ResolveCommand;
     const running = [...this.#running.values()].flatMap(({ coordination }) => coordination.intents);
     const inUse = new Set(running.filter(({ group }) => group === command.group).map(({ revision }) => revision));
     const intents = command.intents.filter(({ revision }) => !inUse.has(revision));

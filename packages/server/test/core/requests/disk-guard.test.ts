@@ -3,6 +3,7 @@ import type { Command, ExecuteRequest, GroupReply, GroupRequest } from '@kvorum/
 import { defaultSettings, encodeCommands, MetricsRegistry, NO_EXPIRY } from '@kvorum/common';
 import { MemoryStateStorage } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { admitRequest } from '../../../src/core/admit-request.ts';
 import type { GroupReplica, Waiter } from '../../../src/core/replication/group-replica.ts';
 import { tickInMs } from '../../../src/core/replication/ticker.ts';
 import { DiskGuard } from '../../../src/core/requests/disk-guard.ts';
@@ -57,6 +58,8 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     replicas,
     flusher,
     layout: () => ({ ...layoutOf(3), clusterVersion }),
+    isDiskFull: () => false,
+    leadsReadOnly: () => false,
     isAlive: (node) => !down.includes(node),
     missedForMs: (node) => (down.includes(node) ? group.downForMs : 0),
     isAvailable: (node) => ![...down, ...low, ...behind].includes(node),
@@ -66,7 +69,7 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     if (node !== 1) guard.onReport(node, { type: 'disk-space', isLow: true, isBacklogged: false, spareBytes: 0 });
   const outcome = (command: Command): string => {
     let code = 'proposed';
-    guard.submit(replica, execute(command), {
+    admitRequest({ diskGuard: guard }, replica, execute(command), {
       reply: (reply) => (code = reply.type === 'refused' ? reply.code : reply.type),
     });
     return code;
@@ -195,7 +198,7 @@ it.each([
   const { guard, replica, replicas, stateStorage } = rig([1, 2, 3]);
   const replies: GroupReply[] = [];
   stateStorage.evictAll();
-  guard.submit(replica, execute(put), { reply: (reply) => replies.push(reply) });
+  admitRequest({ diskGuard: guard }, replica, execute(put), { reply: (reply) => replies.push(reply) });
   expect([replies, stateStorage.waits]).toEqual([[], []]);
   if (!isHosted) replicas.clear();
   stateStorage.load();

@@ -9,6 +9,7 @@ import type {
   NodeId,
 } from '@kvorum/common';
 import {
+  allOperationTypes,
   defaultLimits,
   defaultSettings,
   encodeCommands,
@@ -24,7 +25,9 @@ import { NO_TABLE } from '../../../src/core/access/token-table.ts';
 import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 import type { AppliedState } from '../../../src/core/replication/replication-protocol.ts';
 import type { PeerMessage } from '../../../src/core/index.ts';
+import { nodeRequest } from '../../../src/core/replication/sole-command.ts';
 import { Router } from '../../../src/core/requests/router.ts';
+import { distributed, once, resolve } from '../transactions/commands.ts';
 import type { ScriptedReplica } from '../values.ts';
 import { b, keyIn, layoutOf, ScriptedProtocol, scriptedReplica, text } from '../values.ts';
 
@@ -62,6 +65,7 @@ class Rig {
   readonly sent: { to: NodeId; message: PeerMessage }[] = [];
   readonly replicas = new Map<GroupId, { replica: GroupReplica; script: ScriptedReplica }>();
   readonly replies: GroupReply[] = [];
+  readonly admittedTypes: (string | undefined)[] = [];
   nowMs = 1000;
   /** For how long the machine has slept. */
   sleptMs = 0;
@@ -73,6 +77,7 @@ class Rig {
     protocols: new Map([
       ...new ScriptedProtocol(METADATA_PROTOCOL).table,
       ...new ScriptedProtocol('register', allButAdd, ['linearizable'], 'register').table,
+      ...new ScriptedProtocol('complete', allOperationTypes).table,
       ...new ScriptedProtocol('ordering', operationTypes, ['sequential']).table,
     ]),
     incarnationOf: (node) => 10 + node + this.restarts,
@@ -83,6 +88,14 @@ class Rig {
     mayUseTokenTable: (node, request) => node === 2 && isTableRequest(request),
     isAlive: (node) => !this.dead.has(node),
     send: (to, message) => this.sent.push({ to, message }),
+    admit: (replica, request, waiter, type) => {
+      this.admittedTypes.push(type);
+      replica.submit(request, waiter);
+    },
+    isDelayed: () => false,
+    readBudgetOf: () => undefined,
+    onForward: () => undefined,
+    onRedirect: () => undefined,
   });
 
   /** This node's replica of group 1 follows that leader; 0 for none, 1 for this node. */
@@ -234,6 +247,19 @@ describe('without passing on', () => {
     rig.replicas.get(1)?.replica.turn(0);
     expect(rig.replicas.get(1)?.script.steps).toEqual([[{ type: 'request', ticket: 1, request: read() }]]);
     expect(rig.replies).toEqual([]);
+  });
+
+  it('admission is told the type of a command that the coordinator takes, from whoever it comes', () => {
+    const rig = new Rig().follow(1);
+    const groups = whole.groups.map((group) => ({ ...group, protocol: 'complete' }));
+    rig.layout = { ...whole, groups, clusterVersion: 3 };
+    const transaction = distributed([{ type: 'delete', key }]);
+    const inquiry = nodeRequest(1, resolve({ group: 2, revision: 5 }));
+    for (const request of [put(b('v')), commands(transaction), commands(once(transaction))]) rig.submit(request);
+    rig.router.submitInternal(inquiry, { reply: () => undefined });
+    rig.router.onForward(2, { type: 'forward', id: 1, incarnation: 3, hops: 1, request: inquiry });
+    expect(rig.replies).toEqual([]);
+    expect(rig.admittedTypes).toEqual([undefined, 'distributed', 'distributed', 'resolve', 'resolve']);
   });
 
   it.each([

@@ -1,7 +1,17 @@
 /** Three groups, each with one real replica, and a real coordinator whose requests a test can hold back, repeat and refuse. */
-import type { Command, CommandOutcome, ExecuteRequest, GroupId, GroupReply, GroupRequest, Query } from '@kvorum/common';
+import type {
+  Command,
+  CommandOutcome,
+  ExecuteRequest,
+  GroupId,
+  GroupReply,
+  GroupRequest,
+  OperationType,
+  Query,
+} from '@kvorum/common';
 import { encodeCommands, groupOfKey, MetricsRegistry, unwrapped } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
+import { admitRequest } from '../../../src/core/admit-request.ts';
 import type { Waiter } from '../../../src/core/replication/group-replica.ts';
 import { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 import { sequencePaxos } from '../../../src/core/replication/protocols.ts';
@@ -121,7 +131,7 @@ export class LoneGroups {
   /** Hands the request in, and takes no turn. */
   enqueue(request: GroupRequest): Pending {
     const pending = new Pending();
-    this.#coordinator.admit(this.replica(request.group), request, pending);
+    this.#admit(request, pending);
     return pending;
   }
 
@@ -182,6 +192,12 @@ export class LoneGroups {
     }
   }
 
+  /** Stands in for the router, on a disk with ample space. */
+  #admit(request: GroupRequest, waiter: Waiter): void {
+    const stages = { transactions: this.#coordinator, diskGuard: { admit: () => waiter } };
+    admitRequest(stages, this.replica(request.group), request, waiter, typeOf(request));
+  }
+
   #newCoordinator(): Coordinator {
     return new Coordinator(
       {
@@ -191,11 +207,10 @@ export class LoneGroups {
         sendToLeader: (request, waiter) =>
           this.#intercept(request, waiter, (to) => {
             if (this.down.has(request.group)) to.reply(notLeader(request.group, 0));
-            else this.#coordinator.admit(this.replica(request.group), request, to);
+            else this.#admit(request, to);
           }),
         admit: (replica, request, waiter) => {
-          const isSole = request.type === 'execute' && request.commands.length === 1;
-          const type = isSole ? unwrapped(commandOf(request)).type : undefined;
+          const type = typeOf(request);
           if (type !== 'decide' && type !== 'distributed') replica.submit(request, waiter);
           else this.#intercept(request, waiter, (to) => replica.submit(request, to));
         },
@@ -219,6 +234,10 @@ export class LoneGroups {
     if (this.#toHold.includes(name)) this.#toHold.splice(this.#toHold.indexOf(name), 1);
     else execute(waiter);
   }
+}
+
+function typeOf(request: GroupRequest): OperationType | undefined {
+  return request.type === 'execute' && request.commands.length === 1 ? unwrapped(commandOf(request)).type : undefined;
 }
 
 function commandOf(request: GroupRequest): Command {

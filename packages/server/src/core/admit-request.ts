@@ -1,0 +1,36 @@
+/** The order in which a request passes the stages between the router and the log. Each stage may answer it or hold it. Stateless. */
+import type { GroupRequest, OperationType } from '@kvorum/common';
+import type { GroupReplica, Waiter } from './replication/group-replica.ts';
+import type { DiskGuard } from './requests/disk-guard.ts';
+import type { Coordinator } from './transactions/coordinator.ts';
+
+export interface AdmissionStages {
+  readonly transactions: Pick<Coordinator, 'start' | 'resolve'>;
+  readonly diskGuard: Pick<DiskGuard, 'admit'>;
+}
+
+/**
+ * Takes a request that the router has validated and found a local replica for. `type` is the command type that validation has read.
+ * The coordinator's own requests come without it, and so skip stage 1.
+ */
+export function admitRequest(
+  { transactions, diskGuard }: AdmissionStages,
+  replica: GroupReplica,
+  request: GroupRequest,
+  waiter: Waiter,
+  type?: OperationType,
+): void {
+  // 1. The coordinator takes a transaction across groups, and a participant's inquiry about one.
+  if (request.type === 'execute') {
+    if (type === 'distributed') return transactions.start(replica, request, waiter);
+    if (type === 'resolve') return transactions.resolve(replica, request, waiter);
+  }
+  // 2. The disk guard refuses or delays a write that would use the disk reserve.
+  const admitted = diskGuard.admit(replica, request, waiter);
+  if (admitted === undefined) return;
+  // 3. `IntentWaits` holds a prepare whose locks a waiting request has reserved.
+  // The replica's next step follows. In a log replica:
+  // 4. `ColdWrites` holds a write until the records that it reads are in memory.
+  // 5. `Proposals` adds it to the next entry, unless too much is undecided or unflushed.
+  replica.submit(request, admitted);
+}
