@@ -29,10 +29,10 @@ import { toPromise } from './bridge.ts';
 import { callError, rejectInCaller } from './call-error.ts';
 import { Calls } from './calls.ts';
 import { Connections } from './connections.ts';
+import { KeyQueue } from './key-queue.ts';
 import type { CallOptions, GetOptions, ServedBy } from './key-value.ts';
 import type { Convert } from './results.ts';
 import { servedBy } from './results.ts';
-import { Turns } from './turns.ts';
 import type { OpenTransport } from './transport.ts';
 
 export interface ContextOptions {
@@ -67,7 +67,8 @@ export class ClientContext {
   prepareLease: PrepareLease = () => Promise.resolve();
   readonly #clock = new SystemClock();
   readonly calls = new Calls(this.#clock);
-  readonly turns = new Turns(this.#clock);
+  /** The transactions that have had a conflict. Random pauses alone would starve some of them, and waste most attempts. */
+  readonly turns = new KeyQueue();
   readonly #giveUpRefusedMs: number;
   readonly #closeHooks = new Set<CloseHook>();
   /** Runs from the first layout until `close`, and never keeps the process alive. */

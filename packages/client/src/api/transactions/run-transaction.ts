@@ -1,7 +1,7 @@
 /**
  * Implements `client.transaction()`: checks the arguments, and runs core/procedures/transaction.ts with the client's requests.
  */
-import { crossPartition, KvorumError, sharePartition } from '@kvorum/common';
+import { bytesToMapKey, crossPartition, KvorumError, sharePartition } from '@kvorum/common';
 import { hasDistributed } from '../../core/admission.ts';
 import { clientClosed } from '../../core/procedures/errors.ts';
 import { readHost } from '../../core/procedures/read-host.ts';
@@ -23,6 +23,8 @@ import { Attempt } from './attempt.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
 
 const DEFAULT_ATTEMPTS = 100;
+/** Ends the turn of a body that hangs, or that waits for another transaction. */
+const TURN_MS_MAX = 1000;
 
 export async function runTransaction<Result>(
   context: ClientContext,
@@ -70,13 +72,16 @@ export async function runTransaction<Result>(
   let endTurn: (() => void) | undefined;
   const awaitTurn = waiting<void>((finish) => {
     const { reads = [], writes = [] } = latest ?? {};
-    const keys = writes.length === 0 ? [] : [...reads, ...writes].map(({ key }) => key);
-    endTurn = turns.take(keys, finish);
+    const keys = writes.length === 0 ? [] : [...reads, ...writes].map(({ key }) => bytesToMapKey(key));
+    endTurn = takeTurn(context, keys, finish);
     return [setDeadline(clock, leftMs, finish), context.failOnClose(finish)];
   });
   // A first attempt that may be repeated yields to the transactions that have had a conflict already.
   const mustYield = ({ reads, writes }: Attempt<Result>): boolean =>
-    endTurn === undefined && attemptsMax > 1 && reads.length > 0 && writes.some(({ key }) => turns.isContended(key));
+    endTurn === undefined &&
+    attemptsMax > 1 &&
+    reads.length > 0 &&
+    writes.some(({ key }) => turns.firstAt(bytesToMapKey(key)) !== undefined);
   // Each step observes the signal itself, and the body cannot be stopped.
   const host: TransactionHost = {
     random,
@@ -107,6 +112,20 @@ export async function runTransaction<Result>(
     return latest;
   });
   return runProcedure(steps).finally(() => endTurn?.());
+}
+
+/** Returns a function that ends the turn, or the wait for it. */
+function takeTurn({ clock, turns }: ClientContext, keys: readonly string[], onTurn: () => void): () => void {
+  const turn = { keys };
+  let cancelTimer: (() => void) | undefined;
+  turns.join(turn, () => {
+    cancelTimer = clock.setTimer(TURN_MS_MAX, () => turns.leave(turn));
+    onTurn();
+  });
+  return () => {
+    cancelTimer?.();
+    turns.leave(turn);
+  };
 }
 
 function checkAttempts(attempts: number): number {
