@@ -6,7 +6,8 @@ import { KvorumError, NO_KEY, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ClientCore, ClientTimings } from '../core/index.ts';
 import type { RetryPolicy } from '../core/procedures/retry.ts';
 import type { ClusterSnapshot } from '../core/procedures/snapshot.ts';
-import { setDeadline } from '../core/procedures/steps.ts';
+import { errorOf } from '../core/procedures/snapshot.ts';
+import { setStallDeadline } from '../core/procedures/steps.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
 import { cancelled, onAbort, toPromise } from './bridge.ts';
 import { timeSlice } from './time-slices.ts';
@@ -87,10 +88,8 @@ export async function* exportGroup(
       add({ type: 'entries', entries: body.entries as readonly BackupEntry[], revision }, bytes);
     },
     (answer) => {
-      if (answer.type === 'lost') add(new KvorumError('unavailable', answer.reason));
-      else if (answer.body.type === 'revision') add({ type: 'group-end', revision: answer.body.served.revision, keys });
-      else if (answer.body.type === 'refused') add(new KvorumError(answer.body.code, answer.body.message));
-      else add(new KvorumError('bad-request', `unexpected reply type from the server: ${answer.body.type}`));
+      if (answer.type !== 'reply' || answer.body.type !== 'revision') add(errorOf(answer));
+      else add({ type: 'group-end', revision: answer.body.served.revision, keys });
     },
     member,
   );
@@ -98,10 +97,8 @@ export async function* exportGroup(
   try {
     for (;;) {
       if (came.length === 0) {
-        const startMs = clock.monotonicMs();
-        const leftMs = (): number =>
-          Math.max(startMs, stream.advancedMs?.() ?? startMs) + timeoutMs - clock.monotonicMs();
-        const cancelTimer = setDeadline(clock, leftMs, () =>
+        const advancedMs = () => stream.advancedMs?.();
+        const cancelTimer = setStallDeadline(clock, timeoutMs, advancedMs, () =>
           add(new KvorumError('unavailable', `group ${group}: no data received for ${timeoutMs} ms`)),
         );
         await new Promise<void>((resolve) => (wake = resolve));

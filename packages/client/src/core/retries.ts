@@ -11,7 +11,7 @@ import type { Hedges } from './hedges.ts';
 import { mark } from './marks.ts';
 import type { Answer } from './node-link.ts';
 import type { ClientPorts, Routes, Target } from './routes.ts';
-import { backoffMs } from './routes.ts';
+import { resendDelayMs } from './routes.ts';
 import type { Call, Task } from './task.ts';
 import { operationOf } from './task.ts';
 import type { Tasks } from './tasks.ts';
@@ -182,7 +182,7 @@ export class Retries {
     channel.rotation += 1;
     const tasks = [task];
     if (how === 'together') this.#pausing.set(channel, tasks);
-    this.#ports.clock.setTimer(backoffMs(this.#ports, task.attempts, hintMs), () => {
+    this.#ports.clock.setTimer(resendDelayMs(this.#ports, task.attempts, hintMs), () => {
       if (how === 'together') this.#pausing.delete(channel);
       // While nobody is known to lead, each member is asked by some: one of them may stand still.
       const members = this.#routes.layout?.groups[channel.group]?.members.length ?? 1;

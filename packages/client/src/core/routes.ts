@@ -14,6 +14,7 @@ import { mark } from './marks.ts';
 import { NodeDialer } from './node-dialer.ts';
 import type { LinkHost } from './node-link.ts';
 import { NodeLink } from './node-link.ts';
+import { backoffMs } from './procedures/retry.ts';
 import type { ClientTimings } from './timings.ts';
 
 export interface ClientPorts {
@@ -47,11 +48,9 @@ export interface Target {
   readonly forward: boolean;
 }
 
-/** A pause that grows with the attempts and varies, so that clients do not come back all at once; as long as a node asked for at least. */
-export function backoffMs({ random, timings }: ClientPorts, attempts: number, hintMs = 0): number {
-  const grown = Math.min(timings.backoffMsMax, timings.backoffMsMin * 2 ** Math.min(attempts, 10));
-  const ceiling = Math.max(grown, 2 * hintMs);
-  return ceiling / 2 + (random.nextUint32() / 2 ** 32) * (ceiling / 2);
+/** The pause before a request is sent again. */
+export function resendDelayMs({ random, timings }: ClientPorts, attempts: number, hintMs?: number): number {
+  return backoffMs(random, { pauseMsMin: timings.backoffMsMin, pauseMsMax: timings.backoffMsMax }, attempts, hintMs);
 }
 
 /** Where a request to a group goes first, and next. */
@@ -424,7 +423,7 @@ export class Routes {
         this.#refreshing = false;
         this.#reportIfReplaced(addresses);
       } else {
-        const pauseMs = backoffMs(this.#ports, attempt);
+        const pauseMs = resendDelayMs(this.#ports, attempt);
         this.#ports.clock.setTimer(pauseMs, () => this.#askForLayout(attempt + 1));
       }
     });

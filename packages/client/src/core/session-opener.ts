@@ -6,7 +6,7 @@ import { formatAddress, KvorumError } from '@kvorum/common';
 import type { GroupChannel } from './group-channel.ts';
 import type { Answer } from './node-link.ts';
 import type { ClientPorts, Routes } from './routes.ts';
-import { backoffMs } from './routes.ts';
+import { resendDelayMs } from './routes.ts';
 import { Stopwatch } from './stopwatch.ts';
 
 export class SessionOpener {
@@ -37,7 +37,7 @@ export class SessionOpener {
     const again = (trouble: string, named = channel.leader): void => {
       this.#onTrouble(trouble);
       channel.rotation += 1;
-      const pauseMs = named !== 0 && attempt <= 3 ? 0 : backoffMs(this.#ports, attempt);
+      const pauseMs = named !== 0 && attempt <= 3 ? 0 : resendDelayMs(this.#ports, attempt);
       clock.setTimer(pauseMs, () => this.#request(channel, attempt + 1));
     };
     if (target instanceof KvorumError) {

@@ -10,7 +10,7 @@ import type { GroupId, GroupRequest, ScanQuery, Version } from '@kvorum/common';
 import { ANY_PAGE, KvorumError } from '@kvorum/common';
 import type { Seen } from './levels.ts';
 import type { Aim, ClientPorts, Routes } from './routes.ts';
-import { backoffMs } from './routes.ts';
+import { resendDelayMs } from './routes.ts';
 
 /** What to do where a client has seen more than there is. */
 export const OLDER_STATE =
@@ -73,7 +73,7 @@ export class TokenCheck {
     }
     const again = (): void => {
       aim.rotation += 1;
-      this.#ports.clock.setTimer(backoffMs(this.#ports, attempt), () => this.#ask(aim, seen, attempt + 1));
+      this.#ports.clock.setTimer(resendDelayMs(this.#ports, attempt), () => this.#ask(aim, seen, attempt + 1));
     };
     const target = this.#routes.target(aim);
     if (target instanceof KvorumError) {

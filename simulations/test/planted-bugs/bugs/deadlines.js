@@ -40,7 +40,7 @@ export const deadlineBugs = [
     edits: [
       {
         at: 'Retries.retry',
-        find: 'backoffMs(this.#ports, task.attempts, hintMs)',
+        find: 'resendDelayMs(this.#ports, task.attempts, hintMs)',
         replace: '0.1',
       },
     ],
@@ -54,7 +54,7 @@ export const deadlineBugs = [
     edits: [
       {
         at: 'Retries.retry',
-        find: 'backoffMs(this.#ports, task.attempts, hintMs)',
+        find: 'resendDelayMs(this.#ports, task.attempts, hintMs)',
         replace: '1',
       },
     ],

@@ -4,7 +4,7 @@
  * State: the keys, the listeners, and whether the watch has ended.
  */
 import { bytesToMapKey, KvorumError } from '@kvorum/common';
-import { setDeadline } from '../../core/procedures/steps.ts';
+import { setStallDeadline } from '../../core/procedures/steps.ts';
 import { checkSignal, keyBytes } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes } from '../key-value.ts';
@@ -28,8 +28,8 @@ async function load({ clock, core }: ClientContext, watch: Watch, timeoutMs: num
   const keys = new MirroredKeys();
   let failure = new KvorumError('closed', 'the client was closed');
   let progressMs = clock.monotonicMs();
-  const leftMs = () => Math.max(progressMs, core.advancedMs, core.watches.advancedMs) + timeoutMs - clock.monotonicMs();
-  const cancelTimer = setDeadline(clock, leftMs, () => {
+  const advancedMs = () => Math.max(progressMs, core.advancedMs, core.watches.advancedMs);
+  const cancelTimer = setStallDeadline(clock, timeoutMs, advancedMs, () => {
     const remedy = 'check that every partition has a quorum';
     failure = new KvorumError('unavailable', `loading the mirror made no progress for ${timeoutMs} ms; ${remedy}`);
     void watch.close();

@@ -48,8 +48,16 @@ export function backOff(host: RetryHost, policy: RetryPolicy, attempt: number, f
   throw failure;
 }
 
-/** The ceiling doubles with each failure. The pause is random in its upper half, so that clients do not retry together. */
-export function backoffMs(random: Random, { pauseMsMin, pauseMsMax }: RetryPolicy, failures: number): number {
-  const ceilingMs = Math.min(pauseMsMax, pauseMsMin * 2 ** failures);
+/**
+ * The ceiling doubles with each failure. The pause is random in its upper half, so that clients do not retry together, and is at
+ * least the `hintMs` that a server has asked for.
+ */
+export function backoffMs(
+  random: Random,
+  { pauseMsMin, pauseMsMax }: RetryPolicy,
+  failures: number,
+  hintMs = 0,
+): number {
+  const ceilingMs = Math.max(Math.min(pauseMsMax, pauseMsMin * 2 ** failures), 2 * hintMs);
   return (ceilingMs / 2) * (1 + random.nextUint32() / 2 ** 32);
 }

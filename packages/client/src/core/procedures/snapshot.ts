@@ -14,7 +14,7 @@ import { deadlinePassed } from './errors.ts';
 import type { RetryPolicy } from './retry.ts';
 import { retry } from './retry.ts';
 import type { Action, Steps, Stop } from './steps.ts';
-import { pause, perform, run, setDeadline, waiting } from './steps.ts';
+import { pause, perform, run, setStallDeadline, waiting } from './steps.ts';
 
 export interface ClusterSnapshot {
   /** The data groups. */
@@ -151,11 +151,8 @@ class OpenSnapshot implements ClusterSnapshot {
 
   /** Progress on a slow link extends the time. */
   #failAfter(timeoutMs: number, fail: Stop): () => void {
-    const { clock } = this.#streams.ports;
-    const startMs = clock.monotonicMs();
-    const leftMs = (): number =>
-      Math.max(startMs, this.#stream?.advancedMs?.() ?? startMs) + timeoutMs - clock.monotonicMs();
-    return setDeadline(clock, leftMs, () => fail(deadlinePassed()));
+    const advancedMs = () => this.#stream?.advancedMs?.();
+    return setStallDeadline(this.#streams.ports.clock, timeoutMs, advancedMs, () => fail(deadlinePassed()));
   }
 
   #errorAtEnd(answer: Answer): KvorumError {
@@ -165,7 +162,8 @@ class OpenSnapshot implements ClusterSnapshot {
   }
 }
 
-function errorOf(answer: Answer): KvorumError {
+/** The error for an answer that is not the expected reply. */
+export function errorOf(answer: Answer): KvorumError {
   if (answer.type === 'lost') return new KvorumError('unavailable', answer.reason);
   const { body } = answer;
   if (body.type === 'refused') return new KvorumError(body.code, body.message);

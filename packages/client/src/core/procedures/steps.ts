@@ -110,7 +110,7 @@ export function pause(clock: Clock, delayMs: number): Action<void> {
   return waiting((finish, timeoutMs) => [clock.setTimer(Math.min(delayMs, timeoutMs), () => finish())]);
 }
 
-/** Calls `onExpiry` once `leftMs` is no longer positive. Progress may extend the time that is left, and it may be `Infinity`. */
+/** Calls `onExpiry` once `leftMs` is no longer positive. The time that is left may grow, and may be `Infinity`. */
 export function setDeadline(clock: Pick<Clock, 'setTimer'>, leftMs: () => number, onExpiry: () => void): CancelTimer {
   let cancel: CancelTimer | undefined;
   const arm = (delayMs: number): void => {
@@ -119,4 +119,16 @@ export function setDeadline(clock: Pick<Clock, 'setTimer'>, leftMs: () => number
   const check = (): void => (leftMs() > 0 ? arm(leftMs()) : onExpiry());
   arm(leftMs());
   return () => cancel?.();
+}
+
+/** Calls `onStall` after `timeoutMs` without progress. `advancedMs` returns the time of the last progress, if any. */
+export function setStallDeadline(
+  clock: Pick<Clock, 'setTimer' | 'monotonicMs'>,
+  timeoutMs: number,
+  advancedMs: () => number | undefined,
+  onStall: () => void,
+): CancelTimer {
+  const startMs = clock.monotonicMs();
+  const leftMs = (): number => Math.max(startMs, advancedMs() ?? startMs) + timeoutMs - clock.monotonicMs();
+  return setDeadline(clock, leftMs, onStall);
 }
