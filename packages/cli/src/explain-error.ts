@@ -65,20 +65,18 @@ function hintFor(
   command: ParsedCommand | undefined,
   servers: readonly Address[],
 ): string | undefined {
-  const message = error.detail;
   if (error.code === 'unauthenticated')
     return 'A secured cluster needs --ca-file and --token-file (or KVORUM_CA_FILE and KVORUM_TOKEN_FILE) with a valid token.';
   if (error.code === 'bad-cursor' && command?.name === 'history') return 'Start again without --cursor.';
   if (error.code === 'bad-cursor') return 'Start again without --from; --state begins with the current keys.';
   if (error.code === 'permits-mismatch') return 'Every contender for a lock must give the same --permits.';
   if (error.code !== 'unavailable' || error.outcome === 'unknown') return undefined;
-  if (/has its limit of \d+ connections/.test(message))
+  if (error.symptom === 'connection-limit')
     return 'Start the server with a higher --connections-max and enough open files (ulimit -n), or use fewer clients.';
-  if (message.startsWith('the deadline passed'))
+  if (error.symptom === 'deadline')
     return 'A group is available while a majority of its members is up: "status" shows which are.';
+  if (error.symptom === 'unreachable') return 'Name a server with -s HOST:PORT.';
   const [first] = servers;
-  if (first === undefined || !/^(?:no answer from|none of)/.test(message)) return undefined;
-  if (/local port/.test(message)) return undefined;
-  if (!/refused|timed out$/.test(message)) return 'Name a server with -s HOST:PORT.';
+  if (error.symptom !== 'no-server' || first === undefined) return undefined;
   return `Is a server running at ${formatAddress(first)}? Start one with "npx kvorum server -p ${first.port}", or name another with -s HOST:PORT.`;
 }

@@ -77,7 +77,7 @@ test('a name with several addresses is explained by their errors', () => {
   const errorOf = (code: string): Error => Object.assign(new Error(`connect ${code}`), { code });
   const errors = ['EADDRNOTAVAIL', 'ECONNREFUSED', 'ECONNREFUSED'].map(errorOf);
   const error = Object.assign(new AggregateError(errors), { code: 'EADDRNOTAVAIL' });
-  const trouble = { reason: 'connect EADDRNOTAVAIL, connection refused', refused: true };
+  const trouble = { reason: 'connect EADDRNOTAVAIL, connection refused', refused: true, symptom: 'no-server' };
   expect(explainDialError(error, undefined)).toEqual(trouble);
 });
 

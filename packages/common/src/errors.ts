@@ -115,10 +115,23 @@ export const errorCodes = Object.keys(facts) as ErrorCode[];
 /** Begins the message of a `too-large` that is due to disk space. Clients of older releases could not decode a code of its own. @internal */
 export const DISK_REFUSAL = 'not enough disk space';
 
+/** The one place that reads this refusal from a server's message. @internal */
+export function isDiskRefusal({ code, message }: KvorumError): boolean {
+  return code === 'too-large' && message.startsWith(DISK_REFUSAL);
+}
+
+/**
+ * Why an operation is `unavailable`: its deadline passed, or no seed could be reached because a server has too many connections, the
+ * local port is unusable, nothing listens at an address, or for another reason. @internal
+ */
+export type Symptom = 'deadline' | 'connection-limit' | 'local-port' | 'no-server' | 'unreachable';
+
 export interface KvorumErrorOptions {
   readonly cause?: unknown;
   /** Overrides the code's usual outcome, for instance a deadline that passed before anything was sent. */
   readonly outcome?: Outcome;
+  /** @internal */
+  readonly symptom?: Symptom | undefined;
 }
 
 /** A failure that a caller is expected to handle; `code`, `retryable` and `outcome` are its contract. */
@@ -131,12 +144,15 @@ export class KvorumError extends Error {
   declare readonly operation?: string;
   /** The key, prefix or lock name of that call: text, unless its bytes are not UTF-8. */
   declare readonly key?: string | Uint8Array;
+  /** Not enumerable. @internal */
+  declare readonly symptom?: Symptom;
 
   constructor(code: ErrorCode, message: string, options: KvorumErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.retryable = facts[code].retryable;
     this.outcome = options.outcome ?? facts[code].outcome;
+    if (options.symptom !== undefined) Object.defineProperty(this, 'symptom', { value: options.symptom });
   }
 
   /** The message without the operation and key at its end. */

@@ -13,7 +13,8 @@ export type { SkippedToken } from './access/tokens.ts';
 export { featureAfterProtocol11 } from './client-protocol/protocol-11.ts';
 export { editDistance } from './closest-name.ts';
 export { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from './clock-offset.ts';
-export { DISK_REFUSAL } from './errors.ts';
+export type { Symptom } from './errors.ts';
+export { DISK_REFUSAL, isDiskRefusal } from './errors.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
 export type { Feature } from './key-value/definitions.ts';
 export type {

@@ -5,7 +5,7 @@
  */
 import type { ErrorCode } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { DISK_REFUSAL } from '@kvorum/common/internal';
+import { isDiskRefusal } from '@kvorum/common/internal';
 import type { Headers, Reply } from './reply.ts';
 import { json } from './reply.ts';
 
@@ -85,8 +85,8 @@ export function isExpected(error: unknown): error is HttpError | KvorumError {
   return error instanceof HttpError || error instanceof KvorumError;
 }
 
-function statusOf({ code, message }: KvorumError): number {
-  return code === 'too-large' && message.startsWith(DISK_REFUSAL) ? 507 : (statuses[code] ?? 503);
+function statusOf(error: KvorumError): number {
+  return isDiskRefusal(error) ? 507 : (statuses[error.code] ?? 503);
 }
 
 export function errorReply(error: unknown): Reply {

@@ -12,7 +12,7 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
 import { connect, EventStream } from '@kvorum/client';
-import { makeDirectory } from '@kvorum/server';
+import { makeDirectory, runningOwner } from '@kvorum/server';
 import { describeOwner } from './describe-owner.ts';
 import { ADDED_FOLDERS, mayNeedMigration, NODE_FOLDERS } from './folders.ts';
 import type { ServerProcessOptions } from './server-process.ts';
@@ -235,9 +235,9 @@ export class LocalCluster {
 
 /** Why a server did not start, without blame for anybody who is not known to be in the way. */
 function explainEnd(server: ServerProcess): string {
-  const owner = /in use by process (\d+)/.exec(server.lastWords)?.[1];
+  const owner = runningOwner(server.dataDir);
   if (owner === undefined) return `${server.name} at ${server.address} ${server.howItEnded}`;
-  return `the data of ${server.name} in ${server.dataDir} is in use by process ${owner}${describeOwner(Number(owner))}`;
+  return `the data of ${server.name} in ${server.dataDir} is in use by process ${owner}${describeOwner(owner)}`;
 }
 
 /** Only its owner may look into it, also if an earlier version has made it. */

@@ -90,6 +90,7 @@ function explainPartial(error: unknown, { done, written }: Tally, total: number)
   return new KvorumError(code, `${error.detail}; ${outcome === 'unknown' ? progress : 'nothing was written'}`, {
     cause: error,
     outcome,
+    symptom: error.symptom,
   });
 }
 

@@ -2,6 +2,7 @@
  * Why a server could not be reached, in words that help a person.
  */
 import { CLIENT_SUBPROTOCOL, clientProtocols } from '@kvorum/common';
+import type { Symptom } from '@kvorum/common/internal';
 
 export interface DialTrouble {
   readonly reason: string;
@@ -15,10 +16,14 @@ export interface DialTrouble {
   readonly isTlsFailure?: true;
   /** It was asked to relay, and cannot reach the target. */
   readonly targetIsDown?: true;
+  /** @internal */
+  readonly symptom?: Symptom | undefined;
 }
 
 /** What ws says when the other end does not speak websocket as it should. */
 const foreignHandshake = /^(?:Parse Error|Invalid Upgrade header|Invalid Sec-WebSocket|Server sent|Unexpected server)/;
+
+export const TIMED_OUT: DialTrouble = { reason: 'timed out', refused: false, symptom: 'no-server' };
 
 const NO_UPGRADE =
   'a proxy dropped the WebSocket upgrade; configure it to use HTTP/1.1 and to forward the Upgrade and Connection headers';
@@ -28,12 +33,13 @@ export function explainDialError(error: Error, localPort: number | undefined): D
   if (error instanceof AggregateError) {
     const troubles = (error.errors as Error[]).map((each) => explainDialError(each, localPort));
     const reasons = new Set(troubles.map(({ reason }) => reason));
-    return { reason: [...reasons].join(', '), refused: troubles.some(({ refused }) => refused) };
+    const symptom = troubles.find((each) => each.symptom)?.symptom;
+    return { reason: [...reasons].join(', '), refused: troubles.some(({ refused }) => refused), symptom };
   }
   const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
   switch (code) {
     case 'ECONNREFUSED':
-      return { reason: 'connection refused', refused: true };
+      return { reason: 'connection refused', refused: true, symptom: 'no-server' };
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
       return { reason: 'host name not found', refused: true };
@@ -41,16 +47,24 @@ export function explainDialError(error: Error, localPort: number | undefined): D
     case 'ENETUNREACH':
       return { reason: 'host unreachable', refused: true };
     case 'ETIMEDOUT':
-      return { reason: 'timed out', refused: false };
+      return TIMED_OUT;
     case 'ECONNRESET':
       return { reason: 'connection reset; is this a Kvorum server?', refused: false };
     case 'EADDRINUSE':
     case 'EADDRNOTAVAIL':
       if (localPort === undefined) break;
-      return { reason: `the local port ${localPort} is in use; choose another one or none`, refused: true };
+      return {
+        reason: `the local port ${localPort} is in use; choose another one or none`,
+        refused: true,
+        symptom: 'local-port',
+      };
     case 'EACCES':
       if (localPort === undefined) break;
-      return { reason: `the local port ${localPort} is reserved for privileged programs`, refused: true };
+      return {
+        reason: `the local port ${localPort} is reserved for privileged programs`,
+        refused: true,
+        symptom: 'local-port',
+      };
   }
   if (error.message === 'Server sent an invalid subprotocol') {
     return explainOtherVersion('');
@@ -61,7 +75,7 @@ export function explainDialError(error: Error, localPort: number | undefined): D
   return { reason: error.message, refused: false };
 }
 
-/** `body` is what a server said that answered the handshake with an http status, if it is one of ours. */
+/** Translates the HTTP answer to a handshake. Servers of every release give their reason only as text, in `body`. */
 export function explainStatus(status: number, body: string): DialTrouble {
   // The second form is that of releases before 0.3.
   if (/without its WebSocket upgrade|there is nothing at \/client;/.test(body))
@@ -77,8 +91,9 @@ export function explainStatus(status: number, body: string): DialTrouble {
   }
   if (status === 426) return explainOtherVersion(said);
   if (status === 421) return { reason: `the server rejected the host name${said && `: ${said}`}`, refused: true };
+  const symptom = said.startsWith('this server has its limit') ? 'connection-limit' : undefined;
   if (status === 503)
-    return { reason: `the server is not accepting connections${said && `: ${said}`}`, refused: false };
+    return { reason: `the server is not accepting connections${said && `: ${said}`}`, refused: false, symptom };
   return { reason: `not a Kvorum server (HTTP status ${status})`, refused: true };
 }
 

@@ -33,7 +33,7 @@ import type { ClientOptions, RawData } from 'ws';
 import { WebSocket } from 'ws';
 import { defaultClientTimings } from '../core/timings.ts';
 import type { DialTrouble } from './dial-trouble.ts';
-import { explainClose, explainDialError, explainStatus } from './dial-trouble.ts';
+import { explainClose, explainDialError, explainStatus, TIMED_OUT } from './dial-trouble.ts';
 import { backgroundClock, delay, SystemClock } from './system-clock.ts';
 import { explainTlsError } from './tls-trouble.ts';
 
@@ -293,13 +293,13 @@ class WsConnection implements Connection {
 
   close(reason: string): void {
     const isResolving = this.#cancelHandshakeTimer === undefined;
-    this.#giveUp({ reason: isResolving ? 'the DNS lookup took too long' : reason, refused: false });
+    this.#giveUp(isResolving ? { reason: 'the DNS lookup took too long', refused: false } : { ...TIMED_OUT, reason });
     this.socket.close(1000, clip(reason));
   }
 
   #limitHandshake(timeoutMs: number): void {
     const expire = (): void => {
-      this.#giveUp({ reason: 'timed out', refused: false });
+      this.#giveUp(TIMED_OUT);
       this.socket.terminate();
     };
     this.#cancelHandshakeTimer = backgroundClock.setTimer(timeoutMs, expire);

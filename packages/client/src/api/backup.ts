@@ -180,7 +180,7 @@ function noSnapshot(cause: KvorumError): KvorumError {
   const remedy =
     'no backup was made. With --allow-per-partition (snapshot: false), a backup saves the partitions one by one instead, ' +
     'and may hold part of a transaction';
-  return new KvorumError(cause.code, `${cause.detail}; ${remedy}`, { cause });
+  return new KvorumError(cause.code, `${cause.detail}; ${remedy}`, { cause, symptom: cause.symptom });
 }
 
 function fallbackWarning({ detail }: KvorumError, layout: Layout): string {

@@ -5,10 +5,15 @@
  */
 import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';
+import type { DialTrouble } from '../adapters/dial-trouble.ts';
+import { TIMED_OUT } from '../adapters/dial-trouble.ts';
 import type { ConnectionEvent } from '../core/index.ts';
 import { EventStream } from './event-stream.ts';
 import { lastingFailure } from './seed-failure.ts';
 import type { OpenTransport, Transport } from './transport.ts';
+
+/** If the seeds fail differently, the first of these describes the error. */
+const SYMPTOMS = ['connection-limit', 'local-port', 'no-server'] as const;
 
 export class Connections {
   readonly seeds: readonly Address[];
@@ -54,11 +59,17 @@ export class Connections {
     if (error.code !== 'unavailable' || this.#open.size > 0) return error;
     const each = seeds.map((seed) => this.describeTrouble(seed)).join('; ');
     const message = seeds.length === 1 ? `no answer from ${each}` : `none of ${seeds.length} servers answered: ${each}`;
-    return new KvorumError('unavailable', message, { cause: error, outcome: error.outcome });
+    const symptoms = seeds.map((seed) => this.#troubleAt(seed).symptom);
+    const symptom = SYMPTOMS.find((each) => symptoms.includes(each)) ?? 'unreachable';
+    return new KvorumError('unavailable', message, { cause: error, outcome: error.outcome, symptom });
   }
 
   describeTrouble(address: Address): string {
-    return `${formatAddress(address)}: ${this.transport.trouble(address)?.reason ?? 'timed out'}`;
+    return `${formatAddress(address)}: ${this.#troubleAt(address).reason}`;
+  }
+
+  #troubleAt(address: Address): DialTrouble {
+    return this.transport.trouble(address) ?? TIMED_OUT;
   }
 
   /** `isForced` skips the closing handshakes. */

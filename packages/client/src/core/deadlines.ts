@@ -110,6 +110,6 @@ export class Deadlines {
 
   #timeOut(task: Task): void {
     const message = `the deadline passed; last error: ${task.lastError}`;
-    this.#tasks.fail(task, mayBeApplied(task) ? 'timeout' : 'unavailable', message);
+    this.#tasks.fail(task, mayBeApplied(task) ? 'timeout' : 'unavailable', message, 'deadline');
   }
 }

@@ -43,6 +43,7 @@ export type Answer =
 /** An attempt to connect that failed. */
 export interface FailedDial {
   readonly startMs: number;
+  readonly hasTimedOut?: boolean;
   /** The node's reason, if it refused the credentials. */
   readonly denial: string | undefined;
 }
@@ -284,7 +285,7 @@ export class NodeLink {
     this.#unansweredSinceMs = startMs;
     const onFailed = (reason: string, code?: ErrorCode): void => {
       const denial = code === 'unauthenticated' ? `${formatAddress(this.address)}: ${reason}` : undefined;
-      this.#failedDial = { startMs, denial };
+      this.#failedDial = { startMs, denial, hasTimedOut: code === 'timeout' };
       this.#fail(reason);
     };
     // A connection that was given up may still call back.
@@ -319,7 +320,7 @@ export class NodeLink {
         connection,
         cancelTimer: this.#clock.setTimer(dialMsMax, () => this.#takeOverdueDial()?.close('timed out')),
       };
-      onFailed('timed out');
+      onFailed('timed out', 'timeout');
     });
   }
 

@@ -136,7 +136,7 @@ export class Routes {
       if (!(reply instanceof KvorumError && isHarmless) || this.#closed) done(reply);
       else if (this.#dialer.leadsToWrongNode(address)) this.#askAnyNodeAt(address, body, leftMs, done);
       // The connect timeout must not cut the caller's timeout short.
-      else if (link.hasOverdueDial && reply.message.endsWith('timed out') && leftMs > this.#ports.timings.sweepMs)
+      else if (link.hasOverdueDial && link.failedDial?.hasTimedOut && leftMs > this.#ports.timings.sweepMs)
         this.ask(address, body, leftMs, done);
       else done(reply);
     });

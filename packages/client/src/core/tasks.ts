@@ -5,6 +5,7 @@
  */
 import type { GroupId, NodeId, ReplyBody } from '@kvorum/common';
 import { KvorumError, nodeName, NumberMap } from '@kvorum/common';
+import type { Symptom } from '@kvorum/common/internal';
 import type { GroupChannel } from './group-channel.ts';
 import type { Freshness } from './levels.ts';
 import type { ClientPorts } from './routes.ts';
@@ -169,8 +170,8 @@ export class Tasks {
     for (const call of task.calls) this.end(call, outcome);
   }
 
-  fail(task: Task, code: KvorumError['code'], message: string): void {
-    this.finish(task, failure(code, message, mayBeApplied(task)));
+  fail(task: Task, code: KvorumError['code'], message: string, symptom?: Symptom): void {
+    this.finish(task, failure(code, message, mayBeApplied(task), symptom));
   }
 
   failOnUnexpectedReply(task: Task, node: NodeId, { type }: ReplyBody): void {
@@ -197,11 +198,16 @@ export class Tasks {
 }
 
 /** Has no stack. Where it is noticed nobody has made a mistake: a stack would tell nothing, and takes longer than an operation. */
-export function failure(code: KvorumError['code'], message: string, isUnknown: boolean): KvorumError {
+export function failure(
+  code: KvorumError['code'],
+  message: string,
+  isUnknown: boolean,
+  symptom?: Symptom,
+): KvorumError {
   const errors = Error as { stackTraceLimit?: number };
   const { stackTraceLimit = 0 } = errors;
   errors.stackTraceLimit = 0;
-  const error = new KvorumError(code, message, { outcome: isUnknown ? 'unknown' : 'not-applied' });
+  const error = new KvorumError(code, message, { outcome: isUnknown ? 'unknown' : 'not-applied', symptom });
   errors.stackTraceLimit = stackTraceLimit;
   return error;
 }

@@ -3,7 +3,7 @@
  */
 import { bytesToMapKey, crossPartition, KvorumError, sharePartition } from '@kvorum/common';
 import { hasDistributed } from '../../core/admission.ts';
-import { clientClosed } from '../../core/procedures/errors.ts';
+import { clientClosed, deadlineMissed } from '../../core/procedures/errors.ts';
 import { readHost } from '../../core/procedures/read-host.ts';
 import type { KeyRead, KeyReader } from '../../core/procedures/snapshot-read.ts';
 import type { Steps } from '../../core/procedures/steps.ts';
@@ -44,7 +44,7 @@ export async function runTransaction<Result>(
   const leftMs = (): number => deadlineMs - clock.monotonicMs();
   const callOptions = (): CallOptions => {
     const timeoutMs = leftMs();
-    if (timeoutMs <= 0) throw new KvorumError('unavailable', 'the deadline passed before the transaction could commit');
+    if (timeoutMs <= 0) throw deadlineMissed('before the transaction could commit');
     return { signal, timeoutMs: timeoutMs === Infinity ? undefined : timeoutMs, onServed: options.onServed };
   };
   const reads = readHost(context.core);

@@ -7,6 +7,7 @@
  * State: the queue of each key that is being updated. Invariant: every wait is bounded.
  */
 import { KvorumError } from '@kvorum/common';
+import { deadlineMissed } from '../../core/procedures/errors.ts';
 import { setDeadline, waiting } from '../../core/procedures/steps.ts';
 import { checkSignal } from '../arguments.ts';
 import { toPromise } from '../bridge.ts';
@@ -126,5 +127,5 @@ function callIn<Value>(line: Line, callback: () => Value | Promise<Value>): Prom
 }
 
 function timedOut(activity: string): KvorumError {
-  return new KvorumError('unavailable', `the deadline passed while the update ${activity}; nothing was written`);
+  return deadlineMissed(`while the update ${activity}; nothing was written`);
 }

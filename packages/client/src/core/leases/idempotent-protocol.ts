@@ -76,6 +76,7 @@ export function* claimIdempotently(context: ClaimContext, spec: ClaimSpec): Step
     return yield* waits ? retry(requests, LOCK_RETRIES, acquire) : acquire();
   } catch (cause) {
     if (!(cause instanceof KvorumError)) throw cause;
-    throw new KvorumError(cause.code, cause.message, { cause, outcome: mayBeStored ? 'unknown' : 'not-applied' });
+    const { code, message, symptom } = cause;
+    throw new KvorumError(code, message, { cause, outcome: mayBeStored ? 'unknown' : 'not-applied', symptom });
   }
 }
