@@ -8,7 +8,7 @@ import { asking } from '../core/procedures/requests.ts';
 import type { TokenReport } from './access/access.ts';
 import { prepareTokenRestore, saveTokens } from './access/token-backup.ts';
 import { enforceSecurity } from './access/token-management.ts';
-import { checkSignal, describe } from './arguments.ts';
+import { checkFlag, checkSignal } from './arguments.ts';
 import type { BackupKind, BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup.ts';
 import { backupOf, warningOf } from './backup.ts';
 import { retryAsync, toPromise } from './bridge.ts';
@@ -63,8 +63,8 @@ export async function* backUp(
   options: TakeBackupOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   warnOfUnknownOptions('backup', options, { ...RESTORE_OPTIONS, snapshot: true });
-  const wantsTokens = checkFlag('tokens', options.tokens, true);
-  const needsSnapshot = options.snapshot === undefined ? undefined : checkFlag('snapshot', options.snapshot, true);
+  const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
+  const needsSnapshot = checkFlag('snapshot', options.snapshot);
   const layout = context.core.layout ?? (await context.ready(options));
   const settings = { ...backupSettings(context, options), needsSnapshot, onKind: options.onKind ?? warnOfKind };
   yield* backupOf(context.core, layout, settings, async () => {
@@ -82,7 +82,7 @@ export async function restore(
 ): Promise<number> {
   refuseRiskyOptions('restore', options, RESTORE_OPTIONS);
   const { core } = context;
-  const wantsTokens = checkFlag('tokens', options.tokens, true);
+  const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
   const settings = backupSettings(context, options);
   const { timeoutMs, signal, onProgress } = settings;
   const backup = await verifyBackup(read, signal);
@@ -103,11 +103,6 @@ export async function restore(
   });
   reportTokens(await tokens.finish(), options);
   return backup.keys;
-}
-
-function checkFlag(name: string, given: unknown, byDefault: boolean): boolean {
-  if (given === undefined || typeof given === 'boolean') return given ?? byDefault;
-  throw new KvorumError('bad-request', `${name} must be true or false; got ${describe(given)}`);
 }
 
 function warnOfKind(_kind: BackupKind, warning?: string): void {

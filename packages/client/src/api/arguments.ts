@@ -1,5 +1,5 @@
 /**
- * What callers hand in, checked at the edge: the engine behind it only sees bytes within the limits.
+ * Validates the arguments of calls, so that the core sees only bytes within the limits.
  */
 import type { Address, KeyRange } from '@kvorum/common';
 import type { Bytes, CallOptions, GetOptions, RangeOptions, ScanOptions } from './key-value.ts';
@@ -30,11 +30,8 @@ export const DEFAULT_TIMEOUT_MS = 5000;
  */
 export function keyBytes(key: Bytes, what = 'the key'): Uint8Array {
   const bytes = toBytes(key, what);
-  if (bytes.length === 0) throw new KvorumError('bad-request', `${what} is empty; a key has at least one byte`);
-  if (bytes.length > limits.keyBytesMax) {
-    throw new KvorumError('too-large', `${what} has ${bytes.length} bytes; the limit is ${limits.keyBytesMax} bytes`);
-  }
-  return bytes;
+  if (bytes.length === 0) throw badRequest(`${what} is empty; a key has at least one byte`);
+  return checkSize(bytes, what, limits.keyBytesMax);
 }
 
 /**
@@ -45,11 +42,7 @@ export function keyBytes(key: Bytes, what = 'the key'): Uint8Array {
  *   `limits.valueBytesMax`.
  */
 export function valueBytes(value: Bytes, what = 'the value'): Uint8Array {
-  const bytes = toBytes(value, what);
-  if (bytes.length > limits.valueBytesMax) {
-    throw new KvorumError('too-large', `${what} has ${bytes.length} bytes; the limit is ${limits.valueBytesMax} bytes`);
-  }
-  return bytes;
+  return checkSize(toBytes(value, what), what, limits.valueBytesMax);
 }
 
 /** The keys from `from` on and below `to` that begin with `prefix`. */
@@ -74,8 +67,10 @@ export function scanRange({ cursor, reverse, ...options }: ScanOptions): KeyRang
 }
 
 export function rangeBytes(value: Bytes, what: string): Uint8Array {
-  const bytes = toBytes(value, what);
-  const limit = rangeEndBytesMax(limits);
+  return checkSize(toBytes(value, what), what, rangeEndBytesMax(limits));
+}
+
+function checkSize(bytes: Uint8Array, what: string, limit: number): Uint8Array {
   if (bytes.length <= limit) return bytes;
   throw new KvorumError('too-large', `${what} has ${bytes.length} bytes; the limit is ${limit} bytes`);
 }
@@ -86,7 +81,7 @@ function isBelow(a: Uint8Array, b: Uint8Array): boolean {
 
 export function checkLimit(limit: unknown = Infinity): number {
   if (limit === Infinity || (typeof limit === 'number' && Number.isSafeInteger(limit) && limit >= 0)) return limit;
-  throw new KvorumError('bad-request', `limit must be a non-negative integer; got ${describe(limit)}`);
+  throw badArgument('limit must be a non-negative integer', limit);
 }
 
 /** Of keys and values while their operations are under way. */
@@ -101,14 +96,11 @@ function toBytes(value: unknown, what: string): Uint8Array {
     if (ascii !== undefined) return ascii;
     // Different texts with halves of pairs would become the same bytes.
     if ((value as { isWellFormed?(): boolean }).isWellFormed?.() === false)
-      throw new KvorumError(
-        'bad-request',
-        `${what} contains a lone surrogate, which UTF-8 cannot encode; pass a Uint8Array`,
-      );
+      throw badRequest(`${what} contains a lone surrogate, which UTF-8 cannot encode; pass a Uint8Array`);
     return plain(Buffer.from(value, 'utf8'));
   }
   if (value instanceof Uint8Array) return arena.copy(value);
-  throw new KvorumError('bad-request', `${what} must be a string or a Uint8Array; got ${describe(value)}`);
+  throw badArgument(`${what} must be a string or a Uint8Array`, value);
 }
 
 /** Undefined for text with other letters. */
@@ -129,50 +121,44 @@ function plain({ buffer, byteOffset, length }: Buffer): Uint8Array {
 
 export function checkOptions<Options>(options: Options): Options {
   if (typeof options === 'object' && options !== null) return options;
-  throw new KvorumError('bad-request', `options must be an object; got ${describe(options)}`);
+  throw badArgument('options must be an object', options);
 }
 
 /** Of a call with these options; null is none, as for `fetch`. */
 export function checkSignal(options: unknown): AbortSignal | undefined {
   const signal: unknown = (checkOptions(options) as CallOptions).signal ?? undefined;
   if (signal === undefined || signal instanceof AbortSignal) return signal;
-  throw new KvorumError('bad-request', 'signal must be an AbortSignal');
+  throw badRequest('signal must be an AbortSignal');
 }
 
 /** Accepts Infinity, and returns a finite number so that deadlines can be subtracted. */
 export function checkTimeout(timeoutMs: unknown): number {
   if (typeof timeoutMs === 'number' && timeoutMs > 0) return Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
-  throw new KvorumError('bad-request', `timeoutMs must be a number above 0; got ${describe(timeoutMs)}`);
+  throw badArgument('timeoutMs must be a number above 0', timeoutMs);
 }
 
 /** Undefined for a linearizable read. */
 export function checkLevel({ level = 'linearizable', fallback }: GetOptions): Freshness | undefined {
   if (fallback !== undefined && !fallbacks.includes(fallback))
-    throw new KvorumError('bad-request', `fallback must be one of ${fallbacks.join(', ')}; got ${describe(fallback)}`);
+    throw badArgument(`fallback must be one of ${fallbacks.join(', ')}`, fallback);
   const parsed = typeof level === 'string' ? parseLevel(level) : undefined;
   if (parsed === 'linearizable') {
     if (fallback === undefined) return undefined;
-    throw new KvorumError(
-      'bad-request',
-      'the level linearizable has no fallback, because the leader serves it; use linearizable:any',
-    );
+    throw badRequest('the level linearizable has no fallback, because the leader serves it; use linearizable:any');
   }
   if (parsed !== undefined) return fallback === undefined ? parsed : { ...parsed, fallback };
-  throw new KvorumError(
-    'bad-request',
-    `level must be one of ${levelNames.join(', ')} (MS in milliseconds, at most one day); got ${describe(level)}`,
-  );
+  throw badArgument(`level must be one of ${levelNames.join(', ')} (MS in milliseconds, at most one day)`, level);
 }
 
 export function checkVersion(version: unknown): number {
   if (typeof version === 'number' && Number.isSafeInteger(version) && version >= 0) return version;
-  throw new KvorumError('bad-request', `a version must be a non-negative integer; got ${describe(version)}`);
+  throw badArgument('a version must be a non-negative integer', version);
 }
 
 export function checkLocalPort(port: unknown): number | undefined {
   if (port === undefined) return undefined;
   if (typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65535) return port;
-  throw new KvorumError('bad-request', `localPort must be a port from 1 to 65535; got ${describe(port)}`);
+  throw badArgument('localPort must be a port from 1 to 65535', port);
 }
 
 export type Scheme = 'ws' | 'wss';
@@ -195,9 +181,9 @@ export function checkSeeds(servers: unknown = DEFAULT_SERVER): Seed[] {
   const texts = names.flatMap((name) => {
     if (name instanceof URL) return textOfUrl(name);
     if (typeof name === 'string') return name.split(',').map((part) => part.trim());
-    throw new KvorumError('bad-request', `a server must be a "HOST:PORT" string or a URL; got ${describe(name)}`);
+    throw badArgument('a server must be a "HOST:PORT" string or a URL', name);
   });
-  if (texts.length === 0) throw new KvorumError('bad-request', 'servers is empty; give at least one "HOST:PORT"');
+  if (texts.length === 0) throw badRequest('servers is empty; give at least one "HOST:PORT"');
   return texts.map((text) => {
     const seed = parseSeed(text);
     if (seed !== undefined) return seed;
@@ -206,7 +192,7 @@ export function checkSeeds(servers: unknown = DEFAULT_SERVER): Seed[] {
     const shown = hideTokens(text)
       .replace(/:[^/]*@/, ':...@')
       .replace(/\?.*/, '?...');
-    throw new KvorumError('bad-request', `"${shown}" is not an address; ${remedy}${limits}`);
+    throw badRequest(`"${shown}" is not an address; ${remedy}${limits}`);
   });
 }
 
@@ -214,6 +200,19 @@ export function checkSeeds(servers: unknown = DEFAULT_SERVER): Seed[] {
 function textOfUrl({ href, origin, port, protocol }: URL): string {
   if (port !== '' || href !== `${origin}/`) return href;
   return `${origin}:${protocol === 'wss:' || protocol === 'https:' ? 443 : 80}`;
+}
+
+export function checkFlag(name: string, value: unknown): boolean | undefined {
+  if (value === undefined || typeof value === 'boolean') return value;
+  throw badArgument(`${name} must be true or false`, value);
+}
+
+export function badRequest(message: string): KvorumError {
+  return new KvorumError('bad-request', message);
+}
+
+export function badArgument(rule: string, given: unknown): KvorumError {
+  return badRequest(`${rule}; got ${describe(given)}`);
 }
 
 export function describe(value: unknown): string {
@@ -227,16 +226,15 @@ export function describe(value: unknown): string {
 /** A whole number of 64 bits, signed. */
 export function counterDelta(delta: number | bigint, what = 'delta'): bigint {
   const isWhole = typeof delta === 'bigint' || Number.isSafeInteger(delta);
-  if (!isWhole)
-    throw new KvorumError('bad-request', `${what} must be a safe integer or a bigint; got ${describe(delta)}`);
+  if (!isWhole) throw badArgument(`${what} must be a safe integer or a bigint`, delta);
   const exact = BigInt(delta);
   if (BigInt.asIntN(64, exact) !== exact) {
-    throw new KvorumError('bad-request', `${what} ${delta} is outside the signed 64-bit range`);
+    throw badRequest(`${what} ${delta} is outside the signed 64-bit range`);
   }
   return exact;
 }
 
 export function checkInteger(name: string, value: unknown, min: number, max: number): number {
   if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value;
-  throw new KvorumError('bad-request', `${name} must be an integer from ${min} to ${max}; got ${describe(value)}`);
+  throw badArgument(`${name} must be an integer from ${min} to ${max}`, value);
 }

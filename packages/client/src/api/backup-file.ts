@@ -1,9 +1,11 @@
 /**
  * Splits a stream of bytes into the blocks of a backup and verifies their checksums.
  */
-import { crc32, decodeAll, DecodeError, FRAME_BYTES_MAX, KvorumError, Reader } from '@kvorum/common';
+import type { KvorumError } from '@kvorum/common';
+import { crc32, decodeAll, DecodeError, FRAME_BYTES_MAX, Reader } from '@kvorum/common';
 import type { Block } from '../core/backup-blocks.ts';
 import { HEAD_BYTES, readBlock } from '../core/backup-blocks.ts';
+import { badRequest } from './arguments.ts';
 import { fileKindOf } from './file-kinds.ts';
 import { timeSlice } from './time-slices.ts';
 
@@ -19,7 +21,7 @@ export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGener
   const damaged = (why: string): KvorumError => {
     const problem =
       (offset === 0 ? otherFileProblem(rest) : undefined) ?? `${why} at byte ${offset}; use another backup`;
-    return new KvorumError('bad-request', `invalid or corrupt backup: ${problem}`);
+    return badRequest(`invalid or corrupt backup: ${problem}`);
   };
   for await (const chunk of chunks) {
     rest = joined(rest, chunk);

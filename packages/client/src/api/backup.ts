@@ -15,6 +15,7 @@ import type { ClusterSnapshot } from '../core/procedures/snapshot.ts';
 import { hasNoInstant, openSnapshot } from '../core/procedures/snapshot.ts';
 import type { Action } from '../core/procedures/steps.ts';
 import { run } from '../core/procedures/steps.ts';
+import { badRequest } from './arguments.ts';
 import type { TokenReport } from './access/access.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
 import { ALL_GROUPS, encodeBlock, readBlocks } from './backup-file.ts';
@@ -217,7 +218,7 @@ export interface BackupFacts {
 /** Reads a backup to its end. Throws a KvorumError unless it is intact. */
 export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<BackupFacts> {
   const refuse = (why: string): never => {
-    throw new KvorumError('bad-request', `invalid or corrupt backup: ${why}; use another backup`);
+    throw badRequest(`invalid or corrupt backup: ${why}; use another backup`);
   };
   const sections = new Set<number>();
   let begin: Extract<Block, { type: 'begin' }> | undefined;

@@ -1,8 +1,7 @@
 /**
  * A bucket: passes each call to the client, with keys and values translated by its `BucketFormat`.
  */
-import { KvorumError } from '@kvorum/common';
-import { checkLimit, checkOptions, describe } from './arguments.ts';
+import { badArgument, badRequest, checkLimit, checkOptions } from './arguments.ts';
 import type { Client } from './client.ts';
 import type {
   CallOptions,
@@ -61,7 +60,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
 
   async getMany(keys: readonly string[], options?: GetManyOptions): Promise<(BucketResult<Output> | undefined)[]> {
     const isList: boolean = Array.isArray(keys);
-    if (!isList) throw new KvorumError('bad-request', 'getMany takes an array of keys');
+    if (!isList) throw badRequest('getMany takes an array of keys');
     refuseUnknownOptions("a bucket's getMany", options, known.getMany);
     const names = [...keys];
     const found = await this.#client.getMany(
@@ -101,8 +100,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     options: UpdateOptions = {},
   ): Promise<undefined extends Next ? Output | undefined : Output> {
     refuseUnknownOptions('update', options, { ...known.expiry, ...known.transaction });
-    if (typeof change !== 'function')
-      throw new KvorumError('bad-request', `update takes a function; got ${describe(change)}`);
+    if (typeof change !== 'function') throw badArgument('update takes a function', change);
     const format = this.#format;
     const fullKey = format.fullKey(key);
     checkCounterExpiry(options);
@@ -185,7 +183,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     const format = this.#format;
     const { key, prefix, ...rest } = checkOptions(options);
     if (key !== undefined && prefix !== undefined)
-      throw new KvorumError('bad-request', 'watch takes either { key } or { prefix }, or neither for the whole bucket');
+      throw badRequest('watch takes either { key } or { prefix }, or neither for the whole bucket');
     const target =
       key === undefined ? { prefix: format.fullBound(prefix ?? '', 'prefix') } : { key: format.fullKey(key) };
     return new BucketWatch(this.#client.watch({ ...rest, ...target }), format);

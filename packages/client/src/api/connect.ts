@@ -2,10 +2,9 @@
  * Creates clients: validates the options and constructs the network client.
  */
 import type { Address, Dialer, GroupId } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
 import type { Seen } from '../core/index.ts';
 import type { ClientTimings } from '../core/index.ts';
-import { checkLocalPort, checkSeeds, checkTimeout, DEFAULT_TIMEOUT_MS } from './arguments.ts';
+import { badRequest, checkLocalPort, checkSeeds, checkTimeout, DEFAULT_TIMEOUT_MS } from './arguments.ts';
 import { callError } from './call-error.ts';
 import type { CallOptions, Client, ConnectOptions, Servers } from './client.ts';
 import { ClientContext } from './context.ts';
@@ -117,10 +116,7 @@ function optionsOf(method: 'connect' | 'createClient', args: readonly unknown[])
   const options: ConnectOptions = second ?? {};
   if (first === undefined) return options;
   if (options.servers !== undefined)
-    throw new KvorumError(
-      'bad-request',
-      `${method}() got addresses both as its first argument and as servers; give one`,
-    );
+    throw badRequest(`${method}() got addresses both as its first argument and as servers; give one`);
   return { ...options, servers: first as Servers };
 }
 

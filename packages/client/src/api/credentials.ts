@@ -7,10 +7,10 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { SecureContext } from 'node:tls';
 import { createSecureContext } from 'node:tls';
-import { KvorumError } from '@kvorum/common';
 import type { Parse } from '../adapters/credential-file.ts';
 import { watchCredentialFile } from '../adapters/credential-file.ts';
 import type { DialCredentials } from '../adapters/ws-dialer.ts';
+import { badRequest } from './arguments.ts';
 import type { Scheme } from './arguments.ts';
 import type { ConnectOptions, TlsOptions } from './client.ts';
 import { hideTokens } from './secret.ts';
@@ -46,7 +46,8 @@ export function resolveCredentials(
   const cert = sourceOf(CERT, tls.cert, tls.certFile);
   const key = sourceOf(KEY, tls.key, tls.keyFile);
   const ownToken = sourceOf(TOKEN, options.token, options.tokenFile);
-  if ((cert === undefined) !== (key === undefined)) throw invalid('a certificate and its key must be given together');
+  if ((cert === undefined) !== (key === undefined))
+    throw badRequest('a certificate and its key must be given together');
   const ca = ownCa ?? fromVariable(CA, CA_VARIABLE, env);
   // A node certificate is the way in when the usual token has been lost or revoked.
   const token = ownToken ?? (cert === undefined ? fromVariable(TOKEN, TOKEN_VARIABLE, env) : undefined);
@@ -60,7 +61,7 @@ export function resolveCredentials(
   if (reasonForTls === undefined) return undefined;
   if (options.tls === false || schemes.has('ws')) {
     const plaintext = options.tls === false ? 'tls: false' : 'a ws:// address';
-    throw invalid(`${plaintext} means plaintext, but ${reasonForTls} requires TLS; remove one of the two`);
+    throw badRequest(`${plaintext} means plaintext, but ${reasonForTls} requires TLS; remove one of the two`);
   }
   const context = secureContextOf(ca, cert, key);
   return () => ({ context: context(), token: token?.() });
@@ -69,28 +70,28 @@ export function resolveCredentials(
 /** Unlike other options, an unknown one is an error here: `rejectUnauthorized` or a misspelled `ca` must not seem to work. */
 function checkTlsOptions(tls: unknown): TlsOptions {
   if (tls === undefined || typeof tls === 'boolean') return {};
-  if (typeof tls !== 'object' || tls === null) throw invalid('tls must be true, false or an object');
+  if (typeof tls !== 'object' || tls === null) throw badRequest('tls must be true, false or an object');
   const [unknown] =
     Object.entries(tls).find(([name, value]) => value !== undefined && !TLS_OPTIONS.includes(name)) ?? [];
   if (unknown === undefined) return tls;
-  throw invalid(`tls has no option "${unknown}"; its options are ${TLS_OPTIONS.join(', ')}`);
+  throw badRequest(`tls has no option "${unknown}"; its options are ${TLS_OPTIONS.join(', ')}`);
 }
 
 function sourceOf({ option, noun, parse }: Kind, content: unknown, file: unknown): Source | undefined {
   if (file !== undefined) {
-    if (content !== undefined) throw invalid(`give either ${option} or ${option}File, not both`);
+    if (content !== undefined) throw badRequest(`give either ${option} or ${option}File, not both`);
     if (typeof file !== 'string' || file === '')
-      throw invalid(`the name of the ${noun} file must be a non-empty string`);
+      throw badRequest(`the name of the ${noun} file must be a non-empty string`);
     return watchCredentialFile(file, `the ${noun} file ${hideTokens(file)}`, parse);
   }
   if (content === undefined) return undefined;
   if (typeof content !== 'string' && !(content instanceof Uint8Array))
-    throw invalid(`${option} must be a string or a Uint8Array`);
+    throw badRequest(`${option} must be a string or a Uint8Array`);
   try {
     const parsed = parse(Buffer.from(content).toString().trim());
     return () => parsed;
   } catch (error) {
-    throw invalid(`cannot use ${option}: ${(error as Error).message}; to name a file, use ${option}File`);
+    throw badRequest(`cannot use ${option}: ${(error as Error).message}; to name a file, use ${option}File`);
   }
 }
 
@@ -112,7 +113,8 @@ function secureContextOf(ca?: Source, cert?: Source, key?: Source): () => Secure
       if (pems !== current?.pems)
         current = { pems, context: createSecureContext({ ...options, allowPartialTrustChain }) };
     } catch (error) {
-      if (current === undefined) throw invalid(`cannot use the certificate with its key: ${(error as Error).message}`);
+      if (current === undefined)
+        throw badRequest(`cannot use the certificate with its key: ${(error as Error).message}`);
     }
     return current.context;
   };
@@ -144,8 +146,4 @@ function parseKey(text: string): string {
 function parseAccessToken(text: string): string {
   if (/^[\w.~+/-]{1,512}=*$/.test(text)) return text;
   throw new Error(text === '' ? 'it is empty' : 'it is not a token, which is one word that begins with kvorum_');
-}
-
-function invalid(message: string): KvorumError {
-  return new KvorumError('bad-request', message);
 }

@@ -1,16 +1,14 @@
 /**
  * The change listeners of a mirror. As with an EventTarget, a listener's exception is reported as uncaught, and the others still run.
  */
-import { KvorumError } from '@kvorum/common';
-import { describe } from './arguments.ts';
+import { badArgument } from './arguments.ts';
 
 export class Listeners<Event> {
   readonly #listeners = new Set<(event: Event) => void>();
 
   /** Returns a function that removes the listener. */
   add(listener: (event: Event) => void): () => void {
-    if (typeof listener !== 'function')
-      throw new KvorumError('bad-request', `the listener must be a function; got ${describe(listener)}`);
+    if (typeof listener !== 'function') throw badArgument('the listener must be a function', listener);
     // A wrapper, so that a function that is added twice is also removed twice.
     const added = (event: Event): void => listener(event);
     this.#listeners.add(added);

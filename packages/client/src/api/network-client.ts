@@ -4,13 +4,12 @@
  * Every call of the application passes the boundary of calls.ts.
  */
 import type { Address, BasicCommand, GroupId, Layout, NodeId, Version } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
 import type { ConnectionEvent, Operation, Seen } from '../core/index.ts';
 import { clientClosed } from '../core/procedures/errors.ts';
 import type { Tokens } from './access/access.ts';
 import { tokenManagement } from './access/token-management.ts';
 import { backUp, clusterCalls, clusterContext, inspect, restore, verify } from './administration.ts';
-import { describe, keyBytes } from './arguments.ts';
+import { badArgument, badRequest, keyBytes } from './arguments.ts';
 import type { BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup.ts';
 import type { FormatOptions } from './buckets/bucket-format.ts';
 import type { Bucket } from './buckets/buckets.ts';
@@ -131,7 +130,7 @@ export class NetworkClient implements Client {
     return this.#boundary.run('getMany', undefined, () => {
       warnOfUnknownOptions('getMany', options, known.getMany);
       const isList: boolean = Array.isArray(keys);
-      if (!isList) throw new KvorumError('bad-request', 'getMany takes an array of keys');
+      if (!isList) throw badRequest('getMany takes an array of keys');
       if (wantsSnapshot(options)) return getSnapshot(this.#context, keys, options);
       return Promise.all(
         keys.map((key) => this.#call('get', key, () => ({ type: 'get', key: keyBytes(key) }), options, getResult)),
@@ -393,8 +392,7 @@ export class NetworkClient implements Client {
     warnOfUnknownOptions('close', options, { timeoutMs: true, force: true });
     if (timeoutMs === undefined || (typeof timeoutMs === 'number' && timeoutMs >= 0))
       return this.#context.close(timeoutMs, force === true);
-    const message = `timeoutMs must be a number from 0 on; got ${describe(timeoutMs)}`;
-    return rejectInCaller(new KvorumError('bad-request', message), 'close');
+    return rejectInCaller(badArgument('timeoutMs must be a number from 0 on', timeoutMs), 'close');
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -6,6 +6,7 @@
  */
 import type { Command, CommandResult, GroupId, RestoreMarker, Version } from '@kvorum/common';
 import { decodeRestoreMarker, encodeRestoreMarker, KvorumError, RESTORE_MARKER_KEY } from '@kvorum/common';
+import { badRequest } from './arguments.ts';
 
 /** Without `group`, the key decides the group. */
 export type Execute = (command: Command, group?: GroupId) => Promise<CommandResult>;
@@ -50,7 +51,7 @@ export class RestoreMarkers {
       const result = await this.#swap(group, 0, encodeRestoreMarker(marker));
       const marked = result.type === 'written' ? { version: result.version, marker } : markedIn(result);
       if (marked?.marker.digest === marker.digest) return marked;
-      throw new KvorumError('bad-request', 'a restore of another backup has begun at the same time');
+      throw badRequest('a restore of another backup has begun at the same time');
     };
     const first = await mark(FIRST_GROUP);
     return this.#collect(async (group) => (group === FIRST_GROUP ? first : mark(group)));

@@ -11,6 +11,7 @@ import type { Command, GroupId, Layout, RestoreMarker, Version } from '@kvorum/c
 import { groupOfKey, KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
 import { withOutcome } from '../core/procedures/errors.ts';
+import { badRequest } from './arguments.ts';
 import type { BackupEntry } from './backup-file.ts';
 import { readBlocks } from './backup-file.ts';
 import type { BackupFacts } from './backup.ts';
@@ -50,7 +51,7 @@ export async function verifyBackup(
     }
     const found = hash.digest('hex');
     digest ??= found;
-    if (found !== digest) throw new KvorumError('bad-request', 'the backup changed between verification and restore');
+    if (found !== digest) throw badRequest('the backup changed between verification and restore');
   }
   const facts = await checkBackup(read());
   return { ...facts, digest: digest as string, read };
@@ -92,7 +93,7 @@ export async function restoreInto(
     }
     if (obstacle === undefined) return await finish(marked);
     remedy = '"status" shows whether a restore is unfinished';
-    throw new KvorumError('bad-request', obstacle);
+    throw badRequest(obstacle);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     const message = `${error.message}; ${done} of ${backup.keys} keys were processed: ${remedy}`;
@@ -138,7 +139,7 @@ async function admit(
 
 function notEmpty(keys: number, detail: string): KvorumError {
   const message = `the cluster has ${keys} keys already, but a restore needs an empty cluster. Nothing was changed; ${detail}`;
-  return new KvorumError('bad-request', message);
+  return badRequest(message);
 }
 
 function describe({ clusterId, keys, digest }: RestoreMarker): string {

@@ -4,6 +4,7 @@
  */
 import { decodeAll, DecodeError, KvorumError, OtherFormat, PARTITIONS_MAX, Writer } from '@kvorum/common';
 import type { Seen } from '../core/index.ts';
+import { badRequest } from './arguments.ts';
 
 const FORMAT = 1;
 /** Formats grow one by one: what names a higher one is no token, but any text. */
@@ -47,5 +48,5 @@ export function parseToken(token: unknown): Seen {
 }
 
 function noToken(): KvorumError {
-  return new KvorumError('bad-request', '`after` is not a valid session token');
+  return badRequest('`after` is not a valid session token');
 }

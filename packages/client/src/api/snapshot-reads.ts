@@ -1,11 +1,10 @@
 /** Implements `getMany` with `snapshot`: checks the arguments, and runs core/procedures/snapshot-read.ts. */
-import { KvorumError } from '@kvorum/common';
 import { clientClosed, throwAsNotApplied } from '../core/procedures/errors.ts';
 import { readHost } from '../core/procedures/read-host.ts';
 import { readSnapshot } from '../core/procedures/snapshot-read.ts';
 import type { Action, Steps } from '../core/procedures/steps.ts';
 import { run } from '../core/procedures/steps.ts';
-import { checkLevel, checkSignal, describe, keyBytes } from './arguments.ts';
+import { badRequest, checkFlag, checkLevel, checkSignal, keyBytes } from './arguments.ts';
 import { toPromise } from './bridge.ts';
 import type { ClientContext } from './context.ts';
 import { requireLog } from './current-layout.ts';
@@ -14,12 +13,9 @@ import { getResult } from './results.ts';
 
 /** Throws if the option is no boolean, or comes with a weaker level. */
 export function wantsSnapshot(options: GetManyOptions | null): boolean {
-  const snapshot = options?.snapshot ?? false;
-  if (options === null || snapshot === false) return false;
-  if (snapshot !== true)
-    throw new KvorumError('bad-request', `snapshot must be true or false; got ${describe(snapshot)}`);
+  if (options === null || checkFlag('snapshot', options?.snapshot ?? false) === false) return false;
   if (checkLevel(options) !== undefined)
-    throw new KvorumError('bad-request', `a snapshot is linearizable; omit the level ${options.level}`);
+    throw badRequest(`a snapshot is linearizable; omit the level ${options.level}`);
   return true;
 }
 

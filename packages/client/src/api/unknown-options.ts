@@ -3,8 +3,8 @@
  * Transactions, TTLs, buckets, watches, leases and locks refuse them. The other calls warn, because existing programs may pass them;
  * those that write or connect refuse the ones that risky-options.ts recognizes.
  */
-import { KvorumError } from '@kvorum/common';
-import { describe } from './arguments.ts';
+import type { KvorumError } from '@kvorum/common';
+import { badRequest, describe } from './arguments.ts';
 import type { Risk } from './risky-options.ts';
 import { writeRisk } from './risky-options.ts';
 
@@ -108,7 +108,7 @@ export function refuseUnknownOptions<Options>(
 }
 
 function noSuchOption(method: string, name: string, names: object, remedy: string): KvorumError {
-  return new KvorumError('bad-request', `${method}() has no option "${name}"; ${listOf(names)}${remedy}`);
+  return badRequest(`${method}() has no option "${name}"; ${listOf(names)}${remedy}`);
 }
 
 function listOf(names: object): string {
@@ -123,14 +123,13 @@ function hasOwnRefusal(names: object, name: string): boolean {
 
 function checkShape(method: string, options: unknown, names: object, extra: unknown): void {
   if (options !== undefined && !isRecord(options))
-    throw new KvorumError('bad-request', `${method}() got ${describe(options)} as its options; ${listOf(names)}`);
+    throw badRequest(`${method}() got ${describe(options)} as its options; ${listOf(names)}`);
   refuseExtra(method, extra);
 }
 
 /** Throws `bad-request` for an argument beyond the last one that the method takes. */
 export function refuseExtra(method: string, extra: unknown): void {
-  if (extra !== undefined)
-    throw new KvorumError('bad-request', `${method}() got too many arguments; it would ignore ${describe(extra)}`);
+  if (extra !== undefined) throw badRequest(`${method}() got too many arguments; it would ignore ${describe(extra)}`);
 }
 
 /** False for an array, a date, a map, a promise, a signal, a lease and the like, whose meaning is not in their fields. */

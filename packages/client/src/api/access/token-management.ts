@@ -4,8 +4,8 @@
  * Invariant: a token's secret never leaves the process; only its hash is sent.
  */
 import type { TokenInfo } from '@kvorum/common';
-import { isTokenName, KvorumError, limits, tokenProblem } from '@kvorum/common';
-import { describe, valueBytes } from '../arguments.ts';
+import { isTokenName, limits, tokenProblem } from '@kvorum/common';
+import { badArgument, badRequest, describe, valueBytes } from '../arguments.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 import { submitAccess } from '../cluster/submit.ts';
 import type { ClusterContext } from '../cluster/survey.ts';
@@ -55,18 +55,17 @@ export async function enforceSecurity(context: ClusterContext): Promise<EnforceR
 }
 
 function checkGrant(request: unknown): Omit<TokenInfo, 'createdAtMs'> {
-  if (typeof request !== 'object' || request === null)
-    throw invalid(`tokens.create takes { name, role }; got ${describe(request)}`);
+  if (typeof request !== 'object' || request === null) throw badArgument('tokens.create takes { name, role }', request);
   // Ignoring a misspelled restriction would grant more than the caller intends.
   const unknown = Object.keys(request).find((field) => !FIELDS.includes(field));
-  if (unknown !== undefined) throw invalid(`a token has no field "${unknown}"; its fields are ${FIELDS.join(', ')}`);
+  if (unknown !== undefined) throw badRequest(`a token has no field "${unknown}"; its fields are ${FIELDS.join(', ')}`);
   const { name, role, prefixes, expiresAtMs } = request as TokenRequest;
   checkName(name);
   const isList: boolean = prefixes === undefined || Array.isArray(prefixes);
-  if (!isList) throw invalid(`prefixes must be an array; got ${describe(prefixes)}`);
+  if (!isList) throw badArgument('prefixes must be an array', prefixes);
   // A computed list that happens to be empty must not grant every key.
   if (prefixes?.length === 0 && (role === 'reader' || role === 'writer'))
-    throw invalid('the list of prefixes is empty; omit the prefixes to allow all keys');
+    throw badRequest('the list of prefixes is empty; omit the prefixes to allow all keys');
   const grant = {
     name,
     role,
@@ -74,22 +73,18 @@ function checkGrant(request: unknown): Omit<TokenInfo, 'createdAtMs'> {
     ...(expiresAtMs !== undefined && { expiresAtMs }),
   };
   const problem = tokenProblem(grant, limits.keyBytesMax);
-  if (problem !== undefined) throw invalid(problem);
+  if (problem !== undefined) throw badRequest(problem);
   if (expiresAtMs !== undefined && expiresAtMs <= Date.now())
-    throw invalid(`the expiry ${new Date(expiresAtMs).toISOString()} is in the past`);
+    throw badRequest(`the expiry ${new Date(expiresAtMs).toISOString()} is in the past`);
   return grant;
 }
 
 /** Names are logged, so a secret must not be taken for one. */
 function checkName(name: unknown): void {
   if (typeof name === 'string' && hideTokens(name) !== name)
-    throw invalid('give the name of the token, not its secret; "kvorum token list" shows the names');
+    throw badRequest('give the name of the token, not its secret; "kvorum token list" shows the names');
   if (typeof name !== 'string' || !isTokenName(name))
-    throw invalid(
+    throw badRequest(
       `a token name must have 1 to 64 letters, digits, dots, underscores or hyphens; got ${describe(name)}`,
     );
-}
-
-function invalid(message: string): KvorumError {
-  return new KvorumError('bad-request', message);
 }

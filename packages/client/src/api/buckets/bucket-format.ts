@@ -4,8 +4,8 @@
  * Invariant: a value is stored as the schema's input, so that a schema with transforms accepts what it reads back.
  */
 import type { Expiry, Versioned } from '@kvorum/common';
-import { KvorumError, NO_EXPIRY } from '@kvorum/common';
-import { checkOptions, describe, keyBytes, valueBytes } from '../arguments.ts';
+import { NO_EXPIRY } from '@kvorum/common';
+import { badArgument, checkOptions, keyBytes, valueBytes } from '../arguments.ts';
 import { checkExpiry } from '../writes/write-options.ts';
 import type { Bucket, BucketEntry, BucketOptions } from './buckets.ts';
 import type { Codec } from './codecs.ts';
@@ -148,8 +148,4 @@ export function formatOf<Output, Input>(bucket: Bucket<Output, Input>): BucketFo
   const format = formats.get(bucket);
   if (format === undefined) throw badArgument('in() takes a bucket from client.bucket()', bucket);
   return format as BucketFormat<Output>;
-}
-
-function badArgument(rule: string, given: unknown): KvorumError {
-  return new KvorumError('bad-request', `${rule}; got ${describe(given)}`);
 }

@@ -7,7 +7,7 @@
 import type { Layout, NodeId } from '@kvorum/common';
 import { formatAddress, isSameAddress, KvorumError, nodeName } from '@kvorum/common';
 import { delay } from '../../adapters/system-clock.ts';
-import { parseSeed } from '../arguments.ts';
+import { badRequest, parseSeed } from '../arguments.ts';
 import type { StopBlocker, StopVerdict } from './cluster.ts';
 import { stopBlockers } from './stop-blockers.ts';
 import type { ClusterContext, Survey } from './survey.ts';
@@ -70,5 +70,5 @@ async function resolveNodes(context: ClusterContext, { nodes, nodeIds }: Layout,
     if (status !== undefined) return status.node === 0 ? [] : [status.node];
   }
   const members = nodes.map((node) => `${nodeName(node.id)} ${formatAddress(node.address)}`).join(', ');
-  throw new KvorumError('bad-request', `"${text}" names no node of this cluster; the members are ${members}`);
+  throw badRequest(`"${text}" names no node of this cluster; the members are ${members}`);
 }

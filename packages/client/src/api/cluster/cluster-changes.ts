@@ -4,6 +4,7 @@
  */
 import type { GroupLayout, NodeId } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP, nodeName } from '@kvorum/common';
+import { badRequest } from '../arguments.ts';
 import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../unknown-options.ts';
 import { awaitChange } from './await-change.ts';
 import { canStop } from './can-stop.ts';
@@ -69,7 +70,7 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
       const survivors = await survey(context, LOST_AFTER_MS);
       const plan = requireLoss(survivors);
       if (lossOf(plan) !== lossOf(confirmed))
-        throw new KvorumError('bad-request', 'the lost nodes or groups differ from the confirmed plan; plan again');
+        throw badRequest('the lost nodes or groups differ from the confirmed plan; plan again');
       const change = recoveryChange(survivors, plan);
       const accepted = await submitChange(context, survivors, change, false);
       await fencingIntactGroups(context, change, () => awaitChange(context, change, accepted, options.onProgress));
@@ -110,7 +111,7 @@ function requireLoss(survivors: Survey): RecoveryPlan {
   if (plan.groups.length > 0) return plan;
   const down = plan.lost.map(({ id }) => nodeName(id)).join(' ');
   const remedy = down === '' ? '' : `; to remove a dead node without losing data, run "kvorum cluster drain ${down}"`;
-  throw new KvorumError('bad-request', `every group has a live majority, so there is nothing to recover${remedy}`);
+  throw badRequest(`every group has a live majority, so there is nothing to recover${remedy}`);
 }
 
 function requireAnswer({ layout, statuses }: Survey): void {

@@ -2,8 +2,8 @@
  * Validates a caller's change request, and resolves its addresses and node names. Stateless.
  */
 import type { Address, ClusterChange, Layout, NodeId } from '@kvorum/common';
-import { formatAddress, isSameAddress, KvorumError, nodeName, NODES_MAX } from '@kvorum/common';
-import { parseSeed } from '../arguments.ts';
+import { formatAddress, isSameAddress, nodeName, NODES_MAX } from '@kvorum/common';
+import { badRequest, parseSeed } from '../arguments.ts';
 import type { ChangeRequest } from './cluster.ts';
 import type { ClusterContext } from './survey.ts';
 import { statusAt } from './survey.ts';
@@ -24,24 +24,24 @@ export async function resolveChange(
     }
     case 'replication':
       if (Number.isSafeInteger(request.factor) && request.factor >= 1) return request;
-      throw invalid(`the replication factor must be an odd number from 1, such as 3; got ${request.factor}`);
+      throw badRequest(`the replication factor must be an odd number from 1, such as 3; got ${request.factor}`);
     case 'rebalance':
     case 'cancel':
       return request;
     default:
-      throw invalid('the type of a change is add, drain, rebalance, replication or cancel');
+      throw badRequest('the type of a change is add, drain, rebalance, replication or cancel');
   }
 }
 
 function checkList(list: unknown, name: string): unknown[] {
   if (Array.isArray(list) && list.length >= 1 && list.length <= NODES_MAX) return list;
-  throw invalid(`${name} must be an array of 1 to ${NODES_MAX} entries`);
+  throw badRequest(`${name} must be an array of 1 to ${NODES_MAX} entries`);
 }
 
 function checkAddress(text: unknown): Address {
   const address = parseSeed(String(text))?.address;
   if (address !== undefined) return address;
-  throw invalid(`"${String(text)}" is not HOST:PORT with a port from 1 to 65535`);
+  throw badRequest(`"${String(text)}" is not HOST:PORT with a port from 1 to 65535`);
 }
 
 /** The cluster checks an id: only it can tell a removed node from an unknown one. */
@@ -51,22 +51,18 @@ async function resolveNode(context: ClusterContext, layout: Layout, text: string
   const members = layout.nodes.map((node) => `${nodeName(node.id)} ${formatAddress(node.address)}`).join(', ');
   const address = parseSeed(text)?.address;
   if (address === undefined)
-    throw invalid(`"${text}" is neither a node name nor HOST:PORT; the members are ${members}`);
+    throw badRequest(`"${text}" is neither a node name nor HOST:PORT; the members are ${members}`);
   // The layout may spell the host differently, or the node may have been removed already.
   const node =
     layout.nodes.find((each) => isSameAddress(each.address, address))?.id ??
     (await statusAt(context, address, context.timeoutMs))?.node;
   if (node === undefined || node === 0)
-    throw invalid(`no member has the address ${text}, so there is nothing to drain; the members are ${members}`);
+    throw badRequest(`no member has the address ${text}, so there is nothing to drain; the members are ${members}`);
   // A lost node and its successor may share an address.
   const listed = layout.nodes.find((each) => each.id === node)?.address ?? address;
   const sharing = layout.nodes.filter((each) => isSameAddress(each.address, listed)).map((each) => nodeName(each.id));
   if (sharing.length <= 1) return node;
-  throw invalid(
+  throw badRequest(
     `${text} is ambiguous: it is the address of ${sharing.join(' and ')}; name the node instead ("kvorum cluster status" shows which is down)`,
   );
-}
-
-function invalid(message: string): KvorumError {
-  return new KvorumError('bad-request', message);
 }

@@ -3,7 +3,7 @@ import { KvorumError, NO_KEY, operationProblem, defaultLimits } from '@kvorum/co
 import type { HistoryPolicyResult, HistorySetCommand } from '@kvorum/common/internal';
 import { HISTORY_BYTES_MAX, HISTORY_BYTES_MIN } from '@kvorum/common/internal';
 import { withOutcome } from '../../core/procedures/errors.ts';
-import { checkInteger, describe, rangeBytes } from '../arguments.ts';
+import { badArgument, checkFlag, checkInteger, rangeBytes } from '../arguments.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 import type { ClientContext } from '../context.ts';
 import { resultIn, textDecoder, unexpected } from '../results.ts';
@@ -30,10 +30,9 @@ export function historyAdministration(context: ClientContext): HistoryAdministra
 }
 
 function commandOf({ enabled, ageMs, bytes, keepPrevious }: HistoryChange): HistorySetCommand {
-  if (enabled !== undefined && typeof enabled !== 'boolean')
-    throw new KvorumError('bad-request', `enabled must be true or false; got ${describe(enabled)}`);
+  checkFlag('enabled', enabled);
   const isList: boolean = Array.isArray(keepPrevious ?? []);
-  if (!isList) throw new KvorumError('bad-request', `keepPrevious must be an array; got ${describe(keepPrevious)}`);
+  if (!isList) throw badArgument('keepPrevious must be an array', keepPrevious);
   if (bytes !== undefined)
     checkInteger('the size of the history in bytes', bytes, HISTORY_BYTES_MIN, HISTORY_BYTES_MAX);
   const prefixes = keepPrevious?.map((prefix) => rangeBytes(prefix, 'a prefix').slice());

@@ -3,7 +3,7 @@ import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { encodeUtf8, fnv1a, groupOfKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
-import { checkLimit, describe, keyBytes, keyRange } from '../arguments.ts';
+import { badArgument, badRequest, checkLimit, keyBytes, keyRange } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
 import { unexpected, withGetter, withKeyText, withText } from '../results.ts';
@@ -79,7 +79,7 @@ export async function* readHistory(
   });
   const { key: givenKey, prefix, since, cursor } = options ?? {};
   if ((givenKey === undefined) === (prefix === undefined))
-    throw new KvorumError('bad-request', 'history() needs either a key or a prefix, as in history({ key })');
+    throw badRequest('history() needs either a key or a prefix, as in history({ key })');
   const key = givenKey === undefined ? undefined : keyBytes(givenKey).slice();
   const limit = checkLimit(options.limit);
   const range = key ? rangeOfKey(key) : keyRange({ prefix });
@@ -108,8 +108,7 @@ export async function* readHistory(
 function checkSince(since: unknown): number {
   if (since === undefined) return 0;
   if (since instanceof Date && !Number.isNaN(since.getTime())) return Math.max(0, since.getTime());
-  const message = `since must be a valid Date, such as new Date(Date.now() - 3_600_000); got ${describe(since)}`;
-  throw new KvorumError('bad-request', message);
+  throw badArgument('since must be a valid Date, such as new Date(Date.now() - 3_600_000)', since);
 }
 
 /** A cursor lists `group.segment.offset` for each group that has changes left. Its checksum ties it to the listing's `subject`. */

@@ -3,7 +3,7 @@ import type { LeaseStatus } from '@kvorum/common';
 import { formatLeaseId, KvorumError } from '@kvorum/common';
 import { describeLease, listLeases } from '../../core/leases/lease-protocol.ts';
 import { throwAsNotApplied } from '../../core/procedures/errors.ts';
-import { describe } from '../arguments.ts';
+import { badArgument } from '../arguments.ts';
 import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import { checkLeaseId, checkLeaseTtl } from './lease-arguments.ts';
 import type { LeaseContext } from './lease-context.ts';
@@ -14,8 +14,7 @@ export async function grantLease(context: LeaseContext, options: LeaseOptions): 
   const ttlMs = checkLeaseTtl(options ?? {});
   refuseUnknownOptions('lease', options, { ...known.wait, ttlMs: true, renew: true, ...known.internal });
   const { renew = true, idempotency } = options;
-  if (typeof renew !== 'boolean')
-    throw new KvorumError('bad-request', `renew must be a boolean; got ${describe(renew)}`);
+  if (typeof renew !== 'boolean') throw badArgument('renew must be a boolean', renew);
   const { engine } = context;
   const grant = idempotency === undefined ? engine.grant(ttlMs, renew) : engine.grantOnce(ttlMs, idempotency);
   return new LeaseHandle(context, await context.request(options, grant));

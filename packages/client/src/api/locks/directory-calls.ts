@@ -3,7 +3,7 @@ import { formatLeaseId, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ListedHolder, ListedLock } from '@kvorum/common/internal';
 import { breakClaim, describeLock, listLocks } from '../../core/leases/lock-listing.ts';
 import { throwAsNotApplied } from '../../core/procedures/errors.ts';
-import { checkInteger, keyBytes, scanRange } from '../arguments.ts';
+import { badRequest, checkInteger, keyBytes, scanRange } from '../arguments.ts';
 import type { Bytes } from '../key-value.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import type { RequestOptions } from '../leases/leases.ts';
@@ -63,7 +63,7 @@ function choose(holders: readonly ListedHolder[], token: number | undefined): Li
   if (token !== undefined) return holders.find((holder) => holder.token === token);
   if (holders.length <= 1) return holders[0];
   const message = `the lock has ${holders.length} holders; list them, and give the fencing token of the one to break`;
-  throw new KvorumError('bad-request', message);
+  throw badRequest(message);
 }
 
 function lockInfoOf({ name, permits, holders, waiting }: ListedLock): LockInfo {

@@ -1,6 +1,6 @@
 /** Implements `client.mutex`, `client.semaphore` and `client.election`. A lock object has no state: each acquisition is a claim. */
 import { defaultLimits, KvorumError, LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '@kvorum/common';
-import { checkInteger, checkSignal, describe, valueBytes } from '../arguments.ts';
+import { badArgument, badRequest, checkInteger, checkSignal, valueBytes } from '../arguments.ts';
 import type { Bytes } from '../key-value.ts';
 import { checkLeaseTtl } from '../leases/lease-arguments.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
@@ -35,8 +35,7 @@ export function createLock(context: LeaseContext, name: Bytes, permits: number, 
       return claim(lock, NO_VALUE, false, options);
     },
     async run(body, options = {}) {
-      if (typeof body !== 'function')
-        throw new KvorumError('bad-request', `run takes a function; got ${describe(body)}`);
+      if (typeof body !== 'function') throw badArgument('run takes a function', body);
       return LockHandle.run(await acquire(lock, NO_VALUE, options), (held) => runBody(lock, held, body));
     },
     state: (options = {}) => stateOf(lock, options),
@@ -58,7 +57,7 @@ export function createElection(context: LeaseContext, name: Bytes, options: Lock
 
 function define(context: LeaseContext, given: Bytes, permits: number, options: LockOptions): Definition {
   const name = boundedBytes(given, "the lock's name", defaultLimits.keyBytesMax);
-  if (name.length === 0) throw new KvorumError('bad-request', "the lock's name is empty; it has at least one byte");
+  if (name.length === 0) throw badRequest("the lock's name is empty; it has at least one byte");
   const ttlMs = checkLeaseTtl(options, DEFAULT_TTL_MS);
   checkInteger('permits', permits, 1, LOCK_PERMITS_MAX);
   return {

@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import { KvorumError } from '@kvorum/common';
 import { lockLabelProblem } from '@kvorum/common/internal';
-import { describe } from '../arguments.ts';
+import { badArgument } from '../arguments.ts';
 
 /** Leaves space for the pid, at three bytes per character. */
 const HOST_LENGTH_MAX = 80;
@@ -12,7 +12,7 @@ let processLabel: string | undefined;
 /** Returns the `label` of a lock's options, or the default. */
 export function checkLabel(label: unknown): string {
   if (label === undefined) return (processLabel ??= `${hostName()} pid ${process.pid}`);
-  if (typeof label !== 'string') throw new KvorumError('bad-request', `label must be a string; got ${describe(label)}`);
+  if (typeof label !== 'string') throw badArgument('label must be a string', label);
   const problem = lockLabelProblem(label);
   if (problem !== undefined) throw new KvorumError(problem.code, problem.message);
   return label;

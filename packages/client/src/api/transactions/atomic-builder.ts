@@ -5,9 +5,8 @@
  * sent at most once, and do not change after `commit`.
  */
 import type { AtomicCommand, StepResult, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
 import { throwAsNotApplied } from '../../core/procedures/errors.ts';
-import { checkOptions, keyBytes } from '../arguments.ts';
+import { badRequest, checkOptions, keyBytes } from '../arguments.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
 import type { Bucket } from '../buckets/buckets.ts';
 import type { ClientContext } from '../context.ts';
@@ -126,10 +125,7 @@ export class AtomicBuilder implements Atomic {
 
   #requireOpen(): void {
     if (this.#isCommitted)
-      throw new KvorumError(
-        'bad-request',
-        'commit() was already called on this transaction; start a new one with atomic()',
-      );
+      throw badRequest('commit() was already called on this transaction; start a new one with atomic()');
   }
 
   #resultOf(verdict: Verdict, served: ServedBy): AtomicResult {

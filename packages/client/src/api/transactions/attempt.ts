@@ -10,7 +10,7 @@ import { bytesToMapKey, encodeUtf8, failureText, KvorumError, parseCounter } fro
 import type { KeyRead } from '../../core/procedures/snapshot-read.ts';
 import type { Steps } from '../../core/procedures/steps.ts';
 import type { BodyRun } from '../../core/procedures/transaction.ts';
-import { keyBytes } from '../arguments.ts';
+import { badRequest, keyBytes } from '../arguments.ts';
 import { awaiting } from '../bridge.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
 import type { Bucket } from '../buckets/buckets.ts';
@@ -185,15 +185,12 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
 }
 
 function hasEnded(): KvorumError {
-  return new KvorumError('bad-request', 'the body of this transaction has ended; await its work before it returns');
+  return badRequest('the body of this transaction has ended; await its work before it returns');
 }
 
 function unawaited(action: string): KvorumError {
   const remedy = 'await all of its work, with for...of or Promise.all instead of forEach(async ...)';
-  return new KvorumError(
-    'bad-request',
-    `the transaction's function ${action} after it had returned, so nothing was written; ${remedy}`,
-  );
+  return badRequest(`the transaction's function ${action} after it had returned, so nothing was written; ${remedy}`);
 }
 
 /** The bounds of a counter are enforced by the commit. */

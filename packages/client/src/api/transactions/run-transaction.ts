@@ -10,7 +10,7 @@ import type { Steps } from '../../core/procedures/steps.ts';
 import { setDeadline, waiting } from '../../core/procedures/steps.ts';
 import type { TransactionHost } from '../../core/procedures/transaction.ts';
 import { transact } from '../../core/procedures/transaction.ts';
-import { checkSignal, checkTimeout, describe } from '../arguments.ts';
+import { badArgument, checkSignal, checkTimeout } from '../arguments.ts';
 import { awaiting, runProcedure, throwIfAborted, toPromise } from '../bridge.ts';
 import type { ClientContext } from '../context.ts';
 import { currentLayout, requireLog } from '../current-layout.ts';
@@ -31,8 +31,7 @@ export async function runTransaction<Result>(
   body: (tx: Transaction) => Result | Promise<Result>,
   options: TransactionOptions,
 ): Promise<Result> {
-  if (typeof body !== 'function')
-    throw new KvorumError('bad-request', `transaction takes a function; got ${describe(body)}`);
+  if (typeof body !== 'function') throw badArgument('transaction takes a function', body);
   const { clock, random, turns } = context;
   const signal = checkSignal(options);
   const attemptsMax = checkAttempts(options.attempts ?? DEFAULT_ATTEMPTS);
@@ -130,5 +129,5 @@ function takeTurn({ clock, turns }: ClientContext, keys: readonly string[], onTu
 
 function checkAttempts(attempts: number): number {
   if (attempts === Infinity || (Number.isInteger(attempts) && attempts >= 1)) return attempts;
-  throw new KvorumError('bad-request', `attempts must be a positive integer or Infinity; got ${describe(attempts)}`);
+  throw badArgument('attempts must be a positive integer or Infinity', attempts);
 }

@@ -2,8 +2,8 @@
  * Builds the checks and operations of a transaction from a caller's arguments. Every function validates them and copies their bytes.
  */
 import type { Expiry, TransactionCheck, TransactionOperation } from '@kvorum/common';
-import { KvorumError, NO_EXPIRY } from '@kvorum/common';
-import { checkVersion, counterDelta, keyBytes, valueBytes } from '../arguments.ts';
+import { NO_EXPIRY } from '@kvorum/common';
+import { badRequest, checkVersion, counterDelta, keyBytes, valueBytes } from '../arguments.ts';
 import type { Bytes, ExpiryOptions } from '../key-value.ts';
 import { refuseUnknownOptions } from '../unknown-options.ts';
 import { checkCounterExpiry, checkExpiry } from '../writes/write-options.ts';
@@ -23,10 +23,7 @@ export function checkStep<Value>(key: Bytes, check: Check<Value>, encode: (value
   if (condition === 'absent' && given.absent === true) return { type: 'version', key: bytes, version: 0 };
   if (condition === 'value')
     return { type: 'value', key: bytes, value: valueBytes(encode(given.value as Value), 'the expected value') };
-  throw new KvorumError(
-    'bad-request',
-    'a check is exactly one of { version }, { exists: true }, { absent: true } and { value }',
-  );
+  throw badRequest('a check is exactly one of { version }, { exists: true }, { absent: true } and { value }');
 }
 
 export function putStep(
@@ -43,7 +40,6 @@ export function addStep(key: Bytes, delta: number | bigint, options: CounterOpti
   const expiry = checkCounterExpiry(options);
   const min = options.min === undefined ? undefined : counterDelta(options.min, 'min');
   const max = options.max === undefined ? undefined : counterDelta(options.max, 'max');
-  if (min !== undefined && max !== undefined && min > max)
-    throw new KvorumError('bad-request', `min ${min} is above max ${max}`);
+  if (min !== undefined && max !== undefined && min > max) throw badRequest(`min ${min} is above max ${max}`);
   return { type: 'add', key: keyBytes(key), delta: counterDelta(delta), min, max, expiry };
 }

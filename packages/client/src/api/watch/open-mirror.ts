@@ -5,7 +5,7 @@
  */
 import { bytesToMapKey, KvorumError } from '@kvorum/common';
 import { setStallDeadline } from '../../core/procedures/steps.ts';
-import { checkSignal, keyBytes } from '../arguments.ts';
+import { badRequest, checkSignal, keyBytes } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes } from '../key-value.ts';
 import { Listeners } from '../listeners.ts';
@@ -18,7 +18,7 @@ export async function openMirror(context: ClientContext, prefix: Bytes, options:
   const signal = checkSignal(options);
   const timeoutMs = context.timeoutOf(options);
   const given: unknown = prefix;
-  if (given === undefined) throw new KvorumError('bad-request', "mirror takes a prefix; use '' for all keys");
+  if (given === undefined) throw badRequest("mirror takes a prefix; use '' for all keys");
   const watch = new OpenWatch(context, { prefix, start: 'state', signal });
   return new OpenMirror(watch, await load(context, watch, timeoutMs));
 }

@@ -3,7 +3,7 @@
  */
 import { KvorumError } from '@kvorum/common';
 import { waiting } from '../../core/procedures/steps.ts';
-import { checkSignal, checkTimeout, describe, keyBytes } from '../arguments.ts';
+import { badArgument, checkSignal, checkTimeout, keyBytes } from '../arguments.ts';
 import { toPromise } from '../bridge.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes } from '../key-value.ts';
@@ -21,8 +21,7 @@ export async function waitFor(
 ): Promise<MirrorEntry | undefined> {
   const signal = checkSignal(options);
   const timeoutMs = checkTimeout(options.timeoutMs ?? Infinity);
-  if (typeof predicate !== 'function')
-    throw new KvorumError('bad-request', `the predicate must be a function; got ${describe(predicate)}`);
+  if (typeof predicate !== 'function') throw badArgument('the predicate must be a function', predicate);
   const watch = new OpenWatch(context, { key: keyBytes(key), start: 'state' });
   const match = firstMatch(watch, predicate);
   // The timer and the signal also end the wait while an asynchronous predicate is running.

@@ -1,17 +1,15 @@
 /**
  * Validates the options of a watch.
  */
-import { KvorumError } from '@kvorum/common';
 import type { KeySelection, WatchSpec } from '../../core/index.ts';
-import { describe, keyBytes, rangeBytes } from '../arguments.ts';
+import { badArgument, badRequest, keyBytes, rangeBytes } from '../arguments.ts';
 import { parseCursor } from './cursor-text.ts';
 import type { WatchOptions } from './watch.ts';
 
 export function specOf(options: WatchOptions): WatchSpec {
   const keys = selectionOf(options);
   const start: unknown = options.start ?? 'now';
-  if (start !== 'now' && start !== 'state')
-    throw new KvorumError('bad-request', `start must be "now" or "state"; got ${describe(start)}`);
+  if (start !== 'now' && start !== 'state') throw badArgument('start must be "now" or "state"', start);
   // Null is what a program gets from storage that has no cursor yet.
   const from = options.from ?? undefined;
   return { keys, start: from === undefined ? start : parseCursor(from, keys) };
@@ -25,5 +23,5 @@ function selectionOf({
   if (key !== undefined && prefix === undefined) return { type: 'key', bytes: new Uint8Array(keyBytes(key)) };
   if (prefix !== undefined && key === undefined)
     return { type: 'prefix', bytes: new Uint8Array(rangeBytes(prefix, 'the prefix')) };
-  throw new KvorumError('bad-request', "watch takes either { key } or { prefix }; use { prefix: '' } for all keys");
+  throw badRequest("watch takes either { key } or { prefix }; use { prefix: '' } for all keys");
 }

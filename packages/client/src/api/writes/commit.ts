@@ -14,7 +14,7 @@ import type {
 import { drawLeaseId, groupOfKey, KvorumError, tagProblem, withIdempotency } from '@kvorum/common';
 import { admissionProblem, hasDistributed, homeKey } from '../../core/admission.ts';
 import { throwAsNotApplied } from '../../core/procedures/errors.ts';
-import { checkSignal } from '../arguments.ts';
+import { badRequest, checkSignal } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import { currentLayout } from '../current-layout.ts';
 import type { CallOptions, GuardOptions, ServedBy } from '../key-value.ts';
@@ -34,8 +34,7 @@ export function atomicCommand(
   const guard = guardOf(options);
   const checks = guard === undefined ? ownChecks : [...ownChecks, guard];
   const first = checks[0] ?? operations[0];
-  if (first === undefined)
-    throw new KvorumError('bad-request', 'the transaction is empty; add a check or an operation');
+  if (first === undefined) throw badRequest('the transaction is empty; add a check or an operation');
   return { type: 'atomic', key: first.key, checks, operations };
 }
 

@@ -8,7 +8,7 @@
  */
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { DELETE_RANGE_KEYS_MAX, groupsOfPrefix, keysWith, KvorumError } from '@kvorum/common';
-import { checkOptions, describe, rangeBytes } from '../arguments.ts';
+import { badArgument, badRequest, checkOptions, rangeBytes } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes, CallOptions } from '../key-value.ts';
 import { resultIn, unexpected } from '../results.ts';
@@ -23,14 +23,14 @@ export async function deletePrefix(
   options: DeletePrefixOptions,
 ): Promise<DeletePrefixResult> {
   if ('guard' in checkOptions(options))
-    throw new KvorumError('bad-request', 'deletePrefix cannot be guarded; delete the keys in a guarded transaction');
+    throw badRequest('deletePrefix cannot be guarded; delete the keys in a guarded transaction');
   refuseUnknownOptions('deletePrefix', options, { all: true, onProgress: true, ...known.call });
   const { all, onProgress } = options;
   const range = keysWith(rangeBytes(prefix, 'the prefix'));
   if (range.start.length === 0 && all !== true)
-    throw new KvorumError('bad-request', 'the empty prefix deletes every key; pass { all: true } to confirm that');
+    throw badRequest('the empty prefix deletes every key; pass { all: true } to confirm that');
   if (onProgress !== undefined && typeof onProgress !== 'function')
-    throw new KvorumError('bad-request', `onProgress must be a function; got ${describe(onProgress)}`);
+    throw badArgument('onProgress must be a function', onProgress);
 
   const groups = groupsOfPrefix(context.core.layout ?? (await context.ready(options)), range.start);
   const errors: unknown[] = [];

@@ -13,10 +13,9 @@ import {
   hasLeader,
   IDEMPOTENCY_DIGEST_BYTES,
   IDEMPOTENCY_RETENTION_MS,
-  KvorumError,
 } from '@kvorum/common';
 import { backgroundClock } from '../../adapters/system-clock.ts';
-import { describe } from '../arguments.ts';
+import { badArgument, badRequest } from '../arguments.ts';
 import type { IdempotencyOptions } from '../key-value.ts';
 
 /** The other half of the retention covers a repeat that the network delays, and clocks that disagree. */
@@ -38,11 +37,11 @@ export function idempotencyKeyExpiryMs(key: unknown): number {
   const seconds = typeof key === 'string' ? KEY.exec(key)?.[1] : undefined;
   if (seconds === undefined) {
     const form = 'the Unix time of the first attempt in seconds, "-" and a unique id, as from createIdempotencyKey()';
-    throw new KvorumError('bad-request', `an idempotency key is ${form}; got ${describe(key)}`);
+    throw badArgument(`an idempotency key is ${form}`, key);
   }
   const createdAtMs = Number(seconds) * 1000;
   if (createdAtMs > backgroundClock.wallMs() + CLOCK_SKEW_MS_MAX)
-    throw new KvorumError('bad-request', "the idempotency key is dated in the future; check this machine's clock");
+    throw badRequest("the idempotency key is dated in the future; check this machine's clock");
   return createdAtMs + LIFETIME_MS;
 }
 

@@ -3,9 +3,9 @@
  * Any other write is a basic command, which every server and every protocol understands.
  */
 import type { BasicCommand, StepResult, TransactionCheck, TransactionOperation } from '@kvorum/common';
-import { formatLeaseId, KEEP_EXPIRY, KvorumError, NO_EXPIRY, withIdempotency } from '@kvorum/common';
+import { formatLeaseId, KEEP_EXPIRY, NO_EXPIRY, withIdempotency } from '@kvorum/common';
 import type { OperationResult } from '../../core/index.ts';
-import { checkOptions, checkVersion, counterDelta, keyBytes, valueBytes } from '../arguments.ts';
+import { badRequest, checkOptions, checkVersion, counterDelta, keyBytes, valueBytes } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes, CallOptions, Expectation, GuardOptions, ServedBy, WriteOptions } from '../key-value.ts';
 import type { Convert } from '../results.ts';
@@ -30,7 +30,7 @@ export function casCommand(key: Bytes, expectation: Expectation, next: Bytes): B
   const named = typeof given === 'object' && given !== null ? given : {};
   const byVersion = 'expectedVersion' in named;
   if ('expected' in named === byVersion) {
-    throw new KvorumError('bad-request', 'cas takes either { expected } or { expectedVersion }');
+    throw badRequest('cas takes either { expected } or { expectedVersion }');
   }
   refuseRiskyOptions('the expectation of cas', named, { expected: true, expectedVersion: true });
   const common = { key: keyBytes(key), next: valueBytes(next, 'the next value') };

@@ -11,7 +11,7 @@ import {
   NO_EXPIRY,
   parseLeaseId,
 } from '@kvorum/common';
-import { checkOptions, describe, keyBytes } from '../arguments.ts';
+import { badArgument, badRequest, checkFlag, checkOptions, describe, keyBytes } from '../arguments.ts';
 import type { ExpiryOptions, Guard, GuardOptions, WriteOptions } from '../key-value.ts';
 
 /** `ttl` has no unit. It is refused rather than ignored, because the key would silently never expire. */
@@ -28,14 +28,10 @@ export function hasExpiryOrGuard(options: WithTtl<WriteOptions>): boolean {
 /** Returns `usual` if the options say nothing about expiry. */
 export function checkExpiry(options: WithTtl<ExpiryOptions>, usual: Expiry): Expiry {
   const { ttlMs, keepTtl, lease, ttl } = checkOptions(options);
-  if (ttl !== undefined) throw new KvorumError('bad-request', 'there is no option ttl; use ttlMs, in milliseconds');
-  if (keepTtl !== undefined && typeof keepTtl !== 'boolean')
-    throw new KvorumError('bad-request', `keepTtl must be true or false; got ${describe(keepTtl)}`);
+  if (ttl !== undefined) throw badRequest('there is no option ttl; use ttlMs, in milliseconds');
+  checkFlag('keepTtl', keepTtl);
   if (Number(ttlMs !== undefined) + Number(lease !== undefined) + Number(keepTtl === true) > 1)
-    throw new KvorumError(
-      'bad-request',
-      'give only one of ttlMs, keepTtl and lease; only add and update take ttlMs with keepTtl',
-    );
+    throw badRequest('give only one of ttlMs, keepTtl and lease; only add and update take ttlMs with keepTtl');
   if (ttlMs !== undefined) return ttlExpiry(ttlMs);
   if (lease !== undefined) return leaseExpiry(lease);
   if (keepTtl === true) return KEEP_EXPIRY;
@@ -54,17 +50,13 @@ export function ttlExpiry(ttlMs: unknown): Expiry {
   if (typeof ttlMs === 'number' && Number.isInteger(ttlMs) && ttlMs >= KEY_TTL_MS_MIN && ttlMs <= KEY_TTL_MS_MAX)
     return { type: 'ttl', ttlMs };
   const range = `from ${KEY_TTL_MS_MIN} to ${KEY_TTL_MS_MAX} (10,000 years)`;
-  throw new KvorumError('bad-request', `ttlMs must be a whole number of milliseconds ${range}; got ${describe(ttlMs)}`);
+  throw badArgument(`ttlMs must be a whole number of milliseconds ${range}`, ttlMs);
 }
 
 function leaseExpiry(given: unknown): Expiry {
   const { id = given, signal } = Object(given) as { readonly id?: unknown; readonly signal?: AbortSignal };
   const lease = typeof id === 'string' ? parseLeaseId(id) : undefined;
-  if (lease === undefined)
-    throw new KvorumError(
-      'bad-request',
-      `lease must be a lease or its id of 14 hexadecimal digits; got ${describe(id)}`,
-    );
+  if (lease === undefined) throw badArgument('lease must be a lease or its id of 14 hexadecimal digits', id);
   // A handle reports the loss a little before the servers end the lease, and nobody renews it afterwards.
   // A closing client aborts the signal early, and renews the lease while started calls finish.
   if (signal?.aborted === true && (signal.reason as Partial<KvorumError> | undefined)?.code !== 'closed')
@@ -74,20 +66,18 @@ function leaseExpiry(given: unknown): Expiry {
 
 /** Undefined only if the options have no `guard` at all: an undefined one is usually a lock that was not acquired. */
 export function guardOf(options: GuardOptions): TransactionCheck | undefined {
-  if ('lock' in options) throw new KvorumError('bad-request', 'there is no option lock; pass a held lock as guard');
+  if ('lock' in options) throw badRequest('there is no option lock; pass a held lock as guard');
   return 'guard' in options ? guardCheck(options.guard) : undefined;
 }
 
 export function guardCheck(guard: Guard | undefined | null): TransactionCheck {
   if (guard === undefined || guard === null)
-    throw new KvorumError(
-      'bad-request',
+    throw badRequest(
       `the guard is ${describe(guard)}; check that the lock was acquired, or omit the guard to write without one`,
     );
   if (typeof guard !== 'object' || guard.name === undefined)
-    throw new KvorumError('bad-request', `a guard must be a held lock or { name, token }; got ${describe(guard)}`);
+    throw badArgument('a guard must be a held lock or { name, token }', guard);
   const { name, token } = guard;
-  if (!Number.isSafeInteger(token) || token < 1)
-    throw new KvorumError('bad-request', `a fencing token must be a positive integer; got ${describe(token)}`);
+  if (!Number.isSafeInteger(token) || token < 1) throw badArgument('a fencing token must be a positive integer', token);
   return { type: 'lock', key: keyBytes(name, "the lock's name"), token };
 }
