@@ -248,19 +248,12 @@ export class HostedGroups implements Member {
   #createReplica(layout: GroupLayout): GroupReplica {
     const { self, settings, protocols, incarnation, createMachine, measures } = this.#options;
     const { logStorage, stateStorage, clock } = this.#ports;
+    const { metrics } = measures;
     const protocol = protocols.get(layout.protocol);
     if (protocol === undefined) throw new UnknownProtocol(layout, protocols.keys());
     const { id: group, members, configuration } = layout;
     const identity = { group, self, members, configuration, incarnation, isLearner: this.#parts.learning.has(group) };
-    const context = {
-      ...identity,
-      clock,
-      settings,
-      metrics: measures.metrics,
-      logStorage,
-      stateStorage,
-      createMachine,
-    };
+    const context = { ...identity, clock, settings, metrics, logStorage, stateStorage, createMachine };
     const host: ReplicaHost = {
       wake: (id) => this.#loop.wake(id),
       wakeToWrite: (id) => this.#loop.wakeToWrite(id),
@@ -270,7 +263,7 @@ export class HostedGroups implements Member {
       ...noServices,
       workBudget: this.#parts.workBudget,
       limitsExpiry: () => supports(this.layout, 'expiryLimits'),
-      overdueGroups: () => [...this.replicas.values()].filter(({ applied }) => applied?.hasOverdue === true).length,
+      overdueGroups: () => [...this.replicas.values()].filter(({ logState }) => logState?.hasOverdue === true).length,
     };
     const open = (services: NodeServices): GroupReplica =>
       new GroupReplica(protocol, { ...context, ...services }, host);

@@ -157,6 +157,7 @@ function sharedOf({ ports, options, loop, parts }: MemberHost, membership: Membe
     replicas,
     layout: (): Layout => layouts.current,
     applied: (group: GroupId) => replicas.get(group)?.applied,
+    logState: (group: GroupId) => replicas.get(group)?.logState,
     send: (to: NodeId, message: PeerMessage): void => loop.send(to, message),
     sendToLeader: (request: GroupRequest, waiter: Waiter): void => parts().router.submitInternal(request, waiter),
     incarnationOf: (node: NodeId) => heartbeats.incarnationOf(node),

@@ -80,7 +80,9 @@ describe('with 8 MiB of deleted values around two keys', () => {
       {
         read: (_, waiter) => waiter.reply({ type: 'page', entries: [], count: 0, next: undefined, served }),
         flush: (done) => done(),
+        isDiskFull: () => false,
         applied: () => applied,
+        logState: () => undefined,
       },
       defaultSettings,
     );
@@ -103,9 +105,11 @@ describe('with 8 MiB of deleted values around two keys', () => {
       const host = {
         send: (_: number, message: PeerMessage) => void messages.push(message),
         applied: () => applied,
+        logState: () => undefined,
         othersOf: () => [2],
         incarnationOf: () => 1,
         isAlive: () => true,
+        isDelayed: () => false,
         onInstalled: () => undefined,
       };
       const metrics = new MetricsRegistry();

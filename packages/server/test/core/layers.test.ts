@@ -75,6 +75,28 @@ function importsIn(root: string): Map<string, Set<string>> {
   return imports;
 }
 
+describe("the server's core", () => {
+  const root = fileURLToPath(new URL('../../src/core', import.meta.url));
+  const sourceOf = (file: string): string => readFileSync(path.join(root, file), 'utf8');
+
+  it("reaches a group's tables only in state/", () => {
+    const files = readdirSync(root, { recursive: true, encoding: 'utf8' });
+    const outside = files.filter((file) => file.endsWith('.ts') && unitOf(file) !== 'state');
+    expect(outside.filter((file) => /\.tables\b(?!\.ts)|\bTables\b/.test(sourceOf(file)))).toEqual([]);
+  });
+
+  it.each([
+    ['replication/replication-protocol.ts', 'ReplicaSeat'],
+    ['replication/replication-protocol.ts', 'Replica'],
+    ['replication/replication-protocol.ts', 'AppliedState'],
+    ['state/state-machine.ts', 'StateMachine'],
+  ])('has no internal hook in %s: %s', (file, name) => {
+    const declaration = new RegExp(`^export interface ${name}\\b.*?^}`, 'ms').exec(sourceOf(file))?.[0];
+    expect(declaration).toBeDefined();
+    expect(declaration).not.toMatch(/@internal|Partial</);
+  });
+});
+
 describe.each(Object.entries(LAYERS))('%s', (folder, layers) => {
   const imports = importsIn(fileURLToPath(new URL(`../../../${folder}`, import.meta.url)));
 

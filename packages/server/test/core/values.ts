@@ -176,6 +176,7 @@ export function scriptedReplica(
   const nothing = (): void => undefined;
   const replica = new GroupReplica(protocol, seatOf(group), {
     wake: nothing,
+    wakeToWrite: nothing,
     onEvent: nothing,
     ...host,
   });

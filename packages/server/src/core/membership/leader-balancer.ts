@@ -16,7 +16,7 @@ export interface BalancerHost {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly liveness: PeerLiveness;
   /** Whether any other member would be a better leader, because this node's disk is low on space or its flush hangs. */
-  shouldHandOver?(replica: GroupReplica): boolean;
+  shouldHandOver(replica: GroupReplica): boolean;
 }
 
 export class LeaderBalancer {
@@ -89,7 +89,7 @@ export class LeaderBalancer {
         replica,
         liveness.replies,
         nowMs,
-        this.#host.shouldHandOver?.(replica),
+        this.#host.shouldHandOver(replica),
       );
       if (to !== undefined) replica.input({ type: 'transfer-leader', to });
       // The successor has not taken over yet, or this node has been elected and does not serve yet.

@@ -2,11 +2,10 @@
 import type { Answer, ExecuteRequest, LogFields, PageEntry, Query, Version } from '@kvorum/common';
 import { decodeAll, DecodeError } from '@kvorum/common';
 import type { LogCodec, LogTypes, ReplicatedLog } from '@kvorum/consensus';
-import { tablesOf } from '../state/coordination-machine.ts';
+import type { CoordinationView } from '../state/coordination-machine.ts';
 import type { GroupState } from '../state/group-state.ts';
 import { storedApplied } from '../state/group-state.ts';
 import { isRepeat } from '../state/growing-commands.ts';
-import type { Tables } from '../state/tables.ts';
 import type { StateRecord } from '../storage/storage-ports.ts';
 import type { Applier } from './applier.ts';
 import type { ColdWrites } from './cold-writes.ts';
@@ -17,6 +16,26 @@ import { canLoad } from './peer-input.ts';
 import type { AppliedState, LogSeat } from './replication-protocol.ts';
 import type { TickSchedule } from './tick-schedule.ts';
 
+/** The applied state of a log replica, with what it offers its node beyond the public interface. */
+export interface LogState extends AppliedState {
+  /** The number of log entries that were applied. */
+  readonly index: number;
+  /** The number of entries in the last flush whose `flushed` was called. */
+  readonly durableIndex: number;
+  /** The replica's estimate of the present log time, in which the deadlines of keys count. */
+  readonly logMs: number;
+  /** Whether the last applied entry left keys, leases or results behind that were due. */
+  readonly hasOverdue: boolean;
+  /** Limits the tombstones of the entries that this replica proposes. */
+  readonly expiryPacer: Pick<ExpiryPacer, 'bytesMax' | 'isInFlight'>;
+  /** Undefined if the group runs a custom state machine. */
+  readonly coordination: CoordinationView | undefined;
+  /** Whether every growing command of the request has been executed or is in the log, so that it adds no data. */
+  isRepeat(request: ExecuteRequest): boolean;
+  /** Whether a fetched snapshot at `index` would load. `records` are those that a replica reads when it opens. */
+  canInstall(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean;
+}
+
 interface Parts<T extends LogTypes> {
   readonly state: GroupState;
   readonly log: ReplicatedLog<T>;
@@ -26,37 +45,34 @@ interface Parts<T extends LogTypes> {
   readonly coldWrites: ColdWrites;
 }
 
-export class AppliedView<T extends LogTypes> implements AppliedState {
+export class AppliedView<T extends LogTypes> implements LogState {
   readonly expiryPacer: ExpiryPacer;
+  readonly coordination: CoordinationView | undefined;
   readonly #seat: LogSeat;
   readonly #state: GroupState;
-  readonly #log: ReplicatedLog<T>;
-  readonly #codec: LogCodec<T>;
-  readonly #time: TickSchedule<T>;
-  readonly #applier: Applier<T>;
-  readonly #coldWrites: ColdWrites;
+  readonly #parts: Parts<T>;
 
-  constructor(seat: LogSeat, { state, log, codec, time, applier, coldWrites }: Parts<T>) {
-    this.expiryPacer = time.expiryPacer;
+  constructor(seat: LogSeat, parts: Parts<T>) {
+    this.expiryPacer = parts.time.expiryPacer;
+    this.coordination = parts.state.coordination;
     this.#seat = seat;
-    this.#state = state;
-    this.#log = log;
-    this.#codec = codec;
-    this.#time = time;
-    this.#applier = applier;
-    this.#coldWrites = coldWrites;
+    this.#state = parts.state;
+    this.#parts = parts;
   }
 
   describe(): LogFields {
     const fields = this.#state.machine.describe?.() ?? {};
-    if (this.tables === undefined) return fields;
-    const { intents, decisions } = this.tables;
+    if (this.coordination === undefined) return fields;
+    const { intents, decisions } = this.coordination;
     const [oldest] = intents.all;
     return {
       ...fields,
       ...(oldest && {
         intents: intents.size,
-        oldestIntentAgeMs: Math.max(0, this.#time.estimate.logMsAt(this.#seat.clock.monotonicMs()) - oldest.logMs),
+        oldestIntentAgeMs: Math.max(
+          0,
+          this.#parts.time.estimate.logMsAt(this.#seat.clock.monotonicMs()) - oldest.logMs,
+        ),
         oldestIntentHome: oldest.home,
       }),
       ...(decisions.size > 0 && { commitRecords: decisions.size }),
@@ -64,7 +80,7 @@ export class AppliedView<T extends LogTypes> implements AppliedState {
   }
 
   get isBehind(): boolean {
-    return this.#applier.isBehind;
+    return this.#parts.applier.isBehind;
   }
 
   get hasOverdue(): boolean {
@@ -77,10 +93,6 @@ export class AppliedView<T extends LogTypes> implements AppliedState {
 
   get unflushedBytes(): number {
     return this.hasUnflushed ? this.#state.machine.unflushedBytes : 0;
-  }
-
-  get historyBytes(): number {
-    return this.hasUnflushed ? (this.tables?.history.unflushedBytes ?? 0) : 0;
   }
 
   storedIndex(): number {
@@ -100,11 +112,12 @@ export class AppliedView<T extends LogTypes> implements AppliedState {
   }
 
   get isStoredOutdated(): boolean {
-    return this.#state.durableIndex < (this.#log.reconfiguration?.configuration.startIndex ?? 0);
+    return this.#state.durableIndex < (this.#parts.log.reconfiguration?.configuration.startIndex ?? 0);
   }
 
   snapshotProof(): Uint8Array {
-    return encodeOpaque((writer) => this.#codec.writeProof(writer, this.#log.snapshotProof()));
+    const { log, codec } = this.#parts;
+    return encodeOpaque((writer) => codec.writeProof(writer, log.snapshotProof()));
   }
 
   checkSnapshotRecord(record: StateRecord): void {
@@ -124,19 +137,16 @@ export class AppliedView<T extends LogTypes> implements AppliedState {
   }
 
   get logMs(): number {
-    return this.#time.estimate.logMs;
+    return this.#parts.time.estimate.logMs;
   }
 
   query(query: Query): Answer {
-    return this.#state.query(query, this.#time.estimate);
-  }
-
-  get tables(): Tables | undefined {
-    return tablesOf(this.#state.machine);
+    return this.#state.query(query, this.#parts.time.estimate);
   }
 
   isRepeat(request: ExecuteRequest): boolean {
-    return isRepeat(request, this.#state, entriesAfter(this.#log, this.#state.applied.index), this.#coldWrites.held);
+    const { log, coldWrites } = this.#parts;
+    return isRepeat(request, this.#state, entriesAfter(log, this.index), coldWrites.held);
   }
 
   canInstall(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean {
@@ -144,17 +154,15 @@ export class AppliedView<T extends LogTypes> implements AppliedState {
   }
 
   beginReplacement(index: number, proof: Uint8Array): boolean {
-    if (this.#log.decidedIndex >= index || !this.#isPlausible(proof)) return false;
+    if (this.#parts.log.decidedIndex >= index || !this.#isPlausible(proof)) return false;
     this.#state.beginReplacement();
     return true;
   }
 
   #isPlausible(proof: Uint8Array, index?: number): boolean {
     try {
-      return this.#log.isPlausible(
-        decodeAll(proof, (reader) => this.#codec.readProof(reader)),
-        index,
-      );
+      const decoded = decodeAll(proof, (reader) => this.#parts.codec.readProof(reader));
+      return this.#parts.log.isPlausible(decoded, index);
     } catch (error) {
       if (error instanceof DecodeError) return false;
       throw error;

@@ -13,13 +13,12 @@ import type { AppliedStateStorage, StateMutation } from '../storage/storage-port
 import type { GroupReplica } from './group-replica.ts';
 
 export interface FlusherHost {
-  /** @internal */
-  readonly self?: NodeId;
+  readonly self: NodeId;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   /** From which log position on the entries are to be kept for a snapshot under way; Infinity for none. */
   retainFrom(group: GroupId): number;
-  /** The group's records are on disk. Its replica is told afterwards, and may then reuse their memory. @internal */
-  onWritten?(mutation: StateMutation): void;
+  /** The group's records are on disk. Its replica is told afterwards, and may then reuse their memory. */
+  onWritten(mutation: StateMutation): void;
 }
 
 /** Somebody who waits until all that these groups had applied is on disk. */
@@ -75,7 +74,7 @@ export class Flusher {
     this.#host = host;
     this.#intervalMs = timings.flushIntervalMs;
     // The members of a group would otherwise all flush at the same moment, and leave it no quick quorum.
-    this.#ageMsMax = timings.flushAgeMsMax * (1 - ((host.self ?? 0) % 3) / 5);
+    this.#ageMsMax = timings.flushAgeMsMax * (1 - (host.self % 3) / 5);
     // In time before writes are refused.
     this.#worthBytes = Math.min(limits.flushBytes, limits.unflushedBytesMax / 4);
     this.#nodeBytes = limits.flushBytesPerNode;
@@ -151,7 +150,9 @@ export class Flusher {
   }
 
   #costOf(group: GroupId): number {
-    const { unflushedBytes = 0, historyBytes = 0 } = this.#host.replicas.get(group)?.applied ?? {};
+    const replica = this.#host.replicas.get(group);
+    const unflushedBytes = replica?.applied?.unflushedBytes ?? 0;
+    const historyBytes = replica?.logState?.coordination?.history.unflushedBytes ?? 0;
     return Math.max(unflushedBytes - historyBytes, unflushedBytes >> 1);
   }
 
@@ -221,7 +222,7 @@ export class Flusher {
       // Who waits would write more, and the storages are being closed.
       if (this.#stopped) return;
       this.#writingBytes = 0;
-      for (const mutation of mutations) this.#host.onWritten?.(mutation);
+      for (const mutation of mutations) this.#host.onWritten(mutation);
       for (const callback of flushed) callback();
       const told = this.#waiting.filter(({ groups }) => groups.size === 0);
       this.#waiting = this.#waiting.filter(({ groups }) => groups.size > 0);

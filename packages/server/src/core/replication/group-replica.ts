@@ -7,11 +7,14 @@
  */
 import type { GroupId, GroupLayout, GroupRequest, LogFields, NodeId, Version, Writer } from '@kvorum/common';
 import { hostsOf, isRead, NumberMap, operationsIn } from '@kvorum/common';
-import type { Term } from '@kvorum/consensus';
+import type { LogTypes, Term } from '@kvorum/consensus';
 import { extended } from '../extended.ts';
 import { noAnswer } from '../replies.ts';
+import type { LogState } from './applied-view.ts';
+import { AppliedView } from './applied-view.ts';
 import { DeprecatedGroupView } from './deprecated-group-view.ts';
 import { IntentWaits } from './intent-waits.ts';
+import { LogReplica } from './log-replica.ts';
 import type {
   AppliedState,
   LogPosition,
@@ -31,8 +34,8 @@ export type { Waiter };
 export interface ReplicaHost {
   /** The replica has something to do at the end of this turn. */
   wake(group: GroupId): void;
-  /** The replica has something to write, and needs no step before the WAL can take it. @internal */
-  wakeToWrite?(group: GroupId): void;
+  /** The replica has something to write, and needs no step before the WAL can take it. */
+  wakeToWrite(group: GroupId): void;
   onEvent(group: GroupId, event: ReplicaEvent): void;
 }
 
@@ -53,9 +56,14 @@ export class GroupReplica extends DeprecatedGroupView {
   /** The members, and the newcomers of a move. */
   hosts: readonly NodeId[];
   readonly protocol: ReplicationProtocol;
+  /** `applied`, if it is that of a log replica. @internal */
+  readonly logState: LogState | undefined;
   readonly #replica: Replica;
+  /** The same replica if it is a log replica. Any other gets a step for every input, and cannot be paused. */
+  readonly #logReplica: LogReplica<LogTypes> | undefined;
   readonly #host: ReplicaHost;
-  readonly #intentWaits: IntentWaits;
+  /** Only the built-in state machine has intents. */
+  readonly #intentWaits: IntentWaits | undefined;
   #operations = 0;
   /** As of its last turn, for all peers that ask before the next. */
   #heartbeat: Uint8Array | undefined;
@@ -73,12 +81,6 @@ export class GroupReplica extends DeprecatedGroupView {
     this.hosts = seat.members;
     this.protocol = protocol;
     this.#host = host;
-    this.#intentWaits = new IntentWaits({
-      monotonicMs: () => seat.clock.monotonicMs(),
-      applied: () => this.applied,
-      isDiskSlow: () => seat.stateStorage.isSlow === true,
-      run: (request, waiter) => this.#start({ request, waiter, isRerun: true }),
-    });
     this.#replica = protocol.open(
       extended(seat, {
         wake: () => host.wake(seat.group),
@@ -86,6 +88,12 @@ export class GroupReplica extends DeprecatedGroupView {
         budgetOf: (ticket: number) => this.#waiting.get(ticket)?.waiter.budget,
       }),
     );
+    const { applied } = this.#replica;
+    this.#logReplica = this.#replica instanceof LogReplica ? (this.#replica as LogReplica<LogTypes>) : undefined;
+    this.logState = applied instanceof AppliedView ? applied : undefined;
+    const coordination = this.logState?.coordination;
+    const run = (request: GroupRequest, waiter: Waiter): void => this.#start({ request, waiter, isRerun: true });
+    this.#intentWaits = coordination && new IntentWaits(coordination, seat, run);
     // What it found on disk may leave something to do.
     host.wake(this.group);
   }
@@ -122,7 +130,7 @@ export class GroupReplica extends DeprecatedGroupView {
 
   /** The intents and commit records up to this revision have lasted too long; 0 if none has. @internal */
   get staleUpTo(): Version {
-    return this.#intentWaits.staleUpTo;
+    return this.#intentWaits?.staleUpTo ?? 0;
   }
 
   heartbeat(): Uint8Array | undefined {
@@ -131,7 +139,7 @@ export class GroupReplica extends DeprecatedGroupView {
 
   /** Undefined unless the round's answers show how far the leader is. @internal */
   position(answers: ReadonlyMap<NodeId, Uint8Array>): LogPosition | undefined {
-    return this.#replica.position?.(answers);
+    return this.#logReplica?.position(answers);
   }
 
   describe(): LogFields {
@@ -149,7 +157,7 @@ export class GroupReplica extends DeprecatedGroupView {
 
   /** Holds back the entries that this replica would propose, or lets them go. @internal */
   pauseProposals(isPaused: boolean): void {
-    this.#replica.isPaused = isPaused;
+    if (this.#logReplica !== undefined) this.#logReplica.isPaused = isPaused;
     if (!isPaused) this.#host.wake(this.group);
   }
 
@@ -162,7 +170,7 @@ export class GroupReplica extends DeprecatedGroupView {
 
   submit(request: GroupRequest, waiter: Waiter): void {
     this.#operations += operationsIn(request);
-    if (!this.#intentWaits.holdBack(request, waiter)) this.#start({ request, waiter, isRerun: false });
+    if (this.#intentWaits?.holdBack(request, waiter) !== true) this.#start({ request, waiter, isRerun: false });
   }
 
   #start(waiting: Waiting): void {
@@ -175,9 +183,9 @@ export class GroupReplica extends DeprecatedGroupView {
   /** The replica takes it with its next step. Its urgency decides when that is. */
   input(input: ReplicaInput): void {
     const inputs = this.#inputs.push(input);
-    const urgency = this.#isAwake ? 'now' : (this.#replica.urgencyOf?.(input) ?? 'now');
+    const urgency = this.#isAwake ? 'now' : (this.#logReplica?.urgencyOf(input) ?? 'now');
     if (urgency === 'next-step' && inputs <= DEFERRED_INPUTS_MAX) return;
-    if (urgency !== 'now' && this.#host.wakeToWrite !== undefined) return this.#host.wakeToWrite(this.group);
+    if (urgency !== 'now') return this.#host.wakeToWrite(this.group);
     this.#isAwake = true;
     this.#host.wake(this.group);
   }
@@ -189,9 +197,9 @@ export class GroupReplica extends DeprecatedGroupView {
     nowMs: number,
     delayed?: ReadonlySet<NodeId>,
   ): void {
-    this.#intentWaits.onHeartbeatRound();
+    this.#intentWaits?.onHeartbeatRound(this.logState?.revision ?? 0);
     const round = { type: 'heartbeat-round', answers, stalled, delayed } as const;
-    if (this.#isAwake || this.#replica.canSkip?.(round, nowMs, this.#inputs.length > 0) !== true) this.input(round);
+    if (this.#isAwake || this.#logReplica?.canSkip(round, nowMs, this.#inputs.length > 0) !== true) this.input(round);
   }
 
   /** Ends a turn at that time of the monotonic clock: one step of the protocol with all that came in, then the answers. */
@@ -204,10 +212,11 @@ export class GroupReplica extends DeprecatedGroupView {
     for (const { ticket, reply } of effects.outcomes) {
       const waiting = this.#waiting.get(ticket);
       this.#waiting.delete(ticket);
-      if (waiting?.isRerun === false) this.#intentWaits.answer(waiting.request, waiting.waiter, reply);
+      if (waiting?.isRerun === false && this.#intentWaits !== undefined)
+        this.#intentWaits.answer(waiting.request, waiting.waiter, reply);
       else waiting?.waiter.reply(reply);
     }
-    this.#intentWaits.release();
+    this.#intentWaits?.release();
     for (const event of effects.events) this.#host.onEvent(this.group, event);
     if (effects.again) this.#host.wake(this.group);
     return effects;
@@ -221,7 +230,7 @@ export class GroupReplica extends DeprecatedGroupView {
   /** It takes no further turn: nobody waits in vain. */
   close(): void {
     const message = `group ${this.group} is no longer served by this node`;
-    this.#intentWaits.close(message);
+    this.#intentWaits?.close(message);
     for (const { waiter, request } of this.#waiting.values()) {
       waiter.reply(noAnswer(isRead(request), message));
     }

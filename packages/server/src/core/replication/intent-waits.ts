@@ -17,11 +17,11 @@ import type { PrepareCommand } from '@kvorum/common/internal';
 import { mark } from '../marks.ts';
 import { refusal } from '../replies.ts';
 import type { Blocked } from '../state/commands/conflicts.ts';
-import { CONFLICT, locksOfSteps } from '../state/commands/conflicts.ts';
+import { CONFLICT } from '../state/commands/conflicts.ts';
+import type { CoordinationView } from '../state/coordination-machine.ts';
 import type { Locks, NamedLocks, RangeLock } from '../state/intents/lock-set.ts';
 import { conflictsWithRange, LockSet } from '../state/intents/lock-set.ts';
-import type { Tables } from '../state/tables.ts';
-import type { AppliedState } from './replication-protocol.ts';
+import type { ReplicaSeat } from './replication-protocol.ts';
 import { soleCommand } from './sole-command.ts';
 import type { Waiter } from './waiter.ts';
 
@@ -39,13 +39,9 @@ interface Wait {
   roundsLeft: number;
 }
 
-export interface IntentWaitsHost {
-  monotonicMs(): number;
-  applied(): AppliedState | undefined;
-  isDiskSlow(): boolean;
-  /** Hands the request to the replica. If it is blocked again, `waiter` gets that reply. */
-  run(request: GroupRequest, waiter: Waiter): void;
-}
+type Seat = Pick<ReplicaSeat, 'clock' | 'stateStorage'>;
+/** Hands the request to the replica. If it is blocked again, `waiter` gets that reply. */
+type Submit = (request: GroupRequest, waiter: Waiter) => void;
 
 /** Below `forwardRoundsMax`, so that a forwarded request is answered in time. */
 const WAIT_ROUNDS_MAX = 5;
@@ -56,13 +52,17 @@ const STUCK_ROUNDS = 10;
 const WAITS_MAX = 4096;
 
 export class IntentWaits {
-  readonly #host: IntentWaitsHost;
+  readonly #state: CoordinationView;
+  readonly #seat: Seat;
+  readonly #submit: Submit;
   #waits: Wait[] = [];
   #reserved = new Reservations();
   readonly #revisions: Version[] = [];
 
-  constructor(host: IntentWaitsHost) {
-    this.#host = host;
+  constructor(state: CoordinationView, seat: Seat, submit: Submit) {
+    this.#state = state;
+    this.#seat = seat;
+    this.#submit = submit;
   }
 
   /** The intents and commit records up to this revision are stale. */
@@ -73,10 +73,9 @@ export class IntentWaits {
   /** Rule 2. Returns false if the new request may run now. */
   holdBack(request: GroupRequest, waiter: Waiter): boolean {
     if (this.#waits.length === 0) return false;
-    const tables = this.#host.applied()?.tables;
     const prepare = prepareIn(request);
-    if (tables === undefined || prepare === undefined) return false;
-    const wanted = locksOfSteps(tables, prepare, undefined, !this.#host.isDiskSlow());
+    if (prepare === undefined) return false;
+    const wanted = this.#locksOf(prepare);
     if (!this.#reserved.conflictsWith(wanted)) return false;
     if (prepare.ageMs === undefined || !this.#add(request, waiter, [wanted]))
       waiter.reply(refusal(CONFLICT.code, CONFLICT.message));
@@ -93,11 +92,9 @@ export class IntentWaits {
   /** Runs the requests that no longer have to wait. */
   release(): void {
     if (this.#waits.length === 0) return;
-    const tables = this.#host.applied()?.tables;
-    if (tables === undefined) return;
     this.#reserved = new Reservations();
     for (const wait of this.#waits) {
-      if (!tables.intents.has(wait.blocker)) findBlocker(tables, wait, !this.#host.isDiskSlow());
+      if (!this.#state.intents.has(wait.blocker)) this.#findBlocker(wait);
       const { request, prepare, wanted, blocker } = wait;
       const isStale = blocker <= this.staleUpTo;
       // The other gets of a batch must not wait with the blocked one.
@@ -109,9 +106,8 @@ export class IntentWaits {
     }
   }
 
-  onHeartbeatRound(): void {
-    const { tables, revision = 0 } = this.#host.applied() ?? {};
-    if (tables === undefined || tables.intents.size + tables.decisions.size === 0) this.#revisions.length = 0;
+  onHeartbeatRound(revision: Version): void {
+    if (this.#state.intents.size + this.#state.decisions.size === 0) this.#revisions.length = 0;
     else if (this.#revisions.unshift(revision) > STUCK_ROUNDS + 1) this.#revisions.pop();
     for (const wait of this.#waits) wait.roundsLeft -= 1;
     this.release();
@@ -125,12 +121,11 @@ export class IntentWaits {
 
   /** Returns false if the queue is full, and under rule 5. */
   #add(request: GroupRequest, waiter: Waiter, wanted: readonly Locks[]): boolean {
-    const tables = this.#host.applied()?.tables;
-    const blocker = tables === undefined ? Infinity : blockerOf(tables, wanted);
+    const blocker = this.#blockerOf(wanted);
     if (this.#waits.length >= WAITS_MAX || blocker <= (this.#revisions[STUCK_ROUNDS] ?? 0)) return false;
     mark('waited-for-intent');
     const prepare = prepareIn(request);
-    const beganMs = this.#host.monotonicMs() - (prepare?.ageMs ?? Infinity);
+    const beganMs = this.#seat.clock.monotonicMs() - (prepare?.ageMs ?? Infinity);
     const wait = {
       request,
       waiter,
@@ -160,7 +155,22 @@ export class IntentWaits {
         waiter.reply(wanted === undefined ? answer : forClient(request, answer));
       }
     };
-    this.#host.run(request, { reply, budget: waiter.budget });
+    this.#submit(request, { reply, budget: waiter.budget });
+  }
+
+  /** For a range this looks at every lock of the group, so it is not repeated while the blocker lasts. */
+  #findBlocker(wait: Wait): void {
+    // The intent that has finished may have made the checks fail, or pass.
+    if (wait.prepare !== undefined && wait.blocker !== Infinity) wait.wanted = [this.#locksOf(wait.prepare)];
+    wait.blocker = this.#blockerOf(wait.wanted);
+  }
+
+  #blockerOf(wanted: readonly Locks[]): Version {
+    return Math.min(...wanted.map((locks) => this.#state.intents.blockerOf(locks)));
+  }
+
+  #locksOf(prepare: PrepareCommand): NamedLocks {
+    return this.#state.locksOf(prepare, this.#seat.stateStorage.isSlow !== true);
   }
 }
 
@@ -176,18 +186,6 @@ class Reservations {
   conflictsWith(locks: NamedLocks): boolean {
     return this.#named.blockerOf(locks) < Infinity || this.#ranges.some((range) => conflictsWithRange(locks, range));
   }
-}
-
-/** For a range this looks at every lock of the group, so it is not repeated while the blocker lasts. */
-function findBlocker(tables: Tables, wait: Wait, mayRead: boolean): void {
-  // The intent that has finished may have made the checks fail, or pass.
-  if (wait.prepare !== undefined && wait.blocker !== Infinity)
-    wait.wanted = [locksOfSteps(tables, wait.prepare, undefined, mayRead)];
-  wait.blocker = blockerOf(tables, wait.wanted);
-}
-
-function blockerOf({ intents }: Tables, wanted: readonly Locks[]): Version {
-  return Math.min(...wanted.map((locks) => intents.blockerOf(locks)));
 }
 
 /** Undefined unless the whole request was blocked. If some of its commands were executed, their results must not wait. */

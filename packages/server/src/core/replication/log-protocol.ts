@@ -23,7 +23,7 @@ export interface HardStateFormat<H> {
 export interface LogProtocol<T extends LogTypes> extends HardStateFormat<T['hardState']> {
   readonly codec: LogCodec<T>;
   readonly hasLearners?: boolean;
-  /** The decided index in the leader's heartbeat, if it has a valid one. Without this, a replica trusts its own. @internal */
+  /** The decided index in the leader's heartbeat, if it has a valid one. Without this, a replica trusts its own. */
   leaderIndexIn?(heartbeat: T['heartbeat'], log: ReplicatedLog<T>): number | undefined;
   create(options: {
     readonly self: NodeId;

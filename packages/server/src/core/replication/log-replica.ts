@@ -44,6 +44,7 @@ const none: readonly never[] = [];
 export class LogReplica<T extends LogTypes> implements Replica {
   readonly applied: AppliedView<T>;
   readonly log: LogView;
+  /** While it is set, the replica queues writes and proposes no entry, not even a tick. Reads go on. */
   isPaused = false;
   readonly #seat: LogSeat;
   readonly #protocol: LogProtocol<T>;
@@ -239,7 +240,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return this.#deferral.urgencyOf(input);
   }
 
-  canSkip(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number, hasInputs = false): boolean {
+  canSkip(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number, hasInputs: boolean): boolean {
     return this.#rounds.trySkip(round, hasInputs, nowMs);
   }
 

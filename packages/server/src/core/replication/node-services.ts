@@ -5,7 +5,6 @@ import type { ChangeSink } from '../state/change-sink.ts';
 import { unwatched } from '../state/change-sink.ts';
 import type { WorkBudget } from './work-budget.ts';
 
-/** @internal */
 export interface NodeServices {
   /** Takes the changes of the applied state. */
   readonly changes: ChangeSink;

@@ -27,9 +27,7 @@ import { mark } from '../marks.ts';
 import { OVER_BUDGET, payloadBytes } from '../read-budget.ts';
 import type { ReplySink } from '../replies.ts';
 import { refusal } from '../replies.ts';
-import { tablesOf } from '../state/coordination-machine.ts';
 import type { GroupState } from '../state/group-state.ts';
-import { conflictOfRead } from '../state/commands/conflicts.ts';
 import type { LogTime, QueryTime } from '../state/state-machine.ts';
 import { COLD, isWarm } from '../storage/cold-read.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
@@ -306,10 +304,10 @@ export class ReadQueue {
 
   /** An intent may have committed already, so only an `eventual` read, which has no floor, may return what it replaces. */
   #blockedReply(request: Extract<GroupRequest, { query: unknown }>, reply: ReadReply): GroupReply | undefined {
-    const tables = tablesOf(this.#state.machine);
-    if (tables === undefined || tables.intents.size === 0) return undefined;
+    const { coordination } = this.#state;
+    if (coordination === undefined || coordination.intents.size === 0) return undefined;
     if (request.type === 'local-read' && request.floor === undefined) return undefined;
-    const blocked = conflictOfRead(tables, request.query, reply);
+    const blocked = coordination.conflictOfRead(request.query, reply);
     return blocked && { ...refusal(blocked.code, blocked.message), ...blocked };
   }
 

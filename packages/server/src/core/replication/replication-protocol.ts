@@ -27,7 +27,6 @@ import type {
 import { METADATA_GROUP, METADATA_PROTOCOL, operationTypes } from '@kvorum/common';
 import type { Ballot, Configuration, Entry, Term } from '@kvorum/consensus';
 import type { StateMachineFactory } from '../state/state-machine.ts';
-import type { Tables } from '../state/tables.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, LogWrite, ReplicatedLogStorage, StateRecord } from '../storage/storage-ports.ts';
 import type { NodeServices } from './node-services.ts';
@@ -111,7 +110,7 @@ export function unknownProtocol(layout: Layout, node: NodeId, known: ProtocolTab
 }
 
 /** What a replica is given: its place in the group and the storage it starts from. It writes through its effects only. */
-export interface ReplicaSeat extends Partial<NodeServices> {
+export interface ReplicaSeat {
   readonly group: GroupId;
   readonly self: NodeId;
   /** In order of preference as leader. This node is among them, unless it is a newcomer to the group. */
@@ -235,14 +234,6 @@ export interface Replica {
    * its groups in this turn, where that takes long; default: all of it.
    */
   step(inputs: readonly ReplicaInput[], nowMs: number, share?: number): ReplicaEffects;
-  /** Default: `now`. @internal */
-  urgencyOf?(input: ReplicaInput): Urgency;
-  /** Asked once for each heartbeat round: whether it needs no step. `hasInputs`: other inputs wait for one. Default: false. @internal */
-  canSkip?(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number, hasInputs?: boolean): boolean;
-  /** Undefined unless the round's answers show how far the leader is. Default: undefined. @internal */
-  position?(answers: ReadonlyMap<NodeId, Uint8Array>): LogPosition | undefined;
-  /** While it is set, the replica queues writes and proposes no entry, not even a tick. Reads go on. @internal */
-  isPaused?: boolean;
   /** Takes the group's entry in a layout that is on disk. Omit it if the protocol's members are fixed. */
   assign?(layout: GroupLayout): void;
   /** False for a newcomer, a removed replica, and one that has missed the end of its configuration. Default: true. */
@@ -269,30 +260,14 @@ export interface Replica {
 export interface AppliedState {
   /** What was applied here so far, which others may be ahead of. */
   readonly revision: Version;
-  /** The number of log entries that were applied. @internal */
-  readonly index?: number;
-  /** The replica's estimate of the present log time, in which the deadlines of keys count. @internal */
-  readonly logMs?: number;
   query(query: Query): Answer;
-  /** For reading only, and only within one turn. @internal */
-  readonly tables?: Tables | undefined;
-  /** Whether every growing command of the request has been executed or is in the log, so that it adds no data. @internal */
-  isRepeat?(request: Extract<GroupRequest, { type: 'execute' }>): boolean;
-  /** Limits the tombstones of the entries that this replica proposes. @internal */
-  readonly expiryPacer?: { bytesMax: number | undefined; readonly isInFlight: boolean };
-  /** Whether the last applied entry left keys, leases or results behind that were due. @internal */
-  readonly hasOverdue?: boolean;
   /** There are decided entries that it has not come to yet. */
   readonly isBehind: boolean;
   readonly hasUnflushed: boolean;
   /** About how much was changed since the last flush began. */
   readonly unflushedBytes: number;
-  /** The part of that which is history. @internal */
-  readonly historyBytes?: number;
   /** Log entries whose effects are in the storage, as that says itself: a flush is there a moment before it is known to be. */
   storedIndex(): number;
-  /** The same, as of the last flush whose `flushed` was called. @internal */
-  readonly durableIndex?: number;
   startFlush(): Flush | undefined;
   /** A fetched state is taking the place of the stored one, and `snapshotProof` may be of either: nothing can be handed on. */
   readonly isBeingReplaced: boolean;
@@ -304,8 +279,6 @@ export interface AppliedState {
   checkSnapshotRecord(record: StateRecord): void;
   /** What a stored record of the state machine says. Throws CorruptRecord. */
   entryOf(record: StateRecord): PageEntry & { readonly deadlineMs?: number };
-  /** Whether a fetched snapshot at `index` would load. `records` are those that a replica reads when it opens. @internal */
-  canInstall?(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean;
   /**
    * Whether a fetched state with at least `index` entries applied is of use, and what its sender says of it can be true; then
    * nothing more is written to this one.

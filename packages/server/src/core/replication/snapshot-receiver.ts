@@ -247,8 +247,8 @@ export class SnapshotReceiver {
   #finish(fetch: Fetch, { index, proof }: Part): void {
     const { group, atLeast, install } = fetch;
     const loaded = [...fetch.loaded.values()].sort((a, b) => compareKey(a.key, b.key));
-    const applied = this.#host.applied(group);
-    if (applied?.canInstall?.(index, proof, loaded) === false || applied?.beginReplacement(atLeast, proof) !== true) {
+    const canInstall = this.#host.logState(group)?.canInstall(index, proof, loaded) ?? true;
+    if (!canInstall || this.#host.applied(group)?.beginReplacement(atLeast, proof) !== true) {
       mark('snapshot-cancelled');
       this.#giveUp(fetch);
       return;
@@ -286,7 +286,7 @@ export class SnapshotReceiver {
     for (const fetch of this.#fetches.values()) {
       this.#retainLogs(fetch);
       const { transfer } = fetch;
-      if (fetch.isWriting || this.#host.isDelayed?.(transfer.from) === true) continue;
+      if (fetch.isWriting || this.#host.isDelayed(transfer.from)) continue;
       transfer.idleRounds += 1;
       const isForgotten =
         this.#host.incarnationOf(transfer.from) !== transfer.incarnation || transfer.idleRounds > snapshotIdleRoundsMax;

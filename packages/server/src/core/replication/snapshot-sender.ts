@@ -13,6 +13,7 @@ import { SNAPSHOT_WINDOW } from '../peer-protocol.ts';
 import { installedRecord, isInstalledRecord } from '../state/group-state.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
 import type { AppliedStateStorage, StateMutation, StateRecord } from '../storage/storage-ports.ts';
+import type { LogState } from './applied-view.ts';
 import type { AppliedState } from './replication-protocol.ts';
 import type { Position } from './snapshot-source.ts';
 import { SnapshotSource } from './snapshot-source.ts';
@@ -22,9 +23,10 @@ type Part = PeerMessageOf<'snapshot-part'>;
 export interface SenderHost {
   send(to: NodeId, message: PeerMessage): void;
   /** Whether messages to or from the peer may still be queued on a slow link. Such a round is not idle. */
-  isDelayed?(node: NodeId): boolean;
+  isDelayed(node: NodeId): boolean;
   /** The applied state of this node's replica of the group, if it has one. */
   applied(group: GroupId): AppliedState | undefined;
+  logState(group: GroupId): LogState | undefined;
 }
 
 interface Sending {
@@ -100,8 +102,8 @@ export class SnapshotSender {
       // From the position of the first part, the receiver learns whether the transfer resumes an earlier one.
       if (sending.parts.length === 0) this.#addPart(sending, { ...source.position, records: [], isChanges: true });
       const queuedBytes = all.reduce((sum, each) => sum + each.source.queuedBytes, 0);
-      if (source.follow(records, this.#settings.limits.flushBytesPerNode - queuedBytes))
-        mark('snapshot-followed-flush');
+      const bytesMax = this.#settings.limits.flushBytesPerNode - queuedBytes;
+      if (source.follow(records, this.#host.logState(group)?.durableIndex, bytesMax)) mark('snapshot-followed-flush');
     }
   }
 
@@ -179,7 +181,7 @@ export class SnapshotSender {
   onHeartbeatRound(): void {
     const { snapshotIdleRoundsMax } = this.#settings.timings;
     for (const each of [...this.#sending.values(), ...this.#retained.values()])
-      if (this.#host.isDelayed?.(each.to) !== true) each.idleRounds += 1;
+      if (!this.#host.isDelayed(each.to)) each.idleRounds += 1;
     this.#end(({ idleRounds }) => idleRounds > snapshotIdleRoundsMax);
     for (const [name, retained] of this.#retained)
       if (retained.idleRounds > snapshotIdleRoundsMax) this.#retained.delete(name);

@@ -80,9 +80,9 @@ export class SnapshotSource {
     return records;
   }
 
-  /** Moves on to the state that a flush has just stored. Returns false, and changes nothing, if it cannot or `bytesMax` is too little. */
-  follow(flushed: Iterable<RecordSpan>, bytesMax: number): boolean {
-    const { durableIndex, isBeingReplaced, isStoredOutdated } = this.#applied;
+  /** Moves on to the state that a flush has just stored over `durableIndex`. Returns false, and changes nothing, if it cannot within `bytesMax`. */
+  follow(flushed: Iterable<RecordSpan>, durableIndex: number | undefined, bytesMax: number): boolean {
+    const { isBeingReplaced, isStoredOutdated } = this.#applied;
     if (durableIndex !== this.#position.index || isBeingReplaced || isStoredOutdated === true) return false;
     const position = this.#storedPosition();
     // Even an empty part is sent, because it tells the receiver the position.

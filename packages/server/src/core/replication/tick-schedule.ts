@@ -7,7 +7,6 @@
 import type { Effects, Entry, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import type { Elapsed } from '../state/batch.ts';
 import { elapsedIn, isBlank } from '../state/batch.ts';
-import { tablesOf } from '../state/coordination-machine.ts';
 import type { GroupState } from '../state/group-state.ts';
 import type { LogTime } from '../state/state-machine.ts';
 import { ExpiryPacer } from './expiry-pacer.ts';
@@ -48,19 +47,19 @@ export class TickSchedule<T extends LogTypes> {
   /** For a leader that has applied its whole log: the time until it must tick, at most 0 if it must now. */
   tickInMs(nowMs: number): number {
     if (this.clock.isUnshared && this.hasDeadlines) return 0;
-    const { machine, applied } = this.#state;
+    const { machine, coordination, applied } = this.#state;
     const passed = this.clock.peek(nowMs);
     const spareBytes = this.#services.spareForHistory();
-    const historyMs = tablesOf(machine)?.history.tickInMs(applied.logMs, passed.elapsedMs, spareBytes);
+    const historyMs = coordination?.history.tickInMs(applied.logMs, passed.elapsedMs, spareBytes);
     return Math.min(tickInMs(machine, applied, passed, this.expiryPacer), historyMs ?? Infinity);
   }
 
   /** Undefined unless a deadline may lie between the applied time and the horizon of a read that arrives now. */
   readHorizon(nowMs: number): LogTime | undefined {
-    const tables = tablesOf(this.#state.machine);
-    if (tables === undefined || tables.keys.timers.size + tables.leases.size === 0) return undefined;
+    const { coordination } = this.#state;
+    if (coordination?.canExpire !== true) return undefined;
     const horizon = readHorizon(this.#state.applied, this.#sinceApplied(nowMs));
-    return tables.overdue.mayExistAt(horizon) ? horizon : undefined;
+    return coordination.mayBeOverdueAt(horizon) ? horizon : undefined;
   }
 
   /** Restarts the clock if the log got an entry that tells the time. A refused proposal leaves its time to the next one. */

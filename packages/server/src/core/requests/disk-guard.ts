@@ -120,7 +120,7 @@ export class DiskGuard {
     }
     if (this.#isAmple) return false;
     const expiring = [...replicas.values()].filter(
-      ({ healthy, applied }) => healthy && applied?.expiryPacer?.isInFlight === true,
+      ({ healthy, logState }) => healthy && logState?.expiryPacer.isInFlight === true,
     );
     return this.#isCrowded(ENTRY_TOMBSTONE_BYTES * expiring.length);
   }
@@ -203,15 +203,15 @@ export class DiskGuard {
   #limitEntries(spareBytes: number): void {
     this.#spareForHistory.clear();
     const canLimit = supports(this.#host.layout(), 'diskReports');
-    for (const { group, members, applied } of this.#host.replicas.values()) {
-      if (applied?.expiryPacer === undefined || group === METADATA_GROUP) continue;
+    for (const { group, members, logState } of this.#host.replicas.values()) {
+      if (logState === undefined || group === METADATA_GROUP) continue;
       let peerBytes = Infinity;
       for (const node of members)
         peerBytes = Math.min(peerBytes, this.#reports.get(node)?.report.spareBytes ?? Infinity);
       const ownBytes = this.#host.isDiskFull() ? 0 : this.#flushableBytes / 2 / members.length;
       const bytes = Math.min(ENTRY_TOMBSTONE_BYTES, ownBytes, Math.max(LOW_PEER_TOMBSTONE_BYTES, peerBytes));
       const leastBytes = Math.min(spareBytes, peerBytes);
-      applied.expiryPacer.bytesMax = canLimit && leastBytes < LIMITED_BELOW_BYTES ? Math.floor(bytes) : undefined;
+      logState.expiryPacer.bytesMax = canLimit && leastBytes < LIMITED_BELOW_BYTES ? Math.floor(bytes) : undefined;
       if (leastBytes < AMPLE_BYTES) this.#spareForHistory.set(group, Math.max(0, leastBytes - LIMITED_BELOW_BYTES));
     }
   }
@@ -257,10 +257,11 @@ export class DiskGuard {
 
   /** Rule 5. The result of an idempotency key may be cold; the leader is then confirmed again once it is loaded. */
   #refuse(replica: GroupReplica, request: ExecuteRequest, refused: GroupReply, waiter: Waiter): void {
-    if (replica.applied?.isRepeat === undefined) return waiter.reply(refused);
+    const { logState } = replica;
+    if (logState === undefined) return waiter.reply(refused);
     const reply = (confirmation: GroupReply): void => {
       if (confirmation.type === 'refused') return waiter.reply(confirmation);
-      const found = prefetcher.read(() => ({ isRepeat: replica.applied?.isRepeat?.(request) }));
+      const found = prefetcher.read(() => ({ isRepeat: logState.isRepeat(request) }));
       if (found?.isRepeat === true) replica.submit(request, waiter);
       else if (found !== undefined) waiter.reply(refused);
     };

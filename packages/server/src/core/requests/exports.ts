@@ -9,6 +9,7 @@
 import type { Clock, GroupId, GroupReply, GroupRequest, PageEntry, Served, Settings } from '@kvorum/common';
 import { ANY_PAGE, keysWith, PAGE_KEYS_MAX } from '@kvorum/common';
 import { refusal } from '../replies.ts';
+import type { LogState } from '../replication/applied-view.ts';
 import type { Waiter } from '../replication/group-replica.ts';
 import type { AppliedState } from '../replication/replication-protocol.ts';
 import { storedApplied } from '../state/group-state.ts';
@@ -24,8 +25,9 @@ export interface ExportHost {
   /** Calls back once everything applied so far is in the storage. */
   flush(done: () => void): void;
   /** Whether a flush would wait for disk space. */
-  isDiskFull?(): boolean;
+  isDiskFull(): boolean;
   applied(group: GroupId): AppliedState | undefined;
+  logState(group: GroupId): LogState | undefined;
 }
 
 interface Export {
@@ -108,7 +110,8 @@ export class Exports {
   /** Lets the exports go on whose intents have finished. @internal */
   onApplied(group: GroupId): void {
     if (this.#blocked.size === 0) return;
-    const oldest = [...(this.#host.applied(group)?.tables?.intents.all ?? [])].find(({ writes }) => writes.length > 0);
+    const intents = this.#host.logState(group)?.coordination?.intents.all ?? [];
+    const oldest = [...intents].find(({ writes }) => writes.length > 0);
     for (const one of this.#blocked) {
       if (one.group !== group || (oldest !== undefined && oldest.revision <= one.served.revision)) continue;
       this.#blocked.delete(one);
@@ -117,7 +120,7 @@ export class Exports {
   }
 
   #flush({ group, served, responder }: Blocked): void {
-    if (this.#host.isDiskFull?.() === true) return this.#refuse(responder, refusal('unavailable', NO_SPACE));
+    if (this.#host.isDiskFull()) return this.#refuse(responder, refusal('unavailable', NO_SPACE));
     this.#flushing.add(responder);
     this.#host.flush(() => {
       if (this.#flushing.delete(responder)) this.#begin(group, served, responder);
@@ -137,7 +140,7 @@ export class Exports {
     }
     const view = this.#storage.snapshot(group, keysWith(Uint8Array.of(MACHINE_RECORD)));
     const { revision } = storedApplied(group, this.#storage);
-    const { logMs = 0 } = applied;
+    const logMs = this.#host.logState(group)?.logMs ?? 0;
     const entryOf = (record: StateRecord): PageEntry => {
       const entry = applied.entryOf(record);
       return entry.deadlineMs === undefined ? entry : withLifetime(entry, { deadlineMs: entry.deadlineMs }, logMs);

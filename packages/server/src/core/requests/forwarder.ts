@@ -130,6 +130,6 @@ export class Forwarder {
   }
 
   #members(group: GroupId): readonly NodeId[] {
-    return this.#host.layout()?.groups[group]?.members ?? [];
+    return this.#host.layout().groups[group]?.members ?? [];
   }
 }

@@ -16,7 +16,7 @@ export interface RouterHost {
   readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
   readonly settings: Settings;
   readonly protocols: ProtocolTable;
-  layout(): Layout | undefined;
+  layout(): Layout;
   replica(group: GroupId): GroupReplica | undefined;
   /** Whether the failure detector does not suspect the peer. */
   isAlive(node: NodeId): boolean;

@@ -84,9 +84,7 @@ export class Router {
   }
 
   #mayUseTokenTable(peer: NodeId, request: GroupRequest): boolean {
-    if (!this.#host.mayUseTokenTable(peer, request)) return false;
-    const layout = this.#host.layout();
-    return layout !== undefined && supports(layout, 'tokens');
+    return this.#host.mayUseTokenTable(peer, request) && supports(this.#host.layout(), 'tokens');
   }
 
   #route(request: GroupRequest, type: OperationType | undefined, hops: number, waiter: Waiter): void {

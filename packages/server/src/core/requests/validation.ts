@@ -58,7 +58,6 @@ export class RequestValidator {
 
   check(request: GroupRequest): Validation {
     const layout = this.#host.layout();
-    if (layout === undefined) return refusal('unavailable', 'the cluster is still being formed');
     if (request.group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
     if (request.group >= layout.groups.length) return wrongGroup(layout, `there is no group ${request.group}`);
     if (request.type === 'revision') return undefined;
@@ -76,7 +75,7 @@ export class RequestValidator {
     const { group } = request;
     const layout = this.#host.layout();
     const command = request.type === 'execute' && request.session === 0 ? soleCommand(request)?.decode() : undefined;
-    if (command === undefined || !BETWEEN_NODES.has(command.type) || layout === undefined || group === METADATA_GROUP)
+    if (command === undefined || !BETWEEN_NODES.has(command.type) || group === METADATA_GROUP)
       return this.check(request);
     if (!supports(layout, 'distributedTransactions')) return NOT_RAISED;
     return this.#checkOperation(command, group, layout) ?? command.type;

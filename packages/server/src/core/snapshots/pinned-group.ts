@@ -3,15 +3,13 @@
  *
  * State: a view of the storage, a copy of the unflushed changes, and the intents, commit records and overdue leases of that moment.
  */
-import type { GroupId, GroupReply, OrderedRecords, Served } from '@kvorum/common';
+import type { GroupReply, OrderedRecords, Served } from '@kvorum/common';
 import { answerQuery } from '@kvorum/common';
 import { refusal } from '../replies.ts';
-import type { Overdue } from '../state/overdue.ts';
-import type { Intent } from '../state/intents/intent-record.ts';
+import type { CoordinationView } from '../state/coordination-machine.ts';
 import type { KeyRecord } from '../state/key-value/key-record.ts';
 import { withLifetime } from '../state/key-value/key-record.ts';
-import type { KeyTable } from '../state/key-value/key-table.ts';
-import type { Tables } from '../state/tables.ts';
+import type { PinnedTables } from '../state/tables.ts';
 import { overlap } from '../storage/cold-read.ts';
 import type { PinnedState } from '../storage/storage-ports.ts';
 import type { PinnedCommit } from '../pin-protocol.ts';
@@ -20,37 +18,31 @@ import type { SnapshotRead } from './snapshot-host.ts';
 export class PinnedGroup {
   readonly served: Served;
   readonly commits: readonly PinnedCommit[];
-  readonly #group: GroupId;
   readonly #stored: PinnedState;
-  readonly #keys: KeyTable;
-  readonly #intents: readonly Intent[];
-  readonly #overdue: Overdue | undefined;
+  readonly #copy: PinnedTables;
   readonly #logMs: number;
 
-  constructor(tables: Tables, stored: PinnedState, served: Served, logMs: number) {
-    const { group, keys, intents, decisions, overdue } = tables;
+  constructor(coordination: CoordinationView, stored: PinnedState, served: Served, logMs: number) {
+    this.#copy = coordination.pin(stored);
     this.served = served;
-    this.commits = [...decisions.commits].map((commit) => ({ ...commit, home: group }));
-    this.#group = group;
+    this.commits = this.#copy.commits;
     this.#stored = stored;
-    this.#keys = keys.table.copyOver(stored);
-    this.#intents = [...intents.all];
-    this.#overdue = overdue.pin();
     this.#logMs = logMs;
   }
 
   /** Applies the intents that have a commit record at their home. All others count as aborted. Can be repeated after `COLD`. */
   resolveIntents(commits: readonly PinnedCommit[]): this {
+    const { keys, intents } = this.#copy;
     const homes = new Map(
-      commits.flatMap(({ group, revision, home }) => (group === this.#group ? [[revision, home]] : [])),
+      commits.flatMap(({ group, revision, home }) => (group === this.#copy.group ? [[revision, home]] : [])),
     );
-    overlap(this.#intents, ({ revision, home, writes }) => {
+    overlap(intents, ({ revision, home, writes }) => {
       if (homes.get(revision) !== home) return;
       overlap(writes, ({ key, record }) => {
         // A touch is stored without its value.
-        const value = record?.version === revision ? record.value : record && this.#keys.get(key)?.value;
-        if (record === undefined || value === undefined) this.#keys.remove(key);
-        else this.#keys.put(key, 0, key.length, record.version, value, 0, value.length, record);
+        const value = record?.version === revision ? record.value : record && keys.get(key)?.value;
+        if (record === undefined || value === undefined) keys.remove(key);
+        else keys.put(key, 0, key.length, record.version, value, 0, value.length, record);
       });
     });
     return this;
@@ -61,7 +53,7 @@ export class PinnedGroup {
     if (query.type !== 'get' && query.type !== 'scan')
       return refusal('bad-request', 'a snapshot answers only gets and scans');
     const lifetimes: KeyRecord[] = [];
-    const keys = this.#keys.without(this.#overdue);
+    const keys = this.#copy.keys.without(this.#copy.overdue);
     const records: OrderedRecords = {
       get: (key) => keys.get(key),
       *inOrder(range, reverse, onPause) {

@@ -136,11 +136,12 @@ export class Pins {
   }
 
   /** Undefined until the replica has applied exactly the log that it had when it paused. */
-  #viewOf({ replica: { group, applied }, logLength, ballot }: Part): PinnedGroup | undefined {
-    if (applied?.tables === undefined || applied.isBeingReplaced || applied.index !== logLength) return undefined;
+  #viewOf({ replica: { group, logState }, logLength, ballot }: Part): PinnedGroup | undefined {
+    if (logState?.coordination === undefined || logState.isBeingReplaced || logState.index !== logLength)
+      return undefined;
     const stored = this.#storage.pin?.(group);
-    const served = { node: this.#host.self, ballot, revision: applied.revision };
-    return stored && new PinnedGroup(applied.tables, stored, served, applied.logMs ?? 0);
+    const served = { node: this.#host.self, ballot, revision: logState.revision };
+    return stored && new PinnedGroup(logState.coordination, stored, served, logState.logMs);
   }
 
   /** Rules 2 and 3. */

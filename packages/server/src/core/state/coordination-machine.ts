@@ -6,26 +6,32 @@ import type {
   Answer,
   Command,
   CommandCursor,
+  GetBlock,
   GroupId,
   LogFields,
   Metrics,
   PageEntry,
   Query,
+  ReadReply,
   Version,
 } from '@kvorum/common';
 import { applyEncodedCommand, isBasicType } from '@kvorum/common';
+import type { PrepareCommand } from '@kvorum/common/internal';
 import { definitionOf } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
-import type { StateRecord } from '../storage/storage-ports.ts';
+import type { PinnedState, StateRecord } from '../storage/storage-ports.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
 import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
+import type { Blocked } from './commands/conflicts.ts';
+import { conflictOfRead, locksOfSteps } from './commands/conflicts.ts';
 import { answer, execute, executorOf } from './commands/executors.ts';
 import { OverdueTable } from './overdue.ts';
 import { HistoryTable } from './history/history-table.ts';
 import { ResultTable } from './idempotency/result-table.ts';
 import { DecisionTable } from './intents/decision-table.ts';
 import { IntentTable } from './intents/intent-table.ts';
+import type { NamedLocks } from './intents/lock-set.ts';
 import { keyLock } from './intents/lock-set.ts';
 import { decodeKeyRecord } from './key-value/key-record.ts';
 import { Keyspace } from './keyspace.ts';
@@ -36,7 +42,7 @@ import type { GroupStorage } from './side-records.ts';
 import { flushAll } from './side-records.ts';
 import type { ApplyContext, Execution, LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
-import type { Tables } from './tables.ts';
+import type { PinnedTables, Tables } from './tables.ts';
 
 /** A longer command may name many keys. */
 const SHORT_COMMAND_BYTES = 512;
@@ -88,6 +94,12 @@ function keyOf({ bytes, keyStart, keyEnd }: CommandCursor): Uint8Array {
   return bytes.subarray(keyStart, keyEnd);
 }
 
+/** What the rest of a node may read of the tables. A result is valid only within one turn. */
+export type CoordinationView = Pick<
+  CoordinationMachine,
+  'intents' | 'decisions' | 'history' | 'canExpire' | 'mayBeOverdueAt' | 'locksOf' | 'conflictOfRead' | 'pin'
+>;
+
 export class CoordinationMachine implements StateMachine {
   readonly #load: () => LoadedTables;
   #tables: LoadedTables;
@@ -100,8 +112,46 @@ export class CoordinationMachine implements StateMachine {
     this.#tables = this.#load();
   }
 
+  /** Only for the files of state/. */
   get tables(): Tables {
     return this.#tables;
+  }
+
+  get intents(): Pick<IntentTable, 'size' | 'all' | 'has' | 'blockerOf'> {
+    return this.#tables.intents;
+  }
+
+  get decisions(): Pick<DecisionTable, 'size' | 'commits'> {
+    return this.#tables.decisions;
+  }
+
+  get history(): HistoryTable {
+    return this.#tables.history;
+  }
+
+  /** Whether the group has a key with a TTL, or a lease. */
+  get canExpire(): boolean {
+    return this.#tables.keys.timers.size + this.#tables.leases.size > 0;
+  }
+
+  mayBeOverdueAt(time: LogTime | undefined): boolean {
+    return this.#tables.overdue.mayExistAt(time);
+  }
+
+  /** The locks that the prepare would take now. Without `mayRead`, its checks count as passed. */
+  locksOf(prepare: PrepareCommand, mayRead: boolean): NamedLocks {
+    return locksOfSteps(this.#tables, prepare, undefined, mayRead);
+  }
+
+  conflictOfRead(query: Query | GetBlock, reply: ReadReply): Blocked | undefined {
+    return conflictOfRead(this.#tables, query, reply);
+  }
+
+  /** Copies the unflushed keys over a pin of the storage, with the intents, commit records and overdue leases of this moment. */
+  pin(stored: PinnedState): PinnedTables {
+    const { group, keys, intents, decisions, overdue } = this.#tables;
+    const commits = [...decisions.commits].map((commit) => ({ ...commit, home: group }));
+    return { group, keys: keys.table.copyOver(stored), intents: [...intents.all], commits, overdue: overdue.pin() };
   }
 
   apply(cursor: CommandCursor, version: Version, context: ApplyContext): Execution {
@@ -115,6 +165,7 @@ export class CoordinationMachine implements StateMachine {
     return execute(this.#tables, cursor.decode(), version, context);
   }
 
+  /** Called before a command takes its revision: removes the overdue keys and leases that it names. */
   expireNamed(cursor: CommandCursor, context: ApplyContext): void {
     // Beyond this much work, `apply` refuses the command.
     if (!this.#tables.overdue.mayExist || context.workBytes > workBytesMax(cursor.type)) return;
@@ -122,6 +173,7 @@ export class CoordinationMachine implements StateMachine {
     executorOf(command).expire?.(this.#tables, command, context);
   }
 
+  /** Reads what `apply` will read from the storage, and changes nothing. */
   probe(cursor: CommandCursor, principal: number, probe: Probe): void {
     const { type, start, end } = cursor;
     if (type === 'put' && !this.#tables.history.hasPrefixes && !this.#tables.overdue.mayExist) return;
@@ -179,14 +231,6 @@ export class CoordinationMachine implements StateMachine {
     this.#tables.leases.endAll(revision);
   }
 
-  onRecovered(revision: Version): void {
-    this.#tables.history.reset(revision, 'recovered');
-  }
-
-  hasResult(name: string): boolean {
-    return this.#tables.results.get(name) !== undefined;
-  }
-
   entryOf({ key, value }: StateRecord): PageEntry & { readonly deadlineMs?: number } {
     if (value === undefined) throw new CorruptRecord(`a key of group ${this.#tables.group} has no record`);
     return { key: key.subarray(1), ...decodeKeyRecord(value) };
@@ -196,9 +240,4 @@ export class CoordinationMachine implements StateMachine {
     this.#unflushedBytes = undefined;
     this.#tables = this.#load();
   }
-}
-
-/** For reading only, and only within one turn. Undefined for any other machine, which has no transactions across groups. */
-export function tablesOf(machine: StateMachine): Tables | undefined {
-  return machine instanceof CoordinationMachine ? machine.tables : undefined;
 }

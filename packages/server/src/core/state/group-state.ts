@@ -15,6 +15,7 @@ import type { Batch, LoggedCommand } from './batch.ts';
 import { decodeBatch } from './batch.ts';
 import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
+import { CoordinationMachine } from './coordination-machine.ts';
 import { EntryContext } from './entry-context.ts';
 import { Probe } from './probe.ts';
 import { notAdmitted, Sessions } from './sessions.ts';
@@ -97,7 +98,9 @@ interface StateOptions {
 export class GroupState {
   readonly group: GroupId;
   readonly machine: StateMachine;
-  /** The sum of `workBytes` over all entries that this object has applied. @internal */
+  /** The same machine if it is the built-in one. Any other has no probes, history or transactions across groups. */
+  readonly coordination: CoordinationMachine | undefined;
+  /** The sum of `workBytes` over all entries that this object has applied. */
   totalWorkBytes = 0;
   readonly #place: GroupStorage;
   readonly #options: StateOptions;
@@ -118,6 +121,7 @@ export class GroupState {
   constructor(group: GroupId, storage: AppliedStateStorage, machine: StateMachine, options: StateOptions) {
     this.group = group;
     this.machine = machine;
+    this.coordination = machine instanceof CoordinationMachine ? machine : undefined;
     this.#place = { group, storage };
     this.#probe = new Probe(storage);
     this.#options = options;
@@ -177,17 +181,17 @@ export class GroupState {
     return replies;
   }
 
-  /** Reads what the commands will read, and the expiry of `next` if that is the next entry. Changes nothing. Throws `COLD`. @internal */
+  /** Reads what the commands will read, and the expiry of `next` if that is the next entry. Changes nothing. Throws `COLD`. */
   probe(commands: readonly LoggedCommand[], next?: Batch): void {
     if (next !== undefined) {
       const { logMs, leaseMs } = this.#timeAfter(next);
       this.#context.begin(this.applied.revision, logMs, leaseMs, next);
-      this.machine.probeExpiry?.(this.#context, this.#probe);
+      this.coordination?.probeExpiry(this.#context, this.#probe);
     }
     for (const logged of commands) {
       if (logged.type !== 'execute') continue;
       for (const command = new CommandCursor(logged.commands); command.next();)
-        this.machine.probe?.(command, logged.principal ?? 0, this.#probe);
+        this.coordination?.probe(command, logged.principal ?? 0, this.#probe);
     }
     this.#probe.end();
   }
@@ -197,7 +201,7 @@ export class GroupState {
     this.#position.set({ ...this.applied, index: index + 1 });
   }
 
-  /** What an entry holds, which a newer version may have written. @internal */
+  /** What an entry holds, which a newer version may have written. */
   decode(payload: Uint8Array): Batch {
     try {
       return decodeBatch(payload);
@@ -225,7 +229,7 @@ export class GroupState {
         this.#sessions.dropAll();
         this.machine.endLeases?.(this.#context.revision);
         this.#changes.reset(this.#context.jump(logged.after), 'recovered');
-        this.machine.onRecovered?.(this.#context.revision);
+        this.coordination?.history.reset(this.#context.revision, 'recovered');
         return { type: 'revision' };
       case 'execute': {
         const { after, commands } = logged;
@@ -234,7 +238,7 @@ export class GroupState {
         const results = new Array<CommandOutcome>(commands.length);
         const command = new CommandCursor(commands);
         for (let place = 0; command.next(); place += 1) {
-          this.machine.expireNamed?.(command, this.#context);
+          this.coordination?.expireNamed(command, this.#context);
           results[place] = this.#applyCommand(command, logged, this.#context.nextRevision(after), leaseMs);
         }
         return { type: 'results', results };

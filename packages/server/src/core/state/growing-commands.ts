@@ -61,7 +61,8 @@ export function isRepeat(
     if (pending.has(`${request.session} ${cursor.sequence}`)) continue;
     if (state.sessions.hasReply(request.session, cursor.sequence)) continue;
     const name = idempotencyName(request.principal, cursor);
-    if (name === undefined || !(pending.has(name) || state.machine.hasResult?.(name) === true)) return false;
+    if (name === undefined) return false;
+    if (!pending.has(name) && state.coordination?.tables.results.get(name) === undefined) return false;
   }
   return true;
 }

@@ -22,7 +22,6 @@ import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
 import type { Stamp } from './batch.ts';
 import type { ChangeSink } from './change-sink.ts';
-import type { Probe } from './probe.ts';
 
 export type Execution =
   /** Remembered by the session, so that a retry gets the same. */
@@ -110,20 +109,10 @@ export interface StateMachine extends Table {
   readonly unflushedBytes: number;
   /** Executes the command that the cursor is at, whose bytes never change; `version` is its place in the order of the group's commands. */
   apply(command: CommandCursor, version: Version, context?: ApplyContext): Execution;
-  /** Called before a command takes its revision: removes the overdue keys and leases that it names. @internal */
-  expireNamed?(command: CommandCursor, context: ApplyContext): void;
-  /** Reads what `apply` will read from the storage, and changes nothing. @internal */
-  probe?(command: CommandCursor, principal: number, probe: Probe): void;
-  /** The same for `expire`. @internal */
-  probeExpiry?(context: ApplyContext, probe: Probe): void;
   /** Reads what all commands so far led to. */
   query(query: Query, now?: QueryTime): Answer;
   /** The group was recovered and may have lost commands: ends every lease, and reports no change. No key is newer than `revision`. */
   endLeases?(revision?: Version): void;
-  /** After a recovery, the group goes on from this revision. @internal */
-  onRecovered?(revision: Version): void;
-  /** Whether a result is stored under this name of an idempotency key. @internal */
-  hasResult?(name: string): boolean;
   /** What a stored record of this machine says, as clients know it. Throws CorruptRecord when it cannot be read. */
   entryOf(record: StateRecord): PageEntry & { readonly deadlineMs?: number };
   /** Forgets what is in memory: the storage holds another state now. */

@@ -1,10 +1,12 @@
 /** The tables of a group with a log, as commands and queries see them. */
 import type { GroupId } from '@kvorum/common';
-import type { OverdueTable } from './overdue.ts';
+import type { Overdue, OverdueTable } from './overdue.ts';
 import type { HistoryTable } from './history/history-table.ts';
 import type { ResultTable } from './idempotency/result-table.ts';
-import type { DecisionTable } from './intents/decision-table.ts';
+import type { CommitRecord, DecisionTable } from './intents/decision-table.ts';
+import type { Intent } from './intents/intent-record.ts';
 import type { IntentTable } from './intents/intent-table.ts';
+import type { KeyTable } from './key-value/key-table.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { LeaseTable } from './leases/lease-table.ts';
 
@@ -17,4 +19,13 @@ export interface Tables {
   readonly decisions: DecisionTable;
   readonly history: HistoryTable;
   readonly overdue: OverdueTable;
+}
+
+/** A copy for a snapshot of the cluster, which later entries do not change. */
+export interface PinnedTables {
+  readonly group: GroupId;
+  readonly keys: KeyTable;
+  readonly intents: readonly Intent[];
+  readonly commits: readonly (CommitRecord & { readonly home: GroupId })[];
+  readonly overdue: Overdue | undefined;
 }

@@ -87,8 +87,9 @@ export class Finisher {
   }
 
   /** Rule 3. */
-  #repeatCommits({ group: home, applied, staleUpTo }: GroupReplica): void {
-    const stale = [...(applied?.tables?.decisions.commits ?? [])].filter(({ decidedAt }) => decidedAt <= staleUpTo);
+  #repeatCommits({ group: home, logState, staleUpTo }: GroupReplica): void {
+    const records = logState?.coordination?.decisions.commits ?? [];
+    const stale = [...records].filter(({ decidedAt }) => decidedAt <= staleUpTo);
     for (const batch of batchesOf(stale, ({ group }) => group)) {
       const [{ group }] = batch;
       this.#unlessInFlight(`finish ${home} ${group}`, (done) => {
@@ -100,8 +101,8 @@ export class Finisher {
   }
 
   /** Rule 4. */
-  #resolveIntents({ group, applied, staleUpTo }: GroupReplica): void {
-    const stale = [...(applied?.tables?.intents.all ?? [])].filter(({ revision }) => revision <= staleUpTo);
+  #resolveIntents({ group, logState, staleUpTo }: GroupReplica): void {
+    const stale = [...(logState?.coordination?.intents.all ?? [])].filter(({ revision }) => revision <= staleUpTo);
     for (const intents of batchesOf(stale, ({ home }) => home)) {
       const [{ home }] = intents;
       this.#unlessInFlight(`resolve ${home} ${group}`, (done) => {

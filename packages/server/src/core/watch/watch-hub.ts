@@ -23,7 +23,7 @@ import type {
 } from '@kvorum/common';
 import { Arena, WATCH_PROGRESS_MS } from '@kvorum/common';
 import { instantOf } from '../instant.ts';
-import type { Waiter } from '../replication/group-replica.ts';
+import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
@@ -32,6 +32,7 @@ import { ChangeRing } from './change-ring.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
 import type { AppliedStateStorage } from '../storage/storage-ports.ts';
 import { checkWatch, isLeaseFeed } from './check-watch.ts';
+import type { RevisionQuery } from './confirmations.ts';
 import { HistoryReader } from './history-reader.ts';
 import { ProgressRound } from './progress-round.ts';
 import { RingBudget } from './ring-budget.ts';
@@ -39,7 +40,6 @@ import { SendQueue } from './send-queue.ts';
 import type { Turn } from './subscription.ts';
 import type { WatchLink, WatchOwner } from './watch.ts';
 import { Watch } from './watch.ts';
-import type { WatchedState } from './watched-group.ts';
 import { WatchedGroup } from './watched-group.ts';
 
 /** A connection does not report when it drains, so congested ones are polled: soon at first, then less often. */
@@ -51,8 +51,7 @@ export interface WatchHost {
   readonly settings: Settings;
   readonly metrics: Metrics;
   readonly protocols: ProtocolTable;
-  /** @internal */
-  readonly stateStorage?: Pick<AppliedStateStorage, 'prefetch'>;
+  readonly stateStorage: Pick<AppliedStateStorage, 'prefetch'>;
   layout(): Layout;
   sendToLeader(request: GroupRequest, waiter: Waiter): void;
   /** Has `endTurn` called, unless a turn is running. */
@@ -92,7 +91,7 @@ export class WatchHub implements WatchOwner {
   }
 
   /** Has `create` open the group's replica with a sink for its changes. A replica without applied state cannot be watched. */
-  openGroup<Replica extends { readonly applied: WatchedState | undefined }>(
+  openGroup<Replica extends Pick<GroupReplica, 'applied' | 'logState'>>(
     id: GroupId,
     create: (changes: ChangeSink) => Replica,
   ): Replica {
@@ -100,8 +99,9 @@ export class WatchHub implements WatchOwner {
     const replica = create(ring);
     if (replica.applied === undefined) return replica;
     ring.reset(replica.applied.revision, 'restarted');
-    const reader = new HistoryReader(this.#host.stateStorage ?? {});
-    this.#groups.set(id, new WatchedGroup(id, ring, reader, replica.applied, (done) => this.#queryRevision(id, done)));
+    const reader = new HistoryReader(this.#host.stateStorage);
+    const query: RevisionQuery = (done) => this.#queryRevision(id, done);
+    this.#groups.set(id, new WatchedGroup(id, ring, reader, replica.applied, replica.logState?.coordination, query));
     return replica;
   }
 

@@ -8,8 +8,9 @@
 import type { GroupId, Version, WatchEnd, WatchTarget } from '@kvorum/common';
 import { WATCH_PROGRESS_MS } from '@kvorum/common';
 import type { Instant } from '../instant.ts';
+import type { AppliedState } from '../replication/replication-protocol.ts';
+import type { CoordinationView } from '../state/coordination-machine.ts';
 import type { HistoryTable } from '../state/history/history-table.ts';
-import type { IntentTable } from '../state/intents/intent-table.ts';
 import { rangeLock } from '../state/intents/lock-set.ts';
 import type { ChangeRing } from './change-ring.ts';
 import type { RevisionQuery } from './confirmations.ts';
@@ -19,12 +20,7 @@ import type { HistoryReader } from './history-reader.ts';
 import type { SubscribedGroup } from './subscription.ts';
 import type { Watch } from './watch.ts';
 
-/** What watches need of a replica's applied state. */
-export interface WatchedState {
-  readonly revision: Version;
-  readonly tables?: { readonly intents: Pick<IntentTable, 'blockerOf'>; readonly history?: HistoryTable } | undefined;
-  readonly isBeingReplaced?: boolean;
-}
+type WatchedState = Pick<AppliedState, 'revision' | 'isBeingReplaced'>;
 
 interface Start {
   from: Version | undefined;
@@ -39,6 +35,7 @@ export class WatchedGroup implements SubscribedGroup {
   readonly confirmations: Confirmations;
   readonly historyReader: HistoryReader;
   readonly #applied: WatchedState;
+  readonly #coordination: CoordinationView | undefined;
   readonly #watches = new Set<Watch>();
   readonly #starts = new Map<Watch, Start>();
   #needsQuery = false;
@@ -48,6 +45,7 @@ export class WatchedGroup implements SubscribedGroup {
     ring: ChangeRing,
     historyReader: HistoryReader,
     applied: WatchedState,
+    coordination: CoordinationView | undefined,
     query: RevisionQuery,
   ) {
     this.id = id;
@@ -55,14 +53,15 @@ export class WatchedGroup implements SubscribedGroup {
     this.confirmations = new Confirmations(query);
     this.historyReader = historyReader;
     this.#applied = applied;
+    this.#coordination = coordination;
   }
 
   get history(): HistoryTable | undefined {
-    return this.#applied.tables?.history;
+    return this.#coordination?.history;
   }
 
   get isBeingReplaced(): boolean {
-    return this.#applied.isBeingReplaced === true;
+    return this.#applied.isBeingReplaced;
   }
 
   get isWatched(): boolean {
@@ -120,8 +119,8 @@ export class WatchedGroup implements SubscribedGroup {
    * The state knows them all, while the ring lacks those from before its floor.
    */
   #canStart(target: WatchTarget, from: Version): boolean {
-    const { revision, tables } = this.#applied;
-    if (from > revision) return false;
-    return target.type === 'lock' || from < (tables?.intents.blockerOf(rangeLock(rangeOf(target), false)) ?? Infinity);
+    if (from > this.#applied.revision) return false;
+    const intents = this.#coordination?.intents;
+    return target.type === 'lock' || from < (intents?.blockerOf(rangeLock(rangeOf(target), false)) ?? Infinity);
   }
 }

@@ -20,6 +20,7 @@ class Member {
     const seat = seatOf(1, { self, members: MEMBERS, isObserved: () => this.isObserved });
     this.replica = new GroupReplica(sequencePaxos, seat, {
       wake: () => (this.isAwake = true),
+      wakeToWrite: () => (this.isAwake = true),
       onEvent: () => undefined,
     });
   }

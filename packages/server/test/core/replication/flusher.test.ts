@@ -42,7 +42,7 @@ class Rig {
     this.flusher = new Flusher(
       this.clock,
       this.storage,
-      { self, replicas: this.replicas, retainFrom: (group) => 100 + group },
+      { self, replicas: this.replicas, retainFrom: (group) => 100 + group, onWritten: () => undefined },
       settingsWith({ limits, timings: { flushIntervalMs: INTERVAL_MS } }),
       new MetricsRegistry().histogram('checkpoint_duration_seconds'),
     );

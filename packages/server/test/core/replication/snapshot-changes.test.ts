@@ -5,7 +5,8 @@ import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { expectMark } from '../../../../common/test/expect-mark.ts';
-import type { AppliedState, PeerMessage, StateRecord, StateSnapshot } from '../../../src/core/index.ts';
+import type { PeerMessage, StateRecord, StateSnapshot } from '../../../src/core/index.ts';
+import type { LogState } from '../../../src/core/replication/applied-view.ts';
 import { decodePeerFrame, writePeerMessage } from '../../../src/core/peer-protocol.ts';
 import { SnapshotReceiver } from '../../../src/core/replication/snapshot-receiver.ts';
 import { SnapshotSender } from '../../../src/core/replication/snapshot-sender.ts';
@@ -90,7 +91,7 @@ class Transfer {
         return true;
       },
       beginReplacement: () => true,
-    } satisfies Partial<AppliedState>;
+    } satisfies Partial<LogState>;
     Object.defineProperty(applied, 'durableIndex', { get: () => this.#durableIndex });
     const host = {
       send: (_: number, message: PeerMessage) => {
@@ -98,7 +99,9 @@ class Transfer {
         writePeerMessage(writer, message);
         if (message.type !== 'snapshot-retain') this.#packets.push(...decodePeerFrame(writer.finish()));
       },
-      applied: () => applied as unknown as AppliedState,
+      applied: () => applied as unknown as LogState,
+      logState: () => applied as unknown as LogState,
+      isDelayed: () => false,
       othersOf: () => [2],
       incarnationOf: () => this.#incarnation,
       isAlive: () => true,

@@ -118,6 +118,8 @@ class Transfer {
         this.#packets.push({ from: RECEIVER, to, message });
       },
       applied: () => appliedAt(0),
+      logState: () => undefined,
+      isDelayed: () => false,
       othersOf: () => SENDERS,
       incarnationOf: () => this.#incarnation,
       isAlive: (node: NodeId) => node !== this.#dead,
@@ -170,7 +172,8 @@ class Transfer {
     storage.write(GROUP, [installedRecord(proofOf(0)), ...this.state]);
     const start = (from: NodeId): SnapshotSender => {
       const send = (to: NodeId, message: PeerMessage): void => void this.#packets.push({ from, to, message });
-      return new SnapshotSender(storage, { send, applied: () => appliedAt(this.index) }, this.#settings, this.#metrics);
+      const host = { send, applied: () => appliedAt(this.index), logState: () => undefined, isDelayed: () => false };
+      return new SnapshotSender(storage, host, this.#settings, this.#metrics);
     };
     this.#senders = new Map(SENDERS.map((node) => [node, start(node)]));
   }

@@ -50,6 +50,8 @@ class Side {
       incarnationOf: () => this.incarnation,
       isAlive: (node: NodeId) => !this.suspects.includes(node),
       applied: () => (this.isMember ? this.#applied() : undefined),
+      logState: () => undefined,
+      isDelayed: () => false,
       onInstalled: () => (this.installed += 1),
     };
     const ports = { clock: this.clock, stateStorage: this.storage };

@@ -44,7 +44,7 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     healthy: true,
     members: [1, 2, 3],
     protocol: { traits: { leader: 'one' } },
-    applied: { isRepeat: () => (stateStorage.get(1, key), group.isRepeat), expiryPacer },
+    logState: { isRepeat: () => (stateStorage.get(1, key), group.isRepeat), expiryPacer },
     submit: ({ type }: GroupRequest, waiter: Waiter) =>
       type === 'revision' ? waiter.reply(group.confirmation) : void proposed.push(waiter),
   } as unknown as GroupReplica;

@@ -15,6 +15,8 @@ function coldExport() {
   const host = {
     read: (_, waiter) => waiter.reply({ type: 'page', entries: [], count: 0, next: undefined, served }),
     flush: (done) => done(),
+    isDiskFull: () => false,
+    logState: () => undefined,
     applied: () => ({ entryOf: (record) => replica.state.machine.entryOf(record) }),
   };
   const exports = new Exports(storage, { defer: (turn) => turn() }, host, defaultSettings);

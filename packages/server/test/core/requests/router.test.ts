@@ -58,7 +58,7 @@ const marking = (next: Uint8Array): ExecuteRequest =>
 const allButAdd = new Set([...operationTypes].filter((type) => type !== 'add'));
 
 class Rig {
-  layout: Layout | undefined = whole;
+  layout: Layout = whole;
   readonly dead = new Set<NodeId>();
   /** Of every other node, since the rig was made. */
   restarts = 0;
@@ -194,12 +194,6 @@ describe('checks', () => {
     const rig = new Rig();
     rig.layout = { ...whole, epoch: 9 };
     expect(rig.submit(read(2))).toMatchObject({ code: 'wrong-group', epoch: 9 });
-  });
-
-  it('refuse everything while there is no layout', () => {
-    const rig = new Rig();
-    rig.layout = undefined;
-    expect(rig.submit(read())).toMatchObject({ code: 'unavailable' });
   });
 
   it('refuse an operation that the protocol of the group does not have, and take the others', () => {

@@ -73,7 +73,8 @@ export class LoneGroups {
   #sequence = 0;
 
   constructor() {
-    const host = { wake: (group: GroupId) => void this.#awake.add(group), onEvent: () => undefined };
+    const wake = (group: GroupId): void => void this.#awake.add(group);
+    const host = { wake, wakeToWrite: wake, onEvent: () => undefined };
     for (const group of GROUPS)
       this.replicas.set(
         group,
@@ -91,7 +92,7 @@ export class LoneGroups {
   }
 
   tables(group: GroupId): Tables {
-    return this.replica(group).applied?.tables as Tables;
+    return this.replica(group).logState?.coordination?.tables as Tables;
   }
 
   /** The number of intents of each group. */

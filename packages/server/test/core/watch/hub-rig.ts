@@ -13,7 +13,8 @@ import { WireClient } from './wire-client.ts';
 
 export interface FakeReplica {
   readonly sink: ChangeSink;
-  readonly applied: { revision: Version; readonly tables: { readonly intents: LockSet } };
+  readonly applied: { revision: Version; readonly isBeingReplaced: boolean };
+  readonly logState: { readonly coordination: { readonly intents: LockSet } };
   /** What the leader confirms, if it is not the applied revision. */
   leader: Version | 'unreachable' | undefined;
 }
@@ -57,6 +58,7 @@ export class HubRig {
       settings,
       metrics,
       schedule,
+      stateStorage: {},
       protocols: new ScriptedProtocol(this.layout.groups[1]?.protocol, allOperationTypes).table,
       layout: () => this.layout,
       sendToLeader: ({ group }, waiter) => {
@@ -82,7 +84,8 @@ export class HubRig {
   open(group: GroupId, revision: Version): void {
     const create = (sink: ChangeSink): FakeReplica => ({
       sink,
-      applied: { revision, tables: { intents: new LockSet() } },
+      applied: { revision, isBeingReplaced: false },
+      logState: { coordination: { intents: new LockSet() } },
       leader: undefined,
     });
     this.#replicas.set(group, this.hub.openGroup(group, create));
@@ -121,14 +124,14 @@ export class HubRig {
 
   /** Applies a prepare in the current turn, and returns the function that applies its finish. */
   prepare(changes: readonly PreparedChange[], group: GroupId = 1): (isCommitted: boolean) => void {
-    const { sink, applied } = this.replica(group);
+    const { sink, applied, logState } = this.replica(group);
     const revision = applied.revision + 1;
     const locks = { shared: [], exclusive: changes.map(({ key }) => keyLock(key)) };
-    applied.tables.intents.add(revision, locks);
+    logState.coordination.intents.add(revision, locks);
     sink.prepared(revision, changes);
     this.advanceTo(revision, group);
     return (isCommitted) => {
-      applied.tables.intents.remove(revision, locks);
+      logState.coordination.intents.remove(revision, locks);
       sink.finished(revision, isCommitted);
       this.advanceTo(applied.revision + 1, group);
     };

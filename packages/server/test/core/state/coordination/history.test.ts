@@ -4,7 +4,6 @@ import type { HistoryQuery, PastChange } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeBatch, encodeBatch } from '../../../../src/core/state/batch.ts';
-import { tablesOf } from '../../../../src/core/state/coordination-machine.ts';
 import type { HistoryTable } from '../../../../src/core/state/history/history-table.ts';
 import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
 import { HistoryReader } from '../../../../src/core/watch/history-reader.ts';
@@ -21,7 +20,7 @@ function recording(): Rig {
   return rig;
 }
 
-const tableOf = (rig: Rig): HistoryTable => tablesOf(rig.state.machine)?.history as HistoryTable;
+const tableOf = (rig: Rig): HistoryTable => rig.state.coordination?.tables?.history as HistoryTable;
 const bytesOf = (rig: Rig): number => Number(tableOf(rig).describe().historyBytes ?? 0);
 const storedOf = (rig: Rig, kind: number) =>
   rig

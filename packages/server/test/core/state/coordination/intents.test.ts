@@ -2,7 +2,6 @@ import type { Command } from '@kvorum/common';
 import { encodeCommands, LEASE_KEYS_MAX } from '@kvorum/common';
 import { INTENTS_PER_GROUP_MAX } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
-import { tablesOf } from '../../../../src/core/state/coordination-machine.ts';
 import { tooMuchWork } from '../../../../src/core/state/state-machine.ts';
 import {
   absent,
@@ -219,7 +218,7 @@ describe('home', () => {
       { abort: [7] },
     ]);
     rig.run(forget(intent));
-    expect(tablesOf(rig.reopen().state.machine)?.decisions.size).toBe(0);
+    expect(rig.reopen().state.coordination?.tables?.decisions.size).toBe(0);
   });
 
   it('keeps no commit record if its own share fails', () => {

@@ -4,7 +4,6 @@ import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { tablesOf } from '../../../../src/core/state/coordination-machine.ts';
 import type { Batch, LoggedCommand } from '../../../../src/core/index.ts';
 import { abort, commit, decide, forget, gist, intentOf, prepare, resolve } from '../../transactions/commands.ts';
 import { add, b, put, remove, text } from '../../values.ts';
@@ -150,7 +149,7 @@ function drawCommand(noise: Noise, tokens: readonly number[]): Command {
 
 /** Also that of an overdue key. */
 function storedValue(rig: Rig, key: string): string | undefined {
-  const found = tablesOf(rig.state.machine)?.keys.get(b(key));
+  const found = rig.state.coordination?.tables?.keys.get(b(key));
   return found && text(found.value);
 }
 
@@ -254,12 +253,12 @@ it.each(SEEDS)('replicas agree on intents, and nothing changes what one has seen
     if (command.type === 'prepare' && result?.type === 'verdict')
       open.set(intentOf(result), { steps: command, seen: seenBy(command, calm) });
     for (const { steps, seen } of open.values()) if (seen !== undefined) expect(seenBy(steps, calm)).toEqual(seen);
-    if ([...(tablesOf(calm.state.machine)?.intents.all ?? [])].some(({ overdue }) => overdue.length > 0))
+    if ([...(calm.state.coordination?.tables?.intents.all ?? [])].some(({ overdue }) => overdue.length > 0))
       outcomes.add('overdue');
   }
   apply(execute([abort(...open.keys())]), 1000);
   expect(KEYS.filter((key) => calm.ttl(key)?.expiresInMs !== undefined)).toEqual([]);
-  expect([tablesOf(calm.state.machine)?.leases.size, gist(apply(execute([fence()]), 0))]).toEqual([0, 'fenced']);
+  expect([calm.state.coordination?.tables?.leases.size, gist(apply(execute([fence()]), 0))]).toEqual([0, 'fenced']);
   nemesis.finishFlush();
   expect(nemesis.rig.flush().storage.dump(GROUP)).toEqual(calm.flush().storage.dump(GROUP));
   const expected = [

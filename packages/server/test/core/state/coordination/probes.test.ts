@@ -105,7 +105,7 @@ it('a pin loads the values of touched keys together, and then applies the commit
   const revision = intentOf(rig.run(prepare(steps)));
   const { storage, state } = rig;
   const { tables } = state.machine;
-  const pinned = new PinnedGroup(tables, storage, { node: 1, ballot: 1, revision }, 0);
+  const pinned = new PinnedGroup(state.machine, storage, { node: 1, ballot: 1, revision }, 0);
   const resolve = () => pinned.resolveIntents([{ group: GROUP, revision, home: tables.intents.get(revision).home }]);
   const prefetcher = new Prefetcher(storage, () => undefined);
   storage.evictAll();
@@ -118,12 +118,11 @@ it('a pin loads the values of touched keys together, and then applies the commit
 
 it('a prepare is compared with the waiting requests without a read of a slow disk', () => {
   const { storage, state } = new ColdRig();
-  const waits = new IntentWaits({
-    monotonicMs: () => 0,
-    applied: () => state.machine,
-    isDiskSlow: () => storage.isSlow,
-    run: () => undefined,
-  });
+  const waits = new IntentWaits(
+    state.machine,
+    { clock: { monotonicMs: () => 0 }, stateStorage: storage },
+    () => undefined,
+  );
   const waiter = { reply: () => undefined };
   const wanted = { shared: [], exclusive: [keyLock(b('plain'))] };
   waits.answer(execute([put('plain', '2')]), waiter, { type: 'refused', code: 'busy', message: '', wanted });
@@ -136,12 +135,9 @@ it('a prepare is compared with the waiting requests without a read of a slow dis
 it('a waiting prepare is released without a read of a slow disk', () => {
   const { storage, state } = new ColdRig();
   const released = [];
-  const waits = new IntentWaits({
-    monotonicMs: () => 0,
-    applied: () => state.machine,
-    isDiskSlow: () => storage.isSlow,
-    run: (request) => released.push(request),
-  });
+  const waits = new IntentWaits(state.machine, { clock: { monotonicMs: () => 0 }, stateStorage: storage }, (request) =>
+    released.push(request),
+  );
   const request = execute([prepare([step.put('plain', '3')], [exists('later')])]);
   const wanted = { shared: [], exclusive: [keyLock(b('plain'))] };
   waits.answer(request, { reply: () => undefined }, { type: 'refused', code: 'busy', message: '', wanted });
