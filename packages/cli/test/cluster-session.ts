@@ -66,7 +66,9 @@ export async function newClient(): Promise<Client> {
 
 /** Makes the client behave as one that has never reached a server. */
 export function refuseConnections(client: Client): void {
-  const refusal = new KvorumError('unavailable', 'no answer from 127.0.0.1:7001: connection refused');
+  const refusal = new KvorumError('unavailable', 'no answer from 127.0.0.1:7001: connection refused', {
+    symptom: 'no-server',
+  });
   vi.spyOn(client, 'layout', 'get').mockReturnValue(undefined);
   vi.spyOn(client, 'ready').mockRejectedValue(refusal);
 }
