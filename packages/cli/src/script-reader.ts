@@ -48,7 +48,7 @@ export class ScriptReader {
       this.#length = 0;
       this.#endsLinesWithCr = afterBareCr;
     }
-    this.#length += text.length + 1;
+    this.#length += Buffer.byteLength(text) + 1;
     this.lost = continues;
     if (fault === 'too-long' || this.#length > LINE_BYTES_MAX) {
       throw new UsageError(`the line is longer than ${LINE_BYTES_MAX} bytes`);

@@ -19,13 +19,15 @@ const LINE_ENDING = /\r\n|\r|\n/g;
 
 export class TextLines {
   readonly #decoder = new SavedTextDecoder();
-  readonly #lineLengthMax: number;
+  readonly #lineBytesMax: number;
   /** Undefined once the line is too long. */
   #line: string | undefined = '';
+  #lineBytes = 0;
   #afterBareCr = false;
 
-  constructor(lineLengthMax: number) {
-    this.#lineLengthMax = lineLengthMax;
+  /** `lineBytesMax` bounds a line's size as UTF-8. */
+  constructor(lineBytesMax: number) {
+    this.#lineBytesMax = lineBytesMax;
   }
 
   /** Returns the lines that end in this chunk. Throws an UnsupportedEncoding. */
@@ -55,12 +57,14 @@ export class TextLines {
 
   #append(text: string): void {
     if (this.#line === undefined) return;
-    this.#line = this.#line.length + text.length > this.#lineLengthMax ? undefined : this.#line + text;
+    this.#lineBytes += Buffer.byteLength(text);
+    this.#line = this.#lineBytes > this.#lineBytesMax ? undefined : this.#line + text;
   }
 
   #takeLine(): TextLine {
     const [line, afterBareCr] = [this.#line, this.#afterBareCr];
     this.#line = '';
+    this.#lineBytes = 0;
     if (line === undefined) return { text: '', afterBareCr, fault: 'too-long' };
     const text = replaceMalformed(line);
     return { text, afterBareCr, fault: text === line ? undefined : `not ${this.#decoder.encoding}` };

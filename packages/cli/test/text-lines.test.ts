@@ -56,6 +56,11 @@ test('a line is complete with its line ending, whatever character comes before i
   expect(new TextLines(10).push(Buffer.from('get ö\n'))).toMatchObject([{ text: 'get ö' }]);
 });
 
+test('the limit of a line counts bytes, not characters', () => {
+  const lines = new TextLines(4).push(Buffer.from('ööa\nöö\n'));
+  expect(lines.map(({ fault }) => fault)).toEqual(['too-long', undefined]);
+});
+
 test('input shorter than a byte order mark', () => {
   expect(read(Buffer.alloc(0))).toEqual([]);
   expect(read(Buffer.from('a\nb')).map((line) => line.text)).toEqual(['a', 'b']);
