@@ -75,6 +75,11 @@ it('names the first key of a transaction that conflicts', async () => {
   await expect(conflicting).rejects.toMatchObject({ code: 'conflict', operation: 'transaction', key: 'contended' });
 });
 
+it('names the first key of a transaction whose deadline passes before its commit', async () => {
+  const late = client.transaction((tx) => void tx.put('late', ''), { timeoutMs: Number.MIN_VALUE });
+  await expect(late).rejects.toMatchObject({ code: 'unavailable', operation: 'transaction', key: 'late' });
+});
+
 it('gives each call of a failed batch its own error', async () => {
   const closing = await cluster.connect();
   const failures = Promise.all(['{a}1', '{a}2'].map((key) => failureOf(() => closing.put(key, ''))));

@@ -40,10 +40,12 @@ export async function runTransaction<Result>(
   let layout = context.core.layout ?? (await context.ready(options));
   requireLog(layout, 'transactions');
 
+  let latest: Attempt<Result> | undefined;
   const leftMs = (): number => deadlineMs - clock.monotonicMs();
   const callOptions = (): CallOptions => {
     const timeoutMs = leftMs();
-    if (timeoutMs <= 0) throw deadlineMissed('before the transaction could commit');
+    if (timeoutMs <= 0)
+      throw Object.assign(deadlineMissed('before the transaction could commit'), { key: latest?.firstKey });
     return { signal, timeoutMs: timeoutMs === Infinity ? undefined : timeoutMs, onServed: options.onServed };
   };
   const reads = readHost(context.core);
@@ -67,7 +69,6 @@ export async function runTransaction<Result>(
   const sleep = (delayMs: number) =>
     waiting<void>((finish) => [clock.setTimer(delayMs, finish), context.failOnClose(finish)]);
   const nextTurn = () => new Promise<void>((resolve) => clock.defer(resolve));
-  let latest: Attempt<Result> | undefined;
   let endTurn: (() => void) | undefined;
   const awaitTurn = waiting<void>((finish) => {
     const { reads = [], writes = [] } = latest ?? {};
