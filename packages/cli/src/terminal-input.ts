@@ -24,7 +24,6 @@ export interface JobControl {
 
 interface RawInput extends Readable {
   setRawMode?(raw: boolean): unknown;
-  readonly isRaw?: boolean;
 }
 
 export class TerminalInput {
@@ -48,10 +47,6 @@ export class TerminalInput {
     input.on('end', this.#onEnd);
     input.on('error', this.#onEnd);
     input.resume();
-  }
-
-  get ended(): boolean {
-    return this.#ended;
   }
 
   setIntercept(intercept: Intercept): void {

@@ -56,10 +56,10 @@ export function isSettled({ goal, groups, nodes }: Layout): boolean {
 }
 
 /** Waits for the end of the change in progress, which may take only a few layouts per group and node. */
-export function awaitSettled(run: Run, limitMs = COMPLETE_MS_MAX): void {
+export function awaitSettled(run: Run): void {
   const { epoch, groups, nodes } = run.roster.layout;
   const startMs = run.world.nowMs;
-  awaitLayout(run, 'the end of the change', isSettled, limitMs);
+  awaitLayout(run, 'the end of the change', isSettled, COMPLETE_MS_MAX);
   run.longest('change complete after ms', run.world.nowMs - startMs);
   // A group may end one move and make another. Each is planned, started and established.
   const layoutsMax = 6 * groups.length + nodes.length;

@@ -57,15 +57,6 @@ export class SystemClock implements Clock {
 export const backgroundClock = new SystemClock();
 backgroundClock.release();
 
-/** Resolves after `delayMs`, or as soon as `signal` is aborted. */
-export function delay(delayMs: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const finish = (): void => {
-      timer.close();
-      signal?.removeEventListener('abort', finish);
-      resolve();
-    };
-    const timer = realTimers.setTimeout(finish, signal?.aborted === true ? 0 : delayMs);
-    signal?.addEventListener('abort', finish);
-  });
+export function delay(delayMs: number): Promise<void> {
+  return new Promise((resolve) => realTimers.setTimeout(resolve, delayMs));
 }

@@ -10,10 +10,8 @@ declare module 'consistent-hash' {
     constructor(options?: Options);
     /** `points` fixes the node's places on the ring; without it they come from Math.random. */
     add(node: string, weight?: number, points?: number[]): this;
-    remove(node: string): this;
     /** The `count` distinct nodes that follow the name's place, nearest first. */
     get(name: string, count: number): string[];
     get(name: string): string | null;
-    getNodes(): string[];
   }
 }

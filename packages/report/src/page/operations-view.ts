@@ -49,10 +49,6 @@ export class OperationsView {
     return this.#surface.canvas;
   }
 
-  get key(): PageKey | undefined {
-    return this.#key;
-  }
-
   choose(index: number): void {
     this.#key = this.#data.keys[index];
     this.#placed = placedInRows(this.#key?.operations ?? []);
