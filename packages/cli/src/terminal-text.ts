@@ -10,14 +10,14 @@ const STYLE = /^\[(?:1|2|22|31|32|33|36|39)m/;
 
 /** Escapes every control character. For text from the network, before it is painted. */
 export function escapeControls(text: string): string {
-  return text.replaceAll(CONTROL, escape);
+  return text.replaceAll(CONTROL, hexEscapes);
 }
 
 /** The last defence, for finished output: keeps line feeds and tabs, and with `isPainted` this program's colours. */
 export function escapeOutput(text: string, isPainted: boolean): string {
   return text.replaceAll(CONTROL, (char, at: number) => {
     const isStyle = isPainted && char === '\x1b' && STYLE.test(text.slice(at + 1, at + 5));
-    return isStyle || char === '\n' || char === '\t' ? char : escape(char);
+    return isStyle || char === '\n' || char === '\t' ? char : hexEscapes(char);
   });
 }
 
@@ -26,6 +26,6 @@ export function toJsonLine(value: object): string {
   return JSON.stringify(value).replaceAll(CONTROL, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
-function escape(char: string): string {
-  return Buffer.from(char).toString('hex').replaceAll(/../g, '\\x$&');
+export function hexEscapes(text: string): string {
+  return Buffer.from(text).toString('hex').replaceAll(/../g, '\\x$&');
 }

@@ -50,3 +50,7 @@ export function parseAddress(text: string): Address | undefined {
 export function nodeName(node: NodeId): string {
   return `n${node}`;
 }
+
+export function nodeNames(nodes: readonly NodeId[], separator = ', '): string {
+  return nodes.map(nodeName).join(separator);
+}

@@ -15,6 +15,7 @@ export { editDistance } from './closest-name.ts';
 export { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from './clock-offset.ts';
 export type { Symptom } from './errors.ts';
 export { DISK_REFUSAL, isDiskRefusal } from './errors.ts';
+export { nodeNames } from './ids.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
 export type { Feature } from './key-value/definitions.ts';
 export type {
@@ -38,6 +39,7 @@ export { listedLockBytes } from './key-value/lock-list.ts';
 export { lockLabelProblem } from './key-value/locks.ts';
 export { definitionOf, queryTypes, scopeOf } from './key-value/operations.ts';
 export { definitionOfAnswer, isAnswer } from './key-value/queries.ts';
+export { keyAfter } from './key-value/records.ts';
 export type { Steps } from './key-value/transactions.ts';
 export { groupsOfSteps } from './key-value/transactions.ts';
 export type {
@@ -57,7 +59,7 @@ export type {
 } from './key-value/two-phase.ts';
 export { readDataGroup, valueBytesOf } from './key-value/two-phase.ts';
 export type { Computation } from './layout/computation.ts';
-export { newcomersOf } from './layout/layout.ts';
+export { intendedMembers, newcomersOf } from './layout/layout.ts';
 export { dataGroups, rangeOf } from './layout/partitions.ts';
 export { computePlacement } from './layout/planner.ts';
 export {

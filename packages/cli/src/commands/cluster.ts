@@ -4,6 +4,7 @@
 import type { GroupStatus } from '@kvorum/client';
 import { keyBytes } from '@kvorum/client';
 import { groupOfKey, keyHash, METADATA_GROUP, nodeName } from '@kvorum/common';
+import { nodeNames } from '@kvorum/common/internal';
 import type { ClusterView, GroupView, NodeView } from '../cluster-view.ts';
 import { viewCluster } from '../cluster-view.ts';
 import { LOW_DISK } from '../cluster/disk-warnings.ts';
@@ -153,7 +154,7 @@ function nodeState({ status, trouble, suspectedBy }: NodeView, paint: Paint): st
   const troubles = [
     ...(status?.diskStalled === true ? ['its disk is full or does not answer'] : []),
     ...(status?.diskLow === true ? [LOW_DISK] : []),
-    ...(suspectedBy.length > 0 ? [`suspected by ${names(suspectedBy)}`] : []),
+    ...(suspectedBy.length > 0 ? [`suspected by ${nodeNames(suspectedBy, ' ')}`] : []),
   ];
   return [state, ...troubles.map((each) => paint('yellow', each))].join(', ');
 }
@@ -224,7 +225,7 @@ function groupLines(group: GroupView, paint: Paint): string[] {
     ['group', String(group.id)],
     ['keys', keysOf(group)],
     ['protocol', group.protocol],
-    ['members', names(group.members)],
+    ['members', nodeNames(group.members, ' ')],
     ['leader', leaderOf(group, paint)],
     ['state', paint(group.state === 'ok' ? 'green' : 'red', group.state)],
   ]);
@@ -244,10 +245,6 @@ function groupLines(group: GroupView, paint: Paint): string[] {
 
 function leaderName(leader: number, paint: Paint): string {
   return leader === 0 ? paint('red', 'none') : nodeName(leader);
-}
-
-function names(nodes: readonly number[]): string {
-  return nodes.map(nodeName).join(' ');
 }
 
 /** "0 1 5-8 12" */

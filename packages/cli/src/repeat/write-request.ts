@@ -8,6 +8,7 @@ import { encodeUtf8 } from '@kvorum/common';
 import type { Given } from '../command-arguments.ts';
 import { idempotencyFlag } from '../commands/write-flags.ts';
 import { showBytes } from '../show-bytes.ts';
+import { hexEscapes } from '../terminal-text.ts';
 import type { ValueSource } from '../value-source.ts';
 import type { Word } from '../words.ts';
 
@@ -91,8 +92,4 @@ function lineWord(bytes: Uint8Array): string {
 function escaped(bytes: Uint8Array): string {
   const text = showBytes(bytes).replaceAll('\ufffd', hexEscapes);
   return SPECIAL.test(text) ? hexEscapes(text.charAt(0)) + text.slice(1) : text;
-}
-
-function hexEscapes(text: string): string {
-  return Buffer.from(text).toString('hex').replaceAll(/../g, '\\x$&');
 }

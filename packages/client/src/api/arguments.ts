@@ -70,7 +70,7 @@ export function rangeBytes(value: Bytes, what: string): Uint8Array {
   return checkSize(toBytes(value, what), what, rangeEndBytesMax(limits));
 }
 
-function checkSize(bytes: Uint8Array, what: string, limit: number): Uint8Array {
+export function checkSize(bytes: Uint8Array, what: string, limit: number): Uint8Array {
   if (bytes.length <= limit) return bytes;
   throw new KvorumError('too-large', `${what} has ${bytes.length} bytes; the limit is ${limit} bytes`);
 }

@@ -67,3 +67,10 @@ export function keysWith(prefix: Uint8Array): KeyRange {
   end[last] = (end[last] as number) + 1;
   return { start: prefix, end };
 }
+
+/** The lowest key above `key`. */
+export function keyAfter(key: Uint8Array): Uint8Array {
+  const next = new Uint8Array(key.length + 1);
+  next.set(key);
+  return next;
+}

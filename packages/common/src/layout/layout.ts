@@ -93,6 +93,11 @@ export function clusterVersionOf(layout: Pick<Layout, 'clusterVersion'>): number
   return layout.clusterVersion ?? 1;
 }
 
+/** The members that the group will have if its move, planned or started, ends as the layout asks. */
+export function intendedMembers({ members, move }: GroupLayout): readonly NodeId[] {
+  return move === undefined || move.state === 'cancelled' ? members : move.members;
+}
+
 /** The nodes that the group's move adds, whatever its state. */
 export function newcomersOf({ members, move }: GroupLayout): NodeId[] {
   return move?.members.filter((node) => !members.includes(node)) ?? [];

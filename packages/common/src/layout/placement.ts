@@ -43,17 +43,8 @@ export const protocolNames = [
 
 export type ProtocolName = (typeof protocolNames)[number];
 
-const leaderless: ReadonlySet<string> = new Set([
-  'abd',
-  'abd-two-phase',
-  'paxos-register',
-  'paxos-register-two-phase',
-  'fast-paxos',
-  'fast-paxos-uncoordinated',
-  'broadcast',
-  'broadcast-local-reads',
-  'last-writer-wins',
-]);
+const leaderless: ReadonlySet<string> = new Set(
+ protocolNames.filter((name) => ![METADATA_PROTOCOL, 'raft', 'multi-paxos'].includes(name)));
 
 /** What a read promises that asks for no level, within its group. */
 export function plainLevel(protocol: string): 'linearizable' | 'sequential' | 'eventual' {

@@ -1,14 +1,15 @@
 /**
  * Describes a change by comparing the layouts before and after it. Pure functions.
  */
-import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
+import type { Layout, NodeId } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
+import { intendedMembers } from '@kvorum/common/internal';
 import type { ChangePlan, NodePlan } from './cluster.ts';
 import type { Survey } from './survey.ts';
 
 export function describePlan({ layout: before, statuses }: Survey, after: Layout): ChangePlan {
   const present = before.groups.map(({ members }) => members);
-  const final = after.groups.map(finalMembers);
+  const final = after.groups.map(intendedMembers);
   const nodes = [...before.nodes.filter(({ id }) => !hasNode(after, id)), ...after.nodes]
     .sort((a, b) => a.id - b.id)
     .map(({ id, address, zone, leaving }): NodePlan => {
@@ -40,12 +41,8 @@ export function hasNode({ nodes }: Layout, node: NodeId): boolean {
   return nodes.some(({ id }) => id === node);
 }
 
-function finalMembers({ members, move }: GroupLayout): readonly NodeId[] {
-  return move === undefined || move.state === 'cancelled' ? members : move.members;
-}
-
 /** Where the cluster is heading. Unlike the epoch, it stays the same while a change proceeds. */
 function intentOf({ nodes, groups, goal }: Layout): string {
   const staying = nodes.filter(({ leaving }) => leaving === undefined).map(({ id }) => id);
-  return JSON.stringify([staying, groups.map(finalMembers), goal?.rebalance, goal?.replication]);
+  return JSON.stringify([staying, groups.map(intendedMembers), goal?.rebalance, goal?.replication]);
 }

@@ -4,6 +4,7 @@
  */
 import type { GroupLayout, NodeId } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP, nodeName } from '@kvorum/common';
+import { nodeNames } from '@kvorum/common/internal';
 import { badRequest } from '../arguments.ts';
 import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../unknown-options.ts';
 import { awaitChange } from './await-change.ts';
@@ -98,10 +99,9 @@ function requireVoters({ statuses }: Survey, { id, members }: GroupLayout, isDow
   const down = members.filter(isDown);
   const learners = members.filter((node) => learnersOf(statuses, id).includes(node));
   if (down.length === 0 || 2 * (down.length + learners.length) < members.length) return;
-  const names = (nodes: readonly NodeId[]): string => nodes.map(nodeName).join(', ');
   throw new KvorumError(
     'unavailable',
-    `group ${id} has no quorum (down: ${names(down)}; data lost: ${names(learners)}); start ${names(down)}, or run "kvorum cluster recover" after a permanent loss`,
+    `group ${id} has no quorum (down: ${nodeNames(down)}; data lost: ${nodeNames(learners)}); start ${nodeNames(down)}, or run "kvorum cluster recover" after a permanent loss`,
   );
 }
 

@@ -6,7 +6,7 @@
  */
 import type { GroupId, GroupLayout, NodeId } from '@kvorum/common';
 import { hostsOf, METADATA_GROUP, nodeName } from '@kvorum/common';
-import { newcomersOf } from '@kvorum/common/internal';
+import { newcomersOf, nodeNames } from '@kvorum/common/internal';
 import type { GroupStatus } from '../node-status.ts';
 import type { Survey } from './survey.ts';
 
@@ -46,7 +46,7 @@ function causeIn(survey: Survey, group: GroupLayout): string | undefined {
     return `group ${group.id} has no quorum (${absent.join(', ')}); bring those nodes back, or run "kvorum cluster recover" after a permanent loss`;
   }
   const leader = voters.find((node) => reportOf(node)?.leading === true);
-  if (leader === undefined) return `group ${group.id} has no leader; check the links between ${names(voters)}`;
+  if (leader === undefined) return `group ${group.id} has no leader; check the links between ${nodeNames(voters)}`;
   // The leader of the metadata group also starts the planned moves.
   const moving = group.id === METADATA_GROUP ? layout.groups.filter(({ move }) => move?.state === 'planned') : [];
   const targets = [group, ...moving].flatMap((each) => (each.move?.state === 'cancelled' ? [] : newcomersOf(each)));
@@ -65,19 +65,15 @@ function whyAbsent(survey: Survey, node: NodeId, group: GroupId): string | undef
 function generalCause({ layout }: Survey, [group]: readonly GroupLayout[]): string {
   if (group !== undefined) {
     const newcomers = group.move?.state === 'copying' ? newcomersOf(group) : [];
-    const awaited = names(newcomers.length > 0 ? newcomers : group.members);
+    const awaited = nodeNames(newcomers.length > 0 ? newcomers : group.members);
     return `group ${group.id} waits for ${awaited} to catch up; see the server logs there, ${CANCEL}`;
   }
   const targets = [...new Set(layout.groups.flatMap(({ move }) => move?.members ?? []))];
   return targets.length > 0
-    ? `no move starts, because one of ${names(targets)} was down or short of disk space lately; wait, ${CANCEL}`
+    ? `no move starts, because one of ${nodeNames(targets)} was down or short of disk space lately; wait, ${CANCEL}`
     : `too few nodes are up and have disk space; add a node, ${CANCEL}`;
 }
 
 function replicaOf({ statuses }: Survey, node: NodeId, id: GroupId): GroupStatus | undefined {
   return statuses.get(node)?.groups.find(({ group }) => group === id);
-}
-
-function names(nodes: readonly NodeId[]): string {
-  return nodes.map(nodeName).join(', ');
 }

@@ -1,6 +1,6 @@
 /** Implements `client.mutex`, `client.semaphore` and `client.election`. A lock object has no state: each acquisition is a claim. */
 import { defaultLimits, KvorumError, LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '@kvorum/common';
-import { badArgument, badRequest, checkInteger, checkSignal, valueBytes } from '../arguments.ts';
+import { badArgument, badRequest, checkInteger, checkSignal, checkSize, valueBytes } from '../arguments.ts';
 import type { Bytes } from '../key-value.ts';
 import { checkLeaseTtl } from '../leases/lease-arguments.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
@@ -72,9 +72,7 @@ function define(context: LeaseContext, given: Bytes, permits: number, options: L
 
 /** Returns bytes of their own, because they may live long. */
 function boundedBytes(value: Bytes, what: string, limit: number): Uint8Array {
-  const bytes = valueBytes(value, what);
-  if (bytes.length <= limit) return bytes.slice();
-  throw new KvorumError('too-large', `${what} has ${bytes.length} bytes; the limit is ${limit} bytes`);
+  return checkSize(valueBytes(value, what), what, limit).slice();
 }
 
 async function acquire(lock: Definition, value: Uint8Array, options: AcquireOptions): Promise<LockHandle> {

@@ -3,17 +3,11 @@
  */
 import type { GroupId, KeyRange, Layout, WatchTarget } from '@kvorum/common';
 import { groupOfKey, groupsOfPrefix, keysWith } from '@kvorum/common';
+import { keyAfter } from '@kvorum/common/internal';
 
 export interface KeySelection {
   readonly type: 'key' | 'prefix';
   readonly bytes: Uint8Array;
-}
-
-/** The lowest key above `key`. */
-export function keyAfter(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
 }
 
 export function rangeOf({ type, bytes }: KeySelection): KeyRange {

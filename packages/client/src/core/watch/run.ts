@@ -5,9 +5,9 @@
  * Stateless, apart from the run's next index.
  */
 import type { Change, GroupId, Version } from '@kvorum/common';
+import { keyAfter } from '@kvorum/common/internal';
 import type { GroupPosition, Load } from './cursor.ts';
 import type { Trail } from './journal.ts';
-import { keyAfter } from './key-selection.ts';
 
 export interface Run {
   readonly type: 'run';

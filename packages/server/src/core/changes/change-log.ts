@@ -6,6 +6,7 @@
  */
 import type { Counter, Gauge, GroupLayout, Layout, Logger, Metrics, Move, NodeId, NodeLayout } from '@kvorum/common';
 import { formatAddress, hostsOf, nodeName } from '@kvorum/common';
+import { nodeNames } from '@kvorum/common/internal';
 import { removalOf } from '../layout/roster.ts';
 
 const whyLeaving: Readonly<Record<NonNullable<NodeLayout['leaving']>, string>> = {
@@ -82,15 +83,15 @@ export class ChangeLog {
     if (isNext && hasMoved && !isRecovered) this.#completed.add(1);
     if (!hostsOf(before).includes(self) && !hostsOf(after).includes(self)) return;
     if (isRecovered) {
-      const message = `group ${group} was recovered on ${names(members)}; acknowledged writes may have been lost`;
+      const message = `group ${group} was recovered on ${nodeNames(members)}; acknowledged writes may have been lost`;
       this.#logger.warn(message, { event: 'group.recovered', epoch, group });
     } else if (isNext && hasMoved) {
-      this.#logger.info(`group ${group} has moved to ${names(members)}`, { event: 'move.complete', epoch, group });
+      this.#logger.info(`group ${group} has moved to ${nodeNames(members)}`, { event: 'move.complete', epoch, group });
     } else if (isNext) {
-      this.#logger.info(`group ${group} stays on ${names(members)}`, { event: 'move.cancelled', epoch, group });
+      this.#logger.info(`group ${group} stays on ${nodeNames(members)}`, { event: 'move.cancelled', epoch, group });
     }
     if (move?.state === 'copying' && (isNext || before.move?.state !== 'copying')) {
-      const message = `group ${group} is moving from ${names(members)} to ${names(move.members)}`;
+      const message = `group ${group} is moving from ${nodeNames(members)} to ${nodeNames(move.members)}`;
       this.#logger.info(message, { event: 'move.started', epoch, group });
     }
   }
@@ -100,8 +101,4 @@ function nextStep(layout: Layout, instance: string): string {
   return removalOf(layout, instance) === 'dead'
     ? '; this server waits as a spare'
     : '; this server can be stopped, and until then it directs clients to the members';
-}
-
-function names(nodes: readonly NodeId[]): string {
-  return nodes.map(nodeName).join(', ');
 }

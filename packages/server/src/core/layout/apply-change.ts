@@ -6,11 +6,12 @@
  */
 import type { ChangeGoal, ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { nodeName, NODES_MAX } from '@kvorum/common';
+import { intendedMembers, nodeNames } from '@kvorum/common/internal';
 import type { IsDown, Planner } from './moves.ts';
-import { EVACUATE, hasQuorum, intendedMembers, planMove, replan, replicationOf, without } from './moves.ts';
+import { EVACUATE, hasQuorum, planMove, replan, replicationOf, without } from './moves.ts';
 import { recover } from './recover.ts';
 import type { ChangeOutcome, Refused } from './refusal.ts';
-import { nodeNames, refuse, refuseUnknown, refuseUnsupported } from './refusal.ts';
+import { refuse, refuseUnknown, refuseUnsupported } from './refusal.ts';
 import { cancelChange } from './roll-back.ts';
 import type { Spare } from './roster.ts';
 import { addNode, isMember, leavingNodes, markNodes, nextEpoch, nodeIdsOf, sampleDown, targetNodes } from './roster.ts';

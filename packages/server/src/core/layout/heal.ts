@@ -4,8 +4,9 @@
  * Invariant: a node is marked `dead` only if live nodes can take all its replicas, so healing never lowers a group's size.
  */
 import type { Layout, NodeId, NodeLayout } from '@kvorum/common';
+import { intendedMembers } from '@kvorum/common/internal';
 import type { IsDown } from './moves.ts';
-import { hasQuorum, intendedMembers } from './moves.ts';
+import { hasQuorum } from './moves.ts';
 import type { Spare } from './roster.ts';
 import { addNode, markNodes, targetNodes, usableSpares } from './roster.ts';
 import { restoreSpread } from './take-back.ts';

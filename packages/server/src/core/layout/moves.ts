@@ -5,6 +5,7 @@
  */
 import type { ChangeGoal, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { planPlacement } from '@kvorum/common';
+import { intendedMembers } from '@kvorum/common/internal';
 
 export type IsDown = (node: NodeId) => boolean;
 
@@ -18,11 +19,6 @@ export const EVACUATE: ChangeGoal = { rebalance: false };
 
 export function hasStarted({ move }: GroupLayout): boolean {
   return move !== undefined && move.state !== 'planned';
-}
-
-/** The members that the group will have if its move, planned or started, ends as the layout asks. */
-export function intendedMembers({ members, move }: GroupLayout): readonly NodeId[] {
-  return move === undefined || move.state === 'cancelled' ? members : move.members;
 }
 
 export function hasQuorum(members: readonly NodeId[], isDown: IsDown): boolean {

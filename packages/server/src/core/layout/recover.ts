@@ -4,10 +4,11 @@
  * Invariant: the epoch and the recovered groups' configuration numbers jump, so they exceed any that the lost nodes reached unseen.
  */
 import type { ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
+import { nodeNames } from '@kvorum/common/internal';
 import type { IsDown, Planner } from './moves.ts';
 import { hasQuorum, hasStarted, replan, replicationOf, without } from './moves.ts';
 import type { ChangeOutcome, Refused } from './refusal.ts';
-import { nodeNames, refuse, refuseUnknown } from './refusal.ts';
+import { refuse, refuseUnknown } from './refusal.ts';
 import type { Spare } from './roster.ts';
 import { addNode, markNodes, nextEpoch, targetNodes, usableSpares } from './roster.ts';
 

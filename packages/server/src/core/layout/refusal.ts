@@ -38,7 +38,3 @@ export function refuseUnknown({ nodes }: Layout, ids: readonly NodeId[]): Refuse
   if (unknown === undefined) return undefined;
   return refuse(`${nodeName(unknown)} is not a node of this cluster; "kvorum cluster status" lists the nodes`);
 }
-
-export function nodeNames(nodes: readonly NodeId[]): string {
-  return nodes.map(nodeName).join(', ');
-}

@@ -2,7 +2,8 @@
  * Restores the zone spread that self-healing gave up, when nodes of the missing zone return. Stateless; the caller plans the moves.
  */
 import type { Layout } from '@kvorum/common';
-import { hasStarted, intendedMembers } from './moves.ts';
+import { intendedMembers } from '@kvorum/common/internal';
+import { hasStarted } from './moves.ts';
 import type { Spare } from './roster.ts';
 import { addNode, removalOf, usableSpares } from './roster.ts';
 

@@ -1,4 +1,5 @@
 /** The byte order of keys. */
+export { keyAfter } from '@kvorum/common/internal';
 
 /** Compares a key with one that stands between these places: negative if it comes before that. The key may be a part of its bytes, too. */
 export function compareKey(
@@ -21,13 +22,6 @@ export function compareKey(
 export function compareEnds(one: Uint8Array | undefined, other: Uint8Array | undefined): number {
   if (one === undefined || other === undefined) return Number(one === undefined) - Number(other === undefined);
   return compareKey(one, other);
-}
-
-/** The lowest key that is greater than this one. @internal */
-export function keyAfter(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
 }
 
 /** How many of so many things in order are before a place; `isBefore` says it of one. */
