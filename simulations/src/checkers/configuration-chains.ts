@@ -7,14 +7,8 @@
  */
 import type { NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
+import type { Configuration } from '@kvorum/consensus';
 import { Complaints } from './complaints.ts';
-
-export interface Configuration {
-  readonly number: number;
-  readonly members: readonly NodeId[];
-  /** The position after the stop-sign of the previous configuration. */
-  readonly startIndex: number;
-}
 
 interface Link extends Configuration {
   decidedIndex: number;

@@ -4,7 +4,6 @@ export * from '@kvorum/linearizability';
 export { DecidedLogs } from './decided-logs.ts';
 export type { DecidedFigures } from './decided-logs.ts';
 export { ConfigurationChains } from './configuration-chains.ts';
-export type { Configuration } from './configuration-chains.ts';
 export { convergenceComplaints } from './convergence.ts';
 export type { Final } from './convergence.ts';
 export { Complaints } from './complaints.ts';

@@ -20,6 +20,7 @@
 import type { Call, DeleteCall } from '@kvorum/linearizability';
 import { describeCall } from '@kvorum/linearizability';
 import { Complaints } from './complaints.ts';
+import { firstPlace } from './first-place.ts';
 
 type Guarantee = 'read your writes' | 'monotonic reads' | 'monotonic writes' | 'writes follow reads';
 
@@ -140,14 +141,8 @@ class Deletes {
 
   /** The latest version a delete can have given that took effect before this time; 0 when there was none. */
   latestBefore(time: number): number {
-    let low = 0;
-    let high = this.#invokedAt.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#invokedAt[middle]! <= time) low = middle + 1;
-      else high = middle;
-    }
-    return this.#latest[low - 1] ?? 0;
+    const later = firstPlace(this.#invokedAt.length, (place) => this.#invokedAt[place]! > time);
+    return this.#latest[later - 1] ?? 0;
   }
 }
 

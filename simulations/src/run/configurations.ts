@@ -3,8 +3,8 @@
  *
  * State: each replica's last reported configuration, and each disk's count of WAL writes when its node went down.
  */
+import type { Configuration } from '@kvorum/consensus';
 import type { Node } from '@kvorum/server/core';
-import type { Configuration } from '../checkers/index.ts';
 import { ConfigurationChains } from '../checkers/index.ts';
 import type { ProcessId } from '../world/network.ts';
 import type { World, WorldWatcher } from '../world/world.ts';

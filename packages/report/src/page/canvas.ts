@@ -23,6 +23,17 @@ export function numberAt(column: ArrayLike<number>, index: number): number {
   return column[index] ?? 0;
 }
 
+export function firstAtLeast(sorted: ArrayLike<number>, us: number): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (numberAt(sorted, middle) < us) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 /** A canvas in CSS pixels, sharp on any screen. */
 export class Surface {
   readonly canvas: HTMLCanvasElement;

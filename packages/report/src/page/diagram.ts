@@ -3,7 +3,7 @@
  */
 import type { Box } from './arrows.ts';
 import { Arrows, overlaps } from './arrows.ts';
-import { numberAt, secondsText, Surface, ticks, TimeScale } from './canvas.ts';
+import { firstAtLeast, numberAt, secondsText, Surface, ticks, TimeScale } from './canvas.ts';
 import { FaultStrip } from './fault-strip.ts';
 import type { MessageFilter, MessageTable } from './message-table.ts';
 import type { LeaderSpan, PageData, PageElection, PageFault } from './page-data.ts';
@@ -407,15 +407,4 @@ export class Diagram {
   #concerns(group: number): boolean {
     return this.filter.group < 0 || this.filter.group === group;
   }
-}
-
-function firstAtLeast(sorted: ArrayLike<number>, us: number): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (numberAt(sorted, middle) < us) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -1,7 +1,7 @@
 /**
  * The messages as typed arrays, sorted by the time they were sent, and which of them the filter lets through.
  */
-import { numberAt } from './canvas.ts';
+import { firstAtLeast, numberAt } from './canvas.ts';
 import type { PageData } from './page-data.ts';
 import { styleOf } from './palette.ts';
 
@@ -126,7 +126,7 @@ export class MessageTable {
 
   /** Indices that may be under way between the two times: [from, to). */
   range(fromUs: number, toUs: number): readonly [number, number] {
-    return [this.#firstSentAt(fromUs - this.#longestUs), this.#firstSentAt(toUs + 1)];
+    return [firstAtLeast(this.sentUs, fromUs - this.#longestUs), firstAtLeast(this.sentUs, toUs + 1)];
   }
 
   /** What the message says, about the group of the filter if there is one. */
@@ -179,16 +179,5 @@ export class MessageTable {
 
   #part(at: number): readonly [kind: number, group: number, text: string] {
     return this.#data.parts[numberAt(this.#data.messages.parts, at)] ?? [0, -1, ''];
-  }
-
-  #firstSentAt(us: number): number {
-    let low = 0;
-    let high = this.count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (numberAt(this.sentUs, middle) < us) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 }
