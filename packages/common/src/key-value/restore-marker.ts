@@ -9,23 +9,12 @@
  */
 import type { Reader } from '../codec.ts';
 import { decodeAll, DecodeError, Writer } from '../codec.ts';
+import type { RestoreStatus } from '../status.ts';
 import type { Command } from './commands.ts';
 import type { Query } from './queries.ts';
 
-/** @internal */
-export interface RestoreMarker {
-  /** The SHA-256 of the backup, in hex. */
-  readonly digest: string;
-  /** The cluster that the backup was taken from. */
-  readonly clusterId: string;
-  readonly madeMs: number;
-  /** The number of keys in the whole backup. */
-  readonly keys: number;
-  /** The number of keys that the restore has written to this group. */
-  readonly restored: number;
-  /** False once the group has seen more deletes than it can remember. */
-  readonly resumable: boolean;
-}
+/** `restored` and `resumable` describe one group. @internal */
+export type RestoreMarker = RestoreStatus;
 
 /** @internal */
 export const RESTORE_MARKER_KEY = new Uint8Array();

@@ -25,11 +25,7 @@ export interface PlacementOptions {
 /** What the metadata group runs, and the others unless told otherwise. */
 export const METADATA_PROTOCOL = 'sequence-paxos';
 
-/** What groups can run. The names stand in layouts and on disks, so they stay. */
-export const protocolNames = [
-  METADATA_PROTOCOL,
-  'raft',
-  'multi-paxos',
+const leaderlessNames = [
   'abd',
   'abd-two-phase',
   'paxos-register',
@@ -41,10 +37,12 @@ export const protocolNames = [
   'last-writer-wins',
 ] as const;
 
+/** What groups can run. The names stand in layouts and on disks, so they stay. */
+export const protocolNames = [METADATA_PROTOCOL, 'raft', 'multi-paxos', ...leaderlessNames] as const;
+
 export type ProtocolName = (typeof protocolNames)[number];
 
-const leaderless: ReadonlySet<string> = new Set(
- protocolNames.filter((name) => ![METADATA_PROTOCOL, 'raft', 'multi-paxos'].includes(name)));
+const leaderless: ReadonlySet<string> = new Set(leaderlessNames);
 
 /** What a read promises that asks for no level, within its group. */
 export function plainLevel(protocol: string): 'linearizable' | 'sequential' | 'eventual' {
