@@ -9,7 +9,6 @@ const LINES_MAX = 400;
 export class Trace {
   #hash = 0;
   #events = 0;
-  #bytes = 0;
   readonly #lines: string[] = [];
 
   get hash(): string {
@@ -20,18 +19,12 @@ export class Trace {
     return this.#events;
   }
 
-  /** Of the messages that were delivered. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   get lines(): readonly string[] {
     return this.#lines;
   }
 
   /** Something was delivered from one process to another. */
   delivered(atUs: number, from: number, to: number, frame: Uint8Array): void {
-    this.#bytes += frame.length;
     this.#mix(atUs, from * 65536 + to, murmur3(frame));
   }
 
