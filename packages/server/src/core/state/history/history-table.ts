@@ -15,11 +15,11 @@ import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
 import type { ApplyContext, Table } from '../state-machine.ts';
 import type { Segment } from './segment.ts';
 import { EXPIRED, PUT, segmentName, segmentRecord, voidRevision, writeOrigin, writePrevious } from './segment.ts';
+import { SEGMENT_BYTES, SegmentMemory } from './segment-memory.ts';
 import type { Span, Summary } from './summary.ts';
 import { emptySummary, summaryRecord } from './summary.ts';
 
-/** A segment is closed at this size, or at this age: every flush writes the open segment again. */
-const SEGMENT_BYTES = 32 * 1024;
+/** A segment is closed when it is full, or at this age: every flush writes the open segment again. */
 const SEGMENT_MS = 10_000;
 /** What a segment costs in the storage besides its changes. */
 const SEGMENT_HEAD_BYTES = 64;
@@ -41,6 +41,7 @@ export class HistoryTable implements Table {
   readonly #summary: Summary;
   readonly #record: SingleRecord<Summary>;
   readonly #segments: SideRecords<Segment>;
+  readonly #memory = new SegmentMemory();
   #unflushedBytes = 0;
   #endedThrough: Version = 0;
   #bytes: number;
@@ -84,7 +85,7 @@ export class HistoryTable implements Table {
     return this.#summary.openNumber;
   }
 
-  /** The bytes are valid until the next entry is applied. Undefined if the segment is trimmed. Throws `COLD`. */
+  /** The bytes are valid until any group applies an entry. Undefined if the segment is trimmed. Throws `COLD`. */
   segment(number: number): Segment | undefined {
     const { openNumber, open, spans } = this.#summary;
     if (number < (spans[0]?.first ?? Infinity) || number > openNumber) return undefined;
@@ -246,7 +247,7 @@ export class HistoryTable implements Table {
     const { open, spans } = summary;
     if (open.length === 0) return;
     const through = spans.at(-1)?.through ?? 0;
-    this.#segments.create(segmentName(summary.openNumber), { through, bytes: open.memory.slice(0, open.length) });
+    this.#segments.create(segmentName(summary.openNumber), { through, bytes: this.#memory.copy(open.written) });
     summary.openNumber += 1;
     open.truncate(0);
     this.#writtenAuthor = undefined;
@@ -290,7 +291,7 @@ export class HistoryTable implements Table {
 
   startFlush(): Flush {
     this.#unflushedBytes = 0;
-    return flushAll([this.#record, this.#segments]);
+    return flushAll([this.#record, this.#segments], this.#memory.startFlush());
   }
 
   checkRecord(record: StateRecord): void {

@@ -1,0 +1,35 @@
+/**
+ * Reuses the memory of closed segments once they are flushed. Each lives long enough to reach V8's old generation, and V8 starts a full
+ * garbage collection whenever the buffers there have grown by some tens of MiB.
+ *
+ * State: the buffers that this history has taken since its last flush began, and the free buffers of the process.
+ */
+import { copyBytes } from '@kvorum/common';
+
+/** A full segment has at least this size. */
+export const SEGMENT_BYTES = 32 * 1024;
+const BUFFER_BYTES = 40 * 1024;
+/** As many as a flush frees. */
+const FREE_BUFFERS_MAX = 128;
+
+const free: Uint8Array[] = [];
+
+export class SegmentMemory {
+  #taken: Uint8Array[] = [];
+
+  /** The copy is valid until the next flush that begins has ended. */
+  copy(bytes: Uint8Array): Uint8Array {
+    if (bytes.length < SEGMENT_BYTES || bytes.length > BUFFER_BYTES) return copyBytes(bytes);
+    const buffer = free.pop() ?? new Uint8Array(BUFFER_BYTES);
+    this.#taken.push(buffer);
+    buffer.set(bytes);
+    return buffer.subarray(0, bytes.length);
+  }
+
+  /** Returns the function to call when the flush has ended. */
+  startFlush(): () => void {
+    const taken = this.#taken;
+    this.#taken = [];
+    return () => void free.push(...taken.splice(0, FREE_BUFFERS_MAX - free.length));
+  }
+}

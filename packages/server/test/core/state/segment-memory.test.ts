@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { SEGMENT_BYTES, SegmentMemory } from '../../../src/core/state/history/segment-memory.ts';
+
+const full = (fill: number) => new Uint8Array(SEGMENT_BYTES).fill(fill);
+
+it('reuses the memory of a segment once its flush has ended, and not before', () => {
+  const [memory, other] = [new SegmentMemory(), new SegmentMemory()];
+  const flushing = memory.copy(full(1));
+  const flushed = memory.startFlush();
+  const later = memory.copy(full(2));
+  other.copy(full(3));
+  expect(flushing).toEqual(full(1));
+  flushed();
+  expect(other.copy(full(4)).buffer).toBe(flushing.buffer);
+  other.copy(full(5));
+  expect(later).toEqual(full(2));
+});
+
+it.each([1, 2 * SEGMENT_BYTES])('gives a segment of %i bytes memory of its own size', (bytes) => {
+  expect(new SegmentMemory().copy(new Uint8Array(bytes)).buffer.byteLength).toBe(bytes);
+});
