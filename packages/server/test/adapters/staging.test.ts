@@ -16,7 +16,9 @@ it('packs records that are slow to encode in several turns, even if they fit int
       yield span;
     }
   }
-  const blocks = await new RecordSender().pack(slowly(), () => Promise.reject(new Error('nothing is to be staged')));
+  const blocks = await new RecordSender().pack([{ records: slowly() }], () =>
+    Promise.reject(new Error('nothing is to be staged')),
+  );
   expect(mostInOneTurn).toBeLessThanOrEqual(256);
   const keys = Array.from(new RecordReceiver().take(blocks), ({ key }) => [...key]);
   expect(keys).toEqual(records.map(({ key }) => [...key]));

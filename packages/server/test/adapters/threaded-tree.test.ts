@@ -73,7 +73,7 @@ async function setUp(space?: TreeSpace, separatedBytesMin?: () => number) {
 /** Each value is 1 KiB of `fill`; undefined removes the keys. */
 function write(tree: ThreadedTree, keys: readonly number[], fill: number | undefined): Promise<void> {
   const value = fill === undefined ? undefined : new Uint8Array(KIB).fill(fill);
-  return tree.commitInOrder(spansOf(keys.map((key) => ({ key: keyOf(key), value }))));
+  return tree.commitInOrder([{ records: spansOf(keys.map((key) => ({ key: keyOf(key), value }))) }]);
 }
 
 const fillsIn = (tree: Pick<ThreadedTree, 'get'>): unknown[] => KEYS.map((key) => tree.get(keyOf(key))?.[0]);
@@ -105,7 +105,7 @@ it('commits more than fits into the shared memory, also as one record', async ()
   const { tree } = await setUp();
   const sizes = [MIB, 7 * MIB, ...numbers(0, 9).map(() => MIB - 1), 1];
   const records = sizes.map((size, key) => ({ key: keyOf(key), value: Buffer.alloc(size, key) }));
-  await tree.commitInOrder(spansOf(records));
+  await tree.commitInOrder([{ records: spansOf(records) }]);
   expect(records.map(({ key, value }) => value.equals(tree.get(key) as Uint8Array))).not.toContain(false);
 });
 

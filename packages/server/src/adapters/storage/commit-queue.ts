@@ -2,18 +2,18 @@
  * Writes to a tree, one commit after the other in the order they were asked for; what is asked for while one is under way is the next one. One for
  * which there is no room waits until there is some.
  */
-import type { RecordSpan, StateRecord } from '../../core/index.ts';
+import type { StateRecord } from '../../core/index.ts';
 import type { DiskRoom } from './disk-room.ts';
 import type { LsmTree } from './lsm-tree/lsm-tree.ts';
 
 interface Write {
   readonly records: readonly StateRecord[];
-  /** In place of them: those may be many, and are a commit by themselves. */
-  readonly inOrder?: Iterable<RecordSpan>;
+  /** Takes the place of the records, and is joined with no other write. */
+  readonly commit?: () => Promise<void>;
   readonly done: () => void;
 }
 
-type Tree = Pick<LsmTree, 'commit' | 'commitInOrder' | 'close'>;
+type Tree = Pick<LsmTree, 'commit' | 'close'>;
 
 /** Work that every commit waits for. */
 interface CommitHooks {
@@ -43,9 +43,9 @@ export class CommitQueue {
     this.#add({ records, done });
   }
 
-  /** The same for records in the order of their keys. They are gone through while they are written. */
-  addInOrder(records: Iterable<RecordSpan>, done: () => void): void {
-    this.#add({ records: [], inOrder: records, done });
+  /** Gives `commit` a turn of its own, and calls it again if it rejects with NoRoom. */
+  addAlone(commit: () => Promise<void>, done: () => void): void {
+    this.#add({ records: [], commit, done });
   }
 
   #add(write: Write): void {
@@ -71,14 +71,10 @@ export class CommitQueue {
     await Promise.resolve();
     while (this.#waiting.length > 0) {
       const writes = this.#takeNext();
-      const inOrder = writes[0]?.inOrder;
+      const commit = writes[0]?.commit ?? (() => this.#tree.commit(writes.flatMap(({ records }) => records)));
       try {
         if (this.#hooks !== undefined) await this.#hooks.before();
-        await this.#room.write(async () => {
-          if (this.#isAbandoned) return;
-          if (inOrder === undefined) await this.#tree.commit(writes.flatMap(({ records }) => records));
-          else await this.#tree.commitInOrder(inOrder);
-        });
+        await this.#room.write(() => (this.#isAbandoned ? Promise.resolve() : commit()));
       } catch (error) {
         this.#onFailure(error as Error);
         return;
@@ -91,7 +87,7 @@ export class CommitQueue {
 
   /** One by itself, or all that come before the next such. */
   #takeNext(): Write[] {
-    const place = this.#waiting.findIndex(({ inOrder }) => inOrder !== undefined);
+    const place = this.#waiting.findIndex(({ commit }) => commit !== undefined);
     return this.#waiting.splice(0, place < 0 ? this.#waiting.length : Math.max(1, place));
   }
 }

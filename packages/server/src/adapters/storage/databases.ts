@@ -12,18 +12,18 @@ import type {
   NodeRecord,
   NodeRecords,
   PinnedState,
+  RecordSpan,
   StateInstall,
   StateMutation,
   StateRecord,
   StateSnapshot,
 } from '../../core/index.ts';
-import { compareKey, decodeLogHead, encodeLogHead, readSealed, RecordSpan, seal, unseal } from '../../core/index.ts';
+import { compareKey, decodeLogHead, encodeLogHead, readSealed, seal, unseal } from '../../core/index.ts';
 import { CommitQueue } from './commit-queue.ts';
 import type { DiskReads } from './disk-reads.ts';
 import type { DiskRoom } from './disk-room.ts';
 import type { Generation, Generations } from './generations.ts';
 import { DATA, FIRST_GENERATION, GENERATION, ID, isOfFormerGeneration } from './generations.ts';
-import { storedBytes } from './lsm-tree/block.ts';
 import { LsmTree } from './lsm-tree/lsm-tree.ts';
 import type { ReclaimerHost } from './lsm-tree/reclaimer.ts';
 import { RECLAIM_INTERVAL_MS, Reclaimer } from './lsm-tree/reclaimer.ts';
@@ -358,10 +358,14 @@ class TreeStateStorage implements OwnState, StateUpkeep {
   }
 
   commit(mutations: readonly StateMutation[], done: () => void): void {
-    const parts = mutations
-      .map(({ group, records }) => ({ prefix: dataKey(group, this.#generation(group).current, empty), records }))
+    const { tree, commits, reclaimer } = this.#database;
+    if (!(tree instanceof ThreadedTree)) throw new Error('the state is open for reading only');
+    const onTombstone = (bytes: number): void => reclaimer.onTombstone(bytes);
+    const prefixOf = (group: GroupId): Uint8Array => dataKey(group, this.#generation(group).current, empty);
+    const runs = mutations
+      .map(({ group, records }) => ({ prefix: prefixOf(group), records, onTombstone }))
       .sort((a, b) => compareKey(a.prefix, b.prefix));
-    this.#database.commits.addInOrder({ [Symbol.iterator]: () => withPrefixes(parts, this.#database.reclaimer) }, done);
+    commits.addAlone(() => tree.commitInOrder(runs), done);
   }
 
   install(group: GroupId): StateInstall {
@@ -429,24 +433,6 @@ function generationKey(group: GroupId): Uint8Array {
 
 function dataKey(group: GroupId, generation: number, key: Uint8Array): Uint8Array {
   return new Writer().u8(DATA).uint(group).uint(generation).raw(key).finish();
-}
-
-/** Each with the key that it has in the tree. */
-function* withPrefixes(
-  parts: readonly { readonly prefix: Uint8Array; readonly records: Iterable<RecordSpan> }[],
-  reclaimer: Reclaimer,
-): Generator<RecordSpan, void, void> {
-  const span = new RecordSpan();
-  for (const { prefix, records } of parts) {
-    const writer = new Writer().raw(prefix);
-    for (const { bytes, start, valueStart, end, isRemoved } of records) {
-      writer.truncate(prefix.length).part(bytes, start, end);
-      span.moveTo(writer.memory, 0, prefix.length + valueStart - start, writer.length, isRemoved);
-      if (isRemoved) reclaimer.onTombstone(storedBytes(span));
-      yield span;
-    }
-    writer.release();
-  }
 }
 
 function encodeGeneration({ current, latest }: Generation): Uint8Array {

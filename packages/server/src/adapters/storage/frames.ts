@@ -13,11 +13,9 @@ const HEAD_BYTES = 12;
 /** Writes a frame into an empty writer. */
 export function writeFrame(writer: Writer, log: number, sequence: number, write: (writer: Writer) => void): void {
   write(writer.u32(log).u32(0).u32(0).uint(sequence));
-  const { written } = writer;
-  const body = written.subarray(HEAD_BYTES);
-  const head = new DataView(written.buffer, written.byteOffset, HEAD_BYTES);
-  head.setUint32(LENGTH_AT, body.length);
-  head.setUint32(CHECKSUM_AT, crc32(body));
+  const body = writer.memory.subarray(HEAD_BYTES, writer.length);
+  writer.setU32(LENGTH_AT, body.length);
+  writer.setU32(CHECKSUM_AT, crc32(body));
 }
 
 export interface Frame {

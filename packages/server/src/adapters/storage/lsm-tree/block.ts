@@ -15,6 +15,7 @@ const HEAD_BYTES = 2;
 const REMOVED_BIT = 0x8000;
 const REFERENCE_BIT = 0x4000;
 const KEY_LENGTH_BITS = REFERENCE_BIT - 1;
+const NO_PREFIX: Uint8Array = new Uint8Array();
 
 /** The space that a record takes in a block, with its head and its offset. */
 export function storedBytes({ start, end }: RecordSpan): number {
@@ -29,11 +30,14 @@ export function totalBytes(record: RecordSpan): number {
 export function writeRecord(
   writer: Writer,
   { bytes, start, valueStart, end, isRemoved, isReference }: RecordSpan,
+  prefix = NO_PREFIX,
 ): void {
-  const head = (valueStart - start) | (isRemoved ? REMOVED_BIT : 0) | (isReference === true ? REFERENCE_BIT : 0);
+  const head =
+    (prefix.length + valueStart - start) | (isRemoved ? REMOVED_BIT : 0) | (isReference === true ? REFERENCE_BIT : 0);
   writer
     .u8(head >>> 8)
     .u8(head)
+    .part(prefix, 0, prefix.length)
     .part(bytes, start, end);
 }
 
@@ -58,10 +62,10 @@ export class BlockWriter {
     return this.#writer.length - this.#start;
   }
 
-  /** Takes records in order. */
-  add(record: RecordSpan): void {
+  /** Takes records in order. `prefix` goes in front of the key. */
+  add(record: RecordSpan, prefix?: Uint8Array): void {
     this.#starts.push(this.bytes);
-    writeRecord(this.#writer, record);
+    writeRecord(this.#writer, record, prefix);
   }
 
   /** Returns the block: a view. */

@@ -44,7 +44,7 @@ export class ValueWriter {
   #number = 0;
   /** Made with the first part. */
   #file: FreshFile | undefined;
-  #part = new Writer();
+  readonly #part = new Writer();
   /** Where the part begins in the file. */
   #partAt = 0;
   #syncedTo = 0;
@@ -82,8 +82,7 @@ export class ValueWriter {
       throw asNoRoom(error);
     });
     this.#partAt += part.length;
-    this.#part = new Writer();
-    part.release();
+    part.truncate(0);
     if (this.#partAt - this.#syncedTo >= SYNC_BYTES) await this.sync();
   }
 

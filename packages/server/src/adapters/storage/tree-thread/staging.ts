@@ -7,7 +7,7 @@
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { copyBytes, Writer } from '@kvorum/common';
 import { RecordSpan } from '../../../core/index.ts';
-import { Block, BlockWriter } from '../lsm-tree/block.ts';
+import { Block, BlockWriter, storedBytes } from '../lsm-tree/block.ts';
 
 /** Holds a usual flush. The system allocates only the pages that are used. */
 const SHARED_BYTES = 12 * 1024 * 1024;
@@ -19,14 +19,22 @@ const RECORDS_PER_CHECK = 64;
 /** V8 copies to and from shared memory byte by byte unless both ends are aligned alike. So records are never copied there one by one. */
 const ALIGNMENT = 8;
 
+/** Records whose keys get a common prefix. The block writer adds it, which saves a copy of each record. */
+export interface RecordRun {
+  readonly prefix?: Uint8Array;
+  readonly records: Iterable<RecordSpan>;
+  /** Gets the stored size of each tombstone. */
+  readonly onTombstone?: (bytes: number) => void;
+}
+
 export class RecordSender {
   readonly #shared = new Uint8Array(new SharedArrayBuffer(SHARED_BYTES));
 
   /** One at a time. Returns the last blocks. Whenever the shared memory is full before that, `stage` gets the blocks so far. */
-  async pack(records: Iterable<RecordSpan>, stage: (blocks: Uint8Array[]) => Promise<void>): Promise<Uint8Array[]> {
+  async pack(runs: readonly RecordRun[], stage: (blocks: Uint8Array[]) => Promise<void>): Promise<Uint8Array[]> {
     const blocks: Uint8Array[] = [];
     let end = 0;
-    for await (const block of blocksOf(records)) {
+    for await (const block of blocksOf(runs)) {
       if (end + block.length > SHARED_BYTES) {
         await stage(blocks.splice(0));
         end = 0;
@@ -44,31 +52,36 @@ export class RecordSender {
 }
 
 /** Each block overwrites the one before. */
-async function* blocksOf(records: Iterable<RecordSpan>): AsyncIterable<Uint8Array> {
-  const [rest, writer] = [records[Symbol.iterator](), new Writer()];
+async function* blocksOf(runs: readonly RecordRun[]): AsyncIterable<Uint8Array> {
+  const writer = new Writer();
   let block = new BlockWriter(writer);
-  for (let turnMs = TURN_MS_MIN; fill(block, rest, turnMs);) {
-    const isFull = block.bytes >= BLOCK_BYTES;
-    if (isFull) {
-      yield block.finish();
-      block = new BlockWriter(writer.truncate(0));
+  let turnEndMs = performance.now() + TURN_MS_MIN;
+  for (const run of runs) {
+    for (const rest = run.records[Symbol.iterator](); fill(block, run, rest, turnEndMs);) {
+      const isFull = block.bytes >= BLOCK_BYTES;
+      if (isFull) {
+        yield block.finish();
+        block = new BlockWriter(writer.truncate(0));
+      }
+      const pausedMs = performance.now();
+      await (isFull ? setImmediate() : setTimeout(TURN_MS_MIN));
+      const nowMs = performance.now();
+      turnEndMs = nowMs + Math.max(TURN_MS_MIN, nowMs - pausedMs);
     }
-    const pausedMs = performance.now();
-    await (isFull ? setImmediate() : setTimeout(TURN_MS_MIN));
-    turnMs = Math.max(TURN_MS_MIN, performance.now() - pausedMs);
   }
   yield block.finish();
   writer.release();
 }
 
-/** Adds records until the block is full or the time is up. Returns false after the last record. */
-function fill(block: BlockWriter, records: Iterator<RecordSpan>, durationMs: number): boolean {
-  const endMs = performance.now() + durationMs;
-  for (let count = 1; block.bytes < BLOCK_BYTES; count += 1) {
-    const next = records.next();
-    if (next.done === true) return false;
-    block.add(next.value);
+/** Adds the rest of a run until the block is full or the time is up. Returns false after the last record. */
+function fill(block: BlockWriter, run: RecordRun, rest: Iterator<RecordSpan>, endMs: number): boolean {
+  const { prefix, onTombstone } = run;
+  for (let count = 0; block.bytes < BLOCK_BYTES; count += 1) {
     if (count % RECORDS_PER_CHECK === 0 && performance.now() > endMs) break;
+    const next = rest.next();
+    if (next.done === true) return false;
+    block.add(next.value, prefix);
+    if (next.value.isRemoved) onTombstone?.(storedBytes(next.value) + (prefix?.length ?? 0));
   }
   return true;
 }

@@ -18,12 +18,13 @@ import type { StorageFiles } from '../storage-files.ts';
 import { Channel } from './channel.ts';
 import type { HostCalls, HostState, TreeCalls, TreeState } from './protocol.ts';
 import { receivedError } from './sent-error.ts';
+import type { RecordRun } from './staging.ts';
 import { RecordSender } from './staging.ts';
 import { ThreadDied } from './thread-died.ts';
 import { TreeMirror } from './tree-mirror.ts';
 
-/** The public members of an LsmTree. */
-export type Tree = Pick<LsmTree, keyof LsmTree>;
+/** What both kinds of tree offer. */
+export type Tree = Omit<LsmTree, 'commitInOrder'>;
 
 export interface ThreadedTreeOptions extends Omit<TreeOptions, 'newId' | 'isObsolete' | 'onVersion'> {
   /** Compactions drop the records of other generations. The owner changes the map in place. */
@@ -122,11 +123,12 @@ export class ThreadedTree implements Tree {
   }
 
   commit(records: readonly StateRecord[]): Promise<void> {
-    return this.#commits.run(() => this.#commit('commit', spansOf(records)));
+    return this.#commits.run(() => this.#commit('commit', [{ records: spansOf(records) }]));
   }
 
-  commitInOrder(records: Iterable<RecordSpan>): Promise<void> {
-    return this.#commits.run(() => this.#commit('commitInOrder', records));
+  /** The keys must ascend, from each run to the next too. */
+  commitInOrder(runs: readonly RecordRun[]): Promise<void> {
+    return this.#commits.run(() => this.#commit('commitInOrder', runs));
   }
 
   /** `onLive` gets only the keys. A closed tree counts as empty. */
@@ -162,8 +164,8 @@ export class ThreadedTree implements Tree {
     await this.#worker.terminate();
   }
 
-  async #commit(call: 'commit' | 'commitInOrder', records: Iterable<RecordSpan>): Promise<void> {
-    await this.#call(call, await this.#sender.pack(records, (blocks) => this.#call('stage', blocks)));
+  async #commit(call: 'commit' | 'commitInOrder', runs: readonly RecordRun[]): Promise<void> {
+    await this.#call(call, await this.#sender.pack(runs, (blocks) => this.#call('stage', blocks)));
   }
 
   #poll(): void {
