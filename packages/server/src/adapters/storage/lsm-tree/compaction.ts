@@ -34,6 +34,8 @@ export function tablesToMerge(sizes: readonly number[]): number {
 
 /** A table that is read from its beginning to its end. */
 class Source {
+  /** 0 for the newest table. */
+  readonly age: number;
   readonly #blocks: Iterator<IndexedBlock, undefined>;
   readonly #onRead: (bytes: number) => void;
   readonly #span = new RecordSpan();
@@ -43,7 +45,8 @@ class Source {
   /** The next one. */
   record: RecordSpan | undefined;
 
-  constructor(table: DiskTable, onRead: (bytes: number) => void) {
+  constructor(table: DiskTable, age: number, onRead: (bytes: number) => void) {
+    this.age = age;
     this.#blocks = table.indexedBlocks();
     this.#onRead = onRead;
     this.nextBlock();
@@ -67,6 +70,8 @@ class Source {
   }
 }
 
+type OpenSource = Source & { readonly block: IndexedBlock; readonly record: RecordSpan };
+
 /** Writes the records of all tables, the newest of which is the first; of those with the same key the newest, unless it is not needed. */
 export async function mergeTables(
   tables: readonly DiskTable[],
@@ -74,19 +79,23 @@ export async function mergeTables(
   isNeeded: (record: RecordSpan) => boolean,
 ): Promise<void> {
   const turn = { steps: 0, bytes: 0 };
-  const sources = tables.map((table) => new Source(table, (bytes) => (turn.bytes += bytes)));
-  for (;;) {
-    const first = firstOf(sources);
-    if (first?.record === undefined) return;
+  const queue = tables
+    .map((table, age) => new Source(table, age, (bytes) => (turn.bytes += bytes)))
+    .filter(hasRecord)
+    .sort(compareSources);
+  for (let first = queue[0]; first !== undefined; first = queue[0]) {
     const { record, block } = first;
-    const isWhole = first.isAtBlock && block !== undefined && isApart(first, sources) && writer.canTake(block);
-    if (isWhole && areAllNeeded(record, lastOf(block), isNeeded)) {
+    const second = queue[1];
+    const isShadowing = second !== undefined && compareRecords(record, second.record) === 0;
+    if (isShadowing) second.nextRecord();
+    else if (first.isAtBlock && isApart(block, second) && writer.canTake(block) && areAllNeeded(block, isNeeded)) {
       writer.addBlock(block);
       first.nextBlock();
     } else {
       if (isNeeded(record)) writer.add(record);
       first.nextRecord();
     }
+    reorder(queue, isShadowing ? 1 : 0);
     turn.steps += 1;
     if (writer.hasPart || turn.steps >= STEPS_PER_TURN || turn.bytes >= BYTES_PER_TURN) {
       await (writer.hasPart ? writer.writePart() : setImmediate());
@@ -96,20 +105,27 @@ export async function mergeTables(
   }
 }
 
-/** The one with the lowest key; older records of that key are passed over. */
-function firstOf(sources: readonly Source[]): Source | undefined {
-  let first: Source | undefined;
-  for (const source of sources) {
-    if (source.record === undefined) continue;
-    const order = first?.record === undefined ? -1 : compareRecords(source.record, first.record);
-    if (order < 0) first = source;
-    else if (order === 0) source.nextRecord();
-  }
-  return first;
+function hasRecord(source: Source): source is OpenSource {
+  return source.record !== undefined;
+}
+
+/** By their next keys, and then the newer table first. */
+function compareSources(one: OpenSource, other: OpenSource): number {
+  return compareRecords(one.record, other.record) || one.age - other.age;
+}
+
+/** Moves a source that has advanced to its new place. Few tables overlap, so that is seldom more than one place away. */
+function reorder(queue: OpenSource[], place: number): void {
+  const source = queue[place] as Source;
+  if (!hasRecord(source)) return void queue.splice(place, 1);
+  for (; place + 1 < queue.length && compareSources(queue[place + 1] as OpenSource, source) < 0; place += 1)
+    queue[place] = queue[place + 1] as OpenSource;
+  queue[place] = source;
 }
 
 /** Judges a block by its ends, unless their keys differ in the first byte: a whole obsolete key space may then lie between them. */
-function areAllNeeded(first: RecordSpan, last: RecordSpan, isNeeded: (record: RecordSpan) => boolean): boolean {
+function areAllNeeded(indexed: IndexedBlock, isNeeded: (record: RecordSpan) => boolean): boolean {
+  const [first, last] = [indexed.block.show(0, new RecordSpan()), lastOf(indexed)];
   return first.bytes[first.start] === last.bytes[last.start] && isNeeded(first) && isNeeded(last);
 }
 
@@ -117,11 +133,7 @@ function lastOf({ block }: IndexedBlock): RecordSpan {
   return block.show(block.length - 1, new RecordSpan());
 }
 
-/** Whether no other table has anything among the records of its block, and all of them have values. */
-function isApart(source: Source, sources: readonly Source[]): boolean {
-  if (source.block === undefined || source.block.hasRemoved) return false;
-  const last = lastOf(source.block);
-  return sources.every(
-    ({ record }) => record === undefined || record === source.record || compareRecords(last, record) < 0,
-  );
+/** Whether the block has no tombstone, and ends before the next record of any other table. */
+function isApart(block: IndexedBlock, next: OpenSource | undefined): boolean {
+  return !block.hasRemoved && (next === undefined || compareRecords(lastOf(block), next.record) < 0);
 }
