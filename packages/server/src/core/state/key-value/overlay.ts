@@ -264,7 +264,7 @@ export class Overlay {
     const compare = (a: number, b: number): number =>
       compareKey(memory, memory, startOf(b), endOf(b), startOf(a), endOf(a));
     let unmoved = order.length;
-    const added = this.#nearlyInOrder(unmoved).sort(compare);
+    const added = this.#sorted(unmoved, compare);
     for (const change of added) order.push(change);
     // Merges in place from the back, so that keys added in ascending order move no others.
     for (let left = added.length; left > 0; left -= 1) {
@@ -277,10 +277,10 @@ export class Overlay {
   }
 
   /**
-   * The changes from this one on, in the order of four bytes: those behind what all their keys begin with, which tell most apart. As numbers they are
-   * sorted without a call for each comparison, and what is nearly in order is soon sorted.
+   * Sorts the changes from this one on. The four bytes after the keys' common prefix are sorted as numbers, which takes no call per
+   * comparison. Only keys that agree in those bytes are compared in full.
    */
-  #nearlyInOrder(from: number): number[] {
+  #sorted(from: number, compare: (a: number, b: number) => number): number[] {
     const count = this.#count - from;
     const { memory } = this.#keys;
     const first = this.#of(from, KEY_START);
@@ -302,7 +302,12 @@ export class Overlay {
     }
     marks.sort();
     const changes: number[] = [];
-    for (const mark of marks) changes.push((from + mark - Math.floor(mark / count) * count) | 0);
+    for (let start = 0, end = 0; start < count; start = end) {
+      const base = Math.floor((marks[start] as number) / count) * count;
+      for (; end < count && (marks[end] as number) < base + count; end += 1)
+        changes.push((from + (marks[end] as number) - base) | 0);
+      if (end - start > 1) for (const change of changes.splice(start).sort(compare)) changes.push(change);
+    }
     return changes;
   }
 }
