@@ -22,16 +22,20 @@ export interface CommandBlock {
   readonly weight: number;
   /** Of each its sequence, then the command. */
   readonly bytes: Uint8Array;
+  /** Whether all of them are plain puts, which read nothing. @internal */
+  readonly hasOnlyPuts?: boolean;
 }
 
 export function encodeCommands(commands: readonly NumberedCommand[], arena?: Arena): CommandBlock {
   const writer = new Writer();
   let weight = 0;
+  let hasOnlyPuts = true;
   for (const { sequence, command } of commands) {
     writeCommand(writer.uint(sequence), command);
     weight += commandBytes(command);
+    hasOnlyPuts &&= command.type === 'put';
   }
-  return { length: commands.length, weight, bytes: writer.finish(arena) };
+  return { length: commands.length, weight, bytes: writer.finish(arena), hasOnlyPuts };
 }
 
 /** Keys and values are views of the block. */
@@ -80,9 +84,11 @@ export function readCommandBlock(reader: Reader): CommandBlock {
   const start = reader.offset;
   const span = new CommandSpan();
   let weight = 0;
+  let hasOnlyPuts = true;
   for (let place = 0; place < length; place += 1) {
     reader.uint();
     weight += span.passOver(reader).weight;
+    hasOnlyPuts &&= span.type === 'put';
   }
-  return { length, weight, bytes: reader.since(start) };
+  return { length, weight, bytes: reader.since(start), hasOnlyPuts };
 }

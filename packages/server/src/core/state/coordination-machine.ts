@@ -5,7 +5,7 @@
 import type {
   Answer,
   Command,
-  CommandCursor,
+  CommandBlock,
   GetBlock,
   GroupId,
   LogFields,
@@ -15,7 +15,7 @@ import type {
   ReadReply,
   Version,
 } from '@kvorum/common';
-import { applyEncodedCommand, isBasicType } from '@kvorum/common';
+import { applyEncodedCommand, CommandCursor, isBasicType } from '@kvorum/common';
 import type { PrepareCommand } from '@kvorum/common/internal';
 import { definitionOf } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
@@ -174,13 +174,17 @@ export class CoordinationMachine implements StateMachine {
   }
 
   /** Reads what `apply` will read from the storage, and changes nothing. */
-  probe(cursor: CommandCursor, principal: number, probe: Probe): void {
-    const { type, start, end } = cursor;
-    if (type === 'put' && !this.#tables.history.hasPrefixes && !this.#tables.overdue.mayExist) return;
-    const readsMany = type === 'delete-range' || (!isBasicType(type) && end - start > SHORT_COMMAND_BYTES);
-    if (!readsMany && !probe.takeSample()) return;
-    const command = cursor.decode();
-    executorOf(command).probe?.(this.#tables, command, probe, principal);
+  probe(commands: CommandBlock, principal: number, probe: Probe): void {
+    const putsRead = this.#tables.history.hasPrefixes || this.#tables.overdue.mayExist;
+    if (commands.hasOnlyPuts === true && !putsRead) return;
+    for (const cursor = new CommandCursor(commands); cursor.next();) {
+      const { type, start, end } = cursor;
+      if (type === 'put' && !putsRead) continue;
+      const readsMany = type === 'delete-range' || (!isBasicType(type) && end - start > SHORT_COMMAND_BYTES);
+      if (!readsMany && !probe.takeSample()) continue;
+      const command = cursor.decode();
+      executorOf(command).probe?.(this.#tables, command, probe, principal);
+    }
   }
 
   probeExpiry(context: ApplyContext, probe: Probe): void {

@@ -188,11 +188,8 @@ export class GroupState {
       this.#context.begin(this.applied.revision, logMs, leaseMs, next);
       this.coordination?.probeExpiry(this.#context, this.#probe);
     }
-    for (const logged of commands) {
-      if (logged.type !== 'execute') continue;
-      for (const command = new CommandCursor(logged.commands); command.next();)
-        this.coordination?.probe(command, logged.principal ?? 0, this.#probe);
-    }
+    for (const logged of commands)
+      if (logged.type === 'execute') this.coordination?.probe(logged.commands, logged.principal ?? 0, this.#probe);
     this.#probe.end();
   }
 
