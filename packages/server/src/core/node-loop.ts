@@ -40,6 +40,13 @@ class CommitBatch {
   }
 }
 
+/** The next frame to a peer. */
+interface Frame {
+  readonly writer: Writer;
+  /** It has only decisions, and they have not waited for a commit yet. */
+  mayWait: boolean;
+}
+
 export interface LoopPorts {
   readonly clock: Clock;
   readonly transport: PeerTransport;
@@ -65,7 +72,7 @@ export class NodeLoop {
   readonly #ports: LoopPorts;
   readonly #wakeUps: WakeUps;
   #awake = new Set<GroupId>();
-  #outbox = new Map<NodeId, Writer>();
+  #outbox = new Map<NodeId, Frame>();
   /** Of the frames that leave. */
   readonly #arena = new Arena();
   #scheduled = false;
@@ -111,6 +118,7 @@ export class NodeLoop {
   /** A heartbeat round ended. Returns whether others should lead: the disk is full, or has not finished a commit for long. */
   onHeartbeatRound(): boolean {
     this.#commitRounds = this.#committing === undefined ? 0 : this.#commitRounds + 1;
+    if (this.#outbox.size > 0) this.schedule();
     // While only a flush waits for space, the WAL still takes the deletes that free some. disk-guard.ts decides who leads then.
     if (this.#ports.storage.space !== undefined && this.#commitRounds <= 1) return false;
     return this.#ports.storage.isFull || this.#commitRounds > this.#ports.stalledCommitRoundsMax;
@@ -135,7 +143,9 @@ export class NodeLoop {
   send(to: NodeId, message: PeerMessage): void {
     const { transport } = this.#ports;
     if (transport.sendUrgent === undefined || !isHeartbeat(message)) {
-      writePeerMessage(this.#writerTo(to), message);
+      const frame = this.#frameTo(to);
+      writePeerMessage(frame.writer, message);
+      frame.mayWait = false;
     } else if (!this.#stopped) {
       const writer = new Writer();
       writePeerMessage(writer, message);
@@ -143,19 +153,16 @@ export class NodeLoop {
     }
   }
 
-  #writerTo(to: NodeId): Writer {
-    let writer = this.#outbox.get(to);
+  #frameTo(to: NodeId): Frame {
+    let frame = this.#outbox.get(to);
     // A message is far below the limit of a frame, so a frame that is half full has room for any.
-    if (writer !== undefined && writer.length > FRAME_BYTES_MAX / 2) {
-      this.#sendFrame(to, writer);
-      writer = undefined;
+    if (frame !== undefined && frame.writer.length > FRAME_BYTES_MAX / 2) {
+      this.#sendFrame(to, frame.writer);
+      frame = undefined;
     }
-    if (writer === undefined) {
-      writer = new Writer();
-      this.#outbox.set(to, writer);
-    }
+    if (frame === undefined) this.#outbox.set(to, (frame = { writer: new Writer(), mayWait: true }));
     this.schedule();
-    return writer;
+    return frame;
   }
 
   /** Calls back once everything that the replicas asked to be written so far is on disk. */
@@ -241,6 +248,7 @@ export class NodeLoop {
     const isOpen = (replica: GroupReplica): boolean => this.#ports.replica(replica.group) === replica;
     for (const { replica, outgoing } of batch.messages) if (isOpen(replica)) this.#sendOf(replica, outgoing);
     for (const [replica, receipt] of batch.receipts) if (isOpen(replica)) replica.input({ type: 'persisted', receipt });
+    for (const frame of this.#outbox.values()) frame.mayWait = false;
     for (const group of batch.waiting) this.#awake.add(group);
     for (const callback of batch.callbacks) callback();
     // One turn for this and for all else that has come meanwhile.
@@ -252,17 +260,22 @@ export class NodeLoop {
   }
 
   #sendOf(replica: GroupReplica, { to, message }: Outgoing): void {
-    const writer = this.#writerTo(to);
-    const start = beginReplicaMessage(writer, replica.group);
-    replica.writeMessage(writer, message);
-    writer.endSized(start);
+    const frame = this.#frameTo(to);
+    const start = beginReplicaMessage(frame.writer, replica.group);
+    if (!replica.writeMessage(frame.writer, message)) frame.mayWait = false;
+    frame.writer.endSized(start);
   }
 
+  /** The end of a commit usually sends acknowledgements, so decisions wait for it, though not beyond the heartbeat round. */
   #flushOutbox(): void {
     if (this.#outbox.size === 0) return;
     const outbox = this.#outbox;
+    const isCommitting = this.#committing !== undefined && this.#commitRounds === 0;
     this.#outbox = new Map();
-    for (const [peer, writer] of outbox) this.#sendFrame(peer, writer);
+    for (const [peer, frame] of outbox) {
+      if (isCommitting && frame.mayWait) this.#outbox.set(peer, frame);
+      else this.#sendFrame(peer, frame.writer);
+    }
   }
 
   #sendFrame(to: NodeId, writer: Writer): void {

@@ -338,3 +338,47 @@ it('steps a group that only has something to write once the commit in flight has
   rig.clock.settle();
   expect(steps()).toBe(before + 2);
 });
+
+describe('a decision', () => {
+  /** Group 2 has decided, while a commit of group 1 is in flight unless `isCommitting` is false. */
+  function decided(isCommitting = true) {
+    const rig = new Rig();
+    const replica = rig.groups.get(2)?.replica as GroupReplica;
+    const write = replica.writeMessage.bind(replica);
+    replica.writeMessage = (writer, message) => write(writer, message) || text(message as Uint8Array) === 'decide';
+    if (isCommitting) rig.turn(1, { persist: persist(1, 1, 0), sendAfterPersist: [to(2, 'accepted')] });
+    rig.turn(2, { send: [to(2, 'decide'), to(3, 'decide')] });
+    return rig;
+  }
+
+  it('leaves at once while nothing is being written', () => {
+    expect(decided(false).sent).toEqual(['2: 2.decide', '3: 2.decide']);
+  });
+
+  it('waits for the commit in flight, and shares a frame with its acknowledgements', () => {
+    const rig = decided();
+    expect(rig.sent).toEqual([]);
+    rig.finishCommit();
+    expect(rig.sent).toEqual(['2: 2.decide 1.accepted', '3: 2.decide']);
+  });
+
+  it('leaves ahead of any other message to its peer', () => {
+    const rig = decided();
+    rig.turn(2, { send: [to(3, 'accept')] });
+    expect(rig.sent).toEqual(['3: 2.decide 2.accept']);
+  });
+
+  it('does not wait beyond the heartbeat round for a commit that hangs', () => {
+    const rig = decided();
+    rig.loop.onHeartbeatRound();
+    rig.clock.settle();
+    expect(rig.sent).toEqual(['2: 2.decide', '3: 2.decide']);
+  });
+
+  it('waits for one commit only, even if the next begins at once', () => {
+    const rig = decided();
+    rig.turn(1, { persist: persist(1, 2, 1) });
+    rig.finishCommit();
+    expect(rig.sent).toEqual(['2: 2.decide 1.accepted', '3: 2.decide']);
+  });
+});

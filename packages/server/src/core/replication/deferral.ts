@@ -68,6 +68,11 @@ export class Deferral<T extends LogTypes> {
     }
   }
 
+  /** Whether the outgoing message at this offset only reports a decision, which no write waits for. */
+  isDecision(bytes: Uint8Array, start: number): boolean {
+    return this.#codec.readPurpose?.(new Reader(bytes, start)) === 'decision';
+  }
+
   #urgencyOfRequest({ ticket, request }: RequestInput): Urgency {
     if (request.type === 'execute') return 'next-write';
     return request.type === 'read' && this.#log.canDefer?.({ type: 'read', ticket }) === true ? 'next-step' : 'now';

@@ -183,7 +183,7 @@ export class GroupReplica extends DeprecatedGroupView {
   /** The replica takes it with its next step. Its urgency decides when that is. */
   input(input: ReplicaInput): void {
     const inputs = this.#inputs.push(input);
-    const urgency = this.#isAwake ? 'now' : (this.#logReplica?.urgencyOf(input) ?? 'now');
+    const urgency = this.#isAwake ? 'now' : (this.#logReplica?.deferral.urgencyOf(input) ?? 'now');
     if (urgency === 'next-step' && inputs <= DEFERRED_INPUTS_MAX) return;
     if (urgency !== 'now') return this.#host.wakeToWrite(this.group);
     this.#isAwake = true;
@@ -222,9 +222,11 @@ export class GroupReplica extends DeprecatedGroupView {
     return effects;
   }
 
-  /** Of a turn of this replica. */
-  writeMessage(writer: Writer, message: unknown): void {
+  /** Encodes a message of this replica. Returns whether it may wait for the next frame to its peer. */
+  writeMessage(writer: Writer, message: unknown): boolean {
+    const start = writer.length;
     this.#replica.writeMessage(writer, message);
+    return this.#logReplica?.deferral.isDecision(writer.memory, start) === true;
   }
 
   /** It takes no further turn: nobody waits in vain. */

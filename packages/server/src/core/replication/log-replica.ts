@@ -33,7 +33,7 @@ import { Proposals } from './proposals.ts';
 import { ReadQueue } from './read-queue.ts';
 import { RedundantRounds } from './redundant-rounds.ts';
 import type { LogPosition, LogSeat, LogView, Outcome, Replica, ReplicaEffects } from './replication-protocol.ts';
-import type { ReplicaEvent, ReplicaInput, ReplicaSeat, Urgency } from './replication-protocol.ts';
+import type { ReplicaEvent, ReplicaInput, ReplicaSeat } from './replication-protocol.ts';
 import { TickSchedule } from './tick-schedule.ts';
 
 /** The usual reason for an unknown outcome. */
@@ -52,7 +52,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly #log: ReplicatedLog<T>;
   readonly #state: GroupState;
   readonly #time: TickSchedule<T>;
-  readonly #deferral: Deferral<T>;
+  readonly deferral: Deferral<T>;
   readonly #rounds: RedundantRounds;
   readonly #proposals: Proposals;
   readonly #applier: Applier<T>;
@@ -88,7 +88,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#log = openLog(protocol, seat, this.#state);
     this.#time = new TickSchedule(seat, this.#log, this.#state);
     this.#proposals = new Proposals(settings.limits, metrics, this.#arena, this.#time.expiryPacer);
-    this.#deferral = new Deferral(this.#log, this.#codec, () => this.#isAwaited);
+    this.deferral = new Deferral(this.#log, this.#codec, () => this.#isAwaited);
     this.#heartbeats = new PeerHeartbeats(this.#codec);
     this.#rounds = new RedundantRounds(settings.timings, {
       isSteady: () => this.#isSteady,
@@ -194,7 +194,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#onProposalOutcomes(effects);
     for (const event of effects.events) this.#onEvent(event);
     this.#onReadOutcomes(effects);
-    const canApplyLater = !this.#isApplying && this.#deferral.canApplyLater(inputs, this.#state.applied.index);
+    const canApplyLater = !this.#isApplying && this.deferral.canApplyLater(inputs, this.#state.applied.index);
     if (!canApplyLater) this.#apply(nowMs, share);
     const { leader } = this;
     this.#time.onStepEnd(leader !== 0 && leader !== this.#seat.self, nowMs);
@@ -203,7 +203,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
       this.#state.noteInstalled();
     }
     const taken = this.#takeEffects(effects, nowMs);
-    this.#deferral.onStepEnd();
+    this.deferral.onStepEnd();
     this.#rounds.onStep(inputs, taken, nowMs);
     return taken;
   }
@@ -234,10 +234,6 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#events.push({ type: 'applied' });
     const workBytes = this.#state.totalWorkBytes - totalWorkBytes;
     if (workBytes > 0) workBudget.charge(workBytes, workBytes * this.#applier.msPerByte);
-  }
-
-  urgencyOf(input: ReplicaInput): Urgency {
-    return this.#deferral.urgencyOf(input);
   }
 
   canSkip(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number, hasInputs: boolean): boolean {
