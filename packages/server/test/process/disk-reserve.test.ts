@@ -30,7 +30,7 @@ async function deleteTwoFifths(client: Client): Promise<void> {
 }
 
 function writesResume(client: Client): Promise<unknown> {
-  return until('writes to resume', WAIT_MS_MAX, () => client.put('resumed', VALUE).catch(() => false));
+  return until('writes to resume', WAIT_MS_MAX, () => client.put('resumed', VALUE));
 }
 
 async function backupBytes(client: Client): Promise<number> {
