@@ -1,6 +1,7 @@
 /**
  * A watcher receives the decided changes of its keys: in order, without a gap or a duplicate, and up to the last one. A state, at the
- * start or after a reset, is the result of a prefix of those changes, and the events after it continue from there.
+ * start or after a reset, is the result of a prefix of those changes, and the events after it continue from there. It may lack a key that
+ * was overdue by then, whose removal is still to come.
  *
  * The checker does not read cursors. It keeps the positions in the list of changes at which the watcher can be, and each step must leave
  * at least one. A watch that is resumed from a cursor continues the same history, so a wrong cursor shows as a gap or a duplicate.
@@ -17,6 +18,8 @@ export interface KeyChange {
 
 export interface DecidedChange extends KeyChange {
   readonly at: LogMoment;
+  /** If it removes an overdue key: the revision from which reads have not shown that key. */
+  readonly absentFrom?: number | undefined;
 }
 
 /** The keys that exist, each as the put that wrote it. */
@@ -55,14 +58,21 @@ export function watchComplaints({ name, readyMs, steps }: WatchHistory, changes:
 }
 
 /** The lengths of the prefixes of `changes` that result in the state, ascending. */
-function positionsOfState({ puts }: WatchedState, changes: readonly KeyChange[]): number[] {
+function positionsOfState({ puts }: WatchedState, changes: readonly DecidedChange[]): number[] {
   if (new Set(puts.map(({ key }) => key)).size < puts.length) return [];
   const state = new Map<string, KeyChange>();
   const positions: number[] = [];
+  const overdue = changes.filter(({ absentFrom }) => absentFrom !== undefined);
   for (let position = 0; position <= changes.length; position += 1) {
     const next = changes[position];
     const splitsRevision = next !== undefined && next.revision === changes[position - 1]?.revision;
-    if (!splitsRevision && state.size === puts.length && puts.every((put) => isSameChange(put, state.get(put.key))))
+    const nextRevision = next?.revision ?? Infinity;
+    const hidden = overdue.filter(
+      ({ key, revision, absentFrom = Infinity }) =>
+        absentFrom < nextRevision && nextRevision <= revision && state.has(key) && !puts.some((put) => put.key === key),
+    );
+    const isComplete = state.size === puts.length + hidden.length;
+    if (!splitsRevision && isComplete && puts.every((put) => isSameChange(put, state.get(put.key))))
       positions.push(position);
     if (next?.type === 'put') state.set(next.key, next);
     else if (next !== undefined) state.delete(next.key);

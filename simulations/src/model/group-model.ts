@@ -73,6 +73,8 @@ export class GroupModel {
   readonly #staleTimers = new Map<string, Timer>();
   readonly #leaseTimers = new Map<LeaseId, Timer>();
   readonly #leaseOfKey = new Map<string, LeaseId>();
+  /** The revision from which each overdue key counts as absent. */
+  readonly #absentFrom = new Map<string, Version>();
   #expiriesLeft = 0;
   /** From the first entry of cluster version 4 on, what is overdue counts as absent. */
   #hidesOverdue = false;
@@ -114,7 +116,10 @@ export class GroupModel {
       this.#expiriesLeft -= 1;
       if (!this.#staleTimers.delete(key)) this.#expireIfDue(key);
     }
-    if (this.#hidesOverdue && this.#expiriesLeft <= 0 && this.#revision === before) this.nextRevision();
+    if (!this.#hidesOverdue || this.#expiriesLeft > 0) return;
+    if (this.#revision === before) this.nextRevision();
+    for (const key of this.values.keys())
+      if (!this.#absentFrom.has(key) && this.isGone(key)) this.#absentFrom.set(key, this.#revision);
   }
 
   /** Whether the key or lease counts as absent, although it is not removed yet. */
@@ -230,7 +235,9 @@ export class GroupModel {
     const { wallMs, decidedMs, prefixes } = this.#intentOrigin ?? this.retention.origin;
     const isChosen = prefixes.some((prefix) => key.startsWith(prefix));
     const previous = isChosen && (type === 'put' || !this.#leaseOfKey.has(key)) ? this.values.get(key) : undefined;
-    this.#changes.push({ type, key, value, revision, at: this.#at, wallMs, decidedMs, previous });
+    const absentFrom = this.#absentFrom.get(key);
+    this.#absentFrom.delete(key);
+    this.#changes.push({ type, key, value, revision, at: this.#at, wallMs, decidedMs, previous, absentFrom });
     if (this.#intentOrigin === undefined)
       this.retention.add(revision, key.length + (value?.length ?? 0) + (previous?.value.length ?? 0));
   }

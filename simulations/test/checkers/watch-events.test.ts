@@ -36,6 +36,16 @@ describe('the watch checker', () => {
     expect(check([a1, state(c5)])).toEqual([]);
   });
 
+  it('lets a state lack an overdue key, but only from the revision at which it became absent', () => {
+    const lacking = (absentFrom: number | undefined): string[] => {
+      const [b4, a6] = [change(4, 'put', 'b', '4'), { ...change(6, 'expired', 'a'), absentFrom }];
+      return watchComplaints({ name: 'w', readyMs: 0, steps: [state(b2), b4, a6] }, [a2, b2, b4, a6]);
+    };
+    expect(lacking(3)).toEqual([]);
+    expect(lacking(4)).toHaveLength(1);
+    expect(lacking(undefined)).toHaveLength(1);
+  });
+
   it('accepts a state that existed twice at either position', () => {
     expect(check([state(), ...changes])).toEqual([]);
     expect(check([state(), c5])).toEqual([]);
