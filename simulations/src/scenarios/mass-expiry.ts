@@ -8,6 +8,7 @@ import { ExpiryLoad } from '../workload/coordination/expiry-load.ts';
 
 const RECOVERY_MS_MAX = 5000;
 const SETTLE_MS = 2000;
+const SLICE_MS = 50;
 
 export const massExpiry: Scenario = {
   name: 'mass-expiry',
@@ -29,12 +30,11 @@ export const massExpiry: Scenario = {
 
     const calm: CalmPeriod[] = [];
     for (const endMs = world.nowMs + run.durationMs; world.nowMs < endMs;) {
-      const fromMs = world.nowMs;
-      world.runFor(random.int(1000, 2000));
-      // A slow disk delays the ticks, but the groups keep their leaders.
+      calm.push({ fromMs: world.nowMs, toMs: world.nowMs });
+      runCalmly(run, random.int(1000, 2000), calm);
+      // A slow disk delays the ticks, and is no excuse for a late expiry.
       if (random.chance(0.7)) for (const process of world.processes) nemesis.slowDisk(process, random.int(20, 100));
-      world.runFor(random.int(1000, 2000));
-      calm.push({ fromMs, toMs: world.nowMs });
+      runCalmly(run, random.int(1000, 2000), calm);
       strike(run);
       world.runFor(random.int(300, 1000));
       nemesis.heal();
@@ -62,6 +62,18 @@ export const massExpiry: Scenario = {
     run.finish({ okShareMin: 0.2 });
   },
 };
+
+/** Extends the last calm period. A change of leader ends it, because even a transfer can lose log time. */
+function runCalmly({ world }: Run, durationMs: number, calm: CalmPeriod[]): void {
+  const terms = (): string =>
+    world.up.flatMap((process) => [1, 2].map((group) => world.node(process)?.group(group)?.term.number)).join();
+  for (const endMs = world.nowMs + durationMs; world.nowMs < endMs;) {
+    const before = terms();
+    world.runFor(Math.min(SLICE_MS, endMs - world.nowMs));
+    const fromMs = terms() === before ? (calm.pop() as CalmPeriod).fromMs : world.nowMs;
+    calm.push({ fromMs, toMs: world.nowMs });
+  }
+}
 
 function strike(run: Run): void {
   const { random, nemesis } = run;
