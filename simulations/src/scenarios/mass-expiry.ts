@@ -28,13 +28,15 @@ export const massExpiry: Scenario = {
     const applications = new Applications(world, options, (name) => run.count(name));
     for (let clients = 0; clients < 3; clients += 1) applications.start(load);
 
-    const calm: CalmPeriod[] = [];
+    const [calm, led]: [CalmPeriod[], CalmPeriod[]] = [[], []];
     for (const endMs = world.nowMs + run.durationMs; world.nowMs < endMs;) {
-      calm.push({ fromMs: world.nowMs, toMs: world.nowMs });
-      runCalmly(run, random.int(1000, 2000), calm);
+      const fromMs = world.nowMs;
+      led.push({ fromMs, toMs: fromMs });
+      runCalmly(run, random.int(1000, 2000), led);
       // A slow disk delays the ticks, and is no excuse for a late expiry.
       if (random.chance(0.7)) for (const process of world.processes) nemesis.slowDisk(process, random.int(20, 100));
-      runCalmly(run, random.int(1000, 2000), calm);
+      runCalmly(run, random.int(1000, 2000), led);
+      calm.push({ fromMs, toMs: world.nowMs });
       strike(run);
       world.runFor(random.int(300, 1000));
       nemesis.heal();
@@ -45,7 +47,8 @@ export const massExpiry: Scenario = {
     applications.isStopping = true;
     run.load.burst(16);
     run.load.stop();
-    for (const complaint of sightingComplaints(load.sightings, calm)) run.expect(false, complaint);
+    for (const complaint of sightingComplaints(load.sightingsOf('ttl'), calm)) run.expect(false, complaint);
+    for (const complaint of sightingComplaints(load.sightingsOf('lease'), led)) run.expect(false, complaint);
     for (const { isPresent } of load.sightings) run.count(isPresent ? 'seen before expiry' : 'seen expired');
     const hasTimers = (): boolean =>
       world.up.some((process) =>
@@ -63,7 +66,7 @@ export const massExpiry: Scenario = {
   },
 };
 
-/** Extends the last calm period. A change of leader ends it, because even a transfer can lose log time. */
+/** Extends the last calm period. A change of leader ends it, because lease time stops until the new leader serves. */
 function runCalmly({ world }: Run, durationMs: number, calm: CalmPeriod[]): void {
   const terms = (): string =>
     world.up.flatMap((process) => [1, 2].map((group) => world.node(process)?.group(group)?.term.number)).join();

@@ -34,6 +34,13 @@ export class ExpiryLoad implements Program {
     for (let readers = 0; readers < 3; readers += 1) app.repeat((done) => this.#look(app, done));
   }
 
+  /** The sightings of leases and of what hangs on them, or those of keys with a TTL. */
+  sightingsOf(kind: 'lease' | 'ttl'): Sighting[] {
+    const subjects = this.#subjects.filter(({ lease }) => (lease === undefined ? 'ttl' : 'lease') === kind);
+    const countdowns = new Set(subjects.map(({ countdown }) => countdown));
+    return this.sightings.filter(({ countdown }) => countdowns.has(countdown));
+  }
+
   /** Either keys with a TTL, or a lock with keys on its lease. */
   #create(app: Application, done: () => void): void {
     const { random, world } = app.host;
