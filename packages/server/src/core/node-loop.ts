@@ -1,10 +1,11 @@
 /**
- * The node's loop: stage 7 of the data path. At the end of a turn of the event loop it collects the effects of every group
+ * The node's loop. At the end of a turn of the event loop it collects the effects of every group
  * that has something to do into one storage commit and one frame per peer, and one reply frame per client connection.
  *
  * State: the batch that is being written and the one that forms meanwhile; outgoing messages by peer. Invariant: a message
  * that depends on a write leaves after the commit that holds the write, and so after every earlier one. Heartbeats go first: they
- * wait neither for the end of the turn nor behind queued frames, and a long turn leaves its remaining groups to the next one.
+ * wait neither for the end of the turn nor behind queued frames, and a long turn leaves its remaining groups to the next one. A frame
+ * that has only decisions may wait for the commit in flight.
  */
 import type { Clock, Counter, GroupId, Histogram, NodeId, PeerTransport } from '@kvorum/common';
 import { Arena, FRAME_BYTES_MAX, Writer } from '@kvorum/common';

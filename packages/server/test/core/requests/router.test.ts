@@ -243,7 +243,7 @@ describe('without passing on', () => {
     expect(rig.replies).toEqual([]);
   });
 
-  it('admission is told the type of a command that the coordinator takes, from whoever it comes', () => {
+  it('passes the type of a two-phase command to admission, for client, internal and forwarded requests', () => {
     const rig = new Rig().follow(1);
     const groups = whole.groups.map((group) => ({ ...group, protocol: 'complete' }));
     rig.layout = { ...whole, groups, clusterVersion: 3 };
