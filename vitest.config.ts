@@ -19,6 +19,15 @@ const REPLACES_MODULES = [
   'packages/server/test/acceptance/peer-transport.test.ts',
   'packages/cli/test/process-tree.test.ts',
 ];
+/**
+ * These run one at a time. `kvorum local` gives each server a session of its own, and Linux shares the processors out by session, so
+ * its servers would starve all other tests. The Redis histories saturate the processors themselves, and their calls have deadlines.
+ */
+const EXCLUSIVE_TESTS = [
+  ...ofPackage('kvorum', ['released-data']),
+  ...ofPackage('local', ['process/control', 'process/local-cluster']),
+  ...ofPackage('redis', ['process/histories']),
+];
 /** Many simulated runs each. They are a project of their own so that `npm test -w simulations` stays short. */
 const SAMPLED_TESTS = ofSimulations([
   'chaos',
@@ -121,7 +130,7 @@ const leftOut = sampleSize() === 'quick' ? SLOW_TESTS : [];
 /** Seconds that one file may take on 2 idle cores. */
 function fileBudget(project: string): number {
   const factor = { quick: 1, change: 3, all: Infinity }[sampleSize()];
-  return factor * (project === 'processes' ? 30 : 15);
+  return factor * (['processes', 'exclusive'].includes(project) ? 30 : 15);
 }
 
 /**
@@ -144,7 +153,9 @@ export default defineConfig({
     pool: 'forks',
     isolate: false,
     // For a machine that is busy with other work: what takes long there is no failure.
-    testTimeout: 120_000,
+    testTimeout: 300_000,
+    hookTimeout: 300_000,
+    expect: { poll: { timeout: 60_000 } },
     // Each of those has servers of its own.
     maxConcurrency: 2,
     reporters: ['default', new SampleReporter(leftOut.length), new DurationReporter(fileBudget)],
@@ -155,7 +166,7 @@ export default defineConfig({
           name: 'core',
           ...nativeSource,
           include: ['packages/*/test/**/*.test.ts', 'simulations/test/**/*.test.ts'],
-          exclude: [PROCESS_TESTS, ...REPLACES_MODULES, ...SAMPLED_TESTS, ...leftOut],
+          exclude: [PROCESS_TESTS, ...REPLACES_MODULES, ...SAMPLED_TESTS, ...EXCLUSIVE_TESTS, ...leftOut],
           maxWorkers: 2,
           sequence: { groupOrder: 0 },
         },
@@ -186,10 +197,20 @@ export default defineConfig({
         test: {
           name: 'processes',
           include: [PROCESS_TESTS],
-          exclude: leftOut,
+          exclude: [...EXCLUSIVE_TESTS, ...leftOut],
           // They wait more than they compute.
           maxWorkers: 3,
           sequence: { groupOrder: 1 },
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'exclusive',
+          include: EXCLUSIVE_TESTS,
+          exclude: leftOut,
+          maxWorkers: 1,
+          sequence: { groupOrder: 2 },
         },
       },
     ],

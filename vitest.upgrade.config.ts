@@ -6,7 +6,7 @@ export default defineConfig({
     include: ['packages/*/test/upgrade/*.upgrade.ts'],
     // The files share one build of that release.
     fileParallelism: false,
-    testTimeout: 180_000,
+    testTimeout: 400_000,
     hookTimeout: 900_000,
   },
 });

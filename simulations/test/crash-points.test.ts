@@ -48,7 +48,7 @@ describe('a crash at any point', () => {
 
   it.each(runs)(
     'loses nothing that was acknowledged, and the node comes back; the commit under way is %s',
-    { timeout: 120_000, meta },
+    { meta },
     (_, portion, keeps) => {
       const failed: string[] = [];
       for (const { number, process, kind } of portion) {

@@ -25,7 +25,7 @@ test('holds until Ctrl-C, while others wait or give up', async () => {
   await second.streams.seeError('holding');
   expect(released.status).toBe(130);
   expect(Number((await second.stop()).out)).toBeGreaterThan(Number(released.out));
-  await vi.waitFor(async () => expect(await stateOf('a')).toMatchObject(FREE), 10_000);
+  await vi.waitFor(async () => expect(await stateOf('a')).toMatchObject(FREE), 60_000);
 });
 
 test('an outage is told apart from a held lock', async () => {

@@ -465,7 +465,7 @@ test('a client of a cluster that another one has taken the place of does not wri
   );
   expect(server.requests.slice(length).map(({ body }) => body.type)).not.toContain('group');
   server.clusterId = 'c0ffee';
-  await vi.waitFor(async () => expect((await client.get('a'))?.text).toBe('1'), 10_000);
+  await vi.waitFor(async () => expect((await client.get('a'))?.text).toBe('1'), 60_000);
 });
 
 describe('a session', () => {

@@ -1,7 +1,7 @@
 /**
  * Waits for a condition; fails with what it saw last when the deadline passes.
  */
-const DEADLINE_MS = 10_000;
+const DEADLINE_MS = 60_000;
 
 export async function until(condition: () => boolean, describe: () => string = () => ''): Promise<void> {
   const deadline = performance.now() + DEADLINE_MS;

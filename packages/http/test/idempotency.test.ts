@@ -119,11 +119,11 @@ it('gives one claim to requests that wait with one key, and does not remember a 
   expect((await send(one, 'claim', ['POST', '/v1/locks/lock'])).status).toBe(409);
   const request: Request = ['POST', '/v1/locks/lock?wait=1m&ttl=1h'];
   const waiters = Promise.all([send(one, 'claim', request), send(other, 'claim', request)]);
-  await expect.poll(() => waiting('lock'), { timeout: 10_000 }).toBe(2);
+  await expect.poll(() => waiting('lock')).toBe(2);
   await held.release();
   const [first, second] = await waiters;
   expect([first.status, second.json]).toEqual([200, first.json]);
-  await expect.poll(() => waiting('lock'), { timeout: 10_000 }).toBe(0);
+  await expect.poll(() => waiting('lock')).toBe(0);
   const { token, lease } = first.json as { token: number; lease: string };
   expect((await cluster.client.mutex('lock').state()).holders).toMatchObject([{ token }]);
   await cluster.client.leases.revoke(lease);
@@ -134,7 +134,7 @@ it('gives one claim to requests that wait with one key, and does not remember a 
 it('withdraws the claim of a request whose wait has ended', async () => {
   const held = await cluster.client.mutex('busy').acquire();
   expect((await send(one, 'late', ['POST', '/v1/locks/busy?wait=700ms&ttl=1h'])).status).toBe(409);
-  await expect.poll(() => waiting('busy'), { timeout: 10_000 }).toBe(0);
+  await expect.poll(() => waiting('busy')).toBe(0);
   await held.release();
 });
 
@@ -146,7 +146,7 @@ it('reports an unknown outcome if the wait ends while the claim is in flight', a
   const late = await send(one, 'in-flight', request).finally(() => cluster.heal());
   expect(late).toMatchObject({ status: 504, json: { code: 'timeout', outcome: 'unknown' } });
   const holders = async () => (await cluster.client.mutex('in-flight').state()).holders;
-  await expect.poll(holders, { timeout: 10_000 }).toHaveLength(1);
+  await expect.poll(holders).toHaveLength(1);
   expect((await send(other, 'in-flight', request)).json).toMatchObject({ token: (await holders())[0]?.token });
 });
 

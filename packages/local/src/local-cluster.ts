@@ -24,7 +24,8 @@ export const HOST = '127.0.0.1';
 /** Where clients look first; other ports are used where these are taken. */
 export const FIRST_PORT = 45678;
 export const PORT_MAX = 65535;
-const START_TIMEOUT_MS = 20_000;
+/** For each step of the start. A step takes a second on an idle machine, and ten times as long on a busy one. */
+const STEP_TIMEOUT_MS = 60_000;
 const MIGRATION_CALL_TIMEOUT_MS = 60_000;
 const LOOK_MS = 25;
 const RESTART_PAUSE_MS = 250;
@@ -120,17 +121,16 @@ export class LocalCluster {
 
   /** Resolves once every member sees leaders for all its groups. Rejects with what a server said when it ended instead. */
   async ready(): Promise<void> {
-    const deadline = performance.now() + START_TIMEOUT_MS;
     for (const [index, server] of this.#servers.entries()) {
       if (index >= 2) {
-        await this.#until(deadline, () => this.#hasCheckedIn(index));
+        await this.#until(() => this.#hasCheckedIn(index));
         server.start();
       }
     }
     for (const [index, server] of this.#servers.entries()) {
       // The previous run may have ended before an added server became a member.
       const isOutside = (): Promise<boolean> => (index < NODES ? server.isRemoved() : server.isSpare());
-      await this.#until(deadline, async () => (await server.isHealthy()) || isOutside());
+      await this.#until(async () => (await server.isHealthy()) || isOutside());
     }
     for (const server of this.#servers) {
       server.onExit = () => this.#onDied(server);
@@ -195,15 +195,14 @@ export class LocalCluster {
     return status !== undefined && (status.state !== 'forming' || (status.present ?? 0) >= count);
   }
 
-  async #until(deadline: number, done: () => Promise<boolean>): Promise<void> {
+  async #until(done: () => Promise<boolean>): Promise<void> {
+    const deadline = performance.now() + STEP_TIMEOUT_MS;
     while (!(await done())) {
       const ended = this.#servers.find((server) => server.ended);
       if (ended !== undefined) throw new Error(explainEnd(ended));
       if (performance.now() > deadline) {
         const logs = this.#servers.map(({ logFile, lastWords }) => `\n  ${logFile}: ${lastWords || 'no output'}`);
-        throw new Error(
-          `the servers are not ready after ${START_TIMEOUT_MS / 1000} s; their logs say:${logs.join('')}`,
-        );
+        throw new Error(`the servers are not ready after ${STEP_TIMEOUT_MS / 1000} s; their logs say:${logs.join('')}`);
       }
       await delay(LOOK_MS);
     }

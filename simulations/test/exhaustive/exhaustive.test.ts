@@ -38,7 +38,7 @@ async function searched(...flags: string[]): Promise<Result[]> {
     .map((line) => JSON.parse(line) as Result);
 }
 
-describe('the exhaustive search', { timeout: 120_000 }, () => {
+describe('the exhaustive search', () => {
   it.each([['sequence-paxos', '--elections', '1', '--crashes', '1'], ['raft', '--entries', '0'], ['multi-paxos']])(
     'finds nothing within small bounds of %s, and leaves nothing out',
     async (...flags) => {

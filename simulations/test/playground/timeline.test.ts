@@ -11,27 +11,23 @@ import { randomRun } from './random-run.ts';
 const { chosen: seeds, meta } = sampleOf('seeds', seedsUpTo(96), { quick: 24, change: 6 });
 const lessonPlan = (id: string) => lessons.find((lesson) => lesson.id === id).run.plan;
 
-it.each(seeds)(
-  'plan %i gives the same frame by any route, and passes all checkers',
-  { meta, timeout: 60_000 },
-  (seed) => {
-    const { plan, atMs } = randomRun(seed);
-    const { frame, verdicts } = replay(plan, atMs);
-    expect(verdicts.flatMap(({ complaints }) => complaints)).toEqual([]);
+it.each(seeds)('plan %i gives the same frame by any route, and passes all checkers', { meta }, (seed) => {
+  const { plan, atMs } = randomRun(seed);
+  const { frame, verdicts } = replay(plan, atMs);
+  expect(verdicts.flatMap(({ complaints }) => complaints)).toEqual([]);
 
-    const wandering = new Timeline(plan);
-    for (const each of [0, 1234, atMs + 3000, 500]) wandering.frameAt(each, 'z');
-    const seen = wandering.frameAt(atMs, 'x');
-    expect({ ...seen, nextMs: 0, electionMs: 0 }).toEqual({ ...frame, nextMs: 0, electionMs: 0 });
+  const wandering = new Timeline(plan);
+  for (const each of [0, 1234, atMs + 3000, 500]) wandering.frameAt(each, 'z');
+  const seen = wandering.frameAt(atMs, 'x');
+  expect({ ...seen, nextMs: 0, electionMs: 0 }).toEqual({ ...frame, nextMs: 0, electionMs: 0 });
 
-    const plain = new Timeline(plan);
-    plain.player.runTo(atMs);
-    expect(frame.traceHash).toBe(plain.run.world.trace.hash);
-    if (frame.verdict.type === 'violation') expect(checkHistory(plain.recording.calls).verdict).toBe('violation');
-  },
-);
+  const plain = new Timeline(plan);
+  plain.player.runTo(atMs);
+  expect(frame.traceHash).toBe(plain.run.world.trace.hash);
+  if (frame.verdict.type === 'violation') expect(checkHistory(plain.recording.calls).verdict).toBe('violation');
+});
 
-it.each(lessons.map(({ id }) => id))('lesson %s passes all checkers', { timeout: 60_000 }, (id) => {
+it.each(lessons.map(({ id }) => id))('lesson %s passes all checkers', (id) => {
   const { run } = lessons.find((lesson) => lesson.id === id);
   for (const plan of plansOf(run))
     expect(replay(plan, run.atMs).verdicts.flatMap(({ complaints }) => complaints)).toEqual([]);

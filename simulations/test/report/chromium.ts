@@ -26,7 +26,7 @@ export async function blockStorage(page: Page): Promise<void> {
 }
 
 /** A time by which a page must have done what a test waits for; a bound on hanging, not a measurement. */
-const DEADLINE_MS = 20_000;
+const DEADLINE_MS = 60_000;
 
 export interface Figures {
   readonly messages: number;

@@ -18,7 +18,7 @@ describePage('a large report', () => {
   }, 60_000);
   afterAll(() => browser?.close());
 
-  it('opens, zooms and scrubs', { timeout: 120_000 }, async () => {
+  it('opens, zooms and scrubs', async () => {
     const html = writeReport(largeRecording(MESSAGES));
     expect(html.length).toBeLessThan(BYTES_MAX);
     const page = await open(browser, html, 1920);

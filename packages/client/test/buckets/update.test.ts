@@ -14,7 +14,11 @@ function pending() {
   let finish = (): void => undefined;
   const finished = new Promise<void>((resolve) => (finish = resolve));
   const change = vi.fn((count?: number) => finished.then(() => increment(count)));
-  return { change, finish, started: () => vi.waitFor(() => expect(change).toHaveBeenCalled(), { interval: 1 }) };
+  return {
+    change,
+    finish,
+    started: () => vi.waitFor(() => expect(change).toHaveBeenCalled(), { interval: 1, timeout: 60_000 }),
+  };
 }
 
 it('runs each update of a key once, in call order, through any bucket', async () => {

@@ -30,7 +30,7 @@ describePage('the dashboard', () => {
       `[...document.querySelectorAll(${JSON.stringify(selector)})].map((each) => each.textContent.trim())`,
     )) as string[];
   const shows = (selector: string, text: string | RegExp): Promise<void> =>
-    expect.poll(async () => (await texts(selector)).join('|'), { timeout: 20_000, interval: 20 }).toMatch(text);
+    expect.poll(async () => (await texts(selector)).join('|'), { interval: 20 }).toMatch(text);
   const press = (label: string): Promise<void> => activate(`xpath/.//button[contains(., ${JSON.stringify(label)})]`);
   const createToken = async (request: TokenRequest): Promise<string> => (await client.tokens.create(request)).token;
   const showAllKeys = async (): Promise<unknown> => (await page.waitForSelector('.keys select'))?.select('');
@@ -43,7 +43,7 @@ describePage('the dashboard', () => {
         control.focus();
         return control === control.ownerDocument.activeElement && control.ariaDisabled !== 'true';
       });
-    await expect.poll(takesFocus, { timeout: 20_000, interval: 20, message: selector }).toBe(true);
+    await expect.poll(takesFocus, { interval: 20, message: selector }).toBe(true);
   }
 
   async function activate(selector: string): Promise<void> {
@@ -119,7 +119,7 @@ describePage('the dashboard', () => {
     await blocked.goto(`${origin}/ui/`);
     await blocked.waitForSelector('input[type=password]');
     await blocked.type('input[type=password]', `${cluster.security.adminToken}\n`);
-    await expect.poll(() => blocked.$$('.nodes tbody tr'), { timeout: 20_000 }).toHaveLength(3);
+    await expect.poll(() => blocked.$$('.nodes tbody tr')).toHaveLength(3);
   });
 
   it('shows a monitor the cluster, and no keys', async () => {
@@ -238,7 +238,7 @@ describePage('the dashboard', () => {
       const { version } = await client.put('h/gone', 'first');
       for (let i = 0; i < 10; i += 1) await client.put('h/gone', `${i}`);
       await client.put('h/gone', 'last', { ttlMs: 1000 });
-      await expect.poll(() => client.get('h/gone'), { timeout: 20_000 }).toBeUndefined();
+      await expect.poll(() => client.get('h/gone')).toBeUndefined();
       await openHistory('h/gone');
       await shows(NEWEST, 'expired');
       expect(await texts('.changes li')).toHaveLength(10);
@@ -355,7 +355,7 @@ describePage('the dashboard', () => {
       await client.put('t/brief', 'v');
       await edit('brief', 'The key does not expire.');
       await client.touch('t/brief', 100);
-      await expect.poll(() => client.get('t/brief'), { timeout: 20_000 }).toBeUndefined();
+      await expect.poll(() => client.get('t/brief')).toBeUndefined();
       await press('Save');
       await shows('dialog [role=alert]', 'the key has expired or was deleted. Nothing was written');
       expect(await client.get('t/brief')).toBeUndefined();

@@ -79,7 +79,7 @@ test.runIf(isPosix)('a server that dies is named and started again, and given up
   expect(news[0]).toMatch(
     new RegExp(`^n2 at ${server.address} was killed by SIGKILL; last output: .+; restarting it$`),
   );
-  await expect.poll(() => server.isHealthy(), { timeout: 10_000 }).toBe(true);
+  await expect.poll(() => server.isHealthy()).toBe(true);
   for (let times = 2; times <= 6; times += 1) {
     await kill(server);
     await until(() => news.length === times);

@@ -184,5 +184,5 @@ async function idleUntilBelow(bytes: number): Promise<void> {
     vi.advanceTimersByTime(RECLAIM_INTERVAL_MS);
     expect(readdirSync(files).reduce((sum, name) => sum + sizeOf(name), 0)).toBeLessThan(bytes);
   };
-  await vi.waitFor(check, { timeout: 20_000 });
+  await vi.waitFor(check, 60_000);
 }

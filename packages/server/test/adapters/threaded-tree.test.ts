@@ -129,7 +129,7 @@ describe('a reader', () => {
     const [pinned, { size }] = [tree.pin(), statSync(file)];
     await write(tree, KEYS.slice(1000), undefined);
     const compaction = tree.compact();
-    await vi.waitFor(() => expect(statSync(file).size).toBeGreaterThan(size));
+    await vi.waitFor(() => expect(statSync(file).size).toBeGreaterThan(size), 60_000);
     // Time enough for the next step of the compaction.
     for (const key of KEYS.slice(0, 20)) await write(tree, [key], 1);
     expect(tree.isCompacting).toBe(true);
@@ -152,7 +152,7 @@ it('begins value files when the calling thread allows them, and shortens none un
   const pinned = tree.pin();
   await write(tree, KEYS.slice(0, 1000), undefined);
   const compaction = tree.compact();
-  await vi.waitFor(() => expect(valueFiles()).toHaveLength(2));
+  await vi.waitFor(() => expect(valueFiles()).toHaveLength(2), 60_000);
   // Time enough for the next step of the collection.
   for (let count = 0; count < 20; count += 1) await write(tree, [0], undefined);
   expect(fillsIn(pinned)).toEqual(KEYS.map(() => 2));
@@ -169,7 +169,7 @@ it('learns that a compaction has ended, without any call', async () => {
   const { tree, tables } = await setUp();
   for (let table = 0; table < 14; table += 1) await write(tree, numbers(300 * table, 300 * (table + 1)), 1);
   expect(tree.isCompacting).toBe(true);
-  await vi.waitFor(() => expect(tree.isCompacting).toBe(false), { timeout: 20_000 });
+  await vi.waitFor(() => expect(tree.isCompacting).toBe(false), 60_000);
   expect(tables()).toHaveLength(1);
 });
 

@@ -11,7 +11,7 @@ const ca = await sharedAuthority();
 const otherCa = await sharedAuthority();
 const [host, stranger, addressOnly] = await Promise.all([ca.host(), otherCa.host(), ca.host({ names: [HOST] })]);
 const transitional = { isTransitional: true };
-const eventually = <T>(read: () => T) => expect.poll(read, { timeout: 20_000, interval: 5 });
+const eventually = <T>(read: () => T) => expect.poll(read, { interval: 5 });
 
 /** "TLS", "plaintext", or why the connection failed. */
 function join(from: End, address: Address): Promise<string> {
