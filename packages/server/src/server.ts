@@ -97,14 +97,15 @@ const shutdown = new Shutdown(logger, writer, settings.timings);
 useNativeCrc32(crc32);
 
 /** After a change of flags V8 rejects the code cache of Node.js itself, and a thread takes three times as long to start. */
-function tuneGarbageCollector(): void {
-  // V8 would go through all objects several times a second: what the log and the state hold outside of its heap comes and goes fast, and is large
-  // beside the little that is in it.
+function tuneV8(): void {
+  // Buffers outside the small heap come and go fast, and would cause several full collections a second.
   setFlagsFromString('--heap-growing-percent=200');
-  // After a quiet while the room for new objects is small, and would stay so under load, since hardly any of them live on: for so few, waking other
-  // threads also takes longer than collecting.
+  // The young generation shrinks while idle. Few objects survive, so it would stay small under load, and helper threads would not pay.
   setFlagsFromString('--semi-space-growth-factor=16');
   setFlagsFromString('--no-parallel-scavenge');
+  // Node.js 20 has no mid-tier compiler, and a request passes hundreds of short functions, which would stay slow for 10,000 requests.
+  // With a still smaller budget, bursts of compilation delay requests. Later versions have that compiler, and reject the flag.
+  if (process.versions.node.startsWith('20.')) setFlagsFromString('--interrupt-budget=24000');
 }
 
 /** Ends the process once the reason is written; the node does nothing more from here on. */
@@ -147,7 +148,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     ...settings,
   });
   // The storage thread is running by now.
-  tuneGarbageCollector();
+  tuneV8();
   const onGone = (error: Error): void => {
     running.storageFailure = error.message;
     fail(describeFailure(error, flags));
