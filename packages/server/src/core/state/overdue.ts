@@ -47,7 +47,7 @@ export class OverdueTable implements Table {
 
   mayExistAt(time: LogTime | undefined): boolean {
     if (time === undefined || !this.isInForce) return false;
-    return this.#timers.mayBeDue(time.logMs) || this.#leases.dueInMs(time) <= 0;
+    return this.#timers.dueInMs(time) <= 0 || this.#leases.dueInMs(time) <= 0;
   }
 
   /** Called before anything else of an entry. */

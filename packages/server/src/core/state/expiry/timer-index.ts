@@ -39,7 +39,6 @@ export class TimerIndex implements Table {
   readonly #summary: SingleRecord<TimerSummary>;
   readonly #deadlines: SideRecords<number>;
   readonly #timers: SideRecords<true>;
-  readonly #storage: GroupStorage['storage'];
   readonly #fire: Fire;
   #queue = new DeadlineQueue<string>();
   #horizon: Timer;
@@ -48,7 +47,6 @@ export class TimerIndex implements Table {
     this.#summary = new SingleRecord(place, summaryRecords, noTimers);
     this.#deadlines = new SideRecords(place, deadlineRecords);
     this.#timers = new SideRecords(place, timerRecords);
-    this.#storage = place.storage;
     this.#fire = fire;
     this.#horizon = { id: '', atMs: this.#summary.value.floorMs };
   }
@@ -102,11 +100,6 @@ export class TimerIndex implements Table {
     context.isExpiryCut = true;
   }
 
-  /** False only if no timer is due. It reads nothing. */
-  mayBeDue(logMs: number): boolean {
-    return (this.#queue.first?.atMs ?? Infinity) <= logMs || this.#horizon.atMs <= logMs;
-  }
-
   /** The timers that `expire` may fire in this entry. Reads them into the queue, so that `expire` reads no more of the index. */
   peekDue({ logMs, expiredKeysMax }: ApplyContext): readonly Timer[] {
     for (; ; this.#readOn()) {
@@ -138,9 +131,8 @@ export class TimerIndex implements Table {
     return undefined;
   }
 
-  /** Reads one part at most, and none from a slow disk. So the answer may be too early, until an entry has read on. */
+  /** Reads nothing, so the answer may be too early until an entry has moved the horizon. */
   dueInMs({ logMs }: LogTime): number {
-    if (!this.#isFirstKnown && this.#storage.isSlow !== true) this.#readOn();
     return Math.min(this.#queue.first?.atMs ?? Infinity, this.#horizon.atMs) - logMs;
   }
 

@@ -64,12 +64,12 @@ export class ResultTable implements Table {
     this.#deadlines.create(numberToName(end), { name, atMs });
     this.#unflushedResultBytes += stored.result.length;
     this.#queue.set({ first, end: end + 1 });
+    if (first === end) this.#firstDeadline = { name, atMs };
   }
 
-  /** A slow disk is not read here. The answer is then too early, until the next entry's probe has read the deadline. */
+  /** Reads nothing, so the answer is too early until an entry has read the first deadline. */
   dueInMs({ leaseMs }: LogTime): number {
-    if (this.size > 0 && this.#firstDeadline === undefined && this.#storage.isSlow === true) return 0;
-    return (this.#first()?.atMs ?? Infinity) - leaseMs;
+    return this.size === 0 ? Infinity : (this.#firstDeadline?.atMs ?? leaseMs) - leaseMs;
   }
 
   /** Reads what the expiry of an entry reads. The deadlines share few blocks, so the first one is a sample of all. */

@@ -2,14 +2,14 @@
 import type { Command, CommandOutcome, WrappedCommand } from '@kvorum/common';
 import { IDEMPOTENCY_RETENTION_MS, withIdempotency } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { Batch } from '../../../../src/core/index.ts';
 import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
 import { seal } from '../../../../src/core/storage/sealed-record.ts';
 import { CorruptRecord } from '../../../../src/core/storage/storage-ports.ts';
 import { add, casVersion, put } from '../../values.ts';
 import { Nemesis } from './nemesis.ts';
-import { atomic, execute, fence, grant, GROUP, leaseId, lock, names, revoke, Rig, step } from './rig.ts';
+import { atomic, execute, fence, grant, GROUP, leaseId, lock, names, revoke, Rig, step, ttl } from './rig.ts';
 
 const conflict = { type: 'failed', code: 'idempotency-conflict' } as const;
 const digest = (number: number): Uint8Array => new Uint8Array(Uint32Array.of(number, 0, 0, 0).buffer);
@@ -57,6 +57,17 @@ it('keeps a result for ten minutes without outages, and then leaves no record', 
   rig.tick(1);
   expect([sideRecords(rig), rig.state.machine.dueInMs?.(rig.state.applied)]).toEqual([[], Infinity]);
   expect(rig.run(increment(1))).toMatchObject({ value: 2n });
+});
+
+it('tells the next deadline without reading the storage, too early until an entry is applied', () => {
+  const rig = new Rig();
+  rig.runAll([increment(1), atomic([step.put('k', 'v', ttl(5000))])]);
+  const { state } = rig.reopen();
+  const reads = [vi.spyOn(rig.storage, 'get'), vi.spyOn(rig.storage, 'snapshot')];
+  expect(state.machine.dueInMs?.(state.applied)).toBeLessThanOrEqual(0);
+  for (const read of reads) expect(read).not.toHaveBeenCalled();
+  rig.tick(1);
+  expect(state.machine.dueInMs?.(state.applied)).toBe(4999);
 });
 
 it('removes a bounded number of results per entry, and one more for each that it stores', () => {
