@@ -10,6 +10,7 @@ import type { BlockCache } from './block-cache.ts';
 import { mayHave } from './bloom-filter.ts';
 import type { PageCache } from './page-cache.ts';
 import { ReadAhead } from './read-ahead.ts';
+import { SharedFile } from './shared-file.ts';
 import type { Found, SortedTable } from './sorted-table.ts';
 import { allKeys, iteratorOf } from './sorted-table.ts';
 import type { IndexedBlock, TableSummary } from './table-format.ts';
@@ -31,20 +32,17 @@ export interface TableCaches {
   readonly pages: PageCache;
 }
 
-export class DiskTable implements SortedTable {
+export class DiskTable extends SharedFile implements SortedTable {
   readonly summary: TableSummary;
   readonly #path: string;
   readonly #view: StorageView;
   readonly #cache: BlockCache;
   readonly #index: TableIndex;
   #referencedBytes: number | undefined;
-  #users = 1;
-  #onClosed = (): void => undefined;
-  /** Resolves when the last user has released the table. */
-  readonly closed = new Promise<void>((resolve) => (this.#onClosed = resolve));
 
   /** `directory`: that of another reader of the same table, which has verified the index. */
   constructor(files: StorageFiles, summary: TableSummary, { blocks, pages }: TableCaches, directory?: IndexDirectory) {
+    super();
     const name = tableName(summary.number);
     this.summary = summary;
     this.#path = files.pathOf(name);
@@ -107,17 +105,9 @@ export class DiskTable implements SortedTable {
     for (let place = block; place < this.blocks; place += 1) yield* this.#readOn(file, place).inOrder(allKeys, false);
   }
 
-  /** Keeps the file open for a reader, also after a compaction has replaced it. */
-  retain(): void {
-    this.#users += 1;
-  }
-
-  release(): void {
-    this.#users -= 1;
-    if (this.#users > 0) return;
+  protected close(): void {
     this.#index.close();
     this.#view.close();
-    this.#onClosed();
   }
 
   find(key: Uint8Array, hash: number): Found {

@@ -153,7 +153,7 @@ export class ValueCollection {
       throw error;
     }
     for (const { number, bytes } of shortened) {
-      if (bytes > 0) await tree.awaitReaders(former.closed(number));
+      if (bytes > 0) await tree.awaitReaders(former.fileClosed(number));
       await (bytes > 0 ? trimFile(tree.files, valueFileName(number), bytes) : tree.files.remove(valueFileName(number)));
     }
   }

@@ -8,6 +8,7 @@ import { CorruptRecord } from '../../../core/index.ts';
 import type { StorageFiles, StorageView } from '../storage-files.ts';
 import { numberedName } from '../storage-files.ts';
 import type { BlockCache } from './block-cache.ts';
+import { SharedFile } from './shared-file.ts';
 import type { ValueReference } from './value-reference.ts';
 
 /** What the journal knows of a value file. */
@@ -41,13 +42,11 @@ export async function checkLengths(files: StorageFiles, summaries: readonly Valu
   }
 }
 
-class OpenFile {
+class OpenFile extends SharedFile {
   readonly #view: StorageView;
-  #users = 0;
-  #onClosed = (): void => undefined;
-  readonly closed = new Promise<void>((resolve) => (this.#onClosed = resolve));
 
   constructor(view: StorageView) {
+    super();
     this.#view = view;
   }
 
@@ -55,30 +54,20 @@ class OpenFile {
     this.#view.read(into, offset);
   }
 
-  retain(): void {
-    this.#users += 1;
-  }
-
-  release(): void {
-    this.#users -= 1;
-    if (this.#users > 0) return;
+  protected close(): void {
     this.#view.close();
-    this.#onClosed();
   }
 }
 
-export class ValueFiles {
+export class ValueFiles extends SharedFile {
   readonly #files: StorageFiles;
   readonly #cache: BlockCache;
   readonly #open = new Map<number, OpenFile>();
   #summaries: readonly ValueFileSummary[] = [];
-  #users = 1;
-  #onReleased = (): void => undefined;
-  /** Resolves when the last user has released the set. */
-  readonly released = new Promise<void>((resolve) => (this.#onReleased = resolve));
 
   /** An empty set. */
   constructor(files: StorageFiles, cache: BlockCache) {
+    super();
     this.#files = files;
     this.#cache = cache;
   }
@@ -91,7 +80,7 @@ export class ValueFiles {
     return this.#summaries.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** The set that follows this one. A file that became shorter is opened again, so that `closed` can tell its readers apart. Throws CorruptRecord. */
+  /** The set that follows this one. A file that became shorter is opened again, so that `fileClosed` can tell its readers apart. Throws CorruptRecord. */
   with(summaries: readonly ValueFileSummary[]): ValueFiles {
     const next = new ValueFiles(this.#files, this.#cache);
     next.#summaries = summaries;
@@ -99,9 +88,7 @@ export class ValueFiles {
       for (const { number, bytes } of summaries) {
         const isShortened = this.#summaries.some((each) => each.number === number && each.bytes > bytes);
         const shared = isShortened ? undefined : this.#open.get(number);
-        const file = shared ?? new OpenFile(this.#files.view(valueFileName(number)));
-        file.retain();
-        next.#open.set(number, file);
+        next.#open.set(number, shared?.retain() ?? new OpenFile(this.#files.view(valueFileName(number))));
       }
     } catch (error) {
       next.release();
@@ -111,20 +98,12 @@ export class ValueFiles {
   }
 
   /** Resolves when no set is left that has the file with this length or a former, smaller one. */
-  closed(number: number): Promise<void> {
+  fileClosed(number: number): Promise<void> {
     return this.#open.get(number)?.closed ?? Promise.resolve();
   }
 
-  /** Keeps the files open for a reader, also after they were removed. */
-  retain(): void {
-    this.#users += 1;
-  }
-
-  release(): void {
-    this.#users -= 1;
-    if (this.#users > 0) return;
+  protected close(): void {
     for (const file of this.#open.values()) file.release();
-    this.#onReleased();
   }
 
   /** Reads through the cache. Throws CorruptRecord, and may throw `COLD`. */

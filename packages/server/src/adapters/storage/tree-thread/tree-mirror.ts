@@ -35,19 +35,20 @@ export class TreeMirror {
   update({ recent, tables, values }: PublishedVersion): void {
     const before = [...this.#tables, ...this.#values];
     this.#recent = partsOf(recent, this.#recent, (bytes) => new Block(bytes));
-    this.#tables = partsOf(tables, this.#tables, ({ summary, directory }, id) => {
-      const table = new DiskTable(this.#files, summary, this.#caches, directory);
-      void table.closed.then(() => this.#onClosed(id));
-      return table;
-    });
-    this.#values = partsOf([values], this.#values, (summaries, id) => {
-      const next = this.version.values.with(summaries);
-      void next.released.then(() => this.#onClosed(id));
-      return next;
-    });
+    this.#tables = partsOf(tables, this.#tables, ({ summary, directory }, id) =>
+      this.#reported(id, new DiskTable(this.#files, summary, this.#caches, directory)),
+    );
+    this.#values = partsOf([values], this.#values, (summaries, id) =>
+      this.#reported(id, this.version.values.with(summaries)),
+    );
     const [recentBlocks, diskTables] = [[...this.#recent.values()], [...this.#tables.values()]];
     this.version = new TreeVersion(recentBlocks, diskTables, this.#values.get(values.id) as ValueFiles);
     for (const [id, part] of before) if (!this.#tables.has(id) && !this.#values.has(id)) part.release();
+  }
+
+  #reported<Part extends DiskTable | ValueFiles>(id: number, part: Part): Part {
+    void part.closed.then(() => this.#onClosed(id));
+    return part;
   }
 
   close(): void {

@@ -20,20 +20,15 @@ export class VersionPublisher {
       recent: recent.map((block) => this.#partOf(block, () => block.bytes)),
       tables: tables.map((table) =>
         this.#partOf(table, (id) => {
-          this.#retain(id, table);
+          this.#retained.set(id, table.retain());
           return { summary: table.summary, directory: table.directory };
         }),
       ),
       values: this.#partOf(values, (id) => {
-        this.#retain(id, values);
+        this.#retained.set(id, values.retain());
         return values.summaries;
       }),
     };
-  }
-
-  #retain(id: number, part: DiskTable | ValueFiles): void {
-    part.retain();
-    this.#retained.set(id, part);
   }
 
   release(id: number): void {
