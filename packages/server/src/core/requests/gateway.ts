@@ -22,6 +22,7 @@ import { Arena, CREDIT_BYTES_MAX, DecodeError, decodeRequests, operationsIn, RET
 import { refusal } from '../replies.ts';
 import type { LinkHost, Stream } from './client-link.ts';
 import { ClientLink } from './client-link.ts';
+import { OneReply } from './one-reply.ts';
 import type { ReadHost } from './paced-read.ts';
 import { PacedRead } from './paced-read.ts';
 import { ReadPacer } from './read-pacer.ts';
@@ -29,43 +30,6 @@ import type { RequestMetrics } from './request-metrics.ts';
 import type { RequestHandler, Responder } from './responder.ts';
 
 export type { ClientLink, RequestHandler, Responder };
-
-/** The responder of a request that wants one reply: one object for each, as there are many. */
-class OneReply implements Responder {
-  readonly #gateway: Gateway;
-  readonly #link: ClientLink;
-  readonly #id: number;
-  readonly #asked: RequestBody;
-  readonly #cameInMs: number;
-
-  constructor(gateway: Gateway, link: ClientLink, id: number, asked: RequestBody, cameInMs: number) {
-    this.#gateway = gateway;
-    this.#link = link;
-    this.#id = id;
-    this.#asked = asked;
-    this.#cameInMs = cameInMs;
-  }
-
-  reply(body: ReplyBody): void {
-    this.#gateway.answer(this.#link, this.#id, this.#asked, body, this.#cameInMs);
-  }
-
-  push(body: ReplyBody): void {
-    this.reply(body);
-  }
-
-  get credit(): number {
-    return 0;
-  }
-
-  isAbandoned(): boolean {
-    return this.#link.isClosed;
-  }
-
-  onCredit(): void {
-    // It never has any.
-  }
-}
 
 export interface GatewayMeasures {
   readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
