@@ -67,7 +67,7 @@ export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
   readonly #mailbox: Mailbox<Message>;
   readonly #clock: ReservingClock;
   readonly #running = new Map<number, Running>();
-  #outcomes: RegisterOutcome[] = [];
+  readonly #outcomes: RegisterOutcome[] = [];
   #lastOperation: number;
 
   constructor(options: RegisterOptions<AbdTypes>, { fastReads }: { readonly fastReads: boolean }) {
@@ -87,9 +87,7 @@ export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
 
   step(inputs: readonly RegisterInput<AbdTypes>[]): RegisterEffects<AbdTypes> {
     for (const input of inputs) this.#take(input);
-    const outcomes = this.#outcomes;
-    this.#outcomes = [];
-    return { persist: this.#cells.takePersist(), ...this.#mailbox.take(), outcomes };
+    return { persist: this.#cells.takePersist(), ...this.#mailbox.take(), outcomes: this.#outcomes.splice(0) };
   }
 
   #take(input: RegisterInput<AbdTypes>): void {

@@ -84,7 +84,7 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
   /** Without a place, in order. */
   #pending: KeyedWrite[] = [];
   #waiting: Waiting[] = [];
-  #outcomes: RegisterOutcome[] = [];
+  readonly #outcomes: RegisterOutcome[] = [];
   #counter = 0;
   /** Of the write with all that came from others. */
   #receipt = 0;
@@ -128,9 +128,7 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
     this.#asks = false;
     this.#askedBy.clear();
     this.#deliver();
-    const outcomes = this.#outcomes;
-    this.#outcomes = [];
-    return { persist: this.#cells.takePersist(), ...this.#mailbox.take(), outcomes };
+    return { persist: this.#cells.takePersist(), ...this.#mailbox.take(), outcomes: this.#outcomes.splice(0) };
   }
 
   #take(input: RegisterInput<BroadcastTypes>): void {

@@ -80,7 +80,7 @@ export class LastWriterWins implements ReplicatedRegisters<LastWriterWinsTypes> 
   readonly #hashes = new Array<number>(PARTS).fill(0);
   /** Writes of clients that are not on disk yet. */
   #written: Written[] = [];
-  #outcomes: RegisterOutcome[] = [];
+  readonly #outcomes: RegisterOutcome[] = [];
   #rounds = 0;
 
   constructor({ self, members, limits, recovered }: RegisterOptions<LastWriterWinsTypes>) {
@@ -101,9 +101,7 @@ export class LastWriterWins implements ReplicatedRegisters<LastWriterWinsTypes> 
 
   step(inputs: readonly RegisterInput<LastWriterWinsTypes>[]): RegisterEffects<LastWriterWinsTypes> {
     for (const input of inputs) this.#take(input);
-    const outcomes = this.#outcomes;
-    this.#outcomes = [];
-    return { persist: this.#cells.takePersist(), ...this.#mailbox.take(), outcomes };
+    return { persist: this.#cells.takePersist(), ...this.#mailbox.take(), outcomes: this.#outcomes.splice(0) };
   }
 
   #take(input: RegisterInput<LastWriterWinsTypes>): void {

@@ -4,7 +4,6 @@
 import type { LogCodec } from '../replicated-log.ts';
 import { termLogCodec } from '../term-log/codec.ts';
 import { readTermRuns, TERM_MAX, writeTermRuns } from '../term-log/terms.ts';
-import { readAccepted, writeAccepted } from './accepted.ts';
 import { readMultiPaxosMessage, writeMultiPaxosMessage } from './messages.ts';
 import type { MultiPaxosTypes } from './types.ts';
 
@@ -16,12 +15,12 @@ export const multiPaxosCodec: LogCodec<MultiPaxosTypes> = {
   writeHardState(writer, { term, logTerms, accepted, decidedIndex }) {
     writer.uint(term, TERM_MAX).uint(decidedIndex);
     writeTermRuns(writer, logTerms);
-    writeAccepted(writer, accepted);
+    writeTermRuns(writer, accepted);
   },
   readHardState: (reader) => ({
     term: reader.uint(TERM_MAX),
     decidedIndex: reader.uint(),
     logTerms: readTermRuns(reader),
-    accepted: readAccepted(reader),
+    accepted: readTermRuns(reader, true),
   }),
 };

@@ -11,7 +11,6 @@ import type { TermLogMessage } from '../term-log/messages.ts';
 import { readTermLogMessage, termLogKinds, writeTermLogMessage } from '../term-log/messages.ts';
 import type { TermRun } from '../term-log/terms.ts';
 import { readTermRuns, TERM_MAX, writeTermRuns } from '../term-log/terms.ts';
-import { readAccepted, writeAccepted } from './accepted.ts';
 
 export type PhaseOneMessage =
   /** Phase 1a, for all positions at once, after the sender's own promise is on disk: what have you accepted from `from` on? */
@@ -45,7 +44,7 @@ export function writeMultiPaxosMessage(writer: Writer, message: MultiPaxosMessag
     case 'promise':
       writer.uint(message.from).uint(message.compactedIndex).uint(message.logLength);
       writeTermRuns(writer, message.logTerms);
-      writeAccepted(writer, message.accepted);
+      writeTermRuns(writer, message.accepted);
       writeEntries(writer, message.entries);
       return;
     default:
@@ -69,7 +68,7 @@ export function readMultiPaxosMessage(reader: Reader): MultiPaxosMessage {
 
 function readPromise(reader: Reader, term: number): MultiPaxosMessage {
   const [from, compactedIndex, logLength] = [reader.uint(), reader.uint(), reader.uint()];
-  const [logTerms, accepted, entries] = [readTermRuns(reader), readAccepted(reader), readEntries(reader)];
+  const [logTerms, accepted, entries] = [readTermRuns(reader), readTermRuns(reader, true), readEntries(reader)];
   const isWithin = entries.length === 0 || (from >= compactedIndex && from + entries.length <= logLength);
   if (!isWithin) throw new DecodeError('a promise with entries that are not in its log');
   if ((logTerms.at(-1)?.term ?? 0) > term || (accepted[0]?.term ?? 0) > term) {

@@ -54,7 +54,7 @@ export class PaxosRegisters implements ReplicatedRegisters<PaxosRegisterTypes> {
   readonly #proposers = new Map<string, Proposer>();
   /** By the phase they are in. */
   readonly #underWay = new Map<number, Proposer>();
-  #outcomes: RegisterOutcome[] = [];
+  readonly #outcomes: RegisterOutcome[] = [];
   #reached = 0;
   #slowRoundsLeft = 0;
   #lastPhase: number;
@@ -98,9 +98,7 @@ export class PaxosRegisters implements ReplicatedRegisters<PaxosRegisterTypes> {
 
   step(inputs: readonly RegisterInput<PaxosRegisterTypes>[]): RegisterEffects<PaxosRegisterTypes> {
     for (const input of inputs) this.#take(input);
-    const outcomes = this.#outcomes;
-    this.#outcomes = [];
-    return { persist: this.#cells.takePersist(), ...this.#mailbox.take(), outcomes };
+    return { persist: this.#cells.takePersist(), ...this.#mailbox.take(), outcomes: this.#outcomes.splice(0) };
   }
 
   #take(input: RegisterInput<PaxosRegisterTypes>): void {

@@ -88,11 +88,13 @@ export function writeTermRuns(writer: Writer, runs: readonly TermRun[]): void {
 /** Only bounds the count: a list cannot be longer than its record anyway. */
 const RUNS_MAX = 2 ** 31;
 
-export function readTermRuns(reader: Reader): TermRun[] {
+/** The terms must grow from run to run, or fall if `areFalling`. */
+export function readTermRuns(reader: Reader, areFalling = false): TermRun[] {
   const runs = reader.list(RUNS_MAX, (r) => ({ from: r.uint(), term: r.uint(TERM_MAX) }));
-  let before: TermRun = { from: -1, term: 0 };
+  let before: TermRun = { from: -1, term: areFalling ? Infinity : 0 };
   for (const run of runs) {
-    if (run.from <= before.from || run.term <= before.term) throw new DecodeError('terms of a log that do not grow');
+    if (run.from <= before.from || (areFalling ? run.term >= before.term : run.term <= before.term))
+      throw new DecodeError(areFalling ? 'accepted ballots that do not fall' : 'terms of a log that do not grow');
     before = run;
   }
   return runs;
