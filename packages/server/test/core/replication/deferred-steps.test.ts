@@ -32,6 +32,8 @@ class Member {
 
 let members: Map<NodeId, Member>;
 let nowMs: number;
+/** The type of each message sent, and whether it may wait for the next frame. */
+let sent: Map<string, boolean>;
 const at = (node: NodeId): Member => members.get(node) as Member;
 const takeSteps = (): number[] => MEMBERS.map((node) => [at(node).steps, (at(node).steps = 0)][0] as number);
 
@@ -44,7 +46,7 @@ function settle(): void {
     if (persist !== undefined) member.replica.input({ type: 'persisted', receipt: persist.receipt });
     for (const { to, message } of [...send, ...sendAfterPersist]) {
       const writer = new Writer();
-      member.replica.writeMessage(writer, message);
+      sent.set(JSON.stringify(message, ['type', 'message']), member.replica.writeMessage(writer, message));
       members.get(to)?.replica.input({ type: 'message', from: awake, body: writer.finish() });
     }
   }
@@ -86,6 +88,7 @@ const readLocally = (node: NodeId): GroupReply | undefined =>
 
 beforeEach(() => {
   nowMs = 0;
+  sent = new Map();
   members = new Map(MEMBERS.map((node) => [node, new Member(node)]));
   rounds(6);
   takeSteps();
@@ -94,6 +97,16 @@ beforeEach(() => {
 it('decides a write in two steps of the leader and one of each follower', () => {
   expect(write()).toMatchObject({ type: 'session' });
   expect(takeSteps()).toEqual([2, 1, 1]);
+});
+
+it('lets only the decision of a write wait for the next frame', () => {
+  sent.clear();
+  write();
+  expect([...sent]).toEqual([
+    [expect.stringContaining('"accept'), false],
+    [expect.stringContaining('"accepted"'), false],
+    [expect.stringContaining('"decide"'), true],
+  ]);
 });
 
 it('lets followers apply at the next heartbeat round at the latest', () => {
