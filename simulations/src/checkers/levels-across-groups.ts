@@ -3,6 +3,7 @@
  * versions of each key tell the order of its writes, which makes the questions cheap that are NP-complete without them (Gibbons and
  * Korach, "Testing Shared Memories", SIAM Journal on Computing 26(4), 1997).
  */
+import { addTo } from './add-to.ts';
 import { Complaints } from './complaints.ts';
 import { firstPlace } from './first-place.ts';
 import { Precedence } from './precedence.ts';
@@ -19,10 +20,8 @@ export function placed(calls: readonly (LevelRead | LevelWrite)[], versionOf = v
   const versions = new Map<string, number[]>();
   for (const call of calls) {
     if (call.kind === 'read') continue;
-    const ofKey = versions.get(call.key);
     const version = versionOf(call) ?? 0;
-    if (ofKey === undefined) versions.set(call.key, [version]);
-    else ofKey.push(version);
+    addTo(versions, call.key, version);
   }
   for (const ofKey of versions.values()) ofKey.sort((a, b) => a - b);
   const entries: Placed[] = [];
@@ -202,9 +201,7 @@ export function checkSequential(entries: readonly Placed[]): readonly string[] {
     // What nobody has answered may happen at any later time.
     if (call.returnedMs !== Infinity) lastOf.set(call.client, entry);
     if (call.kind === 'read') continue;
-    const ofKey = writes.get(call.key);
-    if (ofKey === undefined) writes.set(call.key, [entry]);
-    else ofKey.push(entry);
+    addTo(writes, call.key, entry);
   }
   for (const ofKey of writes.values()) {
     ofKey.sort((a, b) => a.version - b.version);

@@ -2,6 +2,7 @@
  * Whether reads kept the level that they asked for, each among all others. The versions of a group's keys are places in one order
  * of all its commands, so that each question about a read is one about the write that follows the one it saw: O(n log n).
  */
+import { addTo } from './add-to.ts';
 import { Complaints } from './complaints.ts';
 import { firstPlace } from './first-place.ts';
 import { checkCausal, checkSequential, placed, versionsOfWrites } from './levels-across-groups.ts';
@@ -106,9 +107,7 @@ function writeOrders(
   for (const call of calls) {
     if (call.kind === 'read') continue;
     const write = call.version === undefined ? { ...call, version: versionOf(call) } : call;
-    const writes = byKey.get(call.key);
-    if (writes === undefined) byKey.set(call.key, [write]);
-    else writes.push(write);
+    addTo(byKey, call.key, write);
   }
   return new Map([...byKey].map(([key, writes]) => [key, new WriteOrder(writes)]));
 }
@@ -123,10 +122,8 @@ function linearizableReads(
     if (call.kind === 'write' || call.level !== 'linearizable') continue;
     const version = orders.get(call.key)?.versionShown(call);
     if (version === undefined) continue;
-    const reads = byKey.get(call.key);
     const read = { version, returnedMs: call.returnedMs };
-    if (reads === undefined) byKey.set(call.key, [read]);
-    else reads.push(read);
+    addTo(byKey, call.key, read);
   }
   return new Map([...byKey].map(([key, reads]) => [key, new ReadsInTime(reads)]));
 }

@@ -19,6 +19,7 @@
 
 import type { Call, DeleteCall } from '@kvorum/linearizability';
 import { describeCall } from '@kvorum/linearizability';
+import { addTo } from './add-to.ts';
 import { Complaints } from './complaints.ts';
 import { firstPlace } from './first-place.ts';
 
@@ -150,9 +151,7 @@ function deletesOf(calls: readonly Call[]): Map<string, Deletes> {
   const byKey = new Map<string, DeleteCall[]>();
   for (const call of calls) {
     if (call.kind !== 'delete' || call.result === 'failed') continue;
-    const deletes = byKey.get(call.key);
-    if (deletes === undefined) byKey.set(call.key, [call]);
-    else deletes.push(call);
+    addTo(byKey, call.key, call);
   }
   return new Map([...byKey].map(([key, deletes]) => [key, new Deletes(deletes)]));
 }

@@ -4,6 +4,7 @@
  */
 
 import { processName } from '../world/process-name.ts';
+import { addTo } from './add-to.ts';
 import { Complaints } from './complaints.ts';
 
 /** What one replica shows at one time. */
@@ -44,9 +45,7 @@ export function stateComplaints(states: readonly ReplicaState[]): string[] {
 export function differingGroups(states: readonly ReplicaState[], replicasMin = 1): number[] {
   const groups = new Map<number, ReplicaState[]>();
   for (const state of states) {
-    const replicas = groups.get(state.group);
-    if (replicas === undefined) groups.set(state.group, [state]);
-    else replicas.push(state);
+    addTo(groups, state.group, state);
   }
   return [...groups]
     .filter(([, replicas]) => {

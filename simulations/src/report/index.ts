@@ -4,4 +4,3 @@ export { shiviz, SHIVIZ_PARSER, writeReport } from '@kvorum/report';
 export type { Fate, FaultKind, Recording, ReportVerdict, RunFacts, ShivizOptions } from '@kvorum/report';
 export { recordRun } from './record-run.ts';
 export { MESSAGES_MAX, Recorder } from './recorder.ts';
-export type { FaultEvent, FaultHandle, MessageEvent, ReplicaView } from './recorder.ts';

@@ -95,10 +95,7 @@ const failover: Story = {
   run(run, arm) {
     arm();
     run.world.startInOrder();
-    run.require(
-      run.world.runUntil(() => run.allHealthy(), 3000),
-      'the cluster did not form',
-    );
+    run.requireWithin(3000, () => run.allHealthy(), 'the cluster did not form');
     run.startLoad({ clients: 3, keys: 1, counters: 1, pauseMs: [10, 50] });
     run.world.runFor(60);
     const leader = run.leaderOf(1);

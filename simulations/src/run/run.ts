@@ -285,6 +285,11 @@ export class Run {
     this.#abandon();
   }
 
+  /** Runs until the condition holds, and requires that it does within the limit. */
+  requireWithin(limitMs: number, holds: () => boolean, complaint: string): void {
+    this.require(this.world.runUntil(holds, limitMs), complaint);
+  }
+
   /** Skips the final checks, but reports the nodes that found damage on a sound disk: they may be why the cluster stalled. */
   #abandon(): never {
     const damaged = this.world.sound.filter((process) => this.world.brokenBecause(process) !== undefined);
@@ -313,10 +318,7 @@ export class Run {
   /** Starts the founders, waits until all groups have leaders, and then starts the spares. */
   form(): void {
     this.world.startInOrder();
-    this.require(
-      this.world.runUntil(() => this.allHealthy(), FORMATION_MS_MAX),
-      'the cluster did not form within 2 s',
-    );
+    this.requireWithin(FORMATION_MS_MAX, () => this.allHealthy(), 'the cluster did not form within 2 s');
     // Its connections are there before anything happens to them.
     this.requireProgress(FORMATION_MS_MAX, 'after the formation');
     for (const spare of this.world.processes.slice(this.world.options.nodes)) this.world.start(spare);
@@ -330,8 +332,9 @@ export class Run {
       const node = this.world.node(this.leaderOf(group));
       return node?.group(group)?.leader === node?.layout?.groups[group]?.members[0];
     };
-    this.require(
-      this.world.runUntil(() => groups.every(isAtHome), 2 * defaultTimings.leaderTransferPauseMs),
+    this.requireWithin(
+      2 * defaultTimings.leaderTransferPauseMs,
+      () => groups.every(isAtHome),
       'groups are not led by whom they prefer',
     );
   }
@@ -340,10 +343,7 @@ export class Run {
   leaderOf(group: number): ProcessId {
     const find = (): ProcessId | undefined =>
       this.world.up.find((process) => this.world.node(process)?.group(group)?.serves === true);
-    this.require(
-      this.world.runUntil(() => find() !== undefined, LEADER_MS_MAX),
-      `group ${group} has no leader`,
-    );
+    this.requireWithin(LEADER_MS_MAX, () => find() !== undefined, `group ${group} has no leader`);
     return find() as ProcessId;
   }
 
@@ -384,10 +384,7 @@ export class Run {
       });
     };
     for (const key of keys) put(key);
-    this.require(
-      this.world.runUntil(() => open.size === 0, limitMs),
-      `no progress ${when} within ${limitMs} ms`,
-    );
+    this.requireWithin(limitMs, () => open.size === 0, `no progress ${when} within ${limitMs} ms`);
     return this.world.nowMs - startMs;
   }
 

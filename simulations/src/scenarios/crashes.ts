@@ -46,10 +46,7 @@ export const leaderCrash: Scenario = {
       run.longest('longest gap ms', run.world.nowMs - crashedMs);
       run.world.runFor(run.random.int(0, 1500));
       run.world.start(leader);
-      run.require(
-        run.world.runUntil(() => run.allHealthy(), 3000),
-        'the node that crashed did not come back',
-      );
+      run.requireWithin(3000, () => run.allHealthy(), 'the node that crashed did not come back');
     }
     run.heal();
     run.finish({ okShareMin: 0.42 });
@@ -222,10 +219,7 @@ export const rollingRestart: Scenario = {
       run.nemesis.crash(process);
       run.requireProgress(LEADER_CRASH_GAP_MS_MAX, `while ${processName(process)} is down`);
       run.world.start(process);
-      run.require(
-        run.world.runUntil(() => run.allHealthy(), 3000),
-        `${processName(process)} did not come back`,
-      );
+      run.requireWithin(3000, () => run.allHealthy(), `${processName(process)} did not come back`);
     }
     run.heal();
     run.finish({ okShareMin: 0.5 });

@@ -109,8 +109,9 @@ function cloneWhilePaused(run: Run, original: ProcessId): void {
   world.kill(clone);
   world.exchangeDisk(original, world.disk(clone));
   world.start(original);
-  run.require(
-    world.runUntil(() => isInLayout(run, original) && !isInLayout(run, clone), VERDICT_MS_MAX),
+  run.requireWithin(
+    VERDICT_MS_MAX,
+    () => isInLayout(run, original) && !isInLayout(run, clone),
     'the node did not move back',
   );
 }

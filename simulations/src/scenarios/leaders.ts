@@ -45,10 +45,7 @@ export const leadersComeHome: Scenario = {
       // After a shorter time the others have not taken its groups over, and may elect it again.
       if (downMs >= 500 && random.chance(0.4)) returnCutOff(run, process, other);
       world.start(process);
-      run.require(
-        world.runUntil(() => run.allHealthy(), 3000),
-        `${processName(process)} did not come back`,
-      );
+      run.requireWithin(3000, () => run.allHealthy(), `${processName(process)} did not come back`);
       const healthyMs = world.nowMs;
       const isHome = world.runUntil(() => isEven(run), HOME_MS_MAX);
       run.expect(isHome, `${HOME_MS_MAX} ms after ${processName(process)} returned: ${sharesOf(run)}`);
@@ -102,8 +99,9 @@ export const shutdown: Scenario = {
       const startMs = world.nowMs;
       const groups = ledBy(run).get(process);
       world.shutDown(process);
-      run.require(
-        world.runUntil(() => world.node(process) === undefined, SHUTDOWN_MS_MAX),
+      run.requireWithin(
+        SHUTDOWN_MS_MAX,
+        () => world.node(process) === undefined,
         `${name} is still up ${SHUTDOWN_MS_MAX} ms after it was told to shut down, and led ${groups} groups`,
       );
       run.longest('gone after ms', world.nowMs - startMs);
@@ -116,10 +114,7 @@ export const shutdown: Scenario = {
         run.expect(tookMs <= SHUTDOWN_LATENCY_MS_MAX, `${begun} took ${tookMs} ms`);
       }
       world.start(process);
-      run.require(
-        world.runUntil(() => run.allHealthy(), 3000),
-        `${name} did not come back`,
-      );
+      run.requireWithin(3000, () => run.allHealthy(), `${name} did not come back`);
     }
     run.heal();
     run.finish({ okShareMin: 0.9 });

@@ -132,10 +132,7 @@ function openNeighbours(run: Run): readonly Neighbour[] {
   const neighbours = world.processes.map((home) => ({ home, ...world.client() }));
   let waiting = neighbours.length;
   for (const { core } of neighbours) core.whenReady(SERVED_MS_MAX, () => (waiting -= 1));
-  run.require(
-    world.runUntil(() => waiting === 0, SERVED_MS_MAX),
-    'a new client did not learn the layout',
-  );
+  run.requireWithin(SERVED_MS_MAX, () => waiting === 0, 'a new client did not learn the layout');
   return neighbours;
 }
 

@@ -97,8 +97,9 @@ export const seeds: Scenario = {
     // One whose disk was lost may have been counted just before.
     const isBack = (process: ProcessId): boolean =>
       world.node(process)?.healthy === true || (homes.wiped.has(process) && world.node(process)?.state === 'spare');
-    run.require(
-      world.runUntil(() => world.processes.every(isBack), 10_000),
+    run.requireWithin(
+      10_000,
+      () => world.processes.every(isBack),
       'not every node has found the cluster within 10 s of the last fault',
     );
     run.startLoad();

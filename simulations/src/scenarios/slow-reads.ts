@@ -90,9 +90,6 @@ function timeOf(run: Run, core: ClientCore, operation: Operation): number {
   const startMs = run.world.nowMs;
   let isServed = false;
   core.submit(operation, TIMEOUT_MS, (outcome) => (isServed = !(outcome instanceof KvorumError)));
-  run.require(
-    run.world.runUntil(() => isServed, TIMEOUT_MS),
-    'a caller was not served',
-  );
+  run.requireWithin(TIMEOUT_MS, () => isServed, 'a caller was not served');
   return run.world.nowMs - startMs;
 }

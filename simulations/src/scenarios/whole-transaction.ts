@@ -44,10 +44,7 @@ export function wholeTransactions(count: 1 | 2): Story {
       world.onPoint = undefined;
       run.heal();
       transactAll('after the crash');
-      run.require(
-        world.runUntil(() => run.allHealthy() && !hasOpenTransactions(world), CLEANUP_MS_MAX),
-        'no progress',
-      );
+      run.requireWithin(CLEANUP_MS_MAX, () => run.allHealthy() && !hasOpenTransactions(world), 'no progress');
       const complaints = [
         ...applications.complaints.list(),
         ...transactionComplaints(load.history, modelsOf(run, logs)),
