@@ -3,7 +3,8 @@
  * typed back in double quotes: backslashes that would read as an escape, or as part of one, are shown as \x5c. So text with an
  * escape in it is never valid JSON, which is taken as it stands.
  */
-import { decodeUtf8, DecodeError, encodeUtf8 } from '@kvorum/common';
+import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
+import { tryDecode } from '@kvorum/common/internal';
 
 /** Controls, line and paragraph separators, and what reorders the text around it. */
 const unprintable = /[\p{Cc}\p{Zl}\p{Zp}\u202a-\u202e\u2066-\u2069\ufeff]/u;
@@ -21,14 +22,11 @@ export function showBytes(bytes: Uint8Array): string {
 
 /** The bytes as text; undefined where they are not UTF-8. */
 export function textOf(bytes: Uint8Array): string | undefined {
-  try {
+  return tryDecode(() => {
     // A leading byte order mark would be dropped by the decoder.
     if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf) return `\ufeff${decodeUtf8(bytes.subarray(3))}`;
     return decodeUtf8(bytes);
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined;
-    throw error;
-  }
+  });
 }
 
 /** Text where it is UTF-8; else base64, marked: "encoding" for a value, "keyEncoding" for a key, and so on. */

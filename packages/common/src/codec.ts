@@ -417,3 +417,19 @@ export function decodeAll<T>(bytes: Uint8Array, read: (reader: Reader) => T, fro
   reader.end();
   return value;
 }
+
+/** Returns undefined if `decode` throws a DecodeError. */
+export function tryDecode<T>(decode: () => T): T | undefined {
+  try {
+    return decode();
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined;
+    throw error;
+  }
+}
+
+export function encodeAll(write: (writer: Writer) => void): Uint8Array {
+  const writer = new Writer();
+  write(writer);
+  return writer.finish();
+}

@@ -75,6 +75,7 @@ export {
 } from './limits.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './partial-records.ts';
 export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './receipts.ts';
+export { encodeAll, tryDecode } from './codec.ts';
 export type { Encoding } from './saved-text.ts';
 export { encodingOf, malformedAt, replaceMalformed, SavedTextDecoder, UnsupportedEncoding } from './saved-text.ts';
 export type {

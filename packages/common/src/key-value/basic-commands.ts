@@ -1,5 +1,5 @@
 /** The commands on one key. They need nothing but {@link Records}, so their effects are defined here, for logs and registers alike. */
-import { DecodeError, decodeUtf8, encodeUtf8, equalBytes } from '../codec.ts';
+import { decodeUtf8, encodeUtf8, equalBytes, tryDecode } from '../codec.ts';
 import type { CommandDefinition, ResultDefinitions } from './definitions.ts';
 import { sizeProblem } from './definitions.ts';
 import type { Failed } from './failure.ts';
@@ -155,15 +155,12 @@ export const basicResults: ResultDefinitions<BasicResult> = {
 export function parseCounter(value: Uint8Array): bigint | undefined {
   // A sign and 19 digits.
   if (value.length > 20) return undefined;
-  try {
+  return tryDecode(() => {
     const text = decodeUtf8(value);
     if (!/^(0|-?[1-9]\d*)$/.test(text)) return undefined;
     const number = BigInt(text);
     return BigInt.asIntN(64, number) === number ? number : undefined;
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined;
-    throw error;
-  }
+  });
 }
 
 function hasValue(found: Versioned | undefined, expected: Uint8Array | undefined): boolean {

@@ -8,7 +8,7 @@
  *    For a key with a TTL, an `atomic` with one such version check and one put of the same key does the same.
  */
 import type { Reader } from '../codec.ts';
-import { decodeAll, DecodeError, Writer } from '../codec.ts';
+import { decodeAll, tryDecode, Writer } from '../codec.ts';
 import type { RestoreStatus } from '../status.ts';
 import type { Command } from './commands.ts';
 import type { Query } from './queries.ts';
@@ -42,11 +42,5 @@ export function decodeRestoreMarker(bytes: Uint8Array): RestoreMarker {
 /** Whether the operation is a well-formed command of rule 1. @internal */
 export function changesRestoreMarker(operation: Command | Query): boolean {
   if (operation.type !== 'cas-version' || operation.key.length > 0) return false;
-  try {
-    if (operation.next.length > 0) decodeRestoreMarker(operation.next);
-    return true;
-  } catch (error) {
-    if (error instanceof DecodeError) return false;
-    throw error;
-  }
+  return operation.next.length === 0 || tryDecode(() => decodeRestoreMarker(operation.next)) !== undefined;
 }

@@ -406,24 +406,20 @@ export class HostedGroups implements Member {
       case 'leader-changed':
         this.#parts.balancer.onLeaderChanged(group, event.term, event.former);
         measures.leaderChanges.add(1);
-        this.#eventLog.tell(group, event);
-        return;
+        break;
       case 'leader-transferred':
         this.#parts.balancer.onTransferred(group);
         measures.leaderTransfers.add(1);
-        this.#eventLog.tell(group, event);
-        return;
+        break;
       case 'asked-to-lead':
         this.#parts.balancer.onAskedToLead(group, event.from);
-        this.#eventLog.tell(group, event);
-        return;
+        break;
       case 'quorum-lost':
       case 'stepped-down':
       case 'implausible':
       case 'learner-waits':
       case 'reconfigured':
-        this.#eventLog.tell(group, event);
-        return;
+        break;
       case 'bad-message':
         this.#parts.dispatcher.onBadFrame(event.from, event.reason);
         return;
@@ -440,13 +436,13 @@ export class HostedGroups implements Member {
         return;
       case 'retention-exceeded':
         measures.retentionExceeded.add(1);
-        this.#eventLog.tell(group, event);
-        return;
+        break;
       case 'snapshot-needed':
         // A transfer that cannot be written would only pin the sender's tables and logs. The leader offers it again.
         if (this.#ports.logStorage.isFull) return;
         if (this.#parts.receiver.fetch(group, event.from, event.atLeast)) this.#eventLog.tell(group, event);
         return;
     }
+    this.#eventLog.tell(group, event);
   }
 }

@@ -256,8 +256,8 @@ export const boundBugs = [
     'protocol',
     {
       at: 'LogReplica.heartbeat',
-      find: 'return encodeOpaque(',
-      replace: 'this.beats = (this.beats ?? 0) + 1;\nreturn encodeOpaque(',
+      find: 'return encodeAll(',
+      replace: 'this.beats = (this.beats ?? 0) + 1;\nreturn encodeAll(',
     },
     {
       at: 'LogReplica.healthy',

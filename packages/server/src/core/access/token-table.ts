@@ -5,13 +5,14 @@
  * idempotent: one that has nothing to do returns the same object. The caller numbers the versions.
  */
 import type { Reader } from '@kvorum/common';
-import { decodeAll, DecodeError, OtherFormat, TOKEN_TABLE_BYTES_MAX, TOKENS_MAX, Writer } from '@kvorum/common';
+import { decodeAll, OtherFormat, TOKEN_TABLE_BYTES_MAX, TOKENS_MAX, Writer } from '@kvorum/common';
 import type { HashedToken, TokenSet } from '@kvorum/common/internal';
 import {
   fingerprintOf,
   readTokenSet,
   REVOKED_TOKENS_MAX,
   SEEDED_TOKENS_MAX,
+  tryDecode,
   writeTokenSet,
 } from '@kvorum/common/internal';
 import type { Refused } from '../replies.ts';
@@ -102,10 +103,5 @@ export function readTable(reader: Reader): TokenTable {
 /** Returns undefined unless the bytes are a valid table. */
 export function decodeTable(bytes: Uint8Array): TokenTable | undefined {
   if (bytes.length > TOKEN_TABLE_BYTES_MAX) return undefined;
-  try {
-    return decodeAll(bytes, readTable);
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined;
-    throw error;
-  }
+  return tryDecode(() => decodeAll(bytes, readTable));
 }

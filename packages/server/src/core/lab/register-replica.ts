@@ -19,6 +19,7 @@ import type {
   Writer,
 } from '@kvorum/common';
 import { applyCommand, decodeAll, decodeCommands, DecodeError } from '@kvorum/common';
+import { encodeAll } from '@kvorum/common/internal';
 import type {
   RegisterCodec,
   RegisterEffects,
@@ -34,7 +35,7 @@ import { noAnswer, refusal } from '../replies.ts';
 import { notAdmitted, Sessions } from '../state/sessions.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
 import type { HardStateFormat } from '../replication/log-protocol.ts';
-import { encodeOpaque, readHardState, writeHardState } from '../replication/log-protocol.ts';
+import { readHardState, writeHardState } from '../replication/log-protocol.ts';
 import type {
   Outcome,
   Replica,
@@ -322,7 +323,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
     const { codec } = this.#protocol;
     const hardState = persist.hardState === undefined ? undefined : writeHardState(this.#protocol, persist.hardState);
     const records = persist.cells.map(({ key, cell }) => {
-      return { key, value: encodeOpaque((writer) => codec.writeCell(writer, cell)) };
+      return { key, value: encodeAll((writer) => codec.writeCell(writer, cell)) };
     });
     const write = { group: this.#seat.group, hardState, compactedIndex: undefined, append: undefined, records };
     return { write, receipt: persist.receipt };

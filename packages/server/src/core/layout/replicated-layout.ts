@@ -13,8 +13,8 @@ import {
   METADATA_GROUP,
   readLayout,
   writeLayout,
-  Writer,
 } from '@kvorum/common';
+import { encodeAll, tryDecode } from '@kvorum/common/internal';
 import type { StateMachine } from '../state/state-machine.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
 
@@ -77,17 +77,10 @@ export function keepsLayoutReadable(command: Command): boolean {
 }
 
 export function encodeLayout(layout: Layout): Uint8Array {
-  const writer = new Writer();
-  writeLayout(writer, layout);
-  return writer.finish();
+  return encodeAll((writer) => writeLayout(writer, layout));
 }
 
 /** For bytes from a peer; undefined if they are no layout. */
 export function tryDecodeLayout(bytes: Uint8Array): Layout | undefined {
-  try {
-    return decodeAll(bytes, readLayout);
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined;
-    throw error;
-  }
+  return tryDecode(() => decodeAll(bytes, readLayout));
 }

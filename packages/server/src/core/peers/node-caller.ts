@@ -14,7 +14,8 @@ import type {
   ReplyBody,
   RequestBody,
 } from '@kvorum/common';
-import { DecodeError, decodeReplies, encodeRequests } from '@kvorum/common';
+import { decodeReplies, encodeRequests } from '@kvorum/common';
+import { tryDecode } from '@kvorum/common/internal';
 
 export interface CallerPorts {
   readonly clock: Clock;
@@ -74,12 +75,8 @@ export type CallResult =
   ReplyBody | { readonly type: 'failed'; readonly reason: string; readonly code?: ErrorCode | undefined };
 
 export function decodeResult(frame: Uint8Array): CallResult {
-  try {
-    return decodeReplies(frame)[0]?.body ?? { type: 'failed', reason: 'the reply is empty' };
-  } catch (error) {
-    if (error instanceof DecodeError) return { type: 'failed', reason: 'the reply is malformed' };
-    throw error;
-  }
+  const replies = tryDecode(() => decodeReplies(frame));
+  return replies?.[0]?.body ?? { type: 'failed', reason: `the reply is ${replies ? 'empty' : 'malformed'}` };
 }
 
 /** Makes concurrent calls that end together at `stop`. */

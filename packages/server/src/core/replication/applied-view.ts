@@ -1,6 +1,7 @@
 /** The applied state of a log replica, as the rest of its node sees it: for queries, flushes, snapshot transfers and the status. Stateless. */
 import type { Answer, ExecuteRequest, LogFields, PageEntry, Query, Version } from '@kvorum/common';
-import { decodeAll, DecodeError } from '@kvorum/common';
+import { decodeAll } from '@kvorum/common';
+import { encodeAll, tryDecode } from '@kvorum/common/internal';
 import type { LogCodec, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import type { CoordinationView } from '../state/coordination-machine.ts';
 import type { GroupState } from '../state/group-state.ts';
@@ -10,7 +11,6 @@ import type { StateRecord } from '../storage/storage-ports.ts';
 import type { Applier } from './applier.ts';
 import type { ColdWrites } from './cold-writes.ts';
 import type { ExpiryPacer } from './expiry-pacer.ts';
-import { encodeOpaque } from './log-protocol.ts';
 import { entriesAfter } from './log-view.ts';
 import { canLoad } from './peer-input.ts';
 import type { AppliedState, LogSeat } from './replication-protocol.ts';
@@ -117,7 +117,7 @@ export class AppliedView<T extends LogTypes> implements LogState {
 
   snapshotProof(): Uint8Array {
     const { log, codec } = this.#parts;
-    return encodeOpaque((writer) => codec.writeProof(writer, log.snapshotProof()));
+    return encodeAll((writer) => codec.writeProof(writer, log.snapshotProof()));
   }
 
   checkSnapshotRecord(record: StateRecord): void {
@@ -160,12 +160,14 @@ export class AppliedView<T extends LogTypes> implements LogState {
   }
 
   #isPlausible(proof: Uint8Array, index?: number): boolean {
-    try {
-      const decoded = decodeAll(proof, (reader) => this.#parts.codec.readProof(reader));
-      return this.#parts.log.isPlausible(decoded, index);
-    } catch (error) {
-      if (error instanceof DecodeError) return false;
-      throw error;
-    }
+    const { log, codec } = this.#parts;
+    return (
+      tryDecode(() =>
+        log.isPlausible(
+          decodeAll(proof, (reader) => codec.readProof(reader)),
+          index,
+        ),
+      ) === true
+    );
   }
 }

@@ -3,7 +3,8 @@
  * what it keeps on disk is written and found again.
  */
 import type { GroupId, GroupReply, NodeId, Reader, Writer as WriterType } from '@kvorum/common';
-import { decodeAll, DecodeError, Writer } from '@kvorum/common';
+import { decodeAll, DecodeError } from '@kvorum/common';
+import { encodeAll } from '@kvorum/common/internal';
 import type { Effects, LogCodec, LogLimits, LogTypes, RecoveredLog, ReplicatedLog } from '@kvorum/consensus';
 import { notLeader, refusal } from '../replies.ts';
 import type { GroupState } from '../state/group-state.ts';
@@ -77,15 +78,9 @@ export function refusalOfLog(
   return refusal('unavailable', `the leader of group ${group} cannot reach a quorum`);
 }
 
-export function encodeOpaque(write: (writer: WriterType) => void): Uint8Array {
-  const writer = new Writer();
-  write(writer);
-  return writer.finish();
-}
-
 /** The hard state says whose it is, so that a group never takes over what another protocol wrote. */
 export function writeHardState<H>(protocol: HardStateFormat<H>, hardState: H): Uint8Array {
-  return encodeOpaque((writer) => {
+  return encodeAll((writer) => {
     writer.text(protocol.name).u8(protocol.format);
     protocol.codec.writeHardState(writer, hardState);
   });

@@ -9,6 +9,7 @@
  */
 import type { GroupLayout, GroupReply, GroupRequest, LogFields, NodeId, Served, Writer } from '@kvorum/common';
 import { Arena, decodeAll, DecodeError, operationsIn } from '@kvorum/common';
+import { encodeAll } from '@kvorum/common/internal';
 import type { Effects, Input, LogCodec, LogEvent, LogTypes, ReplicatedLog, Term } from '@kvorum/consensus';
 import { extended } from '../extended.ts';
 import { mark } from '../marks.ts';
@@ -23,7 +24,7 @@ import { ColdWrites } from './cold-writes.ts';
 import { Deferral } from './deferral.ts';
 import { HeldMessages } from './held-messages.ts';
 import type { LogProtocol } from './log-protocol.ts';
-import { encodeOpaque, logWriteOf, openLog, refusalOfLog } from './log-protocol.ts';
+import { logWriteOf, openLog, refusalOfLog } from './log-protocol.ts';
 import { compactionIndex } from './log-retention.ts';
 import { logViewOf } from './log-view.ts';
 import { noServices } from './node-services.ts';
@@ -148,7 +149,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   /** A learner or an outdated replica sends no heartbeat, so no quorum counts it. */
   heartbeat(): Uint8Array | undefined {
     if (this.#isLearner || this.#log.reconfiguration?.isOutdated === true) return undefined;
-    return encodeOpaque((writer) => this.#codec.writeHeartbeat(writer, this.#log.heartbeat()));
+    return encodeAll((writer) => this.#codec.writeHeartbeat(writer, this.#log.heartbeat()));
   }
 
   position(answers: ReadonlyMap<NodeId, Uint8Array>): LogPosition | undefined {

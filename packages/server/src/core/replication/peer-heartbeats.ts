@@ -1,6 +1,7 @@
 /** Decodes the heartbeats of a group's members. State: each member's last heartbeat, so that an unchanged one is not decoded again. */
 import type { NodeId } from '@kvorum/common';
-import { decodeAll, DecodeError } from '@kvorum/common';
+import { decodeAll } from '@kvorum/common';
+import { tryDecode } from '@kvorum/common/internal';
 import type { LogCodec, LogTypes } from '@kvorum/consensus';
 
 export class PeerHeartbeats<T extends LogTypes> {
@@ -31,11 +32,6 @@ export class PeerHeartbeats<T extends LogTypes> {
 
   /** Decodes a heartbeat without remembering it. Undefined for a malformed one. */
   peek(body: Uint8Array): T['heartbeat'] | undefined {
-    try {
-      return decodeAll(body, this.#codec.readHeartbeat);
-    } catch (error) {
-      if (error instanceof DecodeError) return undefined;
-      throw error;
-    }
+    return tryDecode(() => decodeAll(body, this.#codec.readHeartbeat));
   }
 }

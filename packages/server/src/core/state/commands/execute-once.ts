@@ -6,7 +6,8 @@
  * 3. Nothing is stored for a command that was not executed, or for a claim that does not hold its lock.
  */
 import type { CommandResult, IdempotentCommand, WrappedCommand } from '@kvorum/common';
-import { copyBytes, decodeAll, equalBytes, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
+import { copyBytes, decodeAll, equalBytes, readCommandResult, writeCommandResult } from '@kvorum/common';
+import { encodeAll } from '@kvorum/common/internal';
 import type { ApplyContext, Execution } from '../state-machine.ts';
 import { failed, KEY_WORK_BYTES } from '../state-machine.ts';
 import { resultName } from '../idempotency/result-records.ts';
@@ -34,16 +35,10 @@ export function executeOnce(
     execution.type === 'claim' && command.type === 'lock'
       ? { type: 'acquired', token: execution.token, lease: command.lease }
       : execution;
-  const encoded = encode(result);
+  const encoded = encodeAll((writer) => writeCommandResult(writer, result));
   charge(context, encoded);
   table.add(name, { fingerprint: copyBytes(fingerprint), result: encoded }, context);
   return result;
-}
-
-function encode(result: CommandResult): Uint8Array {
-  const writer = new Writer();
-  writeCommandResult(writer, result);
-  return writer.finish();
 }
 
 function charge(context: ApplyContext, result: Uint8Array): void {
