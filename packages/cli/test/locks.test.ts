@@ -9,7 +9,9 @@ const stateOf = (name: string) => cluster().client.mutex(name).state();
 const FREE = { holders: [], waiting: 0 };
 
 test('holds until Ctrl-C, while others wait or give up', async () => {
-  const first = begin(['lock', 'a']);
+  // The TTL outlasts every deadline, so only a release frees the lock.
+  const lock = ['lock', 'a', '--ttl', '1h'];
+  const first = begin(lock);
   await first.streams.seeError('holding the lock "a"');
   expect(await run(['lock', 'a', '--no-wait'])).toMatchObject({ status: 75, out: '' });
   const late = await run(['lock', 'a', '--wait', '20ms', '--json', '--', 'never-run']);
@@ -18,9 +20,9 @@ test('holds until Ctrl-C, while others wait or give up', async () => {
     out: '{"command":"lock","name":"a","event":"not-acquired","reason":"held"}\n',
     err: '',
   });
-  expect(await begin(['lock', 'a']).stop()).toMatchObject({ status: 130, out: '' });
+  expect(await begin(lock).stop()).toMatchObject({ status: 130, out: '' });
 
-  const second = begin(['lock', 'a']);
+  const second = begin(lock);
   const released = await first.stop();
   await second.streams.seeError('holding');
   expect(released.status).toBe(130);

@@ -76,7 +76,8 @@ it('guards every kind of write with a lock in another partition', async () => {
 
 it('writes TTLs and leased keys in any partition', async () => {
   const [timed, ...leased] = spread('lease');
-  const lease = await client.lease({ ttlMs: 60_000 });
+  // The TTL outlasts the poll, so only the revocation removes the keys.
+  const lease = await client.lease({ ttlMs: 3_600_000 });
   await client.transaction((tx) => {
     for (const key of leased) tx.put(key, '', { lease });
     tx.put(timed, '', { ttlMs: 60_000 });
