@@ -1,5 +1,4 @@
 /** For Kvorum's own packages. These names may change in any release. */
-export { readUpTo } from './adapters/read-up-to.ts';
 export { clockSkewText, foreseenFaults } from './api/cluster/node-warnings.ts';
 export { surveyMembers } from './api/cluster/survey.ts';
 export { revisionSeenBy } from './core/group-channel.ts';

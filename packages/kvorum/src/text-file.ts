@@ -1,6 +1,6 @@
 /** Reads a small text file or pipe. */
+import { closeSync, openSync, readSync } from 'node:fs';
 import { expandHome } from '@kvorum/cli/internal';
-import { readUpTo } from '@kvorum/client/internal';
 import { malformedAt, replaceMalformed, SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
 
 const FILE_BYTES_MAX = 256 * 1024;
@@ -14,7 +14,7 @@ export interface TextFile {
 
 /** The message of an error names the file. */
 export function readTextFile(file: string): TextFile {
-  const bytes = readBytes(file);
+  const bytes = readUpTo(file, FILE_BYTES_MAX + 1);
   if (bytes.length > FILE_BYTES_MAX) {
     throw new Error(`${file} is larger than ${FILE_BYTES_MAX / 1024} KiB: is it the right one?`);
   }
@@ -35,10 +35,20 @@ export function readTextFile(file: string): TextFile {
   }
 }
 
-function readBytes(file: string): Buffer {
+/** A pipe or a device has no size to check beforehand. */
+function readUpTo(file: string, bytesMax: number): Buffer {
+  const buffer = Buffer.alloc(bytesMax);
+  let fd: number | undefined;
   try {
-    return readUpTo(expandHome(file), FILE_BYTES_MAX + 1);
+    fd = openSync(expandHome(file), 'r');
+    let length = 0;
+    for (let read = -1; read !== 0 && length < bytesMax; length += read) {
+      read = readSync(fd, buffer, length, bytesMax - length, null);
+    }
+    return buffer.subarray(0, length);
   } catch (error) {
     throw new Error(`${file} cannot be read: ${(error as Error).message}`, { cause: error });
+  } finally {
+    if (fd !== undefined) closeSync(fd);
   }
 }

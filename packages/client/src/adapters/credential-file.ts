@@ -4,12 +4,12 @@
  * State: the last valid content. Invariants: that content stays in use while the file is missing or half-written; a pipe is read only
  * once; no error quotes the content.
  */
-import { statSync } from 'node:fs';
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { KvorumError } from '@kvorum/common';
-import { readUpTo } from './read-up-to.ts';
 
 /** Several times the size of a system's CA bundle. */
 const FILE_BYTES_MAX = 1024 * 1024;
+const CHUNK_BYTES = 8192;
 
 const faults: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file',
@@ -48,8 +48,23 @@ export function watchCredentialFile(file: string, what: string, parse: Parse): (
 }
 
 function readText(file: string): string {
-  const bytes = readUpTo(file, FILE_BYTES_MAX + 1);
-  if (bytes.length > FILE_BYTES_MAX) throw new Error(`it is larger than ${FILE_BYTES_MAX} bytes`);
-  // Windows PowerShell redirects output as UTF-16.
+  const descriptor = openSync(file, 'r');
+  try {
+    const chunks: Buffer[] = [];
+    for (let total = 0; total <= FILE_BYTES_MAX;) {
+      const chunk = Buffer.alloc(CHUNK_BYTES);
+      const length = readSync(descriptor, chunk);
+      if (length === 0) return decode(Buffer.concat(chunks));
+      chunks.push(chunk.subarray(0, length));
+      total += length;
+    }
+    throw new Error(`it is larger than ${FILE_BYTES_MAX} bytes`);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** Windows PowerShell redirects output as UTF-16. */
+function decode(bytes: Buffer): string {
   return bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8').trim();
 }
