@@ -2,6 +2,7 @@
  * The simulated world's time: one heap of events ordered by (time, tie, sequence); ties are shuffled by the seed. Times are
  * integer microseconds.
  */
+import TinyQueue from 'tinyqueue';
 
 /** Something that is to happen. */
 export class ScheduledEvent {
@@ -25,7 +26,7 @@ export class ScheduledEvent {
 
 export class Schedule {
   #seed: number;
-  readonly #heap: ScheduledEvent[] = [];
+  readonly #heap = new TinyQueue<ScheduledEvent>([], (a, b) => a.at - b.at || a.tie - b.tie || a.sequence - b.sequence);
   #now = 0;
   #sequence = 0;
   /** By time. */
@@ -44,7 +45,7 @@ export class Schedule {
     this.#sequence += 1;
     const at = this.#now + Math.max(0, Math.round(delayUs));
     const event = new ScheduledEvent(at, mix(this.#seed ^ this.#sequence), this.#sequence, run);
-    this.#push(event);
+    this.#heap.push(event);
     return event;
   }
 
@@ -60,7 +61,7 @@ export class Schedule {
 
   /** Runs the next event; false when there is none. */
   step(): boolean {
-    const event = this.#pop();
+    const event = this.#heap.pop();
     if (event === undefined) return false;
     this.#runFirsts(event.at);
     this.#now = event.at;
@@ -70,7 +71,7 @@ export class Schedule {
 
   /** Runs everything up to this time, and goes on to it. */
   runTo(timeUs: number): void {
-    for (let next = this.#heap[0]; next !== undefined && next.at <= timeUs; next = this.#heap[0]) this.step();
+    while (this.#heap.length > 0 && (this.#heap.peek() as ScheduledEvent).at <= timeUs) this.step();
     this.#runFirsts(timeUs);
     this.#now = Math.max(this.#now, timeUs);
   }
@@ -78,43 +79,6 @@ export class Schedule {
   #runFirsts(timeUs: number): void {
     while (this.#firsts[0] !== undefined && this.#firsts[0].atUs <= timeUs) this.#firsts.shift()?.run();
   }
-
-  #push(event: ScheduledEvent): void {
-    const heap = this.#heap;
-    let place = heap.length;
-    heap.push(event);
-    while (place > 0) {
-      const parent = (place - 1) >> 1;
-      if (!isBefore(event, heap[parent] as ScheduledEvent)) break;
-      heap[place] = heap[parent] as ScheduledEvent;
-      place = parent;
-    }
-    heap[place] = event;
-  }
-
-  #pop(): ScheduledEvent | undefined {
-    const heap = this.#heap;
-    const first = heap[0];
-    const last = heap.pop();
-    if (last === undefined || heap.length === 0) return first;
-    let place = 0;
-    for (;;) {
-      let child = 2 * place + 1;
-      if (child >= heap.length) break;
-      if (child + 1 < heap.length && isBefore(heap[child + 1] as ScheduledEvent, heap[child] as ScheduledEvent)) {
-        child += 1;
-      }
-      if (!isBefore(heap[child] as ScheduledEvent, last)) break;
-      heap[place] = heap[child] as ScheduledEvent;
-      place = child;
-    }
-    heap[place] = last;
-    return first;
-  }
-}
-
-function isBefore(a: ScheduledEvent, b: ScheduledEvent): boolean {
-  return a.at - b.at < 0 || (a.at === b.at && (a.tie < b.tie || (a.tie === b.tie && a.sequence < b.sequence)));
 }
 
 /** A 32-bit finalizer (MurmurHash3's): neighbours come out far apart. */
