@@ -12,6 +12,7 @@ export type { EndedOperation } from './operation-rules.ts';
 export { placementComplaints } from './placement.ts';
 export { checkLevels } from './read-levels.ts';
 export type { LevelFigures, LevelRead, LevelWrite } from './read-levels.ts';
+export { checkCausal, checkSequential, placed } from './levels-across-groups.ts';
 export { sequentialComplaints } from './sequential.ts';
 export { sessionComplaints } from './session-guarantees.ts';
 export { sumComplaints } from './sums.ts';
