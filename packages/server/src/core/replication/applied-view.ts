@@ -161,13 +161,7 @@ export class AppliedView<T extends LogTypes> implements LogState {
 
   #isPlausible(proof: Uint8Array, index?: number): boolean {
     const { log, codec } = this.#parts;
-    return (
-      tryDecode(() =>
-        log.isPlausible(
-          decodeAll(proof, (reader) => codec.readProof(reader)),
-          index,
-        ),
-      ) === true
-    );
+    const decode = (): ReturnType<typeof codec.readProof> => decodeAll(proof, (reader) => codec.readProof(reader));
+    return tryDecode(() => log.isPlausible(decode(), index)) === true;
   }
 }
