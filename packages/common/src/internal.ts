@@ -14,6 +14,7 @@ export { featureAfterProtocol11 } from './client-protocol/protocol-11.ts';
 export { editDistance } from './closest-name.ts';
 export { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from './clock-offset.ts';
 export type { Symptom } from './errors.ts';
+export { readHandshakeRefusal, REFUSAL_HEADER } from './client-protocol/handshake-refusal.ts';
 export { DISK_REFUSAL, isDiskRefusal } from './errors.ts';
 export { nodeNames } from './ids.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';

@@ -21,19 +21,17 @@ import type {
   StoredLog,
 } from '@kvorum/server/core';
 import {
-  decodeEntries,
-  decodeLogHead,
   encodeEntries,
   encodeLogHead,
   isInstalledRecord,
   isTombstone,
-  joinAppends,
   protocols,
   recordsToRepair,
   seal,
   storedApplied,
   unseal,
 } from '@kvorum/server/core';
+import { decodeLog } from '@kvorum/server/core/internal';
 import type { RandomStream } from './random-stream.ts';
 import type { Reader, ReadFault } from './slow-reads.ts';
 import { SlowReads } from './slow-reads.ts';
@@ -313,25 +311,22 @@ export class Disk {
 
   /** Returns how to put everything back as it is now. `keepsOut`: whoever starts on it then can never take part again. */
   copy(keepsOut: boolean): () => void {
-    const commitCount = this.#commitCount;
-    const records = new Map(this.#records);
-    const states = new Map([...this.#states].map(([group, state]) => [group, new Map(state)]));
-    const logs = new Map([...this.#logs].map(([group, log]) => [group, copyOf(log)]));
+    const copy = new Disk(this.#random, this.#options);
+    copy.copyFrom(this);
     return () => {
-      if (this.#commitCount > commitCount && keepsOut) this.#damaged = true;
-      this.#commitCount = commitCount;
-      this.#records = records;
-      this.#states = states;
-      this.#logs = logs;
+      if (this.#commitCount > copy.#commitCount && keepsOut) this.#damaged = true;
+      this.copyFrom(copy);
     };
   }
 
-  /** Fills an empty disk with what another one holds now. */
+  /** Replaces the contents with those that another disk has now. */
   copyFrom(other: Disk): void {
     this.#commitCount = other.#commitCount;
     this.#records = new Map(other.#records);
     this.#states = new Map([...other.#states].map(([group, state]) => [group, new Map(state)]));
-    this.#logs = new Map([...other.#logs].map(([group, log]) => [group, copyOf(log)]));
+    this.#logs = new Map();
+    for (const [group, log] of other.#logs)
+      this.#logs.set(group, { ...log, records: new Map(log.records), segments: new Map(log.segments) });
   }
 
   /** Flips one bit of what it holds; false when it holds nothing. */
@@ -470,13 +465,7 @@ export class Disk {
 
   #readLog(group: GroupId): StoredLog | undefined {
     const log = this.#logs.get(group);
-    if (log?.head === undefined) return undefined;
-    const what = `the log of group ${group}`;
-    const { compactedIndex, hardState } = decodeLogHead(log.head, what);
-    const segments = [...log.segments]
-      .sort(([a], [b]) => a - b)
-      .map(([from, record]) => ({ from, entries: decodeEntries(record, what) }));
-    return { hardState, compactedIndex, entries: joinAppends(compactedIndex, segments, what) };
+    return log?.head && decodeLog(group, log.head, log.segments);
   }
 
   readRecords(group: GroupId): readonly StateRecord[] {
@@ -579,18 +568,10 @@ export class Disk {
   }
 }
 
-function copyOf(log: GroupLog): GroupLog {
-  return { ...log, records: new Map(log.records), segments: new Map(log.segments) };
-}
-
 /** Forgets segments that end below the index: the ones whose successor starts at or below it. */
 function dropCompacted(segments: Map<number, Uint8Array>, compactedIndex: number): void {
-  const starts = [...segments.keys()].sort((a, b) => a - b);
-  for (const [place, from] of starts.entries()) {
-    const next = starts[place + 1];
-    if (next === undefined || next > compactedIndex) return;
-    segments.delete(from);
-  }
+  const starts = [...segments.keys()].filter((from) => from <= compactedIndex).sort((a, b) => a - b);
+  for (const from of starts.slice(0, -1)) segments.delete(from);
 }
 
 class Snapshot implements StateSnapshot {

@@ -76,7 +76,7 @@ export function explainDialError(error: Error, localPort: number | undefined): D
 }
 
 /** Translates the HTTP answer to a handshake. Servers of every release give their reason only as text, in `body`. */
-export function explainStatus(status: number, body: string): DialTrouble {
+export function explainStatus(status: number, body: string, isBusy = false): DialTrouble {
   // The second form is that of releases before 0.3.
   if (/without its WebSocket upgrade|there is nothing at \/client;/.test(body))
     return { reason: NO_UPGRADE, refused: true };
@@ -91,7 +91,7 @@ export function explainStatus(status: number, body: string): DialTrouble {
   }
   if (status === 426) return explainOtherVersion(said);
   if (status === 421) return { reason: `the server rejected the host name${said && `: ${said}`}`, refused: true };
-  const symptom = said.startsWith('this server has its limit') ? 'connection-limit' : undefined;
+  const symptom = isBusy ? 'connection-limit' : undefined;
   if (status === 503)
     return { reason: `the server is not accepting connections${said && `: ${said}`}`, refused: false, symptom };
   return { reason: `not a Kvorum server (HTTP status ${status})`, refused: true };

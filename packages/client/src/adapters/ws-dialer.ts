@@ -5,7 +5,6 @@
  * connection is always given up for good in the end: whoever does not answer a close is cut off.
  */
 import dns from 'node:dns';
-import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { LookupFunction, Socket } from 'node:net';
 import { isIP } from 'node:net';
 import type {
@@ -28,7 +27,7 @@ import {
   readIdentityHeaders,
   SHORT_MESSAGE_BYTES_MAX,
 } from '@kvorum/common';
-import { CLIENT_RECORD_POLL_MS, PartialRecords, readAsClient } from '@kvorum/common/internal';
+import { CLIENT_RECORD_POLL_MS, PartialRecords, readAsClient, readHandshakeRefusal } from '@kvorum/common/internal';
 import type { ClientOptions, RawData } from 'ws';
 import { WebSocket } from 'ws';
 import { defaultClientTimings } from '../core/timings.ts';
@@ -58,8 +57,6 @@ export interface WsDialerOptions {
   readonly credentials?: (() => DialCredentials) | undefined;
 }
 
-/** Of an answer that is no websocket. */
-const BODY_BYTES_MAX = 512;
 /** A close frame has room for so many bytes of reason. */
 const CLOSE_REASON_BYTES_MAX = 123;
 const TEXT_FRAME_REASON = 'protocol error: the server sent a text frame';
@@ -267,8 +264,9 @@ class WsConnection implements Connection {
     });
     socket.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
     socket.on('unexpected-response', (request, response) => {
-      explainHttpRefusal(request, response, (trouble) => {
-        this.#giveUp(trouble);
+      readHandshakeRefusal(response, (status, body, isBusy) => {
+        request.destroy();
+        this.#giveUp(explainStatus(status, body, isBusy));
         socket.terminate();
       });
     });
@@ -346,24 +344,4 @@ function clip(reason: string): string {
     .subarray(0, CLOSE_REASON_BYTES_MAX)
     .toString('latin1')
     .replaceAll(/[^\x20-\x7e]/g, '?');
-}
-
-/** A server that answers the handshake with an http status says why in the body, if it is one of ours. */
-function explainHttpRefusal(
-  request: ClientRequest,
-  response: IncomingMessage,
-  done: (trouble: DialTrouble) => void,
-): void {
-  let body = '';
-  const finish = (): void => {
-    request.destroy();
-    done(explainStatus(response.statusCode ?? 0, body.trim()));
-  };
-  response.setEncoding('utf8');
-  response.on('data', (chunk: string) => {
-    body += chunk;
-    if (body.length > BODY_BYTES_MAX) response.destroy();
-  });
-  response.once('close', finish);
-  response.on('error', () => undefined);
 }

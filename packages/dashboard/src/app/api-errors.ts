@@ -49,8 +49,6 @@ export function explainListError(noun: 'Keys' | 'Locks' | 'Leases', error: unkno
 }
 
 export function explainWriteError(error: unknown): string {
-  if (error instanceof ApiError && error.status === 403 && !error.message.startsWith('cross-origin'))
-    return `This token may not write this key: ${error.message}`;
   if (error instanceof ApiError && (error.status < 500 || error.status === 503))
     return `Nothing was written: ${error.message}`;
   if (error instanceof ProxyError && error.status === 413)

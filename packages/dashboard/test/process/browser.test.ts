@@ -147,7 +147,7 @@ describePage('the dashboard', () => {
     await press('New key');
     await fill('dialog input', 'elsewhere');
     await press('Save');
-    await shows('dialog [role=alert]', 'This token may not write this key');
+    await shows('dialog [role=alert]', 'outside the key prefixes of token till');
     await page.keyboard.press('Escape');
   });
 

@@ -2,14 +2,14 @@
  * Names of release 0.0, as aliases of current code. See docs/reference/deprecated.md.
  */
 import type { Command } from '@kvorum/common';
-import { crc32, decodeAll, DecodeError, defaultTimings, writeCommand, Writer } from '@kvorum/common';
+import { crc32, decodeAll, defaultTimings, writeCommand, Writer } from '@kvorum/common';
 import type { HardState } from '@kvorum/consensus';
 import { sequencePaxosCodec } from '@kvorum/consensus';
 import type { StoredAppend } from './storage/log-record.ts';
 import { joinAppends } from './storage/log-record.ts';
 import { checkSeal } from './storage/sealed-record.ts';
 import type { AppliedStateStorage } from './storage/storage-ports.ts';
-import { CorruptRecord } from './storage/storage-ports.ts';
+import { decodeStored } from './storage/storage-ports.ts';
 
 const CHECKSUM_BYTES = 4;
 
@@ -36,15 +36,12 @@ export function encodeHardState(state: HardState & { readonly compactedIndex: nu
 /** @deprecated Reads the record of release 0.0. Use `decodeLogHead` with `sequencePaxosCodec.readHardState`. */
 export function decodeHardState(record: Uint8Array, what: string): HardState & { readonly compactedIndex: number } {
   checkSeal(record, what);
-  try {
-    return decodeAll(record.subarray(CHECKSUM_BYTES), (reader) => ({
+  return decodeStored(`${what} is corrupt`, () =>
+    decodeAll(record.subarray(CHECKSUM_BYTES), (reader) => ({
       ...sequencePaxosCodec.readHardState(reader),
       compactedIndex: reader.uint(),
-    }));
-  } catch (error) {
-    if (error instanceof DecodeError) throw new CorruptRecord(`${what} is corrupt: ${error.message}`);
-    throw error;
-  }
+    })),
+  );
 }
 
 type SingleLoggedCommand =

@@ -31,6 +31,8 @@ it.each<[string, string, ErrorCode?]>([
     'this server does not accept the host name db; to allow it, start the server with --allowed-host db\n',
   ],
   ['503 Service Unavailable', 'this server has its limit of 4096 connections\n', 'busy'],
+  ['503 Service Unavailable\r\nX-Kvorum-Error: busy', 'no connection is free\n', 'busy'],
+  ['503 Service Unavailable', 'no healthy upstream\n'],
 ])('a refusal with %s is told as it is', async (status, body, code) => {
   expect(await refusalBy(status, body)).toEqual([body.trim(), code]);
 });

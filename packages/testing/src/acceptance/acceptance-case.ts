@@ -2,6 +2,8 @@
  * What an acceptance suite is: a list of named cases that throw when the adapter fails one. They assert with node:assert, so
  * that every test runner can run them: `for (const { name, run } of suite(open)) it(name, run)`.
  */
+import { encodeUtf8 } from '@kvorum/common';
+import type { StateRecord } from '@kvorum/server/core';
 
 export interface AcceptanceCase {
   readonly name: string;
@@ -48,3 +50,10 @@ export function casesOf<Rig extends { close(): Promise<void> }>(
 export function untilCalled(start: (done: () => void) => void): Promise<void> {
   return new Promise((resolve) => start(resolve));
 }
+
+/** "a=1 b=2 c": the last one removes. */
+export const recordsOf = (list: string): StateRecord[] =>
+  list.split(' ').map((part) => {
+    const [key = '', value] = part.split('=');
+    return { key: encodeUtf8(key), value: value === undefined ? undefined : encodeUtf8(value) };
+  });

@@ -8,19 +8,12 @@ import type { AppliedStateStorage, StateInstall, StateMutation, StateRecord, Sta
 import { spansOf } from '@kvorum/server/core';
 import { Noise } from '../fuzz/noise.ts';
 import type { AcceptanceCase, Open, OpenedStorage } from './acceptance-case.ts';
-import { casesOf } from './acceptance-case.ts';
+import { casesOf, recordsOf } from './acceptance-case.ts';
 
 export type OpenedStateStorage = OpenedStorage<AppliedStateStorage>;
 
 const b = encodeUtf8;
 const text = decodeUtf8;
-
-/** "a=1 b=2 c": the last one removes. */
-const records = (list: string): StateRecord[] =>
-  list.split(' ').map((part) => {
-    const [key = '', value] = part.split('=');
-    return { key: b(key), value: value === undefined ? undefined : b(value) };
-  });
 
 const show = (part: readonly StateRecord[]): string =>
   part.map(({ key, value }) => `${text(key)}=${text(value ?? b('?'))}`).join(' ');
@@ -55,7 +48,7 @@ class State {
   }
 
   commit(group: GroupId, list: string): Promise<void> {
-    return this.commitAll([change(group, records(list))]);
+    return this.commitAll([change(group, recordsOf(list))]);
   }
 
   get(group: GroupId, key: string): string | undefined {
@@ -68,7 +61,7 @@ class State {
   }
 
   add(install: StateInstall, list: string): Promise<void> {
-    return this.#rig.until((done) => install.add(records(list), done));
+    return this.#rig.until((done) => install.add(recordsOf(list), done));
   }
 
   finish(install: StateInstall): Promise<void> {
@@ -114,7 +107,7 @@ function addCommits(add: Add): void {
   add('commits are seen as a whole, over all groups, and not before they are done', async (state, rig) => {
     let before: unknown;
     await rig.until((done) => {
-      const batch = [change(1, records('a=1')), change(2, records('a=2'))];
+      const batch = [change(1, recordsOf('a=1')), change(2, recordsOf('a=2'))];
       rig.port.commit(batch, done);
       before = [state.get(1, 'a'), state.get(2, 'a'), state.dump(1)];
     });
@@ -125,9 +118,9 @@ function addCommits(add: Add): void {
   add('commits are done in the order they were asked for, an empty one included', async (state, rig) => {
     const order: string[] = [];
     await rig.until((done) => {
-      rig.port.commit([change(1, records('a=1'))], () => order.push('first'));
+      rig.port.commit([change(1, recordsOf('a=1'))], () => order.push('first'));
       rig.port.commit([], () => order.push('empty'));
-      rig.port.commit([change(1, records('a=2'))], () => {
+      rig.port.commit([change(1, recordsOf('a=2'))], () => {
         order.push('last');
         done();
       });
@@ -137,7 +130,7 @@ function addCommits(add: Add): void {
 
   add('groups are kept apart, whatever their numbers', async (state) => {
     const groups = [0, 1, 2, 255, 256, 1024];
-    await state.commitAll(groups.map((group) => change(group, records(`k=${group}`))));
+    await state.commitAll(groups.map((group) => change(group, recordsOf(`k=${group}`))));
     await state.commit(1, 'k');
     for (const group of groups) assert.equal(state.dump(group), group === 1 ? '' : `k=${group}`);
   });
@@ -370,7 +363,7 @@ function addInstalls(add: Add): void {
     await state.commit(1, 'a=1');
     for (let round = 0; round < 20; round += 1) {
       let flushed = false;
-      rig.port.commit([change(1, records(`old${round}=1`))], () => (flushed = true));
+      rig.port.commit([change(1, recordsOf(`old${round}=1`))], () => (flushed = true));
       await state.install(1, `new=${round}`);
       assert.equal(flushed, true);
       assert.equal(state.dump(1), `new=${round}`);

@@ -5,12 +5,12 @@ import assert from 'node:assert/strict';
 import type { GroupId } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
 import type { Entry } from '@kvorum/consensus';
-import type { LogWrite, ReplicatedLogStorage, StateRecord } from '@kvorum/server/core';
+import type { LogWrite, ReplicatedLogStorage } from '@kvorum/server/core';
 import { CorruptRecord, UnknownFormat } from '@kvorum/server/core';
 import { Noise } from '../fuzz/noise.ts';
 import { asNewerFormat, withFlippedBit } from '../fuzz/sealed-damage.ts';
 import type { AcceptanceCase, Open, OpenedStorage } from './acceptance-case.ts';
-import { casesOf } from './acceptance-case.ts';
+import { casesOf, recordsOf } from './acceptance-case.ts';
 
 export interface OpenedLogStorage extends OpenedStorage<ReplicatedLogStorage> {
   /**
@@ -36,13 +36,7 @@ const write = (group: GroupId, change: Change): LogWrite => ({
 const append = (from: number, names: string): Change => ({ append: { from, entries: entries(names) } });
 const hardState = (text: string): Change => ({ hardState: b(text) });
 const compacted = (compactedIndex: number): Change => ({ compactedIndex });
-/** "a=1 b=2 c": the last one removes. */
-const records = (list: string): { readonly records: StateRecord[] } => ({
-  records: list.split(' ').map((part) => {
-    const [key = '', value] = part.split('=');
-    return { key: b(key), value: value === undefined ? undefined : b(value) };
-  }),
-});
+const records = (list: string): Change => ({ records: recordsOf(list) });
 
 /** Reads and writes as text. */
 class Log {

@@ -3,16 +3,9 @@
  */
 import type { GroupId } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
-import type { StoredAppend, LogWrite, ReplicatedLogStorage, StateRecord, StoredLog } from '@kvorum/server/core';
-import {
-  decodeEntries,
-  decodeLogHead,
-  encodeEntries,
-  encodeLogHead,
-  joinAppends,
-  seal,
-  unseal,
-} from '@kvorum/server/core';
+import type { LogWrite, ReplicatedLogStorage, StateRecord, StoredLog } from '@kvorum/server/core';
+import { decodeLogHead, encodeEntries, encodeLogHead, seal, unseal } from '@kvorum/server/core';
+import { decodeLog } from '@kvorum/server/core/internal';
 import { Commits } from './commits.ts';
 
 const RECORD_FORMAT = 1;
@@ -39,13 +32,7 @@ export class MemoryLogStorage implements ReplicatedLogStorage {
 
   readLog(group: GroupId): StoredLog | undefined {
     const log = this.#logs.get(group);
-    if (log?.head === undefined) return undefined;
-    const what = `the log of group ${group}`;
-    const head = decodeLogHead(log.head, what);
-    const segments = [...log.segments]
-      .sort(([a], [b]) => a - b)
-      .map(([from, record]): StoredAppend => ({ from, entries: decodeEntries(record, what) }));
-    return { ...head, entries: joinAppends(head.compactedIndex, segments, what) };
+    return log?.head && decodeLog(group, log.head, log.segments);
   }
 
   readRecords(group: GroupId): readonly StateRecord[] {

@@ -5,7 +5,7 @@
  * takes; `cursor` does not pass an event that is still being validated.
  */
 import { timeSlice } from '../time-slices.ts';
-import { batchesOf } from '../watch/batches.ts';
+import { WatchIterator } from '../watch/watch-iterator.ts';
 import type { Watch, WatchEvent, WatchKeyEvent } from '../watch/watch.ts';
 import type { BucketFormat } from './bucket-format.ts';
 import type { BucketEvent } from './buckets.ts';
@@ -13,7 +13,7 @@ import { InvalidValueError } from './invalid-value-error.ts';
 
 type Next<Value> = IteratorResult<BucketEvent<Value>, undefined>;
 
-export class BucketWatch<Value> implements Watch<BucketEvent<Value>> {
+export class BucketWatch<Value> extends WatchIterator implements Watch<BucketEvent<Value>> {
   readonly #source: Watch;
   readonly #format: BucketFormat<Value>;
   #previousCall: Promise<unknown> = Promise.resolve();
@@ -21,6 +21,7 @@ export class BucketWatch<Value> implements Watch<BucketEvent<Value>> {
   #isDecoding = false;
 
   constructor(source: Watch, format: BucketFormat<Value>) {
+    super();
     this.#source = source;
     this.#format = format;
     this.#returned = { cursor: source.cursor };
@@ -40,24 +41,11 @@ export class BucketWatch<Value> implements Watch<BucketEvent<Value>> {
 
   batches(): AsyncIterableIterator<BucketEvent<Value>[]> {
     const source = this.#source.batches();
-    return batchesOf(this, () => this.#read(source, (events) => this.#decodeAll(events)));
-  }
-
-  async return(): Promise<Next<Value>> {
-    await this.close();
-    return { done: true, value: undefined };
+    return this.batchesOf(() => this.#read(source, (events) => this.#decodeAll(events)));
   }
 
   close(): Promise<void> {
     return this.#source.close();
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 
   #read<Raw extends WatchEvent | WatchEvent[], Decoded>(

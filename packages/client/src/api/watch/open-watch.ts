@@ -13,10 +13,10 @@ import { cancelled, onAbort } from '../bridge.ts';
 import { rejectInCaller } from '../call-error.ts';
 import type { ClientContext } from '../context.ts';
 import { runInSlice } from '../time-slices.ts';
-import { batchesOf } from './batches.ts';
 import { formatCursor } from './cursor-text.ts';
 import type { FormatTrail } from './events.ts';
 import { batchEventOf, eventOf, withOwnFields } from './events.ts';
+import { WatchIterator } from './watch-iterator.ts';
 import { specOf } from './watch-options.ts';
 import type { Watch, WatchEvent, WatchOptions } from './watch.ts';
 
@@ -37,7 +37,7 @@ const DONE = { done: true, value: undefined } as const;
 const doNothing = (): void => undefined;
 const SETTLED: Waiter<void> = { resolve: doNothing, reject: doNothing };
 
-export class OpenWatch implements Watch {
+export class OpenWatch extends WatchIterator implements Watch {
   readonly ready: Promise<void>;
   readonly #keys: KeySelection;
   /** The key or prefix that errors name. */
@@ -53,6 +53,7 @@ export class OpenWatch implements Watch {
   #isScheduled = false;
 
   constructor(context: ClientContext, options: WatchOptions) {
+    super();
     const signal = checkSignal(options);
     const spec = specOf(options);
     const { keys } = spec;
@@ -85,25 +86,12 @@ export class OpenWatch implements Watch {
   }
 
   batches(): AsyncIterableIterator<WatchEvent[]> {
-    return batchesOf(this, () => this.#read((first) => this.#batchFrom(first)));
-  }
-
-  return(): Promise<Next> {
-    this.#discard();
-    return Promise.resolve(DONE);
+    return this.batchesOf(() => this.#read((first) => this.#batchFrom(first)));
   }
 
   close(): Promise<void> {
     this.#discard();
     return Promise.resolve();
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 
   #listenForEnd(context: ClientContext, signal: AbortSignal | undefined): void {

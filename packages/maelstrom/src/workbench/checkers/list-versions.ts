@@ -5,17 +5,11 @@
 import { describe } from '../history.ts';
 import type { Operation } from '../history.ts';
 import type { Step } from './dependency-graph.ts';
-import type { Transaction, TxnOperation, Versions } from './transactions.ts';
+import type { Transaction, Versions } from './transactions.ts';
+import type { Writer } from './writes.ts';
+import { indexWrites } from './writes.ts';
 
 type Anomaly = Versions['anomalies'][number];
-
-interface Writer {
-  readonly place: number;
-  /** As JSON. */
-  readonly key: string;
-  /** Whether the same transaction appended more to the key. */
-  readonly isLast: boolean;
-}
 
 /** What a transaction read of a key before it appended anything. */
 interface ListRead {
@@ -25,11 +19,7 @@ interface ListRead {
 
 export function appendVersions(transactions: readonly Transaction[], failed: readonly Operation[]): Versions {
   const anomalies: Anomaly[] = [];
-  const writers = writersOf(transactions);
-  const refused = new Map<string, Operation>();
-  for (const operation of failed)
-    for (const [type, key, value] of operation.value as readonly TxnOperation[])
-      if (type === 'append') refused.set(JSON.stringify([key, value]), operation);
+  const { writers, refused } = indexWrites('append', transactions, failed);
   const reads = new Map<string, ListRead[]>();
   for (const [place, transaction] of transactions.entries()) {
     if (!transaction.isOk) continue;
@@ -55,18 +45,6 @@ export function appendVersions(transactions: readonly Transaction[], failed: rea
     return dependenciesOf(transactions, writers, elements, longest, ofKey, [...places], anomalies);
   });
   return { anomalies, dependencies };
-}
-
-function writersOf(transactions: readonly Transaction[]): Map<string, Writer> {
-  const writers = new Map<string, Writer>();
-  for (const [place, { operations }] of transactions.entries()) {
-    const last = new Map<unknown, unknown>();
-    for (const [type, key, value] of operations) if (type === 'append') last.set(key, value);
-    for (const [type, key, value] of operations)
-      if (type === 'append')
-        writers.set(JSON.stringify([key, value]), { place, key: JSON.stringify(key), isLast: last.get(key) === value });
-  }
-  return writers;
 }
 
 /** By key; notes reads that do not show what the transaction itself had done. */

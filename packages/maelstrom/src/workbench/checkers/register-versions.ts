@@ -5,7 +5,8 @@
 import { describe } from '../history.ts';
 import type { Operation } from '../history.ts';
 import type { Step } from './dependency-graph.ts';
-import type { Transaction, TxnOperation, Versions } from './transactions.ts';
+import type { Transaction, Versions } from './transactions.ts';
+import { indexWrites } from './writes.ts';
 
 type Anomaly = Versions['anomalies'][number];
 
@@ -24,20 +25,9 @@ export function registerVersions(transactions: readonly Transaction[], failed: r
   const anomalies: Anomaly[] = [];
   const steps: Step[] = [];
   const registers = new Map<string, Register>();
-  const writers = new Map<Version, { readonly place: number; readonly isLast: boolean }>();
-  for (const [place, { operations }] of transactions.entries()) {
-    const last = new Map<unknown, unknown>();
-    for (const [type, key, value] of operations) if (type === 'w') last.set(key, value);
-    for (const [type, key, value] of operations) {
-      if (type !== 'w') continue;
-      writers.set(JSON.stringify([key, value]), { place, isLast: last.get(key) === value });
-      registerOf(registers, key).writers.add(place);
-    }
-  }
-  const refused = new Map<Version, Operation>();
-  for (const operation of failed)
-    for (const [type, key, value] of operation.value as readonly TxnOperation[])
-      if (type === 'w') refused.set(JSON.stringify([key, value]), operation);
+  const { writers, refused } = indexWrites('w', transactions, failed);
+  for (const [place, { operations }] of transactions.entries())
+    for (const [type, key] of operations) if (type === 'w') registerOf(registers, key).writers.add(place);
   const readers = new Map<Version, Set<number>>();
   for (const [place, transaction] of transactions.entries()) {
     if (!transaction.isOk) continue;

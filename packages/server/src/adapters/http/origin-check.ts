@@ -29,6 +29,7 @@ export interface Asked {
 export interface Refusal {
   readonly status: 400 | 401 | 403 | 404 | 417 | 421 | 426 | 502 | 503;
   readonly reason: string;
+  readonly code?: 'busy';
 }
 
 /** Is asked for names in lower case. */

@@ -17,6 +17,7 @@ import {
   nodeName,
   readIdentityHeaders,
 } from '@kvorum/common';
+import { REFUSAL_HEADER } from '@kvorum/common/internal';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
@@ -281,7 +282,7 @@ function clientLimit({ settings, budget }: WebHandlers): number {
 }
 
 function tooManyClients(limit: number): Refusal {
-  return { status: 503, reason: `this server has its limit of ${limit} connections` };
+  return { status: 503, code: 'busy', reason: `this server has its limit of ${limit} connections` };
 }
 
 function askedBy(request: WebRequest, upgrade: boolean): Asked {
@@ -322,7 +323,7 @@ function describeMismatch(spoken: ProtocolRange, offered: readonly string[]): st
   return `${mismatch}; upgrade ${versions.some((version) => version > spoken.max) ? 'this server' : caller}`;
 }
 
-function refuse(socket: Duplex, { status, reason }: Refusal): void {
+function refuse(socket: Duplex, { status, reason, code }: Refusal): void {
   const body = `${reason}\n`;
   const head = [
     `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`,
@@ -330,6 +331,7 @@ function refuse(socket: Duplex, { status, reason }: Refusal): void {
     'Content-Type: text/plain',
     'X-Content-Type-Options: nosniff',
     ...(status === 401 ? ['WWW-Authenticate: Bearer'] : []),
+    ...(code === undefined ? [] : [`${REFUSAL_HEADER}: ${code}`]),
     `Content-Length: ${Buffer.byteLength(body)}`,
   ];
   // Who keeps their half open would hold the connection for ever: http no longer has its timeouts on it.

@@ -33,7 +33,7 @@ import type {
 import { invariant } from '@kvorum/consensus';
 import { noAnswer, refusal } from '../replies.ts';
 import { notAdmitted, Sessions } from '../state/sessions.ts';
-import { CorruptRecord } from '../storage/storage-ports.ts';
+import { decodeStored } from '../storage/storage-ports.ts';
 import type { HardStateFormat } from '../replication/log-protocol.ts';
 import { readHardState, writeHardState } from '../replication/log-protocol.ts';
 import type {
@@ -113,15 +113,12 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
     if (stored === undefined) return undefined;
     const hardState = readHardState(this.#protocol, stored, what);
     const { readCell } = this.#protocol.codec;
-    try {
+    return decodeStored(`${what} are corrupt`, () => {
       const cells = logStorage.readRecords(group).map(({ key, value = nothing }) => {
         return { key, cell: decodeAll(value, readCell) };
       });
       return { hardState, cells };
-    } catch (error) {
-      if (error instanceof DecodeError) throw new CorruptRecord(`${what} are corrupt: ${error.message}`);
-      throw error;
-    }
+    });
   }
 
   // ---- what the node sees ----

@@ -6,7 +6,6 @@ import type { Command, GroupReply, GroupRequest, Layout } from '@kvorum/common';
 import {
   decodeAll,
   decodeCommands,
-  DecodeError,
   encodeCommands,
   encodeUtf8,
   equalBytes,
@@ -16,7 +15,7 @@ import {
 } from '@kvorum/common';
 import { encodeAll, tryDecode } from '@kvorum/common/internal';
 import type { StateMachine } from '../state/state-machine.ts';
-import { CorruptRecord } from '../storage/storage-ports.ts';
+import { decodeStored } from '../storage/storage-ports.ts';
 
 const LAYOUT_KEY = encodeUtf8('layout');
 
@@ -24,12 +23,10 @@ const LAYOUT_KEY = encodeUtf8('layout');
 export function storedLayout(state: Pick<StateMachine, 'query'> | undefined): Layout | undefined {
   const answer = state?.query({ type: 'get', key: LAYOUT_KEY });
   if (answer?.type !== 'value' || answer.found === undefined) return undefined;
-  try {
-    return decodeAll(answer.found.value, readLayout);
-  } catch (error) {
-    if (!(error instanceof DecodeError)) throw error;
-    throw new CorruptRecord(`the layout in the state of the metadata group cannot be used: ${error.message}`);
-  }
+  const { value } = answer.found;
+  return decodeStored('the layout in the state of the metadata group cannot be used', () =>
+    decodeAll(value, readLayout),
+  );
 }
 
 /** A linearizable read of the layout. */

@@ -3,13 +3,13 @@
  * what it keeps on disk is written and found again.
  */
 import type { GroupId, GroupReply, NodeId, Reader, Writer as WriterType } from '@kvorum/common';
-import { decodeAll, DecodeError } from '@kvorum/common';
+import { decodeAll } from '@kvorum/common';
 import { encodeAll } from '@kvorum/common/internal';
 import type { Effects, LogCodec, LogLimits, LogTypes, RecoveredLog, ReplicatedLog } from '@kvorum/consensus';
 import { notLeader, refusal } from '../replies.ts';
 import type { GroupState } from '../state/group-state.ts';
 import type { LogWrite, StoredLog } from '../storage/storage-ports.ts';
-import { CorruptRecord, UnknownFormat } from '../storage/storage-ports.ts';
+import { CorruptRecord, decodeStored, UnknownFormat } from '../storage/storage-ports.ts';
 import { isTombstone } from '../storage/tombstone.ts';
 import type { ReplicaSeat } from './replication-protocol.ts';
 
@@ -117,17 +117,14 @@ export function checkFits(group: GroupId, appliedIndex: number, log: StoredLog |
 }
 
 export function readHardState<H>(protocol: HardStateFormat<H>, record: Uint8Array, what: string): H {
-  try {
-    return decodeAll(record, (reader: Reader): H => {
+  return decodeStored(`${what} is corrupt`, () =>
+    decodeAll(record, (reader: Reader): H => {
       const name = reader.text(NAME_BYTES_MAX);
       const format = reader.u8();
       if (name !== protocol.name || format !== protocol.format) {
         throw new UnknownFormat(what, `${name} ${format}`, `${protocol.name} ${protocol.format}`);
       }
       return protocol.codec.readHardState(reader);
-    });
-  } catch (error) {
-    if (error instanceof DecodeError) throw new CorruptRecord(`${what} is corrupt: ${error.message}`);
-    throw error;
-  }
+    }),
+  );
 }

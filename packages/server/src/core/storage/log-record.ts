@@ -7,6 +7,7 @@ import { copyBytes, readKind } from '@kvorum/common';
 import type { Entry } from '@kvorum/consensus';
 import { entryBytes, readEntries, viewEntries, writeEntries } from '@kvorum/consensus';
 import { readSealed, seal } from './sealed-record.ts';
+import type { StoredLog } from './storage-ports.ts';
 import { CorruptRecord } from './storage-ports.ts';
 
 const HEAD_FORMAT = 1;
@@ -60,6 +61,15 @@ export function joinAppends(compactedIndex: number, appends: readonly StoredAppe
     for (const entry of append.entries.slice(skip)) entries.push(entry);
   }
   return entries;
+}
+
+/** Reads a log from its sealed head and appends. The appends are keyed by the position of their first entry. */
+export function decodeLog(group: GroupId, sealedHead: Uint8Array, sealed: ReadonlyMap<number, Uint8Array>): StoredLog {
+  const what = `the log of group ${group}`;
+  const head = decodeLogHead(sealedHead, what);
+  const appends = [...sealed].map(([from, record]) => ({ from, entries: decodeEntries(record, what) }));
+  appends.sort((a, b) => a.from - b.from);
+  return { ...head, entries: joinAppends(head.compactedIndex, appends, what) };
 }
 
 /** What a commit of a log of several groups says of one of them. Each has the group's whole head, so that the last one counts. */

@@ -6,6 +6,7 @@
  * of @kvorum/testing.
  */
 import type { GroupId, KeyRange } from '@kvorum/common';
+import { DecodeError } from '@kvorum/common';
 import type { Entry } from '@kvorum/consensus';
 import type { RecordSpan, StateRecord } from './record-span.ts';
 
@@ -137,6 +138,15 @@ export interface NodeRecords {
 /** A stored record is damaged: the node must not start on it. */
 export class CorruptRecord extends Error {
   override readonly name = 'CorruptRecord';
+}
+
+/** Turns a DecodeError of `decode` into a CorruptRecord, whose message begins with `finding`. */
+export function decodeStored<T>(finding: string, decode: () => T): T {
+  try {
+    return decode();
+  } catch (error) {
+    throw error instanceof DecodeError ? new CorruptRecord(`${finding}: ${error.message}`) : error;
+  }
 }
 
 /** A stored record is whole, and of a format that this version does not read: the node must not start on it. */

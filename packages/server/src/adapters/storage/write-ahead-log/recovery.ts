@@ -2,9 +2,9 @@
  * Reads the log forwards, from the oldest segment that was needed. It ends where no whole commit follows the last one: a commit
  * that was being written when the power went is as if it had never been asked for. Everything else that does not check is damage.
  */
-import { DecodeError } from '@kvorum/common';
 import type { GroupId } from '@kvorum/common';
 import { CorruptRecord, GroupLog } from '../../../core/index.ts';
+import { decodeStored } from '../../../core/storage/storage-ports.ts';
 import { findFrame, frameAt } from '../frames.ts';
 import type { StorageFiles } from '../storage-files.ts';
 import { numberedName, writeAll } from '../storage-files.ts';
@@ -137,6 +137,7 @@ interface Replayed {
 
 /** Applies the commits of a segment. */
 function replay(files: StorageFiles, { header, bytes }: Segment, groups: Map<GroupId, GroupLog>): Replayed {
+  const path = files.pathOf(segmentName(header.segment));
   let { sequence } = header;
   let last: number | undefined;
   let end = HEADER_BYTES;
@@ -144,13 +145,9 @@ function replay(files: StorageFiles, { header, bytes }: Segment, groups: Map<Gro
     const commit = frameAt(bytes, end, header.log);
     // One with another number was there before the file was used again.
     if (commit?.sequence !== sequence) return { last, end, sequence };
-    try {
+    decodeStored(`${path} is corrupt at offset ${end}`, () => {
       for (const record of recordsOf(commit)) groupLog(groups, record.group).apply(record, header.segment);
-    } catch (error) {
-      if (!(error instanceof DecodeError)) throw error;
-      const what = files.pathOf(segmentName(header.segment));
-      throw new CorruptRecord(`${what} is corrupt at offset ${end}: ${error.message}`);
-    }
+    });
     last = end;
     end = commit.end;
     sequence += 1;

@@ -7,7 +7,7 @@ import { copyBytes, DecodeError, FRAME_BYTES_MAX, Reader } from '@kvorum/common'
 import type { PastChange } from '@kvorum/common/internal';
 import { AUTHOR_BYTES_MAX, pastKinds } from '@kvorum/common/internal';
 import { compareKey } from '../../storage/key-order.ts';
-import { CorruptRecord } from '../../storage/storage-ports.ts';
+import { decodeStored } from '../../storage/storage-ports.ts';
 import type { RecordKind } from '../side-records.ts';
 import { numberToName, SIDE_RECORD, sideKinds } from '../side-records.ts';
 
@@ -30,13 +30,7 @@ export const segmentRecord: RecordKind<Segment> = {
   what: (group) => `a segment of the history of group ${group}`,
   write: (writer, { through, bytes }) => void writer.uint(through).raw(bytes),
   read: (reader) => ({ through: reader.uint(), bytes: reader.raw(reader.remaining) }),
-  check: ({ bytes }) => {
-    try {
-      checkSegment(bytes);
-    } catch (error) {
-      throw error instanceof DecodeError ? new CorruptRecord(`a segment of a history: ${error.message}`) : error;
-    }
-  },
+  check: ({ bytes }) => decodeStored('a segment of a history', () => checkSegment(bytes)),
 };
 
 /** The newest segment sorts first. A snapshot transfer goes in key order, and would otherwise chase the new segments of a busy group. */

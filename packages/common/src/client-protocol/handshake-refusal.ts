@@ -1,0 +1,32 @@
+/**
+ * Reads the HTTP answer with which a server or a proxy refuses a WebSocket handshake. Stateless.
+ */
+
+/** Has the error code of a refusal. Proxies answer with the same statuses as a server. @internal */
+export const REFUSAL_HEADER = 'x-kvorum-error';
+const BODY_LENGTH_MAX = 512;
+
+/** The part of an `IncomingMessage` that is used. @internal */
+export interface HandshakeResponse {
+  readonly statusCode?: number | undefined;
+  readonly headers: Readonly<Record<string, unknown>>;
+  setEncoding(encoding: 'utf8'): unknown;
+  on(event: 'data' | 'error' | 'close', listener: (chunk: string) => void): unknown;
+  destroy(): void;
+}
+
+/** `isBusy`: the server has no connection to spare. @internal */
+export function readHandshakeRefusal(
+  response: HandshakeResponse,
+  done: (status: number, body: string, isBusy: boolean) => void,
+): void {
+  let body = '';
+  response.setEncoding('utf8');
+  response.on('data', (chunk) => (body += chunk).length > BODY_LENGTH_MAX && response.destroy());
+  response.on('error', () => undefined);
+  response.on('close', () => {
+    // Releases before 0.4 send only the text.
+    const isBusy = response.headers[REFUSAL_HEADER] === 'busy' || body.startsWith('this server has its limit');
+    done(response.statusCode ?? 0, body.trim(), isBusy);
+  });
+}
