@@ -11,6 +11,23 @@ export {
 } from './access/token-set.ts';
 export type { SkippedToken } from './access/tokens.ts';
 export { featureAfterProtocol11 } from './client-protocol/protocol-11.ts';
+export type {
+  ClientAccount,
+  ClientFilter,
+  ClientGroup,
+  ClientList,
+  SharedResource,
+} from './client-protocol/clients.ts';
+export {
+  busiestFirst,
+  CLIENT_NAME_HEADER,
+  CLIENT_NAME_LENGTH_MAX,
+  clientNameProblem,
+  ownClientNames,
+  unlistedAccount,
+} from './client-protocol/clients.ts';
+export type { Holder } from './shares.ts';
+export { Shares } from './shares.ts';
 export { editDistance } from './closest-name.ts';
 export { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from './clock-offset.ts';
 export type { Symptom } from './errors.ts';

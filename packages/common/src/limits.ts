@@ -118,7 +118,7 @@ export const defaultLimits = {
   httpBufferedBytesMax: 64 * 1024 * 1024,
   /** Tokens that the HTTP API of a node serves at once, and as many for its Redis port. Further ones get HTTP status 503, or `TRYAGAIN`. */
   httpClientsMax: 128,
-  /** Open watches in the HTTP API of a node. A token may take half of those that others leave free. Further ones get HTTP status 503. */
+  /** Open watches in the HTTP API of a node. Further ones get HTTP status 503. */
   httpEventStreamsMax: 512,
   /** Connections that are not a client's or a peer's: in a TCP, TLS or HTTP handshake, or used for probes and metrics. A further one evicts the oldest. */
   pendingConnectionsMax: 1024,

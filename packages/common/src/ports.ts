@@ -3,6 +3,7 @@
  * implement the same interfaces and pass the same acceptance suites.
  */
 import type { Credential } from './access/tokens.ts';
+import type { ClientAccount } from './client-protocol/clients.ts';
 import type { ErrorCode } from './errors.ts';
 import type { Address, NodeId } from './ids.ts';
 
@@ -104,6 +105,8 @@ export interface Connection {
   readonly credential?: Credential | undefined;
   /** Whether the connection uses TLS. A dialed connection knows this once it is open. Default: false. */
   readonly isEncrypted?: boolean | undefined;
+  /** Where a node records what an accepted connection uses. @internal */
+  readonly account?: ClientAccount | undefined;
   send(frame: Uint8Array): void;
   /** Bytes handed to `send` that have not left yet. */
   backlogBytes(): number;

@@ -1,14 +1,13 @@
 /**
  * Server-sent events: framing, heartbeats and flow control.
  *
- * State: the number of streams, in all and by credential, their unsent bytes, and the senders that wait for those to fall.
- * Invariants: there are at most `httpEventStreamsMax` streams; a token gets a stream only while it has fewer than are free; a stream has
- * one event in flight; the unsent bytes exceed their budget by at most one event.
+ * State: the streams and their shares, their unsent bytes, and the senders that wait for those to fall. Invariants: there are at most
+ * `httpEventStreamsMax` streams; a stream has one event in flight; the unsent bytes exceed their budget by at most one event.
  */
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
-import type { Client } from '@kvorum/client';
 import type { Settings } from '@kvorum/common';
+import { Shares } from '@kvorum/common/internal';
 import { transferMsMax } from './downloads.ts';
 import { HttpError } from './errors.ts';
 import { commonHeaders } from './reply.ts';
@@ -31,7 +30,6 @@ export interface EventSource {
 const SLOW_AFTER_MS = 1000;
 /** JSON escapes CR and LF. Some line readers, such as Python's `splitlines`, also break at these. */
 const UNICODE_LINE_BREAKS = /[\u0085\u2028\u2029]/g;
-const BEARER = /^Bearer /i;
 const HEADERS = { ...commonHeaders, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
 
 export function formatEvent({ type, id, data }: ServerEvent): string {
@@ -46,9 +44,7 @@ export function formatEvent({ type, id, data }: ServerEvent): string {
 export class EventStreams {
   readonly #settings: Settings;
   readonly #waiters: (() => void)[] = [];
-  /** Each credential has one client. */
-  readonly #countByClient = new WeakMap<Client, number>();
-  #count = 0;
+  readonly #shares = new Shares<Call>();
   #unsentBytes = 0;
 
   constructor(settings: Settings) {
@@ -60,9 +56,10 @@ export class EventStreams {
    * `open` has succeeded, so its errors are ordinary replies. An event is built only when there is memory for it.
    */
   async serve(call: Call, open: () => Promise<EventSource>): Promise<void> {
-    const { client, request, response, signal } = call;
-    this.#checkLimits(call);
-    this.#add(client, 1);
+    const { account, request, response, signal } = call;
+    if (this.#shares.total >= this.#settings.limits.httpEventStreamsMax) this.#displaceFor(call);
+    this.#shares.set(call, account.holder);
+    account.watches += 1;
     try {
       const source = await open();
       response.writeHead(200, HEADERS);
@@ -71,25 +68,23 @@ export class EventStreams {
       if (response.writableNeedDrain) response.destroy();
       else response.end();
     } finally {
-      this.#add(client, -1);
+      this.#shares.delete(call);
+      account.watches -= 1;
     }
   }
 
-  #checkLimits({ client, request }: Call): void {
-    const limit = this.#settings.limits.httpEventStreamsMax;
-    const free = limit - this.#count;
-    if (free <= 0)
-      throw new HttpError(503, 'busy', `this node has its limit of ${limit} event streams; use another node`);
-    const own = this.#countByClient.get(client) ?? 0;
-    // All callers of an open cluster have one credential, which needs to leave nothing to others.
-    if (own < free || !BEARER.test(request.headers.authorization ?? '')) return;
-    const message = `this token has its share of this node's event streams (${own}); close one, or use another node`;
-    throw new HttpError(503, 'busy', message);
-  }
-
-  #add(client: Client, streams: number): void {
-    this.#count += streams;
-    this.#countByClient.set(client, (this.#countByClient.get(client) ?? 0) + streams);
+  /** Ends the oldest stream of the largest holder, or throws if the caller has its share. */
+  #displaceFor(call: Call): void {
+    const [victim] = this.#shares.yielding(call.account.holder);
+    (victim ?? call).account.onRefused('watches');
+    if (victim === undefined)
+      throw new HttpError(
+        503,
+        'busy',
+        `this node has its limit of ${this.#shares.total} event streams; use another node`,
+      );
+    this.#shares.delete(victim);
+    victim.response.destroy();
   }
 
   async #pump(source: EventSource, response: ServerResponse, signal: AbortSignal): Promise<void> {

@@ -5,6 +5,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { CallOptions, Client } from '@kvorum/client';
+import type { ClientAccount } from '@kvorum/common/internal';
 import type { Call } from './route.ts';
 
 const NO_OPTIONS: CallOptions = {};
@@ -15,6 +16,7 @@ export class RequestCall implements Call<Record<string, unknown>> {
   readonly response: ServerResponse;
   readonly name: Uint8Array;
   readonly query: Record<string, unknown>;
+  readonly account: ClientAccount;
   options: Call['options'];
   bytes: Uint8Array = NO_BYTES;
   body: unknown;
@@ -27,12 +29,14 @@ export class RequestCall implements Call<Record<string, unknown>> {
     response: ServerResponse,
     name: Uint8Array,
     query: Record<string, unknown>,
+    account: ClientAccount,
     controllers: Set<AbortController>,
   ) {
     this.request = response.req;
     this.response = response;
     this.name = name;
     this.query = query;
+    this.account = account;
     this.options = query['timeout'] === undefined ? NO_OPTIONS : { timeoutMs: query['timeout'] as number };
     this.#controllers = controllers;
   }

@@ -4,6 +4,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { CallOptions, Client } from '@kvorum/client';
 import type { Idempotency } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
 import type { Parameter } from './parameters.ts';
 import type { Reply } from './reply.ts';
 import type { JsonSchema, Schema } from './schema.ts';
@@ -41,6 +42,8 @@ export interface Call<Query = unknown, Body = unknown> {
   readonly bytes: Uint8Array;
   /** Acts as the caller, until the handler's promise settles. Other requests share it. A public route has none. */
   readonly client: Client;
+  /** What the caller's connection uses. */
+  readonly account: ClientAccount;
   /** To be passed to the client. */
   readonly options: CallOptions & { readonly idempotency?: Idempotency };
   /** Aborts when the caller disconnects or the API closes. Created on first use, which is too slow for put and get. */

@@ -170,7 +170,7 @@ it('limits the number of streams, and frees the place of a reader that leaves', 
   await expect.poll(() => statusOf(api), POLL).toBe(200);
 });
 
-it('gives a token half of the streams that others leave free', async () => {
+it('gives a token all streams, and takes them back for tokens that are below their share', async () => {
   const credentials = ['Bearer a', 'Bearer b', 'Bearer c'];
   const api = await serve({ credentials, limits: { httpEventStreamsMax: 4 } });
   const streams: Response[] = [];
@@ -179,17 +179,12 @@ it('gives a token half of the streams that others leave free', async () => {
     streams.push(response);
     return response.status;
   };
-  for (const [token, status] of [
-    ['a', 200],
-    ['a', 200],
-    ['a', 503],
-    ['b', 200],
-    ['b', 503],
-    ['c', 200],
-  ] as const)
-    expect(await open(token), `request ${streams.length}`).toBe(status);
+  const statuses: number[] = [];
+  for (const token of 'aaaaabbbca') statuses.push(await open(token));
+  expect(statuses).toEqual([200, 200, 200, 200, 503, 200, 200, 503, 200, 503]);
+  for (const oldest of streams.splice(0, 3)) await expect(oldest.text()).rejects.toThrow('terminated');
   for (const { body } of streams) await body?.cancel();
-  for (const token of 'aa') await expect.poll(() => open(token), POLL).toBe(200);
+  for (const token of 'aaaa') await expect.poll(() => open(token), POLL).toBe(200);
 });
 
 it('gives all streams to callers without a token', async () => {

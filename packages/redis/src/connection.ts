@@ -144,7 +144,9 @@ export class Connection implements Holder {
     else if (socket.isPaused()) socket.resume();
     this.#watchForStall(isBlocked || hasEnded);
     const inputBytes = this.#parser.bufferedBytes + this.#inboxBytes + this.#stepBytes + session.multi.heldBytes;
-    session.shared.hold(this, inputBytes + this.#outbox.bytes);
+    const heldBytes = inputBytes + this.#outbox.bytes;
+    if (session.account !== undefined) session.account.heldBytes = heldBytes;
+    session.shared.hold(this, heldBytes);
   }
 
   #watchForStall(waitsForClient: boolean): void {

@@ -22,14 +22,16 @@ export function createNodeApi(parts: NodeApiParts, admit: Admit): HttpApi {
   const { settings, logger } = parts;
   const isReadOnly = (request: IncomingMessage): boolean => {
     const admitted = admit(request);
-    return !('status' in admitted) && parts.node.isReadOnly(admitted);
+    return !('status' in admitted) && parts.node.isReadOnly(admitted.claim.credential);
   };
   return new HttpApi({
     settings,
     routes: dashboardRoutes(parts.node, isReadOnly),
     authenticate: (request) => {
       const admitted = admit(request);
-      return 'status' in admitted ? admitted : callerOf(parts, admitted, request.headers.authorization);
+      return 'status' in admitted
+        ? admitted
+        : callerOf(parts, admitted.claim.credential, request.headers.authorization, admitted);
     },
     onAnswered: requestCounter(parts.metrics),
     onError: (error) => {

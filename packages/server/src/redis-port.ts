@@ -6,11 +6,13 @@ import { once } from 'node:events';
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { Caller } from '@kvorum/client/internal';
-import type { Address, Logger, Metrics, Settings } from '@kvorum/common';
+import type { Address, Credential, Logger, Metrics, Settings } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import { CLIENT_NAME_LENGTH_MAX } from '@kvorum/common/internal';
 import type { Peer } from '@kvorum/redis';
 import { RedisGateway } from '@kvorum/redis';
+import type { ClientRegistry } from './adapters/clients/client-registry.ts';
+import type { ClientConnection, Sockets } from './adapters/clients/connection-group.ts';
 import type { DialingNode } from './adapters/http/caller-dialer.ts';
 import type { RequestGuard } from './adapters/http/request-guard.ts';
 import { tokenCredential } from './adapters/http/request-guard.ts';
@@ -26,6 +28,7 @@ export interface RedisPortParts {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly budget: SocketBudget;
+  readonly registry: ClientRegistry;
   /** Undefined on an open node. */
   readonly guard: RequestGuard | undefined;
   /** Undefined while the node is starting. */
@@ -64,7 +67,7 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
     const serve = (stream: Socket): void => {
       const node = parts.dialingNode();
       if (node === undefined || !server.listening) stream.destroy();
-      else gateway.serve(stream, peerOf(parts, node, accepted, stream));
+      else gateway.serve(stream, peerOf(node, parts.registry, { accepted, stream }));
     };
     budget.onAccepted(accepted);
     if (acceptor === undefined) serve(accepted);
@@ -83,32 +86,34 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
 }
 
 /** A connection counts as a client's from its first login on. Until then it has the deadline of a handshake. */
-function peerOf(parts: RedisPortParts, node: DialingNode, accepted: Socket, stream: Socket): Peer {
-  const { settings, budget } = parts;
-  let isAdmitted = false;
+function peerOf(node: DialingNode, registry: ClientRegistry, sockets: Sockets): Peer {
+  let connection: ClientConnection | undefined;
   return {
     takesTokens: node.tls !== undefined,
     authenticate: (password) => {
-      const caller = identify(node, stream, password);
-      if (caller === undefined || isAdmitted) return caller;
-      if (!budget.makeRoomForClient(Math.min(settings.limits.clientConnectionsMax, budget.clientsMax)))
-        throw new KvorumError('limit-exceeded', 'max number of clients reached');
-      budget.onUpgraded(accepted, 1);
-      isAdmitted = true;
-      return caller;
+      const credential = identify(node, sockets.stream, password);
+      if (credential === undefined) return undefined;
+      const name = connection?.claim.name ?? '';
+      connection = registry.admit(sockets, { credential, protocol: 'redis', name, forwardedFor: '' });
+      if (connection === undefined) throw new KvorumError('limit-exceeded', 'max number of clients reached');
+      return callerOf(node, credential, `Bearer ${password}`, connection);
+    },
+    onNamed: (name) => {
+      if (connection !== undefined)
+        registry.admit(sockets, { ...connection.claim, name: name.slice(0, CLIENT_NAME_LENGTH_MAX) });
     },
   };
 }
 
-function identify(node: DialingNode, stream: Socket, token: string | undefined): Caller | undefined {
+function identify(node: DialingNode, stream: Socket, token: string | undefined): Credential | undefined {
   const { tls } = node;
   const isOpen = tls?.allowsPlaintext ?? true;
-  if (tls === undefined || (isOpen && token === undefined)) return callerOf(node, { type: 'anonymous' }, undefined);
+  if (tls === undefined || (isOpen && token === undefined)) return { type: 'anonymous' };
   if (!(stream instanceof TLSSocket))
     throw new KvorumError('bad-request', 'this server requires TLS; connect with rediss:// and the CA certificate');
   if (token === undefined) return undefined;
   const credential = tokenCredential(token);
   const refusal = node.node.authenticate(credential, 'redis', stream.remoteAddress);
   if (refusal?.code === 'unavailable') throw new KvorumError('unavailable', refusal.message);
-  return refusal === undefined ? callerOf(node, credential, `Bearer ${token}`) : undefined;
+  return refusal === undefined ? credential : undefined;
 }

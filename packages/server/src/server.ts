@@ -15,6 +15,7 @@ import {
   useNativeCrc32,
 } from '@kvorum/common';
 import { timingsFor } from '@kvorum/common/internal';
+import { ClientRegistry } from './adapters/clients/client-registry.ts';
 import { claimDirectory } from './adapters/storage/data-directory.ts';
 import { watchDirectory } from './adapters/storage/directory-watch.ts';
 import { checkDataFormat, raiseDataFormat } from './adapters/storage/format-file.ts';
@@ -158,9 +159,10 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   if (security === undefined) checkMayRunOpen(storages.records);
   const processMetrics = watchProcess(metrics, systemClock, settings.timings, directory.path);
   const budget = socketBudget(flags);
+  const registry = new ClientRegistry({ budget, clock: systemClock, logger, metrics, tokens: () => running.node });
   const guard = security && new RequestGuard(security.tls, { logger, metrics, node: () => running.node });
-  const redis = await startRedis(flags, budget, guard);
-  const web = await startWeb(flags, security, processMetrics, budget, guard);
+  const redis = await startRedis(flags, budget, registry, guard);
+  const web = await startWeb(flags, security, processMetrics, budget, registry, guard);
   const address = advertisedAddress(flags, web.address);
   logger.info(`listens on ${formatAddress(web.address)}, data in ${directory.path}`);
   if (redis !== undefined) logger.info(`serves the Redis protocol on ${formatAddress(redis.address)}`);
@@ -198,6 +200,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       settings,
       release: packageVersion(),
       observer: new NodeActivity(systemClock, metrics, processMetrics.disk),
+      clients: registry,
       warnings: () =>
         [storages.warning, budget.warning, ...(security?.certificates.warnings ?? [])].filter(
           (each) => each !== undefined,
@@ -256,17 +259,18 @@ function acceptedHostNames(flags: ServerFlags, security: NodeSecurity | undefine
 async function startRedis(
   { host, redisPort: port }: ServerFlags,
   budget: SocketBudget,
+  registry: ClientRegistry,
   guard: RequestGuard | undefined,
 ): Promise<RedisPort | undefined> {
   if (port === undefined) return undefined;
   const { openRedisPort } = await import('./redis-port.ts');
   const dialingNode = () => {
     const { node, address } = running;
-    return node && address && { node, address, tls: guard?.tls };
+    return node && address && { node, address, tls: guard?.tls, registry };
   };
   return (running.redis = await openRedisPort(
     { host, port },
-    { settings, logger, metrics, budget, guard, dialingNode },
+    { settings, logger, metrics, budget, registry, guard, dialingNode },
   ));
 }
 
@@ -275,6 +279,7 @@ async function startWeb(
   security: NodeSecurity | undefined,
   processMetrics: ProcessMetrics,
   budget: SocketBudget,
+  registry: ClientRegistry,
   guard: RequestGuard | undefined,
 ): Promise<WebServer> {
   const nodeMetrics = new NodeMetrics(metrics, packageVersion(), flags.metricsDebug === true);
@@ -286,6 +291,7 @@ async function startWeb(
     {
       settings,
       budget,
+      registry,
       identity: () => running.node && { clusterId: running.node.clusterId, node: running.node.id },
       addressOf: (id) => running.node?.addressOf(id),
       hostNames: acceptedHostNames(flags, security),
@@ -299,9 +305,9 @@ async function startWeb(
         running.node?.collectMetrics();
         nodeMetrics.collect(running.node?.report(), web.clientConnections, shutdown.hasBegun);
       }),
-      onClient: (socket, stream, credential) => {
+      onClient: (socket, stream, credential, account) => {
         if (running.node === undefined) socket.terminate();
-        else clients.attach(socket, stream, running.node, credential);
+        else clients.attach(socket, stream, running.node, credential, account);
       },
       peerProtocols: () => running.transport?.protocols ?? peerProtocolsAt(),
       checkPeer: (request) => {
@@ -319,7 +325,7 @@ async function startWeb(
     // The node is created in the turn in which the port opens.
     const node = running.node as Node;
     const address = running.address as Address;
-    return { node, address, tls: security?.tls, settings, logger, metrics };
+    return { node, address, tls: security?.tls, registry, settings, logger, metrics };
   }
 }
 

@@ -5,12 +5,15 @@
  * it is in use, except by `close`; an empty pool has no timer.
  */
 import { KvorumError } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
 import type { Client } from './client.ts';
 
 /** An authenticated caller. @internal */
 export interface Caller {
   /** Equal for callers with the same credential, and only for those. */
   readonly id: string;
+  /** The account of the connection that the caller came on. */
+  readonly account?: ClientAccount;
   /** Creates a client that has the caller's rights and no others. */
   connect(): Client;
 }

@@ -23,6 +23,7 @@ import type { Version, Versioned } from '../key-value/records.ts';
 import type { GetBlock } from '../key-value/get-block.ts';
 import type { Layout } from '../layout/layout.ts';
 import type { WatchReply, WatchRequest } from '../watch/watch-protocol.ts';
+import type { ClientFilter } from './clients.ts';
 import type { ClusterChange } from './cluster-change.ts';
 
 /** Path and WebSocket subprotocol of the newest version; negotiation.ts has the supported range. */
@@ -108,6 +109,8 @@ export type RequestBody =
   | { readonly type: 'cancel'; readonly of: number }
   /** Asks for the status of the node and its groups, as JSON. */
   | { readonly type: 'status' }
+  /** Asks for the node's client connections that match. With `disconnect`, the node also closes them. */
+  | { readonly type: 'clients'; readonly filter: ClientFilter; readonly disconnect: boolean }
   /** With `forward`, a node that does not lead the group forwards the request instead of replying not-leader. */
   | { readonly type: 'group'; readonly forward: boolean; readonly request: GroupRequest }
   /** Streams a snapshot of a group's keys and values as pages. The last reply has the type `revision`. */
@@ -216,6 +219,7 @@ export type ReplyBody =
   /** `layout` is undefined until the cluster is bootstrapped. */
   | { readonly type: 'layout'; readonly layout: Layout | undefined }
   | { readonly type: 'status'; readonly json: string }
+  | { readonly type: 'clients'; readonly json: string }
   | { readonly type: 'snapshot'; readonly id: number }
   | {
       readonly type: 'checked-in';

@@ -10,7 +10,14 @@ import type { Layout } from '../layout/layout.ts';
 import type { GroupRequest, ReplyBody, RequestBody } from './client-protocol.ts';
 import { isExtendedJoin } from './join-protocol.ts';
 
-const NEWER_REQUESTS: ReadonlySet<RequestBody['type']> = new Set(['finalize', 'change', 'access', 'watch', 'snapshot']);
+const NEWER_REQUESTS: ReadonlySet<RequestBody['type']> = new Set([
+  'finalize',
+  'change',
+  'access',
+  'watch',
+  'clients',
+  'snapshot',
+]);
 
 export const protocol10 = {
   supports: (request: RequestBody): boolean => {

@@ -2,7 +2,7 @@
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 
 export const protocol12 = {
-  supports: (): boolean => true,
+  supports: (body: RequestBody): boolean => body.type !== 'clients',
 
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 3 } : request,

@@ -51,6 +51,7 @@ const replyKinds = [
   'removals',
   'history',
   'record',
+  'clients',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {
@@ -68,6 +69,7 @@ export function writeReply(writer: Writer, reply: Reply): void {
       if (body.layout !== undefined) writeLayout(writer, body.layout);
       return;
     case 'status':
+    case 'clients':
       writer.u8(replyKinds.indexOf(body.type)).text(body.json);
       return;
     case 'snapshot':
@@ -147,6 +149,7 @@ export function readGroupReply(reader: Reader): GroupReply {
   switch (body.type) {
     case 'layout':
     case 'status':
+    case 'clients':
     case 'snapshot':
     case 'checked-in':
     case 'access':
@@ -190,6 +193,7 @@ function readReplyBody(reader: Reader): ReplyBody {
     case 'layout':
       return { type, layout: reader.bool() ? readLayout(reader) : undefined };
     case 'status':
+    case 'clients':
       return { type, json: reader.text(FRAME_BYTES_MAX) };
     case 'snapshot':
       return { type, id: reader.uint() };

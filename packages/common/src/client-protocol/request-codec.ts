@@ -14,6 +14,7 @@ import { OPERATIONS_PER_FRAME_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from
 import { readWatchRequest, writeWatchRequest } from '../watch/watch-codec.ts';
 import type { GroupRequest, Request, RequestBody } from './client-protocol.ts';
 import { AGE_MS_MAX, CREDIT_BYTES_MAX, operationsIn } from './client-protocol.ts';
+import { readClientFilter, writeClientFilter } from './clients.ts';
 import { readChange, writeChange } from './cluster-change.ts';
 import { isExtendedJoin, readExtendedJoinRequest, readJoinRequest, writeJoinRequest } from './join-protocol.ts';
 
@@ -31,6 +32,7 @@ const requestKinds = [
   'access',
   'watch',
   'snapshot',
+  'clients',
 ] as const;
 const groupRequestKinds = ['open-session', 'execute', 'read', 'local-read', 'revision', 'snapshot-read'] as const;
 
@@ -82,6 +84,9 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
     case 'change':
       writeChange(writer.bool(body.dryRun), body.change);
       return;
+    case 'clients':
+      writeClientFilter(writer.bool(body.disconnect), body.filter);
+      return;
     case 'access':
       writeAccessRequest(writer, body.request);
       return;
@@ -114,6 +119,8 @@ function readRequestBody(reader: Reader): RequestBody {
       return { type, group: reader.uint(PARTITIONS_MAX) };
     case 'change':
       return { type, dryRun: reader.bool(), change: readChange(reader) };
+    case 'clients':
+      return { type, disconnect: reader.bool(), filter: readClientFilter(reader) };
     case 'access':
       return { type, request: readAccessRequest(reader) };
     case 'watch':

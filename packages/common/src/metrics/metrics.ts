@@ -4,7 +4,7 @@
  * A handle is bound once, to a family and its label values, and costs a few nanoseconds per call. Names and labels are part
  * of the contract with whoever runs a node: alerts and graphs are made of them. Rules for a row:
  * - `kvorum_` is put before the name when it is exposed; durations are in seconds, sizes in bytes; a counter ends in `_total`.
- * - A label's values are a list here, or bounded by the layout (`OPEN`: a peer, a group). Never a key, client or session.
+ * - A label's values are a list here, or bounded otherwise (`OPEN`: a peer, a group, a few tokens). Never a key, client or session.
  * - `group` is no label of histograms: one for each of a thousand groups is a scrape that nobody can afford.
  * - A row comes with the code that feeds it. A family of which no handle was bound is not exposed: no data is not zero.
  */
@@ -384,6 +384,12 @@ export const metricFamilies = {
     help: 'Connections that count against connection_slots.',
     labels: {},
   },
+  client_refusals_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Connections, watches and bytes in flight that a full node refused a token, or took from it for another client. Tokens after the first 64 count as "(other)".',
+    labels: { token: OPEN, resource: ['connections', 'watches', 'bytes'] },
+  },
   client_backlog_bytes: {
     kind: 'gauge',
     unit: 'bytes',
@@ -492,6 +498,9 @@ export const metricFamilies = {
         'slow-reader',
         'frame-timeout',
         'frame-budget',
+        'displaced',
+        'memory',
+        'operator',
         'handshake-timeout',
         'handshake-budget',
         'pipelining',

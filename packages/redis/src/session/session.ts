@@ -8,6 +8,7 @@
 import type { Client } from '@kvorum/client';
 import type { Caller } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
 import { argumentsOf, hasArity } from '../commands/command.ts';
 import { checkDatabase, DATABASE, select } from '../commands/databases.ts';
 import { dataCommands, usesDatabase } from '../commands/table.ts';
@@ -31,6 +32,8 @@ export interface Peer {
   readonly takesTokens: boolean;
   /** Returns undefined for a wrong password, and for none where one is needed. Throws a `KvorumError` for other refusals. */
   authenticate(password: string | undefined): Caller | undefined;
+  /** The client has set its name, or cleared it. */
+  onNamed?(name: string): void;
 }
 
 /** Runs once the earlier steps are answered, and resolves with its encoded reply. */
@@ -45,9 +48,11 @@ export class Session {
   readonly peer: Peer;
   readonly multi = new Multi();
   protocol: Protocol = 2;
-  name = '';
+  /** Undefined before the first login. */
+  account: ClientAccount | undefined;
   /** After QUIT. */
   hasEnded = false;
+  #name = '';
   #login: Login | undefined;
   #password: string | undefined;
   /** The argument of the latest SELECT, even if that was refused. */
@@ -60,6 +65,15 @@ export class Session {
     this.shared = shared;
     this.peer = peer;
     this.reset();
+  }
+
+  get name(): string {
+    return this.#name;
+  }
+
+  set name(name: string) {
+    this.#name = name;
+    this.peer.onNamed?.(name);
   }
 
   get isAuthenticated(): boolean {
@@ -94,6 +108,7 @@ export class Session {
     const login = caller && this.shared.logIn(caller);
     this.close();
     [this.#login, this.#password] = [login, password];
+    this.account ??= caller?.account;
   }
 
   reset(): void {
@@ -115,6 +130,7 @@ export class Session {
   }
 
   accept(received: Received): Step | Task {
+    if (this.account !== undefined) this.account.requests += 1;
     try {
       if (received instanceof ReplyError) throw received;
       return this.#accept(received);

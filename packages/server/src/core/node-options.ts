@@ -1,8 +1,8 @@
 /**
  * The ports and options of a node.
  */
-import type { Address, Dialer, Digest, GroupId, Layout, Metrics, NodeId, Settings } from '@kvorum/common';
-import type { NodeStatus } from '@kvorum/common/internal';
+import type { Address, Credential, Dialer, Digest, GroupId, Layout, Metrics, NodeId, Settings } from '@kvorum/common';
+import type { ClientFilter, ClientList, NodeStatus } from '@kvorum/common/internal';
 import type { HostPorts } from './host-options.ts';
 import type { FormationOptions } from './membership/formation.ts';
 import type { ProtocolTable } from './replication/replication-protocol.ts';
@@ -50,6 +50,11 @@ export interface NodeObserver {
   status(): Pick<NodeStatus, 'transactionAttempts' | 'vitals' | 'events'>;
 }
 
+/** Lists or disconnects the client connections that `viewer` may see. @internal */
+export interface ClientDirectory {
+  serve(viewer: Credential, filter: ClientFilter, disconnect: boolean): ClientList;
+}
+
 export interface NodeOptions extends FormationOptions {
   /** The advertised address of this node. Behind a seed name, its host may change until the node is a member. */
   readonly address: Address;
@@ -69,6 +74,8 @@ export interface NodeOptions extends FormationOptions {
   readonly release?: string;
   /** @internal */
   readonly observer?: NodeObserver;
+  /** @internal */
+  readonly clients?: ClientDirectory;
   /** The faults that the adapters foresee, for the status. @internal */
   readonly warnings?: () => readonly string[];
   /** Default: `defaultSettings`. */

@@ -146,6 +146,7 @@ export class NodeCore {
       bootstrap: this.#bootstrap,
       control: this.#control,
       status: () => this.report(),
+      clients: options.clients,
     });
     this.#gateway = new Gateway(
       (body, responder, link) => this.#requests.dispatch(body, responder, link),
@@ -218,6 +219,11 @@ export class NodeCore {
   /** Whether the credential is a token whose role allows no writes. @internal */
   isReadOnly(credential: Credential): boolean {
     return this.#access.isReadOnly(credential);
+  }
+
+  /** @internal */
+  tokenOf(credential: Credential): ReturnType<AccessControl['tokenOf']> {
+    return this.#access.tokenOf(credential);
   }
 
   /** A member's address in the layout; undefined while the failure detector suspects the member. @internal */

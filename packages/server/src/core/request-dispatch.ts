@@ -4,13 +4,14 @@
  * State: the status report of the current turn. Invariants: no request is served or forwarded before it is authorized; the report is
  * built at most once per turn, however many requests ask for it.
  */
-import type { GroupRequest, Layout, PeerTransport, RequestBody } from '@kvorum/common';
+import type { GroupRequest, Layout, PeerTransport, ReplyBody, RequestBody } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
 import type { AccessControl } from './access/access-control.ts';
 import { extended } from './extended.ts';
 import type { AdmissionHost } from './lifecycle/admission.ts';
 import { admit } from './lifecycle/admission.ts';
+import type { ClientDirectory } from './node-options.ts';
 import { refusal, wrongGroup } from './replies.ts';
 import type { ClientLink, Responder } from './requests/gateway.ts';
 import { SINCE } from './versions/features.ts';
@@ -19,16 +20,21 @@ import { finalize } from './versions/finalize.ts';
 export interface RequestHandlers extends AdmissionHost {
   readonly access: AccessControl;
   readonly transport: PeerTransport;
+  readonly clients: ClientDirectory | undefined;
   status(): NodeStatus;
 }
 
 const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster yet');
 /** Sent as `wrong-group`, which makes clients of every release refresh their layout and retry. */
 const REMOVED = 'this node has been removed from the cluster';
+/** A list of clients visits every connection, so one frame of such requests could stall the node. */
+const CLIENT_LISTS_PER_TURN_MAX = 4;
 
 export class RequestDispatcher {
   readonly #handlers: RequestHandlers;
   #statusJson: string | undefined;
+  /** The lists of clients that were made in this turn, by principal. */
+  #clientLists: Map<number, number> | undefined;
 
   constructor(handlers: RequestHandlers) {
     this.#handlers = handlers;
@@ -46,6 +52,9 @@ export class RequestDispatcher {
       case 'status':
         this.#statusJson ??= JSON.stringify(this.#handlers.status());
         responder.reply({ type: 'status', json: this.#statusJson });
+        return;
+      case 'clients':
+        responder.reply(this.#serveClients(body, link));
         return;
       case 'group':
         if (groups === undefined) responder.reply(NOT_A_MEMBER);
@@ -88,6 +97,16 @@ export class RequestDispatcher {
 
   endTurn(): void {
     this.#statusJson = undefined;
+    this.#clientLists = undefined;
+  }
+
+  #serveClients({ filter, disconnect }: Extract<RequestBody, { type: 'clients' }>, link: ClientLink): ReplyBody {
+    const { clients } = this.#handlers;
+    if (clients === undefined) return refusal('unsupported', 'this node keeps no list of its clients');
+    const lists = (this.#clientLists ??= new Map<number, number>()).get(link.principal) ?? 0;
+    if (lists >= CLIENT_LISTS_PER_TURN_MAX) return refusal('busy', 'too many lists of clients were requested at once');
+    this.#clientLists.set(link.principal, lists + 1);
+    return { type: 'clients', json: JSON.stringify(clients.serve(link.credential, filter, disconnect)) };
   }
 
   /** Binds a request that uses a session to its sender. The log holds a principal from cluster version 2 on, and its name from 3 on. */
@@ -97,7 +116,7 @@ export class RequestDispatcher {
       return request;
     const author =
       request.type === 'execute' && version >= SINCE.history
-        ? this.#handlers.access.tokenNameOf(credential)
+        ? this.#handlers.access.tokenOf(credential)?.name
         : undefined;
     return extended(request, author === undefined ? { principal } : { principal, author });
   }

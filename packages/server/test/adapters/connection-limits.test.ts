@@ -49,7 +49,9 @@ describe('the socket budget', () => {
     const { budget, accept, metrics } = rig();
     const request = () => {
       const socket = accept();
-      return { socket, isAdmitted: budget.admitRequest(socket) && budget.admitApiClient(socket, 2) };
+      const isAdmitted = budget.admitRequest(socket) && budget.makeRoomForClient(2);
+      if (isAdmitted) budget.onApiClient(socket);
+      return { socket, isAdmitted };
     };
     const [busy, idle, refused] = [request(), request(), request()];
     expect([busy, idle, refused].map(({ isAdmitted }) => isAdmitted)).toEqual([true, true, false]);

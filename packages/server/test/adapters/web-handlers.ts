@@ -1,6 +1,8 @@
 /** A web server whose node says what a test wants it to say. */
-import { defaultSettings, MetricsRegistry, settingsWith } from '@kvorum/common';
+import type { Settings } from '@kvorum/common';
+import { MetricsRegistry, settingsWith } from '@kvorum/common';
 import type { WebSocket } from 'ws';
+import { ClientRegistry } from '../../src/adapters/clients/client-registry.ts';
 import { hostNames } from '../../src/adapters/http/origin-check.ts';
 import type { PageSources } from '../../src/adapters/http/pages.ts';
 import { SocketBudget } from '../../src/adapters/http/socket-budget.ts';
@@ -22,14 +24,24 @@ export interface FakeNode extends WebHandlers {
   readonly clients: WebSocket[];
 }
 
+export function admission(settings: Settings, descriptors = Infinity): Pick<WebHandlers, 'budget' | 'registry'> {
+  const metrics = new MetricsRegistry();
+  const budget = new SocketBudget(descriptors, systemClock, metrics, settings);
+  const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
+  return { budget, registry: new ClientRegistry({ budget, clock: systemClock, logger, metrics, tokens: ignore }) };
+}
+
+function ignore(): undefined {}
+
 export function fakeNode(pages: Partial<PageSources> = {}, names: readonly string[] = []): FakeNode {
   const clients: WebSocket[] = [];
+  const settings = settingsWith({ limits: { clientConnectionsMax: 100 } });
   return {
     clients,
-    settings: settingsWith({ limits: { clientConnectionsMax: 100 } }),
+    settings,
     hostNames: hostNames(names),
     pages: { ...quietPages, ...pages },
-    budget: new SocketBudget(Infinity, systemClock, new MetricsRegistry(), defaultSettings),
+    ...admission(settings),
     identity: () => undefined,
     addressOf: () => undefined,
     onClient: (socket) => clients.push(socket),

@@ -2,7 +2,7 @@
  * Where the HTTP API and the dashboard attach to the web server.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Credential } from '@kvorum/common';
+import type { ClientConnection } from '../clients/connection-group.ts';
 import type { Refusal } from './origin-check.ts';
 
 export interface Api {
@@ -12,7 +12,7 @@ export interface Api {
 }
 
 /** Authenticates a request, and counts its connection as a client's. */
-export type Admit = (request: IncomingMessage) => Credential | Refusal;
+export type Admit = (request: IncomingMessage) => ClientConnection | Refusal;
 
 const API_PATH = /^\/(?:v1|ui)(?:[/?]|$)/;
 

@@ -6,6 +6,8 @@
  */
 import type { Address, Credential, Dialer } from '@kvorum/common';
 import { isSameAddress } from '@kvorum/common';
+import { CLIENT_NAME_HEADER, ownClientNames } from '@kvorum/common/internal';
+import type { ClientRegistry } from '../clients/client-registry.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { createWsDialer } from '../websocket/ws-dialer.ts';
 import type { LocalEndpoint } from './local-connection.ts';
@@ -17,15 +19,25 @@ export interface DialingNode {
   readonly address: Address;
   /** Undefined on an open node. */
   readonly tls: NodeTls | undefined;
+  readonly registry: Pick<ClientRegistry, 'localAccount'>;
 }
 
 /** `authorization` is the header that a token came in. */
-export function callerDialer({ node, address, tls }: DialingNode, credential: Credential, authorization = ''): Dialer {
-  const headers = credential.type === 'token' ? { authorization } : {};
+export function callerDialer(
+  { node, address, tls, registry }: DialingNode,
+  credential: Credential,
+  authorization = '',
+): Dialer {
+  const headers = {
+    [CLIENT_NAME_HEADER]: ownClientNames.gateway,
+    ...(credential.type === 'token' && { authorization }),
+  };
   const remote = createWsDialer(tls && { dial: (to, attempt) => tls.dial(to, attempt, credential.type) }, headers);
   return {
     dial: (to, handlers) =>
-      isSameAddress(to, address) ? connectLocally(node, credential, handlers) : remote.dial(to, handlers),
+      isSameAddress(to, address)
+        ? connectLocally(node, credential, handlers, registry.localAccount(credential))
+        : remote.dial(to, handlers),
     // The TCP and WebSocket handshakes take a round trip each. The client allows twice as long, which covers TLS.
     expectedConnectMs: () => 2 * node.heartbeatRoundMs,
   };

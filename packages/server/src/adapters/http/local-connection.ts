@@ -5,6 +5,7 @@
  * learns of the close once, and receives nothing after that.
  */
 import type { Connection, ConnectionHandlers, Credential, ErrorCode, NodeId } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
 import type { ClientLink } from '../../core/index.ts';
 import type { ClientHandlers } from '../websocket/ws-client-gateway.ts';
 import type { Authenticator } from './request-guard.ts';
@@ -38,7 +39,12 @@ class Pipe {
   }
 }
 
-export function connectLocally(node: LocalEndpoint, credential: Credential, handlers: ConnectionHandlers): Connection {
+export function connectLocally(
+  node: LocalEndpoint,
+  credential: Credential,
+  handlers: ConnectionHandlers,
+  account?: ClientAccount,
+): Connection {
   /** Defined while the connection is open. */
   let link: ClientLink | undefined;
   let isClosed = false;
@@ -58,6 +64,7 @@ export function connectLocally(node: LocalEndpoint, credential: Credential, hand
     remote: REMOTE,
     identity: { clusterId: node.clusterId, node: node.id },
     credential,
+    account,
     // The guard accepts a credential only over TLS.
     isEncrypted: credential.type !== 'anonymous',
     send: (frame) => pipe.send(frame),

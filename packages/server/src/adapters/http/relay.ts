@@ -11,6 +11,7 @@ import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Address, Credential } from '@kvorum/common';
 import { CLIENT_PATH, formatAddress } from '@kvorum/common';
+import { CLIENT_NAME_HEADER } from '@kvorum/common/internal';
 import { connectTls } from '../tls/connect-tls.ts';
 import type { Certificates } from '../tls/load-certificates.ts';
 import { isNetworkError, reasonOf } from '../tls/tls-errors.ts';
@@ -61,9 +62,14 @@ export function relay(request: IncomingMessage, client: Duplex, options: RelayOp
   client.once('close', () => upstream.destroy());
 
   const headers = PASSED_ON.map((name) => `${name}: ${String(request.headers[name] ?? '')}`);
-  const { authorization } = request.headers;
+  const { authorization, [CLIENT_NAME_HEADER]: name } = request.headers;
+  if (name !== undefined) headers.push(`${CLIENT_NAME_HEADER}: ${String(name)}`);
+  headers.push(`x-forwarded-for: ${String(request.headers['x-forwarded-for'] ?? request.socket.remoteAddress)}`);
   if (secureContext !== undefined && authorization !== undefined) headers.push(`authorization: ${authorization}`);
   if (caller.type === 'node') headers.push(`${RELAYED_FOR}: ${caller.host ?? 'an unnamed host'}`);
-  upstream.write([`GET ${CLIENT_PATH} HTTP/1.1`, `host: ${formatAddress(target)}`, ...headers, '', ''].join('\r\n'));
+  upstream.write(
+    [`GET ${CLIENT_PATH} HTTP/1.1`, `host: ${formatAddress(target)}`, ...headers, '', ''].join('\r\n'),
+    'latin1',
+  );
   client.pipe(upstream).pipe(client, { end: false });
 }

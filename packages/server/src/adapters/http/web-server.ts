@@ -17,11 +17,17 @@ import {
   nodeName,
   readIdentityHeaders,
 } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
 import { REFUSAL_HEADER } from '@kvorum/common/internal';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
+import type { ClientRegistry } from '../clients/client-registry.ts';
+import type { ClientConnection } from '../clients/connection-group.ts';
+import type { Claim } from '../clients/origin.ts';
+import { claimOf } from '../clients/origin.ts';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
 import { PEER_PATH } from '../websocket/peer-handshake.ts';
+import { closeWebSocket } from '../websocket/ws-client-gateway.ts';
 import type { Admit, Api } from './api-mount.ts';
 import { isApiRequest } from './api-mount.ts';
 import type { Asked, HostNames, Refusal } from './origin-check.ts';
@@ -42,6 +48,7 @@ export interface WebHandlers {
   readonly guard?: RequestGuard | undefined;
   readonly pages: PageSources;
   readonly budget: SocketBudget;
+  readonly registry: ClientRegistry;
   /** Called at the first request for the HTTP API or the dashboard. Undefined if they are turned off. */
   readonly createApi?: ((admit: Admit) => Api) | undefined;
   /** Undefined while the node is starting. */
@@ -49,7 +56,7 @@ export interface WebHandlers {
   /** Where the layout has a member that is not suspected. */
   addressOf(node: NodeId): Address | undefined;
   /** A client connected. `stream` is what the websocket runs on. */
-  onClient(socket: WebSocket, stream: Socket, credential: Credential): void;
+  onClient(socket: WebSocket, stream: Socket, credential: Credential, account: ClientAccount): void;
   /** The peer protocols that the cluster version allows now. */
   peerProtocols(): ProtocolRange;
   /** Why a peer's request is refused; undefined: it is welcome. */
@@ -92,7 +99,7 @@ export async function checkIsFree(at: Address): Promise<void> {
 
 /** Rejects when the port cannot be listened on. */
 export async function listen(at: Address, handlers: WebHandlers): Promise<WebServer> {
-  const { budget, guard, createApi } = handlers;
+  const { budget, registry, guard, createApi } = handlers;
   const { headersTimeoutMs, httpIdleMs, keepAliveMs } = handlers.settings.timings;
   const options = {
     IncomingMessage: WebRequest,
@@ -108,10 +115,20 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     keepAliveInitialDelay: keepAliveMs,
   };
   const acceptedOf = ({ socket }: IncomingMessage): Duplex => acceptedUnder?.get(socket) ?? socket;
+  const register = (
+    request: IncomingMessage,
+    caller: Credential,
+    protocol: Claim['protocol'],
+  ): ClientConnection | Refusal => {
+    const claim = claimOf(request, caller, protocol);
+    if ('status' in claim) return claim;
+    return (
+      registry.admit({ accepted: acceptedOf(request), stream: request.socket }, claim) ?? tooManyClients(budget.slots)
+    );
+  };
   const admit: Admit = (request) => {
     const caller = guard?.admit(request, 'http') ?? ANONYMOUS;
-    const limit = clientLimit(handlers);
-    return 'status' in caller || budget.admitApiClient(acceptedOf(request), limit) ? caller : tooManyClients(limit);
+    return 'status' in caller ? caller : register(request, caller, 'http');
   };
   let api: Api | undefined;
   let keepsAlive = true;
@@ -169,7 +186,10 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     const refusal = refusalOf(request, handlers);
     if (refusal !== undefined) return refuse(socket, refusal);
     if (target !== undefined && 'status' in target) return refuse(socket, target);
-    budget.onUpgraded(acceptedOf(request), target === undefined ? 1 : 2);
+    const client =
+      pathOf(request) === PEER_PATH ? undefined : register(request, caller, target ? 'relay' : 'websocket');
+    if (client === undefined) budget.onPeer(acceptedOf(request));
+    else if ('status' in client) return refuse(socket, client);
     const isEncrypted = socket instanceof TLSSocket;
     if (guard !== undefined && !isEncrypted) plaintext.add(socket.once('close', () => plaintext.delete(socket)));
     if (target !== undefined) {
@@ -185,13 +205,11 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
       });
     }
     sockets.handleUpgrade(request, socket, head, (websocket) => {
-      if (pathOf(request) === PEER_PATH) {
-        handlers.onPeer(websocket, request);
-        return;
-      }
+      if (client === undefined) return handlers.onPeer(websocket, request);
+      client.explain = (reason) => closeWebSocket(websocket, reason);
       clientConnections += 1;
       websocket.once('close', () => (clientConnections -= 1));
-      handlers.onClient(websocket, request.socket, caller);
+      handlers.onClient(websocket, request.socket, caller, client);
     });
   });
   await startListening(server, at);
@@ -269,16 +287,8 @@ function refusalOf(request: IncomingMessage, handlers: WebHandlers): Refusal | u
   const offered = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
   const spoken = spokenAt(path, handlers);
   if (spoken.choose(offered) === undefined) return { status: 426, reason: describeMismatch(spoken, offered) };
-  if (path === CLIENT_PATH) {
-    const limit = clientLimit(handlers);
-    return handlers.budget.makeRoomForClient(limit) ? undefined : tooManyClients(limit);
-  }
-  const reason = handlers.checkPeer(request);
+  const reason = path === PEER_PATH ? handlers.checkPeer(request) : undefined;
   return reason === undefined ? undefined : { status: 403, reason };
-}
-
-function clientLimit({ settings, budget }: WebHandlers): number {
-  return Math.min(settings.limits.clientConnectionsMax, budget.clientsMax);
 }
 
 function tooManyClients(limit: number): Refusal {

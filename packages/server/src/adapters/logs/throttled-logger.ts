@@ -2,7 +2,7 @@
  * A Logger that does not repeat itself: of events of the same kind about the same subject one line per interval is written,
  * and at its end one more with the number of the rest. A link that flaps must not fill a disk, nor hide what else happens.
  *
- * Only lines with a field `event` are throttled; `peer`, `group` and `epoch`, where there are any, are the subject. Who leaves
+ * Only lines with a field `event` are throttled; `peer`, `group`, `epoch` and `token`, where there are any, are the subject. Who leaves
  * them out has one line for all of them. State: the subjects of which something was written in the last interval.
  */
 import type { Clock, LogFields, Logger } from '@kvorum/common';
@@ -52,7 +52,7 @@ export function throttledLogger(
       logger[level](message, fields);
       return;
     }
-    const exact = `${event} ${fields['peer'] ?? ''} ${fields['group'] ?? ''} ${fields['epoch'] ?? ''}`;
+    const exact = `${event} ${fields['peer'] ?? ''} ${fields['group'] ?? ''} ${fields['epoch'] ?? ''} ${fields['token'] ?? ''}`;
     const subject = subjects.has(exact) || subjects.size < subjectsMax ? exact : String(event);
     const repeated = subjects.get(subject);
     if (repeated !== undefined) {

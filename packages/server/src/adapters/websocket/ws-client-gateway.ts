@@ -6,6 +6,7 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Clock, Connection, Counter, Credential, Metrics, Settings, Timings } from '@kvorum/common';
 import { clientProtocols, FrameMeter, shortcutWholeMessages } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
 import {
   atReceiptRate,
   CLIENT_RECORD_POLL_MS,
@@ -35,6 +36,11 @@ const UNSUPPORTED_DATA = 1003;
 /** ws queues a pong for every ping, also for a client that does not read. */
 const UNREAD_PONGS_MAX = 1000;
 
+/** Begins the closing handshake. */
+export function closeWebSocket(socket: WebSocket, reason: string, code = POLICY_VIOLATION): void {
+  socket.close(code, Buffer.from(reason).subarray(0, REASON_BYTES_MAX));
+}
+
 export class WsClientGateway {
   readonly #clock: Clock;
   readonly #timings: Timings;
@@ -55,12 +61,19 @@ export class WsClientGateway {
   }
 
   /** `stream` is what the WebSocket runs on. */
-  attach(socket: WebSocket, stream: Socket, handlers: ClientHandlers, credential: Credential): void {
+  attach(
+    socket: WebSocket,
+    stream: Socket,
+    handlers: ClientHandlers,
+    credential: Credential,
+    account?: ClientAccount,
+  ): void {
     const { firstFrameTimeoutMs } = this.#timings;
     const link = handlers.openClient({
       remote: `${stream.remoteAddress ?? '?'}:${stream.remotePort ?? 0}`,
       protocolVersion: clientProtocols.versionOf(socket.protocol),
       credential,
+      account,
       isEncrypted: stream instanceof TLSSocket,
       send: (frame) => sendWhole(socket, stream, frame, false),
       backlogBytes: () => socket.bufferedAmount,
@@ -93,11 +106,11 @@ export class WsClientGateway {
       handlers.onClientClose(link);
     });
     shortcutWholeMessages(socket, stream, false, queueMicrotask);
-    this.#limitUnfinishedFrames(socket, stream, meter);
+    this.#limitUnfinishedFrames(socket, stream, meter, link.usage);
     this.#limitPongs(socket);
   }
 
-  #limitUnfinishedFrames(socket: WebSocket, stream: Socket, meter: FrameMeter): void {
+  #limitUnfinishedFrames(socket: WebSocket, stream: Socket, meter: FrameMeter, account: ClientAccount): void {
     const confirm = atReceiptRate(this.#clock, () => sendReceipt(socket));
     // The memory must be released now, so the client gets no time to answer.
     const sender: FrameSender = {
@@ -108,7 +121,9 @@ export class WsClientGateway {
       },
     };
     const onData = (chunk: Buffer): void => {
+      account.heldBytes -= meter.unfinishedBytes;
       if (meter.feed(chunk) || meter.unfinishedBytes === 0) this.#unfinished.end(sender);
+      account.heldBytes += meter.unfinishedBytes;
       if (meter.unfinishedBytes === 0) return;
       confirm();
       this.#unfinished.grow(sender, meter.unfinishedBytes);
@@ -129,7 +144,7 @@ export class WsClientGateway {
   }
 
   #close(socket: WebSocket, code: number, reason: string, timeoutMs = this.#timings.closeTimeoutMs): void {
-    socket.close(code, Buffer.from(reason).subarray(0, REASON_BYTES_MAX));
+    closeWebSocket(socket, reason, code);
     setTimeout(() => socket.terminate(), timeoutMs).unref();
   }
 }

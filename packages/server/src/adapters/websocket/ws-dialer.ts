@@ -4,7 +4,13 @@
 import { TLSSocket } from 'node:tls';
 import type { Dialer } from '@kvorum/common';
 import { CLIENT_PATH, clientProtocols, formatAddress } from '@kvorum/common';
-import { CLIENT_RECORD_POLL_MS, PartialRecords, readAsClient } from '@kvorum/common/internal';
+import {
+  CLIENT_NAME_HEADER,
+  CLIENT_RECORD_POLL_MS,
+  ownClientNames,
+  PartialRecords,
+  readAsClient,
+} from '@kvorum/common/internal';
 import { WebSocket } from 'ws';
 import { systemClock } from '../process/system-clock.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
@@ -17,7 +23,7 @@ const records = new PartialRecords(systemClock, CLIENT_RECORD_POLL_MS);
 /** `tls` is undefined on an open node. */
 export const createWsDialer = (
   tls: Pick<NodeTls, 'dial'> | undefined,
-  headers: Record<string, string> = {},
+  headers: Record<string, string> = { [CLIENT_NAME_HEADER]: ownClientNames.node },
 ): Dialer => ({
   dial(address, handlers) {
     const remote = formatAddress(address);

@@ -35,7 +35,7 @@ import { isEnforcedIn, TableCopy } from './table-copy.ts';
 import { TableFetcher } from './table-fetcher.ts';
 import { TableStore } from './table-store.ts';
 import { TokenRequests } from './token-requests.ts';
-import type { TokenTable } from './token-table.ts';
+import type { Token, TokenTable } from './token-table.ts';
 import { initialAdmin, withEnforcement, withSeed } from './token-table.ts';
 
 export interface AccessHost {
@@ -191,8 +191,8 @@ export class AccessControl {
   }
 
   /** @internal */
-  tokenNameOf(credential: Credential): string | undefined {
-    return this.#authorizer.tokenNameOf(credential);
+  tokenOf(credential: Credential): Token | undefined {
+    return this.#authorizer.tokenOf(credential);
   }
 
   onAccessRequest(link: ClientLink, request: AccessRequest, reply: (body: ReplyBody) => void): void {

@@ -15,6 +15,7 @@ import type {
   Timings,
 } from '@kvorum/common';
 import { CommandCursor, formatAddress, isTokenName, nodeName } from '@kvorum/common';
+import type { ClientFilter } from '@kvorum/common/internal';
 import { definitionOfCommand } from '@kvorum/common/internal';
 import type { Refused } from '../replies.ts';
 
@@ -86,6 +87,8 @@ export function adminAction(body: RequestBody): string | undefined {
       return body.dryRun ? undefined : `cluster ${describeChange(body.change)}`;
     case 'finalize':
       return 'cluster finalize';
+    case 'clients':
+      return body.disconnect ? `disconnect the clients with ${describeFilter(body.filter)}` : undefined;
     case 'export':
       return `backup of group ${body.group}`;
     case 'access':
@@ -104,6 +107,11 @@ function describeCommands(commands: CommandBlock): string | undefined {
     if (text !== undefined) return text;
   }
   return undefined;
+}
+
+/** A user may give the token itself in place of its name. */
+function describeFilter(filter: ClientFilter): string {
+  return JSON.stringify(filter).replaceAll(/kvorum_[\w-]+/g, '(withheld)');
 }
 
 function describeChange(change: ClusterChange): string {

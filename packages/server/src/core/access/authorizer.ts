@@ -82,7 +82,7 @@ export class Authorizer {
 
   /** Whether the credential is a token whose role allows no writes. */
   isReadOnly(credential: Credential): boolean {
-    const token = credential.type === 'token' ? this.#find(credential.hash) : undefined;
+    const token = this.tokenOf(credential);
     return token !== undefined && !includes(token.role, 'writer');
   }
 
@@ -96,8 +96,8 @@ export class Authorizer {
     return revoked === undefined ? 'invalid token' : `revoked token ${revoked}`;
   }
 
-  tokenNameOf(credential: Credential): string | undefined {
-    return credential.type === 'token' ? this.#find(credential.hash)?.name : undefined;
+  tokenOf(credential: Credential): Token | undefined {
+    return credential.type === 'token' ? this.#find(credential.hash) : undefined;
   }
 
   #find(hash: string): Token | undefined {

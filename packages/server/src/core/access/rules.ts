@@ -68,6 +68,8 @@ const accessRanks: Readonly<Record<AccessRequest['type'], Rank>> = {
 const requestRules: Rules<RequestBody> = {
   layout: keyless('monitor'),
   status: keyless('monitor'),
+  // A token that is not an admin's is shown only its own connections.
+  clients: { rank: ({ disconnect }) => (disconnect ? 'admin' : 'monitor'), isWithin: () => true },
   // These two act only on a stream that the same connection was allowed to open.
   credit: keyless('monitor'),
   cancel: keyless('monitor'),

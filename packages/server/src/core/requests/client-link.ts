@@ -5,6 +5,8 @@
  */
 import type { Arena, Connection, Counter, Credential, Dialect, Reply } from '@kvorum/common';
 import { CREDIT_BYTES_MAX, dialectOf, FRAME_BYTES_MAX, Writer, writeReply } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
+import { unlistedAccount } from '@kvorum/common/internal';
 import { mark } from '../marks.ts';
 import { principalOf } from './principal.ts';
 import type { ReadPacer } from './read-pacer.ts';
@@ -43,6 +45,8 @@ export class ClientLink {
   readonly credential: Credential;
   readonly principal: number;
   readonly account = new ReadAccount(this);
+  /** What the client uses, and whose share that counts against. @internal */
+  readonly usage: ClientAccount;
   readonly #connection: Connection;
   readonly #backlogBytesMax: number;
   readonly #host: LinkHost;
@@ -66,6 +70,7 @@ export class ClientLink {
     this.dialect = dialectOf(connection.protocolVersion);
     this.credential = (connection.isEncrypted === true ? connection.credential : undefined) ?? { type: 'anonymous' };
     this.principal = principalOf(this.credential);
+    this.usage = connection.account ?? unlistedAccount([String(this.principal)]);
     this.#host = host;
     this.#connection = connection;
     this.#backlogBytesMax = host.backlogBytesMax;

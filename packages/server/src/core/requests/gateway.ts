@@ -19,6 +19,7 @@ import type {
   Settings,
 } from '@kvorum/common';
 import { Arena, CREDIT_BYTES_MAX, DecodeError, decodeRequests, operationsIn, RETRY_AFTER_MS_MAX } from '@kvorum/common';
+import { Shares } from '@kvorum/common/internal';
 import { refusal } from '../replies.ts';
 import type { LinkHost, Stream } from './client-link.ts';
 import { ClientLink } from './client-link.ts';
@@ -37,6 +38,9 @@ export interface GatewayMeasures {
   readonly requests: RequestMetrics;
 }
 
+/** Commands in flight cannot be taken back. So a client below its share may exceed the node's limit, while the others' commands drain. */
+const OVERDRAFT = 1.25;
+
 export class Gateway {
   readonly #handler: RequestHandler;
   readonly #schedule: () => void;
@@ -54,6 +58,8 @@ export class Gateway {
   readonly #readHost: ReadHost;
   /** Of all links, closed ones too: their commands are still under way. */
   #pendingBytes = 0;
+  /** Who holds those bytes. It is built only in a turn that finds the node full, so other turns pay nothing for it. */
+  #byteShares: Shares<ClientLink> | undefined;
   /** How long the last request took that was served: in about that time those before a new one have made room. */
   #servedInMs = 0;
 
@@ -150,6 +156,7 @@ export class Gateway {
     this.#pacer.endTurn();
     this.#sendReplies();
     this.#repliesMs = undefined;
+    this.#byteShares = undefined;
   }
 
   #sendReplies(): void {
@@ -165,14 +172,15 @@ export class Gateway {
       return;
     }
     const bytes = bytesOf(body);
+    // A client that is idle still polls the layout.
+    if (body.type !== 'layout') link.usage.requests += countOf(body) || 1;
     const full = this.#whatIsFull(link, bytes);
     if (full !== undefined) {
       this.#reply(link, { id, body: this.#withHint(refusal('busy', full)) });
       return;
     }
     link.unanswered += countOf(body);
-    link.pendingBytes += bytes;
-    this.#pendingBytes += bytes;
+    this.#hold(link, bytes);
     if (body.type === 'group' && 'query' in body.request) {
       new PacedRead(this.#readHost, link, id, body, this.#cameInMs).start();
       return;
@@ -194,9 +202,25 @@ export class Gateway {
     if (bytes === 0) return undefined;
     if (link.pendingBytes >= pendingBytesPerConnectionMax)
       return `the connection has reached its limit of ${pendingBytesPerConnectionMax} bytes of commands in flight`;
-    if (this.#pendingBytes >= pendingBytesPerNodeMax)
-      return `the node has reached its limit of ${pendingBytesPerNodeMax} bytes of commands in flight`;
-    return undefined;
+    if (this.#pendingBytes < pendingBytesPerNodeMax) return undefined;
+    if (this.#pendingBytes < OVERDRAFT * pendingBytesPerNodeMax && this.#isBelowShare(link, bytes)) return undefined;
+    link.usage.onRefused('bytes');
+    return `the node has reached its limit of ${pendingBytesPerNodeMax} bytes of commands in flight`;
+  }
+
+  #isBelowShare({ usage }: ClientLink, bytes: number): boolean {
+    if (this.#byteShares === undefined) {
+      this.#byteShares = new Shares();
+      for (const link of this.#links) if (link.pendingBytes > 0) this.#hold(link, 0);
+    }
+    return this.#byteShares.yielding(usage.holder, bytes).size > 0;
+  }
+
+  #hold(link: ClientLink, bytes: number): void {
+    link.pendingBytes += bytes;
+    link.usage.heldBytes += bytes;
+    this.#pendingBytes += bytes;
+    this.#byteShares?.set(link, link.usage.holder, link.pendingBytes);
   }
 
   #withHint(body: ReplyBody): ReplyBody {
@@ -207,8 +231,7 @@ export class Gateway {
   /** The one reply to what was asked. */
   answer(link: ClientLink, id: number, asked: RequestBody, body: ReplyBody, cameInMs: number): void {
     link.unanswered -= countOf(asked);
-    link.pendingBytes -= bytesOf(asked);
-    this.#pendingBytes -= bytesOf(asked);
+    this.#hold(link, -bytesOf(asked));
     if (asked.type === 'group') {
       this.#repliesMs ??= this.#measures.clock.monotonicMs();
       this.#measures.requests.note(asked.request, body as GroupReply, this.#repliesMs - cameInMs);

@@ -22,6 +22,7 @@ import type {
   WatchTarget,
 } from '@kvorum/common';
 import { Arena, WATCH_PROGRESS_MS } from '@kvorum/common';
+import { Shares } from '@kvorum/common/internal';
 import { instantOf } from '../instant.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
@@ -44,6 +45,7 @@ import { WatchedGroup } from './watched-group.ts';
 
 /** A connection does not report when it drains, so congested ones are polled: soon at first, then less often. */
 const POLL_MS = { min: 1, max: 64 };
+const REMEDY = 'close some, or watch a common prefix';
 
 export interface WatchHost {
   readonly self: NodeId;
@@ -68,6 +70,7 @@ export class WatchHub implements WatchOwner {
   /** Counted apart, so that a client's leases leave the whole limit to the application's watches. */
   readonly #leaseWatchesByLink = new Map<WatchLink, number>();
   #subscriptions = 0;
+  readonly #shares = new Shares<Watch>();
   readonly #queue = new SendQueue();
   readonly #budget: RingBudget;
   readonly #arena = new Arena();
@@ -135,6 +138,8 @@ export class WatchHub implements WatchOwner {
     if (refused !== undefined) return responder.reply(refused);
     const watch = new Watch(request, responder, link, this);
     this.#watches.add(watch);
+    this.#shares.set(watch, link.usage.holder, this.#weightOf(request));
+    link.usage.watches += 1;
     const counts = this.#countsOf(request.target);
     counts.set(link, (counts.get(link) ?? 0) + 1);
     this.#subscriptions += request.groups.length;
@@ -191,6 +196,8 @@ export class WatchHub implements WatchOwner {
     if (left === 0) counts.delete(watch.link);
     else counts.set(watch.link, left);
     this.#watches.delete(watch);
+    this.#shares.delete(watch);
+    watch.link.usage.watches -= 1;
     this.#queue.delete(watch);
     this.#open.set(this.#watches.size);
   }
@@ -199,19 +206,35 @@ export class WatchHub implements WatchOwner {
     return isLeaseFeed(target) ? this.#leaseWatchesByLink : this.#watchesByLink;
   }
 
-  #admit({ target, groups }: WatchRequest, responder: Responder, link: WatchLink): Refused | undefined {
-    const { watchesPerConnectionMax, watchesPerNodeMax, subscriptionsPerNodeMax } = this.#host.settings.limits;
+  /** On a full node, the largest holder loses its oldest watches to a client that is below its share. */
+  #admit(request: WatchRequest, responder: Responder, link: WatchLink): Refused | undefined {
+    const { watchesPerConnectionMax } = this.#host.settings.limits;
     if (responder.credit === 0) return refusal('bad-request', 'a watch is a stream and needs initial credit');
-    const remedy = 'close some, or watch a common prefix';
-    if ((this.#countsOf(target).get(link) ?? 0) >= watchesPerConnectionMax) {
-      const message = `the connection has reached its limit of ${watchesPerConnectionMax} watches; ${remedy}`;
+    if ((this.#countsOf(request.target).get(link) ?? 0) >= watchesPerConnectionMax) {
+      const message = `the connection has reached its limit of ${watchesPerConnectionMax} watches; ${REMEDY}`;
       return refusal('limit-exceeded', message);
     }
-    if (this.#watches.size >= watchesPerNodeMax)
-      return refusal('busy', `the node has reached its limit of ${watchesPerNodeMax} watches; ${remedy}`);
-    if (this.#subscriptions + groups.length > subscriptionsPerNodeMax)
-      return refusal('busy', `the node has reached its limit of ${subscriptionsPerNodeMax} watched groups; ${remedy}`);
+    for (let limit = this.#limitReachedBy(request); limit !== undefined; limit = this.#limitReachedBy(request)) {
+      const refused = refusal('busy', `the node has reached its limit of ${limit}; ${REMEDY}`);
+      const [victim] = this.#shares.yielding(link.usage.holder, this.#weightOf(request));
+      (victim?.link ?? link).usage.onRefused('watches');
+      if (victim === undefined) return refused;
+      victim.displace(refused);
+    }
     return undefined;
+  }
+
+  #limitReachedBy({ groups }: WatchRequest): string | undefined {
+    const { watchesPerNodeMax, subscriptionsPerNodeMax } = this.#host.settings.limits;
+    if (this.#watches.size >= watchesPerNodeMax) return `${watchesPerNodeMax} watches`;
+    const hasTooManyGroups = this.#subscriptions + groups.length > subscriptionsPerNodeMax;
+    return hasTooManyGroups ? `${subscriptionsPerNodeMax} watched groups` : undefined;
+  }
+
+  /** A watch weighs as much as it takes of the limit of which it takes more. */
+  #weightOf({ groups }: WatchRequest): number {
+    const { watchesPerNodeMax, subscriptionsPerNodeMax } = this.#host.settings.limits;
+    return Math.max(1, Math.ceil((groups.length * watchesPerNodeMax) / subscriptionsPerNodeMax));
   }
 
   #isMember(group: GroupId): boolean {

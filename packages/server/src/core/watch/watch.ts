@@ -14,6 +14,8 @@ import type {
   WatchRequest,
   WatchTarget,
 } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
+import type { Refused } from '../replies.ts';
 import type { Responder } from '../requests/responder.ts';
 import type { SubscribedGroup, Turn } from './subscription.ts';
 import { Subscription } from './subscription.ts';
@@ -29,6 +31,8 @@ const FIRST_REPORTS = 2;
 /** The connection as its watches see it. */
 export interface WatchLink {
   readonly dialect: Dialect;
+  /** @internal */
+  readonly usage: ClientAccount;
   /** Whether more may be pushed now without delaying the connection's other replies. */
   readonly hasRoomToPush: boolean;
 }
@@ -75,6 +79,12 @@ export class Watch {
   end(group: GroupId, end: WatchEnd): void {
     this.#drop(group, end);
     this.#send([{ type: 'ended', group, end }]);
+  }
+
+  /** Ends all groups. The client resumes from its cursor, at any member that has room. */
+  displace(refused: Refused): void {
+    for (const group of this.#groups.keys()) this.#drop(group, undefined);
+    this.#responder.reply(refused);
   }
 
   /** Reports progress at once if the stream and the connection allow it, and otherwise when they do. Returns the parts sent now. */

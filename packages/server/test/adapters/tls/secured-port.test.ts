@@ -172,8 +172,8 @@ describe('a connection that has not finished its handshake', () => {
   });
 
   it('gives way to a client, which the budget then counts until it closes', async () => {
-    const budget = new SocketBudget(0, systemClock, new MetricsRegistry(), settingsWith());
-    const end = await End.start(host, { handlers: { budget } });
+    const { budget, registry } = admission(settingsWith(), 0);
+    const end = await End.start(host, { handlers: { budget, registry } });
     const idle = Array.from({ length: 20 }, () => closedAfterSending(end, '\x16'));
     await Promise.race(idle);
     const socket = await opened(end, bearer(TOKEN));

@@ -1,0 +1,114 @@
+/**
+ * The names of clients, what a node records about each connection, and the request that lists or disconnects them.
+ */
+import type { Reader, Writer } from '../codec.ts';
+import type { Holder } from '../shares.ts';
+
+/** Carries a client's name, as UTF-8 that may be percent-encoded. @internal */
+export const CLIENT_NAME_HEADER = 'kvorum-client-name';
+/** @internal */
+export const CLIENT_NAME_LENGTH_MAX = 128;
+
+/** The names of Kvorum's own clients. With an admin's rights, they get into a node that is full. @internal */
+export const ownClientNames = {
+  admin: 'kvorum-admin',
+  dashboard: 'kvorum-dashboard',
+  node: 'kvorum-node',
+  gateway: 'kvorum-gateway',
+} as const;
+
+/** @internal */
+export function clientNameProblem(name: unknown): string | undefined {
+  const isValid =
+    typeof name === 'string' &&
+    name.length <= CLIENT_NAME_LENGTH_MAX &&
+    !/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/u.test(name);
+  return isValid
+    ? undefined
+    : `must be text of at most ${CLIENT_NAME_LENGTH_MAX} characters, without control characters`;
+}
+
+/** @internal */
+export type SharedResource = 'connections' | 'watches' | 'bytes';
+
+/** The part that serves a connection keeps these figures up to date. @internal */
+export interface ClientAccount {
+  readonly holder: Holder;
+  /** Since the connection opened. A batch counts as its operations. */
+  requests: number;
+  watches: number;
+  /** Requests and replies in memory, apart from those in the socket's own buffer. */
+  heldBytes: number;
+  /** The node is full, and has refused the client something, or has taken it away for another client. */
+  onRefused(resource: SharedResource): void;
+}
+
+/** An account that no list shows. @internal */
+export function unlistedAccount(
+  holder: Holder,
+  onRefused: ClientAccount['onRefused'] = () => undefined,
+): ClientAccount {
+  return { holder, requests: 0, watches: 0, heldBytes: 0, onRefused };
+}
+
+/** Each field that is present must match exactly. The empty string matches a client without a token or a name. */
+export interface ClientFilter {
+  readonly token?: string | undefined;
+  readonly address?: string | undefined;
+  readonly name?: string | undefined;
+}
+
+const FILTER_FIELDS = ['token', 'address', 'name'] as const;
+
+export function writeClientFilter(writer: Writer, filter: ClientFilter): void {
+  for (const field of FILTER_FIELDS) {
+    const text = filter[field];
+    writer.bool(text !== undefined);
+    if (text !== undefined) writer.text(text);
+  }
+}
+
+export function readClientFilter(reader: Reader): ClientFilter {
+  const filter: Record<string, string> = {};
+  for (const field of FILTER_FIELDS) if (reader.bool()) filter[field] = reader.text(3 * CLIENT_NAME_LENGTH_MAX);
+  return filter;
+}
+
+/** The connections to one node that have the same token, address, name and protocol. @internal */
+export interface ClientGroup {
+  /** The token's name, "(node)" for a node certificate, or empty. */
+  readonly token: string;
+  readonly address: string;
+  /** The proxy or relay that reported `address`, or empty. */
+  readonly via: string;
+  readonly name: string;
+  /** A `relay` is passed on to another node. A `gateway` carries the HTTP and Redis requests that another node has received. */
+  readonly protocol: 'websocket' | 'http' | 'redis' | 'relay' | 'gateway';
+  /** 0 for a few seconds after the last one has closed. */
+  readonly connections: number;
+  /** The age of the oldest connection. */
+  readonly ageMs: number;
+  readonly requestsPerSecond: number;
+  readonly receivedBytesPerSecond: number;
+  readonly sentBytesPerSecond: number;
+  readonly watches: number;
+  readonly bufferedBytes: number;
+}
+
+/** The reply to a `clients` request, as JSON. @internal */
+export interface ClientList {
+  /** The busiest first. */
+  readonly groups: readonly ClientGroup[];
+  /** The connections of all matching groups, including those that `groups` has no space for. */
+  readonly connections: number;
+}
+
+/** Sorts by load. A connection, a request per second, ten watches and 16 KiB weigh the same. @internal */
+export function busiestFirst(a: ClientGroup, b: ClientGroup): number {
+  return loadOf(b) - loadOf(a);
+}
+
+function loadOf(group: ClientGroup): number {
+  const bytes = group.bufferedBytes + group.receivedBytesPerSecond + group.sentBytesPerSecond;
+  return group.connections + group.requestsPerSecond + group.watches / 10 + bytes / 16_384;
+}

@@ -1,0 +1,117 @@
+/**
+ * Max-min fair sharing of a bounded resource, such as connections or watches. While some is free, anyone may take it. Once it is used up,
+ * the largest holder yields to a claimant that would then hold no more than it does.
+ *
+ * Holders form a tree, and the rule applies at each level: among tokens, among the hosts of a token, and among the programs of a host.
+ * So a token gains nothing against other tokens by using many hosts or names.
+ *
+ * State: the tree. Invariants: a node's amount is the sum of the items below it; only the root can be empty.
+ */
+
+/** A path in the tree. All holders of a resource have paths of one length. @internal */
+export type Holder = readonly string[];
+
+class Share<Item> {
+  amount = 0;
+  /** The number of items below it. */
+  count = 0;
+  readonly children = new Map<string, Share<Item>>();
+  /** The items of a leaf, oldest first. */
+  readonly items = new Set<Item>();
+}
+
+const NOTHING: ReadonlySet<never> = new Set();
+
+/** @internal */
+export class Shares<Item> {
+  readonly #root = new Share<Item>();
+  readonly #entries = new Map<Item, { readonly holder: Holder; readonly amount: number }>();
+  readonly #allowanceOf: (key: string) => number;
+
+  /** `allowanceOf` returns the amount that does not count against a holder of the first level. */
+  constructor(allowanceOf: (key: string) => number = () => 0) {
+    this.#allowanceOf = allowanceOf;
+  }
+
+  get total(): number {
+    return this.#root.amount;
+  }
+
+  /** Replaces an earlier entry of the item. */
+  set(item: Item, holder: Holder, amount = 1): void {
+    this.delete(item);
+    this.#entries.set(item, { holder, amount });
+    this.#change(holder, amount, 1).items.add(item);
+  }
+
+  delete(item: Item): void {
+    const entry = this.#entries.get(item);
+    if (entry === undefined) return;
+    this.#entries.delete(item);
+    this.#change(entry.holder, -entry.amount, -1).items.delete(item);
+  }
+
+  /** The items of the largest holder, oldest first. */
+  largest(): ReadonlySet<Item> {
+    return this.#itemsOfLargest(this.#root);
+  }
+
+  /** The items that may be taken for a claim, oldest first. Empty if the claimant has its share. */
+  yielding(claimant: Holder, amount = 1): ReadonlySet<Item> {
+    let parent: Share<Item> | undefined = this.#root;
+    for (const key of claimant) {
+      const largest = this.#largestChild(parent);
+      if (largest === undefined) break;
+      const lead = this.#standing(parent, largest) - this.#standing(parent, key);
+      if (lead > amount) return this.#itemsOfLargest(parent.children.get(largest) as Share<Item>);
+      parent = parent.children.get(key);
+      if (parent === undefined) break;
+    }
+    return NOTHING;
+  }
+
+  /** Compares two holders at the level where their paths part. */
+  holdsMore(one: Holder, other: Holder): boolean {
+    let parent: Share<Item> | undefined = this.#root;
+    for (const [level, key] of one.entries()) {
+      if (parent === undefined) break;
+      if (key !== other[level]) return this.#standing(parent, key) > this.#standing(parent, other[level] as string);
+      parent = parent.children.get(key);
+    }
+    return false;
+  }
+
+  /** Returns the holder's leaf. */
+  #change(holder: Holder, amount: number, count: number): Share<Item> {
+    let share = this.#root;
+    share.amount += amount;
+    for (const key of holder) {
+      const { children } = share;
+      share = children.get(key) ?? new Share();
+      share.amount += amount;
+      share.count += count;
+      if (share.count === 0) children.delete(key);
+      else children.set(key, share);
+    }
+    return share;
+  }
+
+  #standing(parent: Share<Item>, key: string): number {
+    return (parent.children.get(key)?.amount ?? 0) - (parent === this.#root ? this.#allowanceOf(key) : 0);
+  }
+
+  #largestChild(parent: Share<Item>): string | undefined {
+    let largest: string | undefined;
+    let most = -Infinity;
+    for (const key of parent.children.keys()) {
+      const standing = this.#standing(parent, key);
+      if (standing > most) [largest, most] = [key, standing];
+    }
+    return largest;
+  }
+
+  #itemsOfLargest(share: Share<Item>): ReadonlySet<Item> {
+    const key = this.#largestChild(share);
+    return key === undefined ? share.items : this.#itemsOfLargest(share.children.get(key) as Share<Item>);
+  }
+}
