@@ -631,6 +631,28 @@ tests:
               runbook_url: docs/operations/monitoring.md#kvorumconnectionsnearlimit
       - { alertname: KvorumConnectionsNearLimit, eval_time: 3m, exp_alerts: [] }
 
+  # The series begins with one burst of refusals. Another follows after ten minutes.
+  - interval: 1m
+    input_series:
+      - series: kvorum_client_refusals_total{job="kvorum-a",instance="a1",token="shop",resource="connections"}
+        values: _ _ 3x9 4x2
+    alert_rule_test:
+      - alertname: KvorumClientRefused
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1, token: shop, resource: connections }
+            exp_annotations:
+              summary: a1 of kvorum-a is full, and refuses connections to the token shop.
+              runbook_url: docs/operations/monitoring.md#kvorumclientrefused
+      - { alertname: KvorumClientRefused, eval_time: 9m, exp_alerts: [] }
+      - alertname: KvorumClientRefused
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1, token: shop, resource: connections }
+            exp_annotations:
+              summary: a1 of kvorum-a is full, and refuses connections to the token shop.
+              runbook_url: docs/operations/monitoring.md#kvorumclientrefused
+
   # Both certificates are valid for an hour. a2 renews its own after 40 minutes.
   - interval: 1m
     input_series:

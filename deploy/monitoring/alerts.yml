@@ -249,6 +249,17 @@ groups:
           summary: '{{ $labels.instance }} of {{ $labels.job }} uses more than 80% of its connections.'
           runbook_url: docs/operations/monitoring.md#kvorumconnectionsnearlimit
 
+      # A series begins with a token's first refusal, which increase() does not see.
+      - alert: KvorumClientRefused
+        expr: |
+          increase(kvorum_client_refusals_total[5m]) > 0
+          or (kvorum_client_refusals_total unless last_over_time(kvorum_client_refusals_total[1h] offset 5m))
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} is full, and refuses {{ $labels.resource }} to the token {{ $labels.token }}.'
+          runbook_url: docs/operations/monitoring.md#kvorumclientrefused
+
   - name: kvorum-security
     rules:
       # A short-lived certificate always has less than 30 days left, so the node says when its renewal is overdue.

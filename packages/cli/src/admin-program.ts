@@ -5,6 +5,7 @@
 import { Command, CommanderError } from 'commander';
 import type { Client } from '@kvorum/client';
 import { createClient, DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, KvorumError } from '@kvorum/client';
+import { ownClientNames } from '@kvorum/common/internal';
 import type { ClusterAction } from './cluster/run-command.ts';
 import { runClusterCommand } from './cluster/run-command.ts';
 import { exitStatus } from './exit-status.ts';
@@ -70,7 +71,7 @@ async function inProcess(flags: Flags, action: ClusterAction, ifUnknown: string 
   const output = new Output(process.stdout, process.stderr, process.env);
   let client: Client;
   try {
-    client = createClient({ servers: server, timeoutMs, ...securityOptions(flags) });
+    client = createClient({ servers: server, name: ownClientNames.admin, timeoutMs, ...securityOptions(flags) });
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     printError({ output, isJson }, error);

@@ -9,11 +9,13 @@ import { runAdminProgram } from './admin-program.ts';
 import { runCanStop } from './cluster/can-stop-command.ts';
 import type { ChangeFlags } from './cluster/change-commands.ts';
 import { runChange, runRecover } from './cluster/change-commands.ts';
+import type { ClientsFlags } from './cluster/clients-command.ts';
+import { runClients } from './cluster/clients-command.ts';
 import type { HistoryFlags } from './cluster/history-commands.ts';
 import { runPurgeHistory, runSetHistory } from './cluster/history-commands.ts';
 import type { ClusterCommandContext } from './cluster/run-command.ts';
 import { runStatus } from './cluster/status-command.ts';
-import { collectServers } from './flag-values.ts';
+import { collectServers, parseClientName } from './flag-values.ts';
 import type { Report } from './report.ts';
 import { ok } from './report.ts';
 
@@ -26,11 +28,13 @@ To upgrade a cluster, restart one node at a time with the new release, then fina
 previous release, and changes are refused. After finalizing, rollback is not possible.
 
 Exit status: 0 success; 1 usage error, the change is refused or not confirmed, or the output cannot be written; 2 a node or a
-quorum that the command needs does not answer, or runs an older release; 3 the change was cancelled or rolled back, or the node
-cannot be stopped; 4 the outcome is unknown, so repeat the command; 5 access denied; 130 interrupted or detached.
+quorum that the command needs does not answer, or runs an older release; 3 the change was cancelled or rolled back, the node
+cannot be stopped, or there is no client to disconnect; 4 the outcome is unknown, so repeat the command; 5 access denied;
+130 interrupted or detached.
 
 Examples:
   kvorum cluster status -s 10.0.0.1:45678
+  kvorum cluster clients --token-name shop --disconnect
   kvorum cluster add 10.0.0.4:45678 10.0.0.5:45678 -s 10.0.0.1:45678
   kvorum cluster set replication 5 --dry-run
   kvorum cluster set history --age 7d --size 4GiB --keep-previous config/
@@ -60,6 +64,15 @@ function addCommands(program: Command, run: RunAction): void {
     .command('status')
     .description('show health, versions, security, nodes, spares and the change in progress')
     .action(() => run(runStatus));
+  program
+    .command('clients')
+    .description("list each node's connections by token, address and client name, or disconnect some")
+    .option('--node <NODE>', 'only at this node: a name such as n3, or an address')
+    .option('--token-name <NAME>', 'only the clients that use this token', parseClientName)
+    .option('--address <IP>', 'only the clients at this address, or behind a proxy there', parseClientName)
+    .option('--name <NAME>', 'only the clients with this name; "" selects those without one', parseClientName)
+    .option('--disconnect', 'close the selected connections; needs the role admin')
+    .action((flags: ClientsFlags) => run((context) => runClients(context, flags)));
   program
     .command('can-stop')
     .description('succeed only if every group keeps a caught-up majority without the node')

@@ -72,7 +72,7 @@ function hintFor(
   if (error.code === 'permits-mismatch') return 'Every contender for a lock must give the same --permits.';
   if (error.code !== 'unavailable' || error.outcome === 'unknown') return undefined;
   if (error.symptom === 'connection-limit')
-    return 'Start the server with a higher --connections-max and enough open files (ulimit -n), or use fewer clients.';
+    return '"kvorum cluster clients" shows who holds them. Use fewer clients, or raise --connections-max and the limit on open files (ulimit -n).';
   if (error.symptom === 'deadline')
     return 'A group is available while a majority of its members is up: "status" shows which are.';
   if (error.symptom === 'unreachable') return 'Name a server with -s HOST:PORT.';

@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { parseSeed } from '@kvorum/client';
 import { readDuration } from '@kvorum/common';
+import { clientNameProblem } from '@kvorum/common/internal';
 
 export function collectServers(text: string, before: string[] = []): string[] {
   const servers = text.split(',').map((part) => part.trim());
@@ -28,6 +29,12 @@ export function refuseRepeatedFlags(command: Command): void {
     });
   }
   command.commands.forEach(refuseRepeatedFlags);
+}
+
+export function parseClientName(text: string): string {
+  const problem = clientNameProblem(text);
+  if (problem !== undefined) throw new InvalidArgumentError(`It ${problem}.`);
+  return text;
 }
 
 export function parseTimeout(text: string): number {

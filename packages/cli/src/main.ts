@@ -55,9 +55,11 @@ export async function main(argv: readonly string[]): Promise<number> {
   }
   const { servers, localPort, timeoutMs, after, security } = invocation;
   const giveUpRefusedMs = Math.min(GIVE_UP_REFUSED_MS, timeoutMs);
+  // The library reads the variable.
+  const name = invocation.name ?? (process.env['KVORUM_CLIENT_NAME'] ? undefined : 'kvorum-client');
   let client: Client;
   try {
-    client = createClient({ servers, localPort, timeoutMs, giveUpRefusedMs, after, ...security });
+    client = createClient({ servers, name, localPort, timeoutMs, giveUpRefusedMs, after, ...security });
   } catch (error) {
     process.stderr.write(`error: ${(error as Error).message}\n`);
     return exitStatus.usage;

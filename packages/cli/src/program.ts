@@ -5,7 +5,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import type { ReadLevel } from '@kvorum/client';
 import { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, levelNames, parseLevel } from '@kvorum/client';
 import { escapeNotes } from './commands/writes.ts';
-import { collectServers, parseTimeout, refuseRepeatedFlags } from './flag-values.ts';
+import { collectServers, parseClientName, parseTimeout, refuseRepeatedFlags } from './flag-values.ts';
 import type { SecurityFlags, SecurityOptions } from './security-flags.ts';
 import { addSecurityFlags, securityOptions, securityWords } from './security-flags.ts';
 import { version } from './version.ts';
@@ -15,6 +15,7 @@ export interface Invocation {
   readonly security: SecurityOptions;
   readonly securityWords: readonly string[];
   readonly localPort: number | undefined;
+  readonly name: string | undefined;
   readonly json: boolean;
   /** Of the session that this one goes on from. */
   readonly after: string | undefined;
@@ -32,6 +33,7 @@ export interface Invocation {
 interface Flags extends SecurityFlags {
   readonly server?: string[];
   readonly localPort?: number;
+  readonly name?: string;
   readonly json?: boolean;
   readonly after?: string;
   readonly level?: ReadLevel;
@@ -106,6 +108,7 @@ export function parseInvocation(argv: readonly string[]): Invocation {
       collectServers,
     )
     .option('-p, --local-port <PORT>', help('local source port of outgoing connections', 'any', '-p 50000'), parsePort)
+    .option('--name <NAME>', help('name of this client in "kvorum cluster clients"', '$KVORUM_CLIENT_NAME or kvorum-client', '--name nightly'), parseClientName)
     .option(
       '--json',
       help('print results and errors as JSON objects, one per line', 'off', 'kvorum client --json get city'),
@@ -165,6 +168,7 @@ export function parseInvocation(argv: readonly string[]): Invocation {
     security: securityOptions(flags),
     securityWords: securityWords(flags),
     localPort: flags.localPort,
+    name: flags.name,
     json: flags.json ?? false,
     after: flags.after,
     level: flags.level,

@@ -7,7 +7,8 @@ export { stuckIntentText, viewTransactions } from './api/cluster/transaction-vie
 export { checkBackup, warningOf } from './api/backup.ts';
 export type { Caller, PooledClient } from './api/client-pool.ts';
 export { ClientPool } from './api/client-pool.ts';
-export { accessTokenOf, transactionPartsOf } from './api/connect.ts';
+export type { NodeClients } from './api/cluster/survey-clients.ts';
+export { accessTokenOf, clientsOf, transactionPartsOf } from './api/connect.ts';
 export type { RecordRead, TransactionParts, WhenStarved } from './api/transactions/transaction-parts.ts';
 export { isSnapshot } from './core/procedures/snapshot-read.ts';
 export { digestOf, hasIdempotencyKeys, idempotencyKeyExpiryMs } from './api/writes/idempotency-key.ts';

@@ -8,8 +8,14 @@
  * State: the tree. Invariants: a node's amount is the sum of the items below it; only the root can be empty.
  */
 
-/** A path in the tree. All holders of a resource have paths of one length. @internal */
+/** A path in the tree. No holder's path is a prefix of another's. @internal */
 export type Holder = readonly string[];
+
+/**
+ * Commands in flight cannot be taken back. So a claimant below its share may exceed their limit by this factor, while the largest holder
+ * is refused and drains. @internal
+ */
+export const OVERDRAFT = 1.25;
 
 class Share<Item> {
   amount = 0;

@@ -386,6 +386,11 @@ const requestBody: fc.Arbitrary<RequestBody> = fc.oneof(
   fc.constant({ type: 'status' as const }),
   fc.constant({ type: 'snapshot' as const }),
   fc.record({
+    type: fc.constant('clients' as const),
+    disconnect: fc.boolean(),
+    filter: fc.record({ token: text, address: text, name: text }, { requiredKeys: [] }),
+  }),
+  fc.record({
     type: fc.constant('group' as const),
     forward: fc.boolean(),
     request: fc.record({
@@ -441,6 +446,7 @@ const replyBody: fc.Arbitrary<ReplyBody> = fc.oneof(
   },
   { arbitrary: fc.record({ type: fc.constant('status' as const), json: text }), weight: 1 },
   { arbitrary: fc.record({ type: fc.constant('snapshot' as const), id: uint }), weight: 1 },
+  { arbitrary: fc.record({ type: fc.constant('clients' as const), json: text }), weight: 1 },
   {
     arbitrary: fc.record({
       type: fc.constant('checked-in' as const),

@@ -1,4 +1,5 @@
 /** The Node.js side of the dashboard, for the server and the local cluster. */
+export { busiestClients } from './busiest-clients.ts';
 export type { ObservingNode } from './cluster-observer.ts';
 export { ClusterObserver } from './cluster-observer.ts';
 export { dashboardPage, isPageRequest, Page } from './page.ts';

@@ -2,9 +2,12 @@
  * Sends replies.
  *
  * State: the large replies that their callers have not read yet, oldest first. When they exceed the budget, slow readers are
- * disconnected; if there are none, a read is refused as busy. Small replies are not counted: a connection has one at a time.
+ * disconnected, and then those of the largest holder if the caller is below its share. Otherwise a read is refused as busy. Small replies
+ * are not counted: a connection has one at a time.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { ClientAccount } from '@kvorum/common/internal';
+import { Shares } from '@kvorum/common/internal';
 import { errorReply, HttpError } from './errors.ts';
 import type { Headers, Reply } from './reply.ts';
 import { commonHeaders } from './reply.ts';
@@ -25,24 +28,30 @@ export function transferMsMax(bytes: number, timeoutMs: number): number {
 export class Downloads {
   readonly #budgetBytes: number;
   readonly #timeoutMs: number;
-  readonly #unread = new Map<ServerResponse, { readonly bytes: number; readonly sinceMs: number }>();
-  #heldBytes = 0;
+  readonly #unread = new Map<ServerResponse, { readonly account: ClientAccount; readonly sinceMs: number }>();
+  readonly #shares = new Shares<ServerResponse>();
 
   constructor(budgetBytes: number, timeoutMs: number) {
     this.#budgetBytes = budgetBytes;
     this.#timeoutMs = timeoutMs;
   }
 
-  send(request: IncomingMessage, response: ServerResponse, { status, headers, body }: Reply): void {
+  send(
+    request: IncomingMessage,
+    response: ServerResponse,
+    account: ClientAccount,
+    { status, headers, body }: Reply,
+  ): void {
     if (response.destroyed) return;
     const bytes = body === undefined ? 0 : Buffer.byteLength(body);
     if (bytes > SMALL_BODY_BYTES && request.method !== 'HEAD') {
       // The result of a write must not be withheld.
-      if (!this.#makeRoom(bytes) && request.method === 'GET') {
+      if (!this.#makeRoom(account, bytes) && request.method === 'GET') {
+        account.onRefused('bytes');
         const busy = new HttpError(503, 'busy', 'this node has too many large replies in flight; retry later');
-        return this.send(request, response, errorReply(busy));
+        return this.send(request, response, account, errorReply(busy));
       }
-      this.#hold(response, bytes);
+      this.#hold(response, account, bytes);
     }
     const head = withCommonHeaders(headers);
     if (status !== 204 && status !== 304) head.push('content-length', String(bytes));
@@ -53,18 +62,24 @@ export class Downloads {
     else response.end(body);
   }
 
-  #makeRoom(bytes: number): boolean {
-    for (const [response, { sinceMs }] of this.#unread) {
-      if (this.#heldBytes + bytes <= this.#budgetBytes || performance.now() - sinceMs < SLOW_AFTER_MS) break;
-      this.#release(response);
-      response.destroy();
+  #makeRoom({ holder }: ClientAccount, bytes: number): boolean {
+    while (this.#shares.total + bytes > this.#budgetBytes) {
+      const [oldest] = this.#unread;
+      const isSlow = oldest !== undefined && performance.now() - oldest[1].sinceMs >= SLOW_AFTER_MS;
+      const victim = isSlow
+        ? oldest[0]
+        : [...this.#shares.yielding(holder, bytes)].find(({ req }) => req.method === 'GET');
+      if (victim === undefined) return false;
+      this.#unread.get(victim)?.account.onRefused('bytes');
+      this.#release(victim);
+      victim.destroy();
     }
-    return this.#heldBytes + bytes <= this.#budgetBytes;
+    return true;
   }
 
-  #hold(response: ServerResponse, bytes: number): void {
-    this.#unread.set(response, { bytes, sinceMs: performance.now() });
-    this.#heldBytes += bytes;
+  #hold(response: ServerResponse, account: ClientAccount, bytes: number): void {
+    this.#unread.set(response, { account, sinceMs: performance.now() });
+    this.#shares.set(response, account.holder, bytes);
     const deadline = setTimeout(() => response.destroy(), transferMsMax(bytes, this.#timeoutMs));
     response.once('close', () => {
       clearTimeout(deadline);
@@ -73,7 +88,7 @@ export class Downloads {
   }
 
   #release(response: ServerResponse): void {
-    this.#heldBytes -= this.#unread.get(response)?.bytes ?? 0;
+    this.#shares.delete(response);
     this.#unread.delete(response);
   }
 }

@@ -9,6 +9,7 @@ import { DEFAULT_TIMEOUT_MS } from '@kvorum/client';
 import type { Caller, PooledClient } from '@kvorum/client/internal';
 import { ClientPool } from '@kvorum/client/internal';
 import type { Settings } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { Downloads } from './downloads.ts';
 import type { Refusal } from './errors.ts';
@@ -39,6 +40,8 @@ export interface HttpApiOptions {
 }
 
 const NO_QUERY = {};
+/** Stands for the callers of public routes, and for those that are refused. */
+const STRANGER = unlistedAccount(['']);
 const CLOSING: Refusal = { status: 503, reason: 'this node is shutting down; use another node' };
 
 /** @internal */
@@ -91,23 +94,26 @@ export class HttpApi {
     let route: Route | undefined;
     let pooled: PooledClient | undefined;
     let reply: Reply | undefined;
+    let account = STRANGER;
     this.#running += 1;
     try {
       if (refusal !== undefined) throw refusalError(refusal);
       const { method = '', url = '' } = request;
       const mark = url.indexOf('?');
       const match = this.#router.find(method, mark < 0 ? url : url.slice(0, mark));
-      if ('allow' in match) return this.#finish(response, undefined, { status: 204, headers: { allow: match.allow } });
+      if ('allow' in match)
+        return this.#finish(response, account, undefined, { status: 204, headers: { allow: match.allow } });
       route = match.route;
       const caller = route.isPublic === true ? undefined : this.#options.authenticate(request);
       if (caller !== undefined && 'status' in caller) throw refusalError(caller);
-      const account = caller?.account ?? unlistedAccount([caller?.id ?? '']);
+      if (caller !== undefined) account = caller.account ?? unlistedAccount([caller.id]);
       account.requests += 1;
       const hasQuery = mark >= 0 && (caller !== undefined || route.query !== undefined);
       const query = hasQuery ? parseQuery(url.slice(mark + 1), route.query ?? NO_QUERY) : NO_QUERY;
       refuseIgnoredHeaders(route, request.headers);
       const call = new RequestCall(response, match.name, query, account, this.#controllers);
-      if (hasBody(request)) call.bytes = await this.#uploads.read(request, response, this.#bodyBytesMax(route));
+      if (hasBody(request))
+        call.bytes = await this.#uploads.read(request, response, account, this.#bodyBytesMax(route));
       if (typeof route.body === 'object') call.body = route.body.parse(parseJson(call.bytes), 'body');
       const idempotency = idempotencyOf(route, call);
       if (idempotency !== undefined) call.options = { ...call.options, idempotency };
@@ -121,12 +127,12 @@ export class HttpApi {
       else reply = reconnectReply(request, error) ?? errorReply(error);
     }
     if (pooled !== undefined) this.#pool.release(pooled);
-    this.#finish(response, route, reply);
+    this.#finish(response, account, route, reply);
   }
 
-  #finish(response: ServerResponse, route: Route | undefined, reply: Reply | undefined): void {
+  #finish(response: ServerResponse, account: ClientAccount, route: Route | undefined, reply: Reply | undefined): void {
     if (this.#closing !== undefined) response.shouldKeepAlive = false;
-    if (reply !== undefined) this.#downloads.send(response.req, response, reply);
+    if (reply !== undefined) this.#downloads.send(response.req, response, account, reply);
     if (response.headersSent) this.#options.onAnswered?.(route, response.statusCode);
     this.#running -= 1;
     if (this.#running === 0) this.#onDrained?.();

@@ -1,12 +1,14 @@
 /**
  * Reads request bodies.
  *
- * State: the bytes that bodies hold, from their arrival until their response closes. Invariants: these never exceed the budget; a body
- * is returned only if it is complete. Small bodies are not counted, since the limit on connections bounds them, so they pass even
+ * State: the bytes that bodies hold, from their arrival until their response closes. Invariants: these exceed the budget only for
+ * callers below their share; a body is returned only if it is complete. Small bodies are not counted, since the limit on connections bounds them, so they pass even
  * while large ones have used up the budget.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Settings } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
+import { OVERDRAFT, Shares } from '@kvorum/common/internal';
 import { badRequest, HttpError } from './errors.ts';
 
 export const SMALL_BODY_BYTES = 16 * 1024;
@@ -15,12 +17,19 @@ export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0;
 }
 
+interface Upload {
+  readonly response: ServerResponse;
+  readonly account: ClientAccount;
+  readonly fail: (error: HttpError) => void;
+  bytes: number;
+}
+
 export class Uploads {
   readonly #budgetBytes: number;
   readonly #stallMs: number;
   /** An upload must advance by this much in each period. */
   readonly #rateMin: { readonly bytes: number; readonly periodMs: number };
-  #heldBytes = 0;
+  readonly #shares = new Shares<Upload>();
 
   constructor({ limits, timings }: Settings) {
     this.#budgetBytes = limits.httpBufferedBytesMax;
@@ -28,7 +37,12 @@ export class Uploads {
     this.#rateMin = { bytes: limits.transferBytesMin, periodMs: timings.httpTransferMsMax };
   }
 
-  read(request: IncomingMessage, response: ServerResponse, bytesMax: number): Promise<Uint8Array> {
+  read(
+    request: IncomingMessage,
+    response: ServerResponse,
+    account: ClientAccount,
+    bytesMax: number,
+  ): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const { 'content-length': declared, 'content-encoding': encoding = 'identity', expect } = request.headers;
       if (Number(declared) > bytesMax) throw tooLarge(bytesMax);
@@ -53,15 +67,17 @@ export class Uploads {
         clearTimeout(trickle);
         request.off('data', onData);
         buffer = undefined;
+        this.#hold(upload, 0);
         reject(error);
       };
+      const upload: Upload = { response, account, fail, bytes: 0 };
       const onData = (chunk: Buffer): void => {
         const needed = length + chunk.length;
         if (needed > bytesMax) return fail(tooLarge(bytesMax));
         if (needed > (buffer?.length ?? 0)) {
           // One buffer that doubles: a list of tiny chunks would cost far more than its bytes.
           const capacity = buffer === undefined ? needed : Math.min(2 * needed, capacityMax);
-          if (!this.#hold(response, counted(capacity) - counted(buffer?.length ?? 0))) return fail(busy());
+          if (!this.#grow(upload, counted(capacity))) return fail(busy());
           buffer = buffer === undefined ? chunk : Buffer.concat([buffer], capacity);
         }
         if (buffer !== chunk) buffer?.set(chunk, length);
@@ -84,12 +100,31 @@ export class Uploads {
     });
   }
 
-  #hold(response: ServerResponse, bytes: number): boolean {
-    if (bytes === 0) return true;
-    if (response.destroyed || this.#heldBytes + bytes > this.#budgetBytes) return false;
-    this.#heldBytes += bytes;
-    response.setMaxListeners(0).once('close', () => (this.#heldBytes -= bytes));
+  /** When the budget is spent, the largest holder loses its unfinished uploads to a caller that is below its share. */
+  #grow(upload: Upload, bytes: number): boolean {
+    const { response, account } = upload;
+    const added = bytes - upload.bytes;
+    if (added === 0) return true;
+    if (response.destroyed) return false;
+    while (this.#shares.total + added > this.#budgetBytes) {
+      const yielding = [...this.#shares.yielding(account.holder, added)];
+      const victim = yielding.find((other) => !other.response.req.complete);
+      const mayOverdraw = yielding.length > 0 && this.#shares.total + added <= OVERDRAFT * this.#budgetBytes;
+      if (victim === undefined && mayOverdraw) break;
+      (victim ?? upload).account.onRefused('bytes');
+      if (victim === undefined) return false;
+      victim.fail(busy());
+    }
+    if (upload.bytes === 0) response.once('close', () => this.#hold(upload, 0));
+    this.#hold(upload, bytes);
     return true;
+  }
+
+  #hold(upload: Upload, bytes: number): void {
+    upload.account.heldBytes += bytes - upload.bytes;
+    upload.bytes = bytes;
+    if (bytes === 0) this.#shares.delete(upload);
+    else this.#shares.set(upload, upload.account.holder, bytes);
   }
 }
 

@@ -3,7 +3,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { ObservingNode } from '@kvorum/dashboard';
-import { ClusterObserver, dashboardPage } from '@kvorum/dashboard';
+import { busiestClients, ClusterObserver, dashboardPage } from '@kvorum/dashboard';
 import type { Route } from '@kvorum/http';
 import { route } from '@kvorum/http';
 
@@ -40,6 +40,18 @@ export function dashboardRoutes(node: ObservingNode, isReadOnly: (request: Incom
         // In a header, because all viewers share the body.
         headers: { 'content-type': 'application/json', 'kvorum-read-only': String(isReadOnly(request)) },
         body: await observer.view(node, client),
+      }),
+    }),
+    route({
+      method: 'GET',
+      path: '/ui/api/clients',
+      id: 'clientsView',
+      summary: 'List the busiest clients that the token may see',
+      responses: { 200: { description: 'A `ClientsView`.', contentType: 'application/json' } },
+      handle: async ({ client }) => ({
+        status: 200,
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify(await busiestClients(client)),
       }),
     }),
   ];

@@ -27,7 +27,7 @@ import {
   readIdentityHeaders,
   SHORT_MESSAGE_BYTES_MAX,
 } from '@kvorum/common';
-import { CLIENT_RECORD_POLL_MS, PartialRecords, readAsClient, readHandshakeRefusal } from '@kvorum/common/internal';
+import { CLIENT_NAME_HEADER, CLIENT_RECORD_POLL_MS, PartialRecords, readAsClient, readHandshakeRefusal } from '@kvorum/common/internal';
 import type { ClientOptions, RawData } from 'ws';
 import { WebSocket } from 'ws';
 import { defaultClientTimings } from '../core/timings.ts';
@@ -53,6 +53,8 @@ export interface WsDialerOptions {
   readonly closeTimeoutMs: number;
   /** Called when a direct connection attempt fails; {@link WsDialer.trouble} has the reason. */
   readonly onTrouble?: () => void;
+  /** The client's name. @internal */
+  readonly name?: string;
   /** Called for each connection, which then uses TLS. Default: plaintext. */
   readonly credentials?: (() => DialCredentials) | undefined;
 }
@@ -120,11 +122,12 @@ export class WsDialer implements Dialer {
     handlers: ConnectionHandlers,
     onOutcome: (trouble: DialTrouble | undefined) => void,
   ): Connection {
+    const { name } = this.#options;
     let connection: WsConnection;
     try {
       connection = new WsConnection(
         address,
-        headers,
+        name ? { ...headers, [CLIENT_NAME_HEADER]: encodeURIComponent(name) } : headers,
         { ...this.#options, resolvedSinceMs: this.#createdMs },
         {
           onOpen: () => {

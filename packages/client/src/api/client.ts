@@ -78,6 +78,11 @@ export interface ConnectOptions {
    * rotated. Implies TLS. Default: `KVORUM_TOKEN_FILE`, unless `token` or a certificate is given.
    */
   readonly tokenFile?: string | undefined;
+  /**
+   * Names the program in `kvorum cluster clients`, the dashboard and the servers' logs. At most 128 characters, without control
+   * characters. Default: `KVORUM_CLIENT_NAME`, or none.
+   */
+  readonly name?: string | undefined;
   /** The timeout of `connect`, and the default timeout of each operation, in milliseconds. Default: 5000. */
   readonly timeoutMs?: number;
   /** The local TCP port of outgoing connections. Default: chosen by the operating system. */

@@ -2,11 +2,13 @@
  * Creates clients: validates the options and constructs the network client.
  */
 import type { Address, Dialer, GroupId } from '@kvorum/common';
+import { clientNameProblem } from '@kvorum/common/internal';
 import type { Seen } from '../core/index.ts';
 import type { ClientTimings } from '../core/index.ts';
 import { badRequest, checkLocalPort, checkSeeds, checkTimeout, DEFAULT_TIMEOUT_MS } from './arguments.ts';
 import { callError } from './call-error.ts';
 import type { CallOptions, Client, ConnectOptions, Servers } from './client.ts';
+import type { ClientsRequest, NodeClients } from './cluster/survey-clients.ts';
 import { ClientContext } from './context.ts';
 import { resolveCredentials } from './credentials.ts';
 import { NetworkClient } from './network-client.ts';
@@ -90,8 +92,15 @@ export function accessTokenOf(client: Client): string | undefined {
   return (client as NetworkClient).accessToken();
 }
 
+/** Lists or disconnects the clients of the cluster's nodes. */
+export function clientsOf(client: Client, request: ClientsRequest, options: CallOptions): Promise<NodeClients[]> {
+  return (client as NetworkClient).surveyClients(request, options);
+}
+
+const NAME_VARIABLE = 'KVORUM_CLIENT_NAME';
 const CONNECT_OPTIONS = {
   servers: true,
+  name: true,
   timeoutMs: true,
   localPort: true,
   giveUpRefusedMs: true,
@@ -124,9 +133,16 @@ function newClient(options: ConnectOptions): Client {
   const seeds = checkSeeds(options.servers);
   const schemes = new Set(seeds.flatMap(({ scheme }) => scheme ?? []));
   const credentials = resolveCredentials(options, schemes, process.env);
-  const transport = webSocketTransport({ credentials, localPort: checkLocalPort(options.localPort) });
+  const transport = webSocketTransport({ credentials, localPort: checkLocalPort(options.localPort), name: nameOf(options) });
   const servers = seeds.map(({ address }) => address);
   return clientOf(servers, transport, options);
+}
+
+function nameOf(options: ConnectOptions): string {
+  const name = options.name ?? process.env[NAME_VARIABLE] ?? '';
+  const problem = clientNameProblem(name);
+  if (problem !== undefined) throw badRequest(`${name === options.name ? "the client's name" : NAME_VARIABLE} ${problem}`);
+  return name;
 }
 
 function clientOf(

@@ -19,6 +19,8 @@ import { withinCall } from './calls.ts';
 import { catchUp } from './catch-up.ts';
 import { ClientBucket } from './client-bucket.ts';
 import type { Client, CloseOptions } from './client.ts';
+import type { ClientsRequest, NodeClients } from './cluster/survey-clients.ts';
+import { surveyClients } from './cluster/survey-clients.ts';
 import type { ClientContext } from './context.ts';
 import type { HistoryEntry, HistoryOptions, RevertOptions, RevertResult } from './history/history.ts';
 import { readHistory } from './history/read-history.ts';
@@ -367,6 +369,10 @@ export class NetworkClient implements Client {
 
   transactionParts(): TransactionParts {
     return new TransactionParts(this.#context);
+  }
+
+  async surveyClients(request: ClientsRequest, options: CallOptions): Promise<NodeClients[]> {
+    return surveyClients(await clusterContext(this.#context, options), request);
   }
 
   accessToken(): string | undefined {

@@ -40,7 +40,7 @@ export function isRefusal(error: unknown): boolean {
   return status !== undefined && status < 500 && status !== 429;
 }
 
-export function explainListError(noun: 'Keys' | 'Locks' | 'Leases', error: unknown): string {
+export function explainListError(noun: 'Keys' | 'Locks' | 'Leases' | 'Clients', error: unknown): string {
   if (error instanceof ProxyError) return `${noun} cannot be listed: ${error.message}.`;
   if (!(error instanceof ApiError)) return `${noun} cannot be listed: the node does not answer.`;
   if (error.status !== 403) return `${noun} cannot be listed: ${error.message}`;

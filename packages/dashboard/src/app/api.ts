@@ -14,6 +14,8 @@ export async function request(path: string, init: RequestInit): Promise<Response
   if (token !== undefined) headers.set('authorization', `Bearer ${token}`);
   // Shows the node that the request is same-origin, even if a proxy rewrites Host.
   headers.set('x-requested-with', 'dashboard');
+  // With an admin's rights, this name gets into a node that is full.
+  headers.set('kvorum-client-name', 'kvorum-dashboard');
   // Relative to /ui/, so that it also holds behind a proxy that adds a path prefix.
   return checked(await fetch(`..${path}`, { ...init, headers, cache: 'no-store' }));
 }

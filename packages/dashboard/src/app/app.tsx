@@ -4,6 +4,7 @@ import { render } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ClusterView } from '../view/cluster-view.ts';
 import { storedToken, storeToken } from './api.ts';
+import { Clients } from './clients.tsx';
 import { Events } from './events.tsx';
 import { Groups } from './groups.tsx';
 import { Health } from './health.tsx';
@@ -72,6 +73,7 @@ function Dashboard({
                 <Leases />
                 {/* A request that the cluster version refuses would appear in the chart as a failure. */}
                 {view.clusterVersion >= 3 ? <Locks /> : <LocksUnavailable />}
+<Clients />
               </div>
             </>
           )}

@@ -129,6 +129,15 @@ describePage('the dashboard', () => {
     await shows('.keys', 'This token may not list these keys');
   });
 
+  it('shows a token its own clients, with their names as text', async () => {
+    const [name, token] = ['<img src=x> worker', await createToken({ name: 'worker', role: 'monitor' })];
+    await using worker = await cluster.connect({ tls: { caFile: cluster.security.file('ca.crt') }, token, name });
+    await worker.ready();
+    await signIn(token);
+    await shows('.clients bdi', name);
+    expect(new Set(await texts('.clients tbody td:nth-child(2)'))).toEqual(new Set(['worker']));
+  });
+
   it('lets a reader list its prefix, and offers it no edits', async () => {
     await client.put('shop/total', '7');
     await signIn(await createToken({ name: 'shop', role: 'reader', prefixes: ['shop/'] }));

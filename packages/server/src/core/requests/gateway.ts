@@ -19,7 +19,7 @@ import type {
   Settings,
 } from '@kvorum/common';
 import { Arena, CREDIT_BYTES_MAX, DecodeError, decodeRequests, operationsIn, RETRY_AFTER_MS_MAX } from '@kvorum/common';
-import { Shares } from '@kvorum/common/internal';
+import { OVERDRAFT, Shares } from '@kvorum/common/internal';
 import { refusal } from '../replies.ts';
 import type { LinkHost, Stream } from './client-link.ts';
 import { ClientLink } from './client-link.ts';
@@ -37,9 +37,6 @@ export interface GatewayMeasures {
   readonly metrics: Metrics;
   readonly requests: RequestMetrics;
 }
-
-/** Commands in flight cannot be taken back. So a client below its share may exceed the node's limit, while the others' commands drain. */
-const OVERDRAFT = 1.25;
 
 export class Gateway {
   readonly #handler: RequestHandler;

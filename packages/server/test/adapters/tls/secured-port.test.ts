@@ -15,6 +15,7 @@ import { SocketBudget } from '../../../src/adapters/http/socket-budget.ts';
 import { systemClock } from '../../../src/adapters/process/system-clock.ts';
 import { PEER_PATH, peerHeaders } from '../../../src/adapters/websocket/peer-handshake.ts';
 import { CLUSTER, End, HOST, sharedAuthority, TOKEN, TOKEN_HASH } from './secured-end.ts';
+import { admission } from '../web-handlers.ts';
 import { PEER_SUBPROTOCOL } from '../../peer-subprotocol.ts';
 
 const ca = await sharedAuthority();

@@ -274,6 +274,10 @@ const join = {
 const table: Record<Exclude<RequestBody['type'], 'credit' | 'cancel'>, readonly Row[]> = {
   layout: [['layout', { type: 'layout' }, VALID]],
   status: [['status', status, VALID]],
+  clients: [
+    ['list clients', { type: 'clients', filter: {}, disconnect: false }, VALID],
+    ['disconnect clients', { type: 'clients', filter: {}, disconnect: true }, ADMINS],
+  ],
   group: [
     ['revision', toGroup({ type: 'revision', group: 1, atLeast: 0 }), READERS],
     ['open-session', toGroup({ type: 'open-session', group: 1 }), WRITERS],

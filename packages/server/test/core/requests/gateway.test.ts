@@ -11,6 +11,7 @@ import {
   REQUESTS_PER_FRAME_MAX,
   settingsWith,
 } from '@kvorum/common';
+import { unlistedAccount } from '@kvorum/common/internal';
 import { FakeConnection, ManualClock, Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import type { ClientLink, RequestHandler, Responder } from '../../../src/core/requests/gateway.ts';
@@ -432,6 +433,18 @@ describe('unanswered commands', () => {
       id: 3,
       body: { code: 'busy', retryAfterMs: 41 },
     });
+  });
+
+  it('of a token below its share get into a full node, up to a bound', () => {
+    const rig = new Rig({ ...limits, pendingBytesPerNodeMax: 2000 });
+    const refused: string[] = [];
+    const put = (token: string, bytes: number): void => {
+      const account = unlistedAccount([token], () => refused.push(token));
+      rig.put(rig.gateway.open(Object.assign(new FakeConnection(), { account })), bytes);
+    };
+    for (const token of 'aaa') put(token, 1000);
+    for (const token of 'babc') put(token, 300);
+    expect([refused, rig.asked.length]).toEqual([['a', 'a', 'c'], 4]);
   });
 
   it.each([0, 100])(

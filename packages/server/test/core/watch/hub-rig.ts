@@ -1,6 +1,7 @@
 /** A watch hub behind the real gateway. The test plays the replicas and their leaders. */
 import type { Change, GroupId, Layout, Limits, Version } from '@kvorum/common';
 import { allOperationTypes, MetricsRegistry, settingsWith } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
 import { ManualClock } from '@kvorum/testing';
 import type { ClientLink } from '../../../src/core/requests/gateway.ts';
 import { Gateway } from '../../../src/core/requests/gateway.ts';
@@ -95,9 +96,9 @@ export class HubRig {
     return this.#replicas.get(group) as FakeReplica;
   }
 
-  connect(protocolVersion?: number): WireClient {
+  connect(protocolVersion?: number, account?: ClientAccount): WireClient {
     return new WireClient((connection) => {
-      const link = this.#gateway.open(Object.assign(connection, { protocolVersion }));
+      const link = this.#gateway.open(Object.assign(connection, { protocolVersion, account }));
       this.#links.set(connection, link);
       return (frame) => this.#gateway.onFrame(link, frame);
     });

@@ -1,4 +1,5 @@
 import { defaultLimits, defaultTimings, WATCH_PROGRESS_MS } from '@kvorum/common';
+import { unlistedAccount } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import { b, keyIn, layoutOf } from '../values.ts';
 import { HubRig, report } from './hub-rig.ts';
@@ -229,6 +230,23 @@ describe('a watch request', () => {
     rig.clock.settle();
     expect(streams.map(({ refusal }) => refusal?.code)).toEqual([undefined, undefined, onSame, onOther]);
   });
+
+  it.each([{ watchesPerNodeMax: 4 }, { subscriptionsPerNodeMax: 8 }])(
+    'takes the place of the largest holder’s oldest watch at %o',
+    (limits) => {
+      const rig = new HubRig(limits, 2);
+      const accounts = [unlistedAccount(['greedy']), unlistedAccount(['modest'])];
+      const [greedy, modest] = accounts.map((account) => rig.connect(undefined, account));
+      const clients = [greedy, greedy, greedy, greedy, modest, greedy, modest, modest];
+      const streams = clients.map((each) => each?.watch(prefix(''), { 1: 0, 2: 0 }));
+      rig.clock.settle();
+      const refused = streams.flatMap((stream, place) => (stream?.refusal?.code === 'busy' ? [place] : []));
+      expect([refused, accounts.map(({ watches }) => watches)]).toEqual([
+        [0, 1, 5, 7],
+        [2, 2],
+      ]);
+    },
+  );
 
   it('does not count as a request in flight', () => {
     const rig = new HubRig({ requestsPerConnectionMax: 2 });
