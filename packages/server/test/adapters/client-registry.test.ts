@@ -63,7 +63,7 @@ describe('a full node', () => {
     const { clock, open, leak } = rig(4);
     leak('shop', 4);
     const modest = open('mail', {}, true);
-    expect([open('shop'), modest].map(isOpen)).toEqual([false, true]);
+    expect([open('shop'), open('news'), modest].map(isOpen)).toEqual([false, true, true]);
     clock.advance(3000);
     expect([open('shop'), modest].map(isOpen)).toEqual([true, false]);
   });

@@ -2,8 +2,8 @@
  * The client connections of a node, of all protocols. The registry admits them, lists them and disconnects them.
  *
  * A node that is full makes room for a new connection in this order:
- * 1. It closes a connection that has sent nothing, or an idle HTTP connection. One that was used lately is spared if the newcomer holds
- *    more than its owner, so that a greedy client cannot undo the admission of a modest one.
+ * 1. It closes a connection that has sent nothing, or an idle HTTP connection. One that was used lately is spared if step 2 would take
+ *    another holder's, or if the newcomer holds more than its owner. So no newcomer undoes the admission of a modest client.
  * 2. It closes the least used connection of the largest holder, if the newcomer is below its share. Admins have an allowance.
  * 3. For an admin, it closes an unused connection of the largest holder, even if that is the admin's own group.
  * Otherwise it refuses the newcomer. So no client, whatever its role, takes the node beyond its limit.
@@ -124,12 +124,14 @@ export class ClientRegistry {
     const nowMs = clock.monotonicMs();
     const isUnused = ({ usedMs, watches }: ClientConnection): boolean =>
       watches === 0 && nowMs - usedMs >= UNUSED_AFTER_MS;
-    const mayEvict = (socket: Duplex): boolean => {
-      const other = this.#connections.get(socket);
-      return other === undefined || isUnused(other) || !this.#shares.holdsMore(holder, other.holder);
-    };
-    while (!budget.makeRoomForClient(budget.clientLimit, mayEvict)) {
+    while (budget.held >= budget.clientLimit) {
       const yielding = this.#shares.yielding(holder);
+      const mayEvict = (socket: Duplex): boolean => {
+        const other = this.#connections.get(socket);
+        if (other === undefined || isUnused(other)) return true;
+        return yielding.size > 0 ? yielding.has(other) : !this.#shares.holdsMore(holder, other.holder);
+      };
+      if (budget.makeRoomForClient(budget.clientLimit, mayEvict)) break;
       const victim = best(yielding.size > 0 || !isAdmin ? yielding : this.#shares.largest(), isLessUsed);
       if (victim === undefined || (yielding.size === 0 && !isUnused(victim))) return false;
       victim.onRefused('connections');
