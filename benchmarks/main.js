@@ -12,6 +12,7 @@ const benchmarks = {
   headline: 'independent clients, beside etcd and the limit of replication, or beside another checkout (default)',
   throughput: 'rate, latency and CPU time for any combination of loads',
   coordination: 'watches, locks, transactions, TTLs and leases, beside etcd',
+  contention: 'turns of transactions and MULTIs on the same keys, also when short of CPU',
   history: 'catching up from a full history, reading one key in it, and its disk space',
   http: "puts and gets over HTTP with wrk, beside etcd's gateway",
   redis: 'SET and GET on the Redis port, beside the native client and Redis',

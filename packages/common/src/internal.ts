@@ -75,6 +75,8 @@ export type {
   TwoPhaseCommand,
   Verdict,
 } from './key-value/two-phase.ts';
+export type { ReserveCommand, Reserved } from './key-value/reserve.ts';
+export { RESERVED_KEYS_MAX } from './key-value/reserve.ts';
 export { readDataGroup, valueBytesOf } from './key-value/two-phase.ts';
 export type { Computation } from './layout/computation.ts';
 export { intendedMembers, newcomersOf } from './layout/layout.ts';
@@ -89,6 +91,7 @@ export {
   HISTORY_BYTES_MIN,
   INTENT_BYTES_PER_GROUP_MAX,
   INTENTS_PER_GROUP_MAX,
+  RESERVATION_MS,
   LOCK_LABEL_BYTES_MAX,
 } from './limits.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './partial-records.ts';

@@ -36,6 +36,8 @@ export const TRANSACTION_PARTITIONS_MAX = 64;
 export const INTENTS_PER_GROUP_MAX = 4096;
 /** Keys and values of those transactions in one partition. @internal */
 export const INTENT_BYTES_PER_GROUP_MAX = 16 * 1024 * 1024;
+/** Time for which a transaction's reservation delays a write of its keys. @internal */
+export const RESERVATION_MS = 800;
 /** Keys that one batch of a prefix delete removes. @internal */
 export const DELETE_RANGE_KEYS_MAX = 1000;
 /** A batch of a prefix delete ends with the key and value that reach this size. @internal */

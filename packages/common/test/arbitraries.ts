@@ -141,6 +141,11 @@ const plainCommand: fc.Arbitrary<Command> = fc.oneof(
   tagged('lease-revoke', { key: bytes, lease: uint }),
   tagged('lease-break', { key: bytes, lease: uint }),
   tagged('lease-list', { key: bytes, after: uint }),
+  tagged('reserve', {
+    key: bytes,
+    reads: fc.array(bytes, { maxLength: 3 }),
+    writes: fc.array(bytes, { maxLength: 3 }),
+  }),
   tagged('history-set', {
     key: bytes,
     purges: fc.boolean(),
@@ -179,6 +184,7 @@ export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
   ...outcomes,
   verdict,
   tagged('settled', fates),
+  tagged('reserved', { state: fc.constantFrom('granted' as const, 'waiting' as const, 'ended' as const) }),
   tagged('history-policy', {
     isEnabled: fc.boolean(),
     ageMs: uint,

@@ -60,7 +60,7 @@ describe('requests', () => {
       'execute local-read open-session read revision get gets scan ttl lock-state lock-list removals history record',
       'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke lease-break',
       'version exists value touch expire none keep initial-ttl lease idempotent',
-      'distributed prepare decide finish resolve forget history-set',
+      'distributed prepare decide finish resolve forget history-set reserve',
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });
@@ -165,7 +165,7 @@ describe('replies', () => {
     const expected = [
       'access token-table token-set token-merge session results value values refused layout status clients snapshot checked-in revision page ttl lock-state lock-list removals history record',
       'forming member spare elsewhere rejected not-yet',
-      'written mismatch deleted added failed acquired committed touched range-deleted lease renewed revoked leases claim fenced verdict settled history-policy put delete expired',
+      'written mismatch deleted added failed acquired committed touched range-deleted lease renewed revoked leases claim fenced verdict settled history-policy reserved put delete expired',
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });

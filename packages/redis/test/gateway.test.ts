@@ -86,6 +86,23 @@ describe('a connection', () => {
     expect(replies).toEqual(upTo(4).map(() => ':20\r\n'));
   });
 
+  it('completes its MULTIs beside native writers of the same keys', async () => {
+    using redis = await gateway.open();
+    const keys = upTo(6).map((number) => `contended/${number}`);
+    let [isDone, added] = [false, 0];
+    const keepAdding = async (key: string) => {
+      for (; !isDone && added < 100_000; added += 1) await client.add(key, 1);
+    };
+    const writers = [...keys, ...keys].map(keepAdding);
+    const replies = [];
+    for (let left = 3; left > 0; left -= 1)
+      replies.push((await redis.pipeline([['multi'], ...keys.map((key) => ['incr', key]), ['exec']])).at(-1));
+    isDone = true;
+    await Promise.all(writers);
+    expect(replies).toEqual(upTo(3).map(() => expect.stringMatching(/^\*6\r\n:/)));
+    expect((await client.getMany(keys)).reduce((sum, found) => sum + Number(found?.text), 0)).toBe(added + 18);
+  });
+
   it('shares commits with others on a hot key', async () => {
     const connections = await Promise.all(upTo(32).map(() => gateway.open()));
     const script = "return redis.call('incr', KEYS[1])";

@@ -1,4 +1,4 @@
-/** The queues of two gateways, over a model of optimistic commits in virtual time. */
+/** The queues of a gateway, over a model of optimistic commits in virtual time. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { KeyQueues } from '../src/execution/key-queues.ts';
 
@@ -16,14 +16,14 @@ const elapse = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))
 /** An attempt takes `attemptMs`, and commits if none of its keys has changed meanwhile. */
 function gatewayOn(versions: Map<string, number>, attemptMs: number) {
   const figures = { conflicts: 0, longestMs: 0, jobs: 0 };
-  const queues = new KeyQueues<Job>(async (jobs, onRetry) => {
+  const queues = new KeyQueues<Job>(async (jobs, takeMore) => {
     const keys = jobs.flatMap((job) => job.keys);
     const read = () => keys.map((key) => versions.get(key)).join();
     for (let before = read(); ; before = read()) {
       await elapse(attemptMs);
       if (before === read()) break;
       figures.conflicts += 1;
-      onRetry();
+      takeMore();
     }
     for (const key of keys) versions.set(key, (versions.get(key) ?? 0) + 1);
     for (const job of jobs) job.done();
@@ -39,19 +39,6 @@ function gatewayOn(versions: Map<string, number>, attemptMs: number) {
   };
   return { figures, repeat };
 }
-
-it('lets a slower gateway commit to a key that a faster one writes without a gap', async () => {
-  const versions = new Map<string, number>();
-  const gateways = [gatewayOn(versions, 5), gatewayOn(versions, 7)];
-  const untilMs = performance.now() + 5000;
-  for (const { repeat } of gateways)
-    for (let caller = 0; caller < 8; caller += 1) setTimeout(() => void repeat(['hot'], untilMs), caller);
-  await vi.advanceTimersByTimeAsync(6000);
-  for (const { figures } of gateways) {
-    expect(figures.longestMs).toBeLessThan(500);
-    expect(figures.jobs).toBeGreaterThan(200);
-  }
-});
 
 it('starves no job with many keys, and causes no conflict within a gateway', async () => {
   const { figures, repeat } = gatewayOn(new Map(), 5);
@@ -69,6 +56,17 @@ it('releases the keys of a batch that makes no progress', async () => {
   const queues = new KeyQueues(run);
   for (const keys of [['a'], ['a', 'b'], ['b']]) queues.add({ keys, bytes: 1 });
   expect(run).toHaveBeenCalledTimes(1);
-  await vi.advanceTimersByTimeAsync(250);
+  await vi.advanceTimersByTimeAsync(1000);
   expect(run).toHaveBeenCalledTimes(2);
+});
+
+it('lets a batch that retries take the jobs that wait for it, and none that would overtake another', () => {
+  const takers: (() => { keys: string[] }[])[] = [];
+  const queues = new KeyQueues<{ keys: string[]; bytes: number }>((_, takeMore) => {
+    takers.push(takeMore);
+    return new Promise(() => undefined);
+  });
+  for (const keys of ['a', 'x', 'ab', 'a', 'ax', 'a']) queues.add({ keys: [...keys], bytes: 1 });
+  expect(takers[0]?.().map(({ keys }) => keys.join(''))).toEqual(['ab', 'a']);
+  expect([takers.length, queues.isTaken('b')]).toEqual([2, true]);
 });

@@ -65,6 +65,9 @@ const TRANSACTION_MARKS = [
   'waited-for-intent',
 ];
 
+/** Only contended transactions reach these. */
+const RESERVATION_MARKS = ['reservation-expired', 'reservation-renewed', 'waited-for-reservation'];
+
 const TRANSACTION_EVENTS = [
   'cluster snapshots read',
   'expiries deferred',
@@ -104,6 +107,7 @@ function missingMarks(tally: Tally, requiredElsewhere: readonly string[]): strin
     ...WATCH_MARKS,
     ...EXPIRY_MARKS,
     ...TRANSACTION_MARKS,
+    ...RESERVATION_MARKS,
     ...requiredElsewhere,
   ];
   return marksNeverHit(tally).filter((name) => !exempt.includes(name));
@@ -176,6 +180,7 @@ export const CHANGE_PLAN: readonly Stage[] = [
     missing: ({ marks, counts }) => [...uncounted(marks, TRANSACTION_MARKS), ...uncounted(counts, TRANSACTION_EVENTS)],
   },
   { scenarios: ['chaos-transactions'], seeds: 2, overrides: { protocol: 'raft' } },
+  { scenarios: ['contention'], seeds: 4, missing: ({ marks }) => uncounted(marks, RESERVATION_MARKS) },
   { scenarios: ['chaos-limits'], seeds: 2, overrides: { protocol: 'paxos-register' } },
   { scenarios: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'], seeds: 3 },
   // With its 100 nodes, one run takes a minute.

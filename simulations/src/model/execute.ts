@@ -101,6 +101,7 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
     case 'lease-break':
       return model.endLease(command.lease, 'delete');
     case 'lease-list':
+    case 'reserve':
       return;
     case 'history-set':
       return model.retention.configure(command, model.revision);

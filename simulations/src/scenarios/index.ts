@@ -4,6 +4,7 @@ import { busyMachine, distantNodes, formation, littleUnflushed, manyNodes, stead
 import { chaos, chaosLearners } from './chaos.ts';
 import { chaosCoordination, chaosTransactions } from './chaos-coordination.ts';
 import { chaosElastic } from './chaos-elastic.ts';
+import { contention } from './contention.ts';
 import {
   followerCrash,
   leaderCrash,
@@ -87,6 +88,7 @@ export const scenarios: readonly Scenario[] = [
   chaosElastic,
   chaosCoordination,
   chaosTransactions,
+  contention,
   slowBarriers,
   massExpiry,
   ...elasticity,

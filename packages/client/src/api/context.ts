@@ -67,7 +67,7 @@ export class ClientContext {
   prepareLease: PrepareLease = () => Promise.resolve();
   readonly #clock = new SystemClock();
   readonly calls = new Calls(this.#clock);
-  /** The transactions that have had a conflict. Random pauses alone would starve some of them, and waste most attempts. */
+  /** The transactions that have had a conflict. Only the first at a key reserves it, so a client gets one place in the leader's queue. */
   readonly turns = new KeyQueue();
   readonly #giveUpRefusedMs: number;
   readonly #closeHooks = new Set<CloseHook>();

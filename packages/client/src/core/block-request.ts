@@ -1,7 +1,7 @@
 import type { Command, CommandBlock, ExecuteRequest, GetBlock, Query } from '@kvorum/common';
 import { Arena, encodeCommands, encodeGets } from '@kvorum/common';
 import type { Call } from './task.ts';
-import { openOf } from './task.ts';
+import { openOf, reservationOf } from './task.ts';
 
 /** Of blocks, which go when they are answered. */
 const arena = new Arena({ inOrder: true });
@@ -20,6 +20,7 @@ export class BlockRequest implements ExecuteRequest {
   readonly session: number;
   readonly floor: number;
   readonly after: number;
+  readonly reservation: number | undefined;
   /** Once it has left, those that it has: the results come in their order. */
   calls: readonly Call[];
   #commands: CommandBlock | undefined;
@@ -29,6 +30,7 @@ export class BlockRequest implements ExecuteRequest {
     this.session = session;
     this.floor = floor;
     this.after = after;
+    this.reservation = reservationOf((calls[0] as Call).operation);
     this.calls = calls;
   }
 

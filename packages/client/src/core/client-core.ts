@@ -24,7 +24,7 @@ import { Routes } from './routes.ts';
 import { Stopwatch } from './stopwatch.ts';
 import { Streams } from './streams.ts';
 import type { Block, Call, Done, Operation, Task } from './task.ts';
-import { groupOf, groupsOf, isUnderWay, mayBeApplied, openOf, operationOf } from './task.ts';
+import { groupOf, groupsOf, isUnderWay, mayBeApplied, openOf, operationOf, reservationOf } from './task.ts';
 import { failure, QUEUE_FULL, Tasks } from './tasks.ts';
 import { TokenCheck } from './token-check.ts';
 import { routedHost } from './watch/routed-host.ts';
@@ -36,7 +36,7 @@ const doNothing = (): void => undefined;
 
 /** A request holds either commands, or gets, or one other query. */
 function isBatched(operation: Operation): boolean {
-  return operation.type === 'get' || !isQuery(operation);
+  return (operation.type === 'get' || !isQuery(operation)) && reservationOf(operation) === undefined;
 }
 
 export class ClientCore {

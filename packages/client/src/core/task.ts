@@ -140,6 +140,11 @@ export interface Task {
   lastError: string;
 }
 
+/** The reservation that the operation belongs to. Writes that wait for it may fill a batch or a window, so the operation avoids both. */
+export function reservationOf(operation: Operation): number | undefined {
+  return (operation as { readonly reservation?: number }).reservation;
+}
+
 export function isOpen({ done }: Call): boolean {
   return done !== undefined;
 }

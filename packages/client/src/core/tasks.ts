@@ -10,7 +10,7 @@ import type { GroupChannel } from './group-channel.ts';
 import type { Freshness } from './levels.ts';
 import type { ClientPorts } from './routes.ts';
 import type { Block, Call, OperationResult, Task } from './task.ts';
-import { isUnderWay, mayBeApplied, openOf, operationOf } from './task.ts';
+import { isUnderWay, mayBeApplied, openOf, operationOf, reservationOf } from './task.ts';
 import type { Window } from './window.ts';
 import { bytesInWindow } from './window.ts';
 
@@ -105,7 +105,7 @@ export class Tasks {
 
   /** Whether it is under way; else it is attempted again when others have made room. */
   isLetIn(task: Task, { window }: GroupChannel): boolean {
-    if (task.window !== undefined) return true;
+    if (task.window !== undefined || reservationOf(operationOf(task)) !== undefined) return true;
     if (window.enter(task, task.bytes, task.open)) {
       task.window = window;
       return true;

@@ -1,8 +1,10 @@
 /** The snapshot read against a model store, in which other clients write between any two reads. A key's first letter is its group. */
 import type { Versioned } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, KvorumError } from '@kvorum/common';
+import { ManualClock } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
+import { Reservation } from '../../src/core/procedures/reservation.ts';
 import type { KeyRead, ReadHost } from '../../src/core/procedures/snapshot-read.ts';
 import { readSnapshot } from '../../src/core/procedures/snapshot-read.ts';
 import type { Steps } from '../../src/core/procedures/steps.ts';
@@ -96,6 +98,12 @@ it('notices that two keys were never absent together', () => {
   expect(versionsRead(store, ['a1', 'b1'])).not.toEqual([0, 0]);
 });
 
+/** A body that only reads wants no keys. */
+const withoutReservations = () => ({
+  reservation: new Reservation({ clock: new ManualClock(), random: { nextUint32: () => 0 } }, undefined as never),
+  reserve: () => expect.unreachable(),
+});
+
 it('runs the body of a transaction again whose reads have equal revisions in different groups', () => {
   const store = new Store(() => undefined);
   const host = Object.assign(store, {
@@ -104,6 +112,7 @@ it('runs the body of a transaction again whose reads have equal revisions in dif
     attemptsMax: 2,
     isFinalized: true,
     leftMs: () => Infinity,
+    ...withoutReservations(),
     pause: () => now(undefined),
     commit: () => now(true),
   });
@@ -167,6 +176,7 @@ it('runs a transaction that only reads again when its snapshot of the cluster is
     isFinalized: true,
     random: { nextUint32: () => 0 },
     leftMs: () => Infinity,
+    ...withoutReservations(),
     pause: () => now(undefined),
     commit: () => now(false),
   });

@@ -63,6 +63,8 @@ export interface ExecuteRequest {
   readonly principal?: number;
   /** The name of the principal's token, for the history. It needs cluster version 3. @internal */
   readonly author?: string;
+  /** The reservation that a `reserve` command is about, or that a commit ends. It needs cluster version 4, and is not logged. @internal */
+  readonly reservation?: number | undefined;
 }
 
 export interface LocalRead {

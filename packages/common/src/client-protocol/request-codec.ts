@@ -12,7 +12,7 @@ import { readKind } from '../key-value/fields.ts';
 import { readQueries, writeQueries } from '../key-value/get-block.ts';
 import { OPERATIONS_PER_FRAME_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from '../limits.ts';
 import { readWatchRequest, writeWatchRequest } from '../watch/watch-codec.ts';
-import type { GroupRequest, Request, RequestBody } from './client-protocol.ts';
+import type { ExecuteRequest, GroupRequest, Request, RequestBody } from './client-protocol.ts';
 import { AGE_MS_MAX, CREDIT_BYTES_MAX, operationsIn } from './client-protocol.ts';
 import { readClientFilter, writeClientFilter } from './clients.ts';
 import { readChange, writeChange } from './cluster-change.ts';
@@ -34,7 +34,15 @@ const requestKinds = [
   'snapshot',
   'clients',
 ] as const;
-const groupRequestKinds = ['open-session', 'execute', 'read', 'local-read', 'revision', 'snapshot-read'] as const;
+const groupRequestKinds = [
+  'open-session',
+  'execute',
+  'read',
+  'local-read',
+  'revision',
+  'snapshot-read',
+  'reserved-execute',
+] as const;
 
 export function encodeRequests(requests: readonly Request[], arena?: Arena): Uint8Array {
   const writer = new Writer();
@@ -138,8 +146,11 @@ function readRequestBody(reader: Reader): RequestBody {
 
 export function writeGroupRequest(writer: Writer, request: GroupRequest): void {
   const snapshot = request.type === 'read' ? request.snapshot : undefined;
-  writer.u8(groupRequestKinds.indexOf(snapshot === undefined ? request.type : 'snapshot-read')).uint(request.group);
-  if (snapshot !== undefined) writer.uint(snapshot);
+  const reservation = request.type === 'execute' ? request.reservation : undefined;
+  const kind = snapshot !== undefined ? 'snapshot-read' : reservation !== undefined ? 'reserved-execute' : request.type;
+  writer.u8(groupRequestKinds.indexOf(kind)).uint(request.group);
+  const id = snapshot ?? reservation;
+  if (id !== undefined) writer.uint(id);
   switch (request.type) {
     case 'open-session':
       return;
@@ -172,14 +183,9 @@ export function readGroupRequest(reader: Reader): GroupRequest {
     case 'revision':
       return { type, group, atLeast: reader.uint() };
     case 'execute':
-      return {
-        type,
-        group,
-        session: reader.uint(),
-        floor: reader.uint(),
-        after: reader.uint(),
-        commands: readCommandBlock(reader),
-      };
+      return readExecute(reader, group);
+    case 'reserved-execute':
+      return { reservation: reader.uint(), ...readExecute(reader, group) };
     case 'read':
       return { type, group, query: readQueries(reader) };
     case 'snapshot-read':
@@ -192,6 +198,18 @@ export function readGroupRequest(reader: Reader): GroupRequest {
       return { type, group, floor, ageMsMax, after, query: readQueries(reader) };
     }
   }
+}
+
+function readExecute(reader: Reader, group: number): ExecuteRequest {
+  const session = reader.uint();
+  return {
+    type: 'execute',
+    group,
+    session,
+    floor: reader.uint(),
+    after: reader.uint(),
+    commands: readCommandBlock(reader),
+  };
 }
 
 function writeOptionalUint(writer: Writer, value: number | undefined): void {

@@ -32,6 +32,8 @@ import { leaseCommands, leaseResults } from './leases.ts';
 import type { AcquiredResult, ClaimResult, LockCommand } from './locks.ts';
 import { lockCommand, lockResults } from './locks.ts';
 import type { Records, Version } from './records.ts';
+import type { ReserveCommand, Reserved } from './reserve.ts';
+import { reserveCommand, reservedResult } from './reserve.ts';
 import type { AtomicCommand, Committed, Rejected } from './transactions.ts';
 import { atomicCommand, transactionResults } from './transactions.ts';
 import type { Settled, TwoPhaseCommand, Verdict } from './two-phase.ts';
@@ -46,7 +48,8 @@ export type Command =
   | FenceCommand
   | IdempotentCommand
   | TwoPhaseCommand
-  | HistorySetCommand;
+  | HistorySetCommand
+  | ReserveCommand;
 
 export const commands: CommandDefinitions<Command> = {
   ...basicCommands,
@@ -58,6 +61,7 @@ export const commands: CommandDefinitions<Command> = {
   idempotent: idempotentCommand,
   ...twoPhaseCommands,
   'history-set': historySetCommand,
+  reserve: reserveCommand,
 };
 
 export type CommandResult =
@@ -72,7 +76,8 @@ export type CommandResult =
   | Fenced
   | Verdict
   | Settled
-  | HistoryPolicyResult;
+  | HistoryPolicyResult
+  | Reserved;
 
 const results: ResultDefinitions<CommandResult> = {
   ...basicResults,
@@ -84,6 +89,7 @@ const results: ResultDefinitions<CommandResult> = {
   fenced: fencedResult,
   ...twoPhaseResults,
   'history-policy': historyPolicyResult,
+  reserved: reservedResult,
 };
 
 const commandsByTag = byTag(commands);

@@ -36,6 +36,7 @@ export type RequestOperation =
       | TwoPhaseCommand['type']
     >
   | 'lease'
+  | 'reserve'
   | 'open-session'
   | 'revision';
 export const requestOperations: readonly RequestOperation[] = [

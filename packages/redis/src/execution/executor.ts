@@ -26,7 +26,7 @@ interface Job extends Queued {
 
 export class Executor {
   readonly host: ExecutorHost;
-  readonly #queues = new KeyQueues<Job>((jobs, onRetry) => this.#run(jobs, onRetry));
+  readonly #queues = new KeyQueues<Job>((jobs, takeMore) => this.#run(jobs, takeMore));
 
   constructor(host: ExecutorHost) {
     this.host = host;
@@ -61,10 +61,17 @@ export class Executor {
     });
   }
 
-  async #run(jobs: readonly Job[], onRetry?: () => void): Promise<void> {
+  async #run(first: readonly Job[], takeMore?: () => Job[]): Promise<void> {
+    const jobs = [...first];
     const steps = jobs.flatMap((job) => job.steps);
+    const grow = (): void => {
+      for (const job of takeMore?.() ?? []) {
+        jobs.push(job);
+        steps.push(...job.steps);
+      }
+    };
     try {
-      const replies = await transact(this.host, steps, onRetry);
+      const replies = await transact(this.host, steps, grow);
       for (const job of jobs) job.answer(replies.splice(0, job.steps.length));
     } catch (cause) {
       const isDefinite = cause instanceof KvorumError && cause.outcome === 'not-applied';

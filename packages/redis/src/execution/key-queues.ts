@@ -13,15 +13,11 @@ export interface Queued {
   readonly bytes: number;
 }
 
-/** Must not reject. Calls `onRetry` to keep the keys for another attempt. */
-type Run<Job> = (jobs: readonly Job[], onRetry: () => void) => Promise<void>;
+/** Must not reject. Before another attempt it calls `takeMore`, which keeps its keys and returns the waiting jobs that join the batch. */
+type Run<Job> = (jobs: readonly Job[], takeMore: () => Job[]) => Promise<void>;
 
-const HOLD_MS_MAX = 250;
-/**
- * A gateway that commits without a gap makes every attempt of the other gateways conflict. So after this many batches in a row, it
- * pauses for the time of two.
- */
-const STREAK_MAX = 12;
+/** Longer than a batch waits for the reservation of another gateway. */
+const HOLD_MS_MAX = 1000;
 
 export class KeyQueues<Job extends Queued> {
   readonly #run: Run<Job>;
@@ -39,16 +35,24 @@ export class KeyQueues<Job extends Queued> {
   }
 
   add(job: Job): void {
-    this.#admit([job], 1);
+    this.#admit([job]);
   }
 
-  #admit(jobs: readonly Job[], streak: number): void {
-    let [batch, keys, bytes]: [Job[], number, number] = [[], 0, 0];
-    for (const job of jobs) {
-      if (batch.length > 0 && (keys + job.keys.length > BATCH_KEYS_MAX || bytes + job.bytes > BATCH_BYTES_MAX)) {
-        this.#start(batch, streak);
-        [batch, keys, bytes] = [[], 0, 0];
-      }
+  #admit(jobs: readonly Job[]): void {
+    for (let rest = jobs; rest.length > 0;) {
+      const batch: Job[] = [];
+      rest = this.#fill(batch, rest);
+      if (batch.length > 0) this.#start(batch);
+    }
+  }
+
+  /** Adds each job to the batch, or lets it wait. Returns the jobs from the first that the batch has no room for. */
+  #fill(batch: Job[], jobs: readonly Job[]): readonly Job[] {
+    let keys = batch.reduce((sum, job) => sum + job.keys.length, 0);
+    let bytes = batch.reduce((sum, job) => sum + job.bytes, 0);
+    for (const [place, job] of jobs.entries()) {
+      if (batch.length > 0 && (keys + job.keys.length > BATCH_KEYS_MAX || bytes + job.bytes > BATCH_BYTES_MAX))
+        return jobs.slice(place);
       if (job.keys.some((key) => this.isTaken(key))) {
         this.#waiting.push(job);
         for (const key of job.keys) this.#wanted.add(key);
@@ -57,30 +61,37 @@ export class KeyQueues<Job extends Queued> {
         [keys, bytes] = [keys + job.keys.length, bytes + job.bytes];
       }
     }
-    if (batch.length > 0) this.#start(batch, streak);
+    return [];
   }
 
-  #start(batch: readonly Job[], streak: number): void {
-    const keys = batch.flatMap((job) => job.keys);
-    for (const key of keys) this.#held.add(key);
-    const isWanted = (): boolean => keys.some((key) => this.#wanted.has(key));
-    const release = (): void => {
-      clearTimeout(timer);
-      const wasWanted = isWanted();
+  #start(batch: Job[]): void {
+    let keys: string[] = [];
+    const hold = (): void => {
+      keys = batch.flatMap((job) => job.keys);
+      for (const key of keys) this.#held.add(key);
+    };
+    /** Returns the waiting jobs, if any of them wants the keys. */
+    const release = (): Job[] => {
+      const isWanted = keys.some((key) => this.#wanted.has(key));
       for (const key of keys.splice(0)) this.#held.delete(key);
-      if (!wasWanted) return;
-      this.#wanted.clear();
-      this.#admit(this.#waiting.splice(0), (streak % STREAK_MAX) + 1);
+      if (isWanted) this.#wanted.clear();
+      return isWanted ? this.#waiting.splice(0) : [];
     };
-    const timer = setTimeout(release, HOLD_MS_MAX);
-    let attemptAtMs = performance.now();
-    const onRetry = (): void => {
-      attemptAtMs = performance.now();
+    const end = (): void => {
+      clearTimeout(timer);
+      this.#admit(release());
+    };
+    const takeMore = (): Job[] => {
+      if (keys.length === 0) return [];
+      const { length } = batch;
+      const rest = this.#fill(batch, release());
+      hold();
       timer.refresh();
+      this.#admit(rest);
+      return batch.slice(length);
     };
-    void this.#run(batch, onRetry).then(() => {
-      if (streak === STREAK_MAX && isWanted()) setTimeout(release, 2 * (performance.now() - attemptAtMs)).unref();
-      else release();
-    });
+    const timer = setTimeout(end, HOLD_MS_MAX);
+    hold();
+    void this.#run([...batch], takeMore).then(end);
   }
 }

@@ -3,21 +3,22 @@
  *
  * 1. Read the keys that the steps name.
  * 2. Run the steps on a draft. If they need another key, read it and run them again.
- * 3. Commit the changes, with a version check for each key that was used. After a conflict, start again.
+ * 3. Commit the changes, with a version check for each key that was used. After a conflict, reserve the keys that have changed,
+ *    and start again. After a second conflict, reserve all of them.
  * 4. Without changes there is no commit, so the reads themselves must be those of one instant.
  * 5. A read of an overdue key's TTL waits briefly for the key's removal. A client could otherwise write that TTL back without end.
  *
  * Invariant: the steps run again only after an attempt that certainly wrote nothing.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { RecordRead } from '@kvorum/client/internal';
+import type { RecordRead, Reservation } from '@kvorum/client/internal';
 import { isSnapshot } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import type { Stored } from '../data/draft.ts';
 import type { ServerClock } from '../data/server-clock.ts';
 import { RETRY_MS_MAX } from '../limits.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
-import { error, fromBytes } from '../resp/reply.ts';
+import { error, fromBytes, toBytes } from '../resp/reply.ts';
 import type { RedisMetrics } from '../redis-metrics.ts';
 import type { Hold } from './read-budget.ts';
 import type { Step } from './request.ts';
@@ -37,32 +38,47 @@ const WITHOUT_TTL = /^(?:m?get|exists|ping)$/;
 const OVERDUE_WAIT_MS = 10;
 const OVERDUE_WAITS_MAX = 10;
 
-/** Resolves with one encoded reply per step. Rejects with a `KvorumError`. */
-export function transact(host: TransactionHost, steps: readonly Step[], onRetry?: () => void): Promise<string[]> {
-  return host.store.budget.run(performance.now() + RETRY_MS_MAX, (hold) => repeatUntilDone(host, steps, hold, onRetry));
+/**
+ * Resolves with one encoded reply per step. Rejects with a `KvorumError`. `onReserved` is called when an attempt has waited for its keys,
+ * and may append to `steps`.
+ */
+export function transact(host: TransactionHost, steps: readonly Step[], onReserved?: () => void): Promise<string[]> {
+  return host.store.budget.run(performance.now() + RETRY_MS_MAX, (hold) => {
+    const reservation = host.store.parts.newReservation();
+    return repeatUntilDone(host, steps, hold, reservation, onReserved).finally(() => reservation.release());
+  });
 }
 
 async function repeatUntilDone(
   host: TransactionHost,
   given: readonly Step[],
   hold: Hold,
-  onRetry?: () => void,
+  reservation: Reservation,
+  onReserved?: () => void,
 ): Promise<string[]> {
   const { store, runners, metrics, clock } = host;
   let deadlineMs = performance.now() + RETRY_MS_MAX;
   const requests = given.filter(isRequest);
   const withTtl = hasCommand(given, (name) => !WITHOUT_TTL.test(name));
-  // A pipeline needs no snapshot as a whole, and is split instead of pausing anybody.
-  const whenStarved = requests.length > 1 ? 'fail' : withTtl ? 'repeat' : 'pause';
-  const keys = new Set(requests.flatMap(({ needed }) => needed));
-  let steps = given;
+  const keys = new Set(neededBy(given));
+  let steps = [...given];
   let overdueWaits = 0;
   let isReadOnly = !requests.some(({ writes }) => writes);
+  if (!isReadOnly) reservation.want([], store.hotKeys.take(keys).map(toBytes));
+  let mustReserve = reservation.isWanted;
   do {
+    if (mustReserve) {
+      await store.parts.reserve(reservation, deadlineMs - performance.now());
+      onReserved?.();
+      const added = given.slice(steps.length);
+      for (const key of neededBy(added)) keys.add(key);
+      [steps, mustReserve] = [[...steps, ...added], false];
+    }
     const names = [...keys];
+    // A pipeline needs no snapshot as a whole, and is split instead of pausing anybody.
     const results = await (isReadOnly && names.length > 1
-      ? store.snapshot(names, withTtl, hold, whenStarved)
-      : store.read(names, withTtl, hold));
+      ? store.snapshot(names, withTtl, hold, steps.filter(isRequest).length === 1)
+      : store.read(names, withTtl, hold, reservation));
     const reads = new Map(names.map((name, index) => [name, storedOf(results[index] as RecordRead)]));
     const outcome = await runners.run({ steps, reads, nowMs: Date.now(), clock }, deadlineMs);
     if (outcome.type === 'too-large') throw new KvorumError('too-large', outcome.message);
@@ -79,14 +95,20 @@ async function repeatUntilDone(
       isReadOnly = true;
     } else {
       const versions = outcome.used.map((key) => [key, reads.get(key)?.version ?? 0] as const);
-      const isCommitted = await store.commit(versions, outcome.changes);
-      metrics.commits[isCommitted ? 'committed' : 'conflict'].add(1);
-      if (isCommitted) return outcome.replies;
-      isReadOnly = false;
-      onRetry?.();
+      const changed = await store.commit(versions, outcome.changes, reservation);
+      metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
+      if (changed.length === 0) return outcome.replies;
+      reservation.release();
+      store.hotKeys.add(changed);
+      reservation.want([], (reservation.isWanted ? outcome.used : changed).map(toBytes));
+      [isReadOnly, mustReserve] = [false, true];
     }
   } while (performance.now() < deadlineMs);
   throw new KvorumError('busy', `other clients kept changing the keys for ${RETRY_MS_MAX / 1000} s`);
+}
+
+function neededBy(steps: readonly Step[]): string[] {
+  return steps.flatMap((step) => (isRequest(step) ? step.needed : []));
 }
 
 function storedOf({ found, expiresInMs }: RecordRead): Stored | undefined {

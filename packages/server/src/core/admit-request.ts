@@ -28,9 +28,10 @@ export function admitRequest(
   // 2. The disk guard refuses or delays a write that would use the disk reserve.
   const admitted = diskGuard.admit(replica, request, waiter);
   if (admitted === undefined) return;
-  // 3. `IntentWaits` holds a prepare whose locks a waiting request has reserved.
+  // 3. `Reservations` answers a `reserve` command, and holds a write of reserved keys.
+  // 4. `IntentWaits` holds a prepare whose locks a waiting request wants.
   // The replica's next step follows. In a log replica:
-  // 4. `ColdWrites` holds a write until the records that it reads are in memory.
-  // 5. `Proposals` adds it to the next entry, unless too much is undecided or unflushed.
+  // 5. `ColdWrites` holds a write until the records that it reads are in memory.
+  // 6. `Proposals` adds it to the next entry, unless too much is undecided or unflushed.
   replica.submit(request, admitted);
 }

@@ -22,6 +22,8 @@ export const mark = declareMarks('server', [
   'pending-given-up',
   'pin-refused',
   'read-waits-for-tick',
+  'reservation-expired',
+  'reservation-renewed',
   'session-evicted',
   'session-expired',
   'session-reply-repeated',
@@ -36,5 +38,6 @@ export const mark = declareMarks('server', [
   'transaction-aborted',
   'transaction-conflict',
   'waited-for-intent',
+  'waited-for-reservation',
   'watch-from-history',
 ]);

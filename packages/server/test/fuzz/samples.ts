@@ -155,6 +155,7 @@ function command(target: Target): Command {
     'lease-revoke': () => ({ key: NO_KEY, lease }),
     'lease-break': () => ({ key: NO_KEY, lease }),
     'history-set': () => ({ key: NO_KEY, purges: false, isEnabled: true, ageMs: 1000, bytes: 1000, prefixes: [key] }),
+    reserve: () => ({ key, reads: [key], writes: [key] }),
     'lease-list': () => ({ key: NO_KEY, after: 0 }),
     lock: () => ({
       key,

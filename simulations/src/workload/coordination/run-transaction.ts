@@ -3,7 +3,7 @@ import type { AtomicCommand, Committed, TransactionOperation } from '@kvorum/com
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import type { Operation, OperationResult } from '@kvorum/client/core';
 import type { Action, BodyRun, KeyRead, KeyReader, Steps, TransactionHost } from '@kvorum/client/core/internal';
-import { perform, readHost, transact } from '@kvorum/client/core/internal';
+import { perform, readHost, Reservation, transact } from '@kvorum/client/core/internal';
 import type { TransactionRead } from '../../checkers/index.ts';
 import type { Application } from './application.ts';
 import { readOf } from './application.ts';
@@ -15,6 +15,8 @@ const THINK_MS_MAX = 300;
 
 export interface Body {
   readonly readKeys: readonly string[];
+  /** The pause before each read. By default it is random. */
+  readonly thinkMs?: number | undefined;
   /** Called in each attempt, after its reads. */
   write(reads: readonly TransactionRead[]): readonly TransactionOperation[] | 'throw';
 }
@@ -57,7 +59,10 @@ export function runTransaction(app: Application, body: Body, done: (end: Transac
       if (command.operations.length > 0) committed = reply.result;
       return true;
     });
+  const reservation = new Reservation(requests, app.core);
   const transactionHost: TransactionHost = {
+    reservation,
+    reserve: () => reservation.acquire(),
     random: host.random,
     guard: undefined,
     attemptsMax: ATTEMPTS_MAX,
@@ -75,7 +80,7 @@ export function runTransaction(app: Application, body: Body, done: (end: Transac
     const writes: TransactionOperation[] = [];
     function* run(): Steps<void> {
       for (const key of body.readKeys) {
-        yield* requests.pause(host.random.int(0, thinkMsMax));
+        yield* requests.pause(body.thinkMs ?? host.random.int(0, thinkMsMax));
         reads.push(...(yield* bounded(reader.read([encodeUtf8(key)]))));
       }
       seen = reads.map(({ key, found }) => readOf(key, found));

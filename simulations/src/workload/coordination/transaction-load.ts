@@ -38,12 +38,12 @@ export class TransactionLoad implements Program {
       const all = spansGroups ? UNTAGGED : Array.from({ length: KEYS_PER_TAG }, (_, place) => `txn/{${tag}}${place}`);
       const some = (min: number): string[] => random.shuffle(all).slice(0, random.int(min, spansGroups ? 3 : 2));
       const dice = random.int(0, spansGroups ? 13 : 9);
-      if (dice === 0) this.#put(app, random.pick(all), done);
+      if (dice === 0) this.put(app, random.pick(all), done);
       else if (dice === 1) this.commit(app, [], all, [], done);
       else if (dice <= 3) this.commit(app, [], some(0), some(1), done);
       else if (dice === 4) this.#readEach(app, some(1), [], (reads) => this.commit(app, reads, [], some(1), done));
-      else if (dice <= 7) this.#transact(app, some(2), some(2), done);
-      else if (dice <= 9) this.#transact(app, random.shuffle(all), dice === 9 ? 'throw' : [], done);
+      else if (dice <= 7) this.transact(app, some(2), some(2), done);
+      else if (dice <= 9) this.transact(app, random.shuffle(all), dice === 9 ? 'throw' : [], done);
       else if (dice === 10) this.#readEach(app, random.shuffle(all), [], done);
       else this.read(app, all, readTogether, done);
     });
@@ -75,11 +75,12 @@ export class TransactionLoad implements Program {
   }
 
   /** The history has the reads and writes of the body's last run. A write of an earlier run would be a value that nobody committed. */
-  #transact(
+  transact(
     app: Application,
     readKeys: readonly string[],
     written: readonly string[] | 'throw',
-    done: () => void,
+    done: (hasFinished: boolean) => void,
+    thinkMs?: number,
   ): void {
     const entry = this.#begin(app, 'transaction');
     let operations: readonly TransactionOperation[] = [];
@@ -91,14 +92,16 @@ export class TransactionLoad implements Program {
       entry.update({ reads, writes: writesOf(operations) });
       return operations;
     };
-    runTransaction(app, { readKeys, write }, ({ reads = [], committed, isUnknown }) => {
+    runTransaction(app, { readKeys, thinkMs, write }, ({ reads, committed, isUnknown }) => {
       const outcome = committed === undefined ? 'not-applied' : 'committed';
-      entry.end(isUnknown ? { outcome: 'unknown' } : { outcome, reads, writes: writesOf(operations, committed) });
-      done();
+      entry.end(
+        isUnknown ? { outcome: 'unknown' } : { outcome, reads: reads ?? [], writes: writesOf(operations, committed) },
+      );
+      done(reads !== undefined);
     });
   }
 
-  #put(app: Application, key: string, done: () => void): void {
+  put(app: Application, key: string, done: () => void): void {
     const value = app.host.freshValue();
     const entry = this.#begin(app, 'put', [], [{ key, value }]);
     app.submit({ type: 'put', key: encodeUtf8(key), value: encodeUtf8(value) }, (reply) => {

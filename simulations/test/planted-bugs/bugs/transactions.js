@@ -9,8 +9,26 @@ function mutant(name, wrong, at, find, replace, more) {
 const commands = { module: 'commands/two-phase-commands' };
 const atLateMembers = { scenario: 'transactions-unheard', seconds: 4 };
 const leftBehind = { breaks: 'liveness', bound: 'left behind' };
+const contended = { scenario: 'contention', breaks: 'liveness' };
 
 export const transactionBugs = [
+  // Reservations.
+  mutant(
+    'reservation-holds-nothing',
+    'A write does not wait for a reservation.',
+    'Reservations.#holdBack',
+    'blocked === 0',
+    'true',
+    contended,
+  ),
+  mutant(
+    'reservation-never-ends',
+    'The reservation of a holder that has died stays.',
+    'Reservations.advance',
+    'nowMs >= reservation.endsAtMs',
+    'false',
+    contended,
+  ),
   // The decision.
   mutant(
     'watermark-ignored',

@@ -5,6 +5,7 @@ import { bytesToMapKey, crossPartition, KvorumError, sharePartition } from '@kvo
 import { hasDistributed } from '../../core/admission.ts';
 import { clientClosed, deadlineMissed } from '../../core/procedures/errors.ts';
 import { readHost } from '../../core/procedures/read-host.ts';
+import { Reservation } from '../../core/procedures/reservation.ts';
 import type { KeyRead, KeyReader } from '../../core/procedures/snapshot-read.ts';
 import type { Steps } from '../../core/procedures/steps.ts';
 import { setDeadline, waiting } from '../../core/procedures/steps.ts';
@@ -20,6 +21,7 @@ import { runReads } from '../snapshot-reads.ts';
 import { commit } from '../writes/commit.ts';
 import { guardOf } from '../writes/write-options.ts';
 import { Attempt } from './attempt.ts';
+import { reserve } from './reserve.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
 
 const DEFAULT_ATTEMPTS = 100;
@@ -49,11 +51,12 @@ export async function runTransaction<Result>(
     return { signal, timeoutMs: timeoutMs === Infinity ? undefined : timeoutMs, onServed: options.onServed };
   };
   const reads = readHost(context.core);
+  const reservation = new Reservation(context, context.core);
   const request = <Reply>(steps: Steps<Reply>): Steps<Reply> =>
     awaiting(async () => runReads(context, steps, callOptions()));
   const get = async (key: Uint8Array): Promise<KeyRead> =>
     context.call(
-      () => ({ type: 'get', key }),
+      () => reservation.within({ type: 'get', key }),
       callOptions(),
       (reply, served) => ({ key, found: getResult(reply, served), group: served.group, served }),
     );
@@ -88,6 +91,8 @@ export async function runTransaction<Result>(
     guard,
     attemptsMax,
     leftMs,
+    reservation,
+    reserve: () => awaiting(() => reserve(context, reservation, leftMs(), signal)),
     isFinalized: hasDistributed(layout),
     read: (keys) => awaiting(() => Promise.all(keys.map(get))),
     removals: (keys) => request(reads.removals(keys)),

@@ -1,7 +1,9 @@
 /** The reads and the commit of an optimistic transaction, for a gateway that decides itself what to batch and when to retry. Stateless. */
 import type { TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import type { PinnedRead } from '../../core/procedures/read-host.ts';
 import { readHost } from '../../core/procedures/read-host.ts';
+import { Reservation } from '../../core/procedures/reservation.ts';
 import type { KeyRead, ReadHost } from '../../core/procedures/snapshot-read.ts';
 import { readSnapshot } from '../../core/procedures/snapshot-read.ts';
 import { awaiting } from '../bridge.ts';
@@ -10,17 +12,12 @@ import { unexpected } from '../results.ts';
 import { runReads } from '../snapshot-reads.ts';
 import type { Verdict } from '../writes/commit.ts';
 import { atomicCommand, commit } from '../writes/commit.ts';
+import { reserve } from './reserve.ts';
 
 export interface RecordRead extends KeyRead {
   /** Undefined if the key never expires, or if its TTL was not read. */
   readonly expiresInMs?: number | undefined;
 }
-
-/**
- * What a snapshot read does when its keys keep changing. `pause` briefly pauses the writers, and then reads no TTLs. `fail` rejects with
- * `conflict` at once, and `repeat` after many more rounds.
- */
-export type WhenStarved = 'pause' | 'repeat' | 'fail';
 
 const NO_OPTIONS = {};
 
@@ -32,9 +29,10 @@ export class TransactionParts {
   }
 
   /** A read without the TTL is cheaper, because the client sends such reads in blocks. */
-  read(key: Uint8Array, withTtl: boolean): Promise<RecordRead> {
+  read(key: Uint8Array, withTtl: boolean, reservation?: Reservation): Promise<RecordRead> {
+    const query = { type: withTtl ? 'record' : 'get', key } as const;
     return this.#context.call(
-      () => ({ type: withTtl ? 'record' : 'get', key }),
+      () => reservation?.within(query) ?? query,
       NO_OPTIONS,
       (reply, served) => {
         if (reply.type !== 'value' && reply.type !== 'record') throw unexpected(reply);
@@ -44,25 +42,45 @@ export class TransactionParts {
     );
   }
 
-  /** Repeats `readAll` until its results are those of one instant. */
+  /** Repeats `readAll` until its results are those of one instant. If the keys keep changing, it pauses the writers or rejects with `conflict`. */
   async snapshot(
     keys: readonly Uint8Array[],
     readAll: (keys: readonly Uint8Array[]) => Promise<RecordRead[]>,
-    whenStarved: WhenStarved,
+    { withTtl, mayPause }: { readonly withTtl: boolean; readonly mayPause: boolean },
   ): Promise<RecordRead[]> {
-    const usual = readHost(this.#context.core);
+    const usual = readHost(this.#context.core, withTtl);
     const host: ReadHost = {
       ...usual,
       read: (each) => awaiting(() => readAll(each)),
       *pin() {
-        if (whenStarved === 'fail') throw new KvorumError('conflict', 'the keys keep changing');
-        return whenStarved === 'pause' ? yield* usual.pin() : undefined;
+        if (!mayPause) throw new KvorumError('conflict', 'the keys keep changing');
+        return yield* usual.pin();
       },
     };
-    return runReads(this.#context, readSnapshot(host, keys), NO_OPTIONS);
+    const reads: (RecordRead & PinnedRead)[] = await runReads(this.#context, readSnapshot(host, keys), NO_OPTIONS);
+    // A snapshot of the cluster does not have the time that a lease has left.
+    for (const [place, read] of reads.entries())
+      if (read.lease !== undefined)
+        reads[place] = { ...read, expiresInMs: (await this.read(read.key, true)).expiresInMs };
+    return reads;
   }
 
-  commit(checks: readonly TransactionCheck[], operations: readonly TransactionOperation[]): Promise<Verdict> {
-    return commit(this.#context, atomicCommand(checks, operations, NO_OPTIONS), NO_OPTIONS, (verdict) => verdict);
+  newReservation(): Reservation {
+    return new Reservation(this.#context, this.#context.core);
+  }
+
+  reserve(reservation: Reservation, timeoutMs: number): Promise<void> {
+    return reserve(this.#context, reservation, timeoutMs);
+  }
+
+  async commit(
+    checks: readonly TransactionCheck[],
+    operations: readonly TransactionOperation[],
+    reservation: Reservation,
+  ): Promise<Verdict> {
+    const command = reservation.within(atomicCommand(checks, operations, NO_OPTIONS));
+    const verdict = await commit(this.#context, command, NO_OPTIONS, (each) => each);
+    reservation.onCommit(command);
+    return verdict;
   }
 }

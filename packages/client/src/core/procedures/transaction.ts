@@ -6,10 +6,12 @@
  * 2. Writes commit only if every key that the body has read is unchanged.
  * 3. The result of a body that only reads, and the exception of any body, rest on values that existed at one moment.
  * 4. A body that only reads needs no right to write. After a few conflicts it reads from a snapshot of the cluster, so it finishes.
+ * 5. A body that writes reserves its keys after a conflict, so it finishes too.
  */
 import type { AtomicCommand, TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { throwAsNotApplied } from './errors.ts';
+import type { Reservation } from './reservation.ts';
 import type { RetryHost, RetryPolicy } from './retry.ts';
 import { retry } from './retry.ts';
 import type { KeyRead, KeyReader, PinnedReader, ReadHost } from './snapshot-read.ts';
@@ -30,6 +32,9 @@ export interface TransactionHost extends RetryHost, ReadHost {
   readonly attemptsMax: number;
   /** Whether the cluster has version 3. */
   readonly isFinalized: boolean;
+  readonly reservation: Reservation;
+  /** Runs `reservation.acquire`. */
+  reserve(): Steps<void>;
   /** The time until the transaction's deadline. */
   leftMs(): number;
   /** Returns false if a check failed. */
@@ -51,16 +56,21 @@ export function transact<Result>(
   };
   return retry(host, policy, function* (attempt) {
     const isStarved = readOnlyConflicts > 0 && readOnlyConflicts % TRIES_BEFORE_PIN === 0;
-    const pinned = isStarved ? yield* host.pin() : undefined;
+    const { reservation } = host;
+    let pinned: PinnedReader | undefined;
     try {
+      if (reservation.isWanted) yield* host.reserve();
+      if (isStarved) pinned = yield* host.pin();
       const body = begin(attempt, pinned ?? host);
       const committed = yield* runAndCommit(host, body, pinned);
       if (committed !== undefined) return committed.result;
       readOnlyConflicts = body.writes.length === 0 ? readOnlyConflicts + 1 : 0;
+      if (body.writes.length > 0) reservation.want(body.reads.map(keyOf), body.writes.map(keyOf));
       conflict = Object.assign(conflictAfter(attempt), { key: body.firstKey });
       throw conflict;
     } finally {
       pinned?.release();
+      reservation.release();
     }
   });
 }
@@ -100,7 +110,7 @@ function* mayStemFromConflict(host: TransactionHost, reads: readonly KeyRead[], 
 /** Whether the values that were read all existed at one moment. Deciding that usually needs neither the log nor the right to write. */
 function* areConsistent(host: TransactionHost, reads: readonly KeyRead[]): Steps<boolean> {
   if (isSnapshot(reads)) return true;
-  const again = yield* host.read(reads.map(({ key }) => key));
+  const again = yield* host.read(reads.map(keyOf));
   if (again.some(({ found }, index) => found?.version !== reads[index]?.found?.version)) return false;
   if (isSnapshot(again) || (yield* steadyBetween(host, reads, again)).every(Boolean)) return true;
   // Only absent keys are in doubt. Before the cluster is finalized, nothing but the log can settle that.
@@ -117,11 +127,18 @@ function* commit(host: TransactionHost, reads: readonly KeyRead[], operations: B
   if (host.guard !== undefined) checks.push(host.guard);
   const { key } = (checks[0] ?? operations[0]) as TransactionCheck | TransactionOperation;
   try {
-    return yield* host.commit({ type: 'atomic', key, checks, operations });
+    const command = host.reservation.within<AtomicCommand>({ type: 'atomic', key, checks, operations });
+    const isCommitted = yield* host.commit(command);
+    host.reservation.onCommit(command);
+    return isCommitted;
   } catch (error) {
     if (operations.length === 0) throwAsNotApplied(error);
     throw error;
   }
+}
+
+function keyOf({ key }: KeyRead | TransactionOperation): Uint8Array {
+  return key;
 }
 
 function conflictAfter(attempts: number): KvorumError {

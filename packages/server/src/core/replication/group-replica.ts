@@ -26,6 +26,7 @@ import type {
   ReplicaSeat,
   ReplicationProtocol,
 } from './replication-protocol.ts';
+import { Reservations } from './reservations.ts';
 import type { Waiter } from './waiter.ts';
 
 export type { Waiter };
@@ -62,8 +63,9 @@ export class GroupReplica extends DeprecatedGroupView {
   /** The same replica if it is a log replica. Any other gets a step for every input, and cannot be paused. */
   readonly #logReplica: LogReplica<LogTypes> | undefined;
   readonly #host: ReplicaHost;
-  /** Only the built-in state machine has intents. */
+  /** Only the built-in state machine has intents and reservations. */
   readonly #intentWaits: IntentWaits | undefined;
+  readonly #reservations: Reservations | undefined;
   #operations = 0;
   /** As of its last turn, for all peers that ask before the next. */
   #heartbeat: Uint8Array | undefined;
@@ -94,6 +96,17 @@ export class GroupReplica extends DeprecatedGroupView {
     const coordination = this.logState?.coordination;
     const run = (request: GroupRequest, waiter: Waiter): void => this.#start({ request, waiter, isRerun: true });
     this.#intentWaits = coordination && new IntentWaits(coordination, seat, run);
+    this.#reservations =
+      coordination &&
+      new Reservations(coordination, seat, {
+        inFlight: () => [
+          ...this.#waiting.values().map(({ request }) => request),
+          ...(this.#intentWaits?.requests ?? []),
+        ],
+        pass: (request, waiter) => this.#pass(request, waiter),
+        served: () => ({ node: seat.self, ballot: this.term.number, revision: this.logState?.revision ?? 0 }),
+        wake: () => host.wake(seat.group),
+      });
     // What it found on disk may leave something to do.
     host.wake(this.group);
   }
@@ -170,6 +183,10 @@ export class GroupReplica extends DeprecatedGroupView {
 
   submit(request: GroupRequest, waiter: Waiter): void {
     this.#operations += operationsIn(request);
+    if (request.type !== 'execute' || this.#reservations?.take(request, waiter) !== true) this.#pass(request, waiter);
+  }
+
+  #pass(request: GroupRequest, waiter: Waiter): void {
     if (this.#intentWaits?.holdBack(request, waiter) !== true) this.#start({ request, waiter, isRerun: false });
   }
 
@@ -204,6 +221,8 @@ export class GroupReplica extends DeprecatedGroupView {
 
   /** Ends a turn at that time of the monotonic clock: one step of the protocol with all that came in, then the answers. */
   turn(nowMs: number, share = 1): ReplicaEffects {
+    // The writes that have waited for a commit share its entry.
+    if (this.#reservations?.isEmpty === false) this.#reservations.advance();
     const inputs = this.#inputs;
     this.#inputs = [];
     this.#isAwake = false;
@@ -219,7 +238,9 @@ export class GroupReplica extends DeprecatedGroupView {
     this.#intentWaits?.release();
     for (const event of effects.events) this.#host.onEvent(this.group, event);
     if (effects.again) this.#host.wake(this.group);
-    return effects;
+    if (this.#reservations?.isEmpty !== false) return effects;
+    if (!this.serves) this.#reservations.clear();
+    return { ...effects, wakeAtMs: Math.min(effects.wakeAtMs ?? Infinity, this.#reservations.advance()) };
   }
 
   /** Encodes a message of this replica. Returns whether it may wait for the next frame to its peer. */
@@ -232,6 +253,7 @@ export class GroupReplica extends DeprecatedGroupView {
   /** It takes no further turn: nobody waits in vain. */
   close(): void {
     const message = `group ${this.group} is no longer served by this node`;
+    this.#reservations?.clear();
     this.#intentWaits?.close(message);
     for (const { waiter, request } of this.#waiting.values()) {
       waiter.reply(noAnswer(isRead(request), message));

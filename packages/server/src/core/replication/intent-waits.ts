@@ -3,14 +3,14 @@
  * effect, and it is simply run again.
  *
  * 1. A request runs again once no intent conflicts with it.
- * 2. Until it is answered it reserves its locks against prepares, so that a stream of transactions starves nobody. Prepares go after
+ * 2. Until it is answered it keeps prepares from its locks, so that a stream of transactions starves nobody. Prepares go after
  *    all other requests, the oldest transaction first, so one that holds locks elsewhere does not start over in each queue. A prepare that
  *    must not wait is refused instead.
- * 3. A request that is blocked by a stale intent reserves nothing: a home without a quorum must not stop transactions on other keys.
+ * 3. A request that is blocked by a stale intent keeps nothing out: a home without a quorum must not stop transactions on other keys.
  * 4. After `WAIT_ROUNDS_MAX` a request runs a last time, and gets whatever reply that has.
  * 5. A request does not begin to wait for a stuck intent. Its client's deadline then passes between attempts, when the outcome is known.
  *
- * State: the waits in the order of rule 2, their reservations, and the revisions of the last heartbeat rounds.
+ * State: the waits in the order of rule 2, the locks that they want, and the revisions of the last heartbeat rounds.
  */
 import type { GroupReply, GroupRequest, Version } from '@kvorum/common';
 import type { PrepareCommand } from '@kvorum/common/internal';
@@ -19,8 +19,8 @@ import { refusal } from '../replies.ts';
 import type { Blocked } from '../state/commands/conflicts.ts';
 import { CONFLICT } from '../state/commands/conflicts.ts';
 import type { CoordinationView } from '../state/coordination-machine.ts';
-import type { Locks, NamedLocks, RangeLock } from '../state/intents/lock-set.ts';
-import { conflictsWithRange, LockSet } from '../state/intents/lock-set.ts';
+import type { Locks, NamedLocks } from '../state/intents/lock-set.ts';
+import { LockUnion } from '../state/intents/lock-set.ts';
 import type { ReplicaSeat } from './replication-protocol.ts';
 import { soleCommand } from './sole-command.ts';
 import type { Waiter } from './waiter.ts';
@@ -56,7 +56,7 @@ export class IntentWaits {
   readonly #seat: Seat;
   readonly #submit: Submit;
   #waits: Wait[] = [];
-  #reserved = new Reservations();
+  #wanted = new LockUnion();
   readonly #revisions: Version[] = [];
 
   constructor(state: CoordinationView, seat: Seat, submit: Submit) {
@@ -70,13 +70,17 @@ export class IntentWaits {
     return this.#revisions[STALE_ROUNDS] ?? 0;
   }
 
+  get requests(): GroupRequest[] {
+    return this.#waits.map(({ request }) => request);
+  }
+
   /** Rule 2. Returns false if the new request may run now. */
   holdBack(request: GroupRequest, waiter: Waiter): boolean {
     if (this.#waits.length === 0) return false;
     const prepare = prepareIn(request);
     if (prepare === undefined) return false;
     const wanted = this.#locksOf(prepare);
-    if (!this.#reserved.conflictsWith(wanted)) return false;
+    if (!this.#wanted.conflictsWith(wanted)) return false;
     if (prepare.ageMs === undefined || !this.#add(request, waiter, [wanted]))
       waiter.reply(refusal(CONFLICT.code, CONFLICT.message));
     return true;
@@ -92,17 +96,16 @@ export class IntentWaits {
   /** Runs the requests that no longer have to wait. */
   release(): void {
     if (this.#waits.length === 0) return;
-    this.#reserved = new Reservations();
+    this.#wanted = new LockUnion();
     for (const wait of this.#waits) {
       if (!this.#state.intents.has(wait.blocker)) this.#findBlocker(wait);
       const { request, prepare, wanted, blocker } = wait;
       const isStale = blocker <= this.staleUpTo;
       // The other gets of a batch must not wait with the blocked one.
       if (isStale && isBatchOfGets(request)) wait.roundsLeft = 0;
-      const isFree =
-        blocker === Infinity && !(prepare !== undefined && this.#reserved.conflictsWith(wanted[0] as NamedLocks));
+      const isFree = blocker === Infinity && !(prepare !== undefined && this.#wanted.conflictsWith(wanted[0] as Locks));
       if (!wait.isRunning && (isFree || wait.roundsLeft <= 0)) this.#run(wait);
-      if (!isStale) for (const locks of wanted) this.#reserved.add(locks);
+      if (!isStale) for (const locks of wanted) this.#wanted.add(locks);
     }
   }
 
@@ -171,20 +174,6 @@ export class IntentWaits {
 
   #locksOf(prepare: PrepareCommand): NamedLocks {
     return this.#state.locksOf(prepare, this.#seat.stateStorage.isSlow !== true);
-  }
-}
-
-class Reservations {
-  readonly #named = new LockSet();
-  readonly #ranges: RangeLock[] = [];
-
-  add(locks: Locks): void {
-    if ('start' in locks) this.#ranges.push(locks);
-    else this.#named.add(0, locks);
-  }
-
-  conflictsWith(locks: NamedLocks): boolean {
-    return this.#named.blockerOf(locks) < Infinity || this.#ranges.some((range) => conflictsWithRange(locks, range));
   }
 }
 

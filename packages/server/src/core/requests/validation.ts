@@ -82,8 +82,9 @@ export class RequestValidator {
   }
 
   /** One invalid command refuses the batch. The client can resend the others without it. */
-  #checkCommands({ session, group, commands }: ExecuteRequest, layout: Layout): Validation {
+  #checkCommands({ session, group, commands, reservation }: ExecuteRequest, layout: Layout): Validation {
     if (session === 0) return refusal('bad-request', 'session 0 is reserved');
+    if (reservation !== undefined && !supports(layout, 'reservations')) return NOT_RAISED;
     const offered = this.#host.protocols.get(layout.groups[group]?.protocol ?? '')?.traits.operations;
     for (const command = new CommandCursor(commands); command.next();) {
       // Only basic commands fit, and every cluster version has those.

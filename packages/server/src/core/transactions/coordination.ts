@@ -4,6 +4,7 @@
  *
  * 1. The first attempt prepares all other shares at once, and no prepare waits.
  * 2. After a conflict, an attempt prepares all shares, home's too, in the order of their groups, and each prepare waits for its locks.
+ *    It waits only briefly for a reservation. If that is not enough, the next attempt waits there first, and then goes on as in rule 1.
  * 3. `decide` goes only to this node's replica. A forwarded copy could be executed after another one was refused.
  * 4. An intent is dropped only if `decide` was never proposed, or was applied and did not commit that intent. If its outcome is unknown,
  *    the participants resolve their intents themselves.
@@ -25,6 +26,7 @@ import type { DecideCommand, DistributedCommand, IntentId, TransactionOutcome, V
 import { extended } from '../extended.ts';
 import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
+import { WITHOUT_INTENTS } from '../replication/reservations.ts';
 import { nodeRequest, soleOutcome } from '../replication/sole-command.ts';
 import { notLeader, refusal } from '../replies.ts';
 import { mergeOutcomes } from '../state/commands/merge-outcomes.ts';
@@ -54,7 +56,7 @@ interface Vote {
   readonly intent: IntentId;
 }
 
-/** An ordered attempt fails only if the watermark overtakes it, or an expiry does. */
+/** An ordered attempt fails only at a reservation, or if the watermark or an expiry overtakes it. */
 const ATTEMPTS_MAX = 3;
 
 export class Coordination {
@@ -66,6 +68,8 @@ export class Coordination {
   #attempts = 0;
   #base: Version = 0;
   readonly #votes = new Map<Share, Vote>();
+  /** The share at which the last attempt has waited in vain. */
+  #reserved: Share | undefined;
 
   constructor(parts: CoordinationParts, home: GroupReplica, transaction: Transaction, done: Waiter['reply']) {
     this.#parts = parts;
@@ -86,6 +90,7 @@ export class Coordination {
     this.#votes.clear();
     const { shares } = this.#shares;
     if (this.#attempts === 1) this.#prepareAtOnce(shares.slice(1));
+    else if (this.#reserved !== undefined) this.#prepareFrom(this.#reserved);
     else this.#prepareInOrder(shares.toSorted((a, b) => a.group - b.group));
   }
 
@@ -95,7 +100,7 @@ export class Coordination {
     let left = shares.length;
     let worst: Problem | undefined;
     for (const share of shares) {
-      this.#prepare(share, undefined, (problem) => {
+      this.#prepare(share, 'never', (problem) => {
         if (worst === undefined || worst.code === 'conflict') worst = problem ?? worst;
         left -= 1;
         if (left > 0) return;
@@ -108,20 +113,32 @@ export class Coordination {
   /** Rule 2. */
   #prepareInOrder([share, ...rest]: readonly Share[]): void {
     if (share === undefined) return this.#decide();
-    const ageMs = Math.floor(this.#parts.host.clock.monotonicMs() - this.#transaction.arrivedMs);
-    this.#prepare(share, ageMs, (problem) =>
-      problem === undefined ? this.#prepareInOrder(rest) : this.#abort(problem),
+    this.#prepare(share, 'briefly', (problem) => {
+      if (problem === undefined) return this.#prepareInOrder(rest);
+      this.#reserved = share;
+      this.#abort(problem);
+    });
+  }
+
+  #prepareFrom(first: Share): void {
+    const rest = this.#shares.shares.slice(1).filter((share) => share !== first);
+    this.#prepare(first, 'fully', (problem) =>
+      problem === undefined ? this.#prepareAtOnce(rest) : this.#abort(problem),
     );
   }
 
   /** A prepare is never sent again. If its reply is lost, the participant resolves the intent. */
-  #prepare(share: Share, ageMs: number | undefined, done: (problem?: Problem) => void): void {
+  #prepare(share: Share, waits: 'never' | 'briefly' | 'fully', done: (problem?: Problem) => void): void {
     const { group, checks, operations } = share;
     const { after, principal, author } = this.#transaction.request;
+    const reservation = waits === 'fully' ? WITHOUT_INTENTS : this.#transaction.request.reservation;
+    const ageMs =
+      waits === 'never' ? undefined : Math.floor(this.#parts.host.clock.monotonicMs() - this.#transaction.arrivedMs);
     const { key } = this.#transaction.command;
     const home = this.#home.group;
     const command = { type: 'prepare', key, home, base: this.#base, ageMs, checks, operations } as const;
-    const request = nodeRequest(group, command, after);
+    const plain = nodeRequest(group, command, after);
+    const request = reservation === undefined ? plain : extended(plain, { reservation });
     const sender = author === undefined ? { principal } : { principal, author };
     this.#parts.host.sendToLeader(principal === undefined ? request : extended(request, sender), {
       reply: (reply) => {

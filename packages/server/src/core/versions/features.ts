@@ -29,6 +29,7 @@ export const SINCE = {
   clockProbes: 4,
   /** Entries name the cluster version, and what is overdue counts as absent. */
   overdueAbsent: 4,
+  reservations: 4,
 } as const;
 
 export function supports(layout: Layout, feature: keyof typeof SINCE): boolean {

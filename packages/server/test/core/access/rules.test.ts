@@ -72,6 +72,7 @@ const commands: Record<Exclude<Command['type'], GroupWide>, (key: string) => Com
   atomic: (key) => ({ type: 'atomic', key: b(key), checks: [], operations: [] }),
   distributed: (key) => ({ type: 'distributed', key: b(key), checks: [], operations: [] }),
   lock: (key) => ({ type: 'lock', key: b(key), lease: LEASE, ttlMs: 1000, permits: 1, value, waits: true }),
+  reserve: (key) => ({ type: 'reserve', key: b(INSIDE[0] as string), reads: [b(key)], writes: [] }),
   idempotent: (key) => once({ type: 'put', key: b(key), value }),
 };
 

@@ -61,6 +61,14 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
   finish: { ...onIntents, run: (tables, command, _, context) => finish(tables, command, context) },
   resolve: { run: resolve },
   forget: { run: forget },
+  // A leader answers a valid one without the log.
+  reserve: {
+    run: () => ({
+      type: 'not-executed',
+      code: 'bad-request',
+      message: 'reserve needs a request of its own, which names the reservation',
+    }),
+  },
   'history-set': { run: ({ history }, command, revision) => history.configure(command, revision) },
 };
 

@@ -79,7 +79,23 @@ export class LockSet {
   }
 }
 
-export function conflictsWithRange({ shared, exclusive }: NamedLocks, range: RangeLock): boolean {
+/** The locks that some requests want or have, whoever they are. Ranges do not conflict with each other here. */
+export class LockUnion {
+  readonly #named = new LockSet();
+  readonly #ranges: RangeLock[] = [];
+
+  add(locks: Locks): void {
+    if ('start' in locks) this.#ranges.push(locks);
+    else this.#named.add(0, locks);
+  }
+
+  conflictsWith(locks: Locks): boolean {
+    if (this.#named.blockerOf(locks) < Infinity) return true;
+    return !('start' in locks) && this.#ranges.some((range) => conflictsWithRange(locks, range));
+  }
+}
+
+function conflictsWithRange({ shared, exclusive }: NamedLocks, range: RangeLock): boolean {
   const isInRange = (name: string): boolean => contains(range, name);
   return exclusive.some(isInRange) || (range.isExclusive && shared.some(isInRange));
 }

@@ -1,0 +1,17 @@
+/** Waits for a transaction's reservation. Stateless. */
+import type { Reservation } from '../../core/procedures/reservation.ts';
+import type { Action } from '../../core/procedures/steps.ts';
+import { run } from '../../core/procedures/steps.ts';
+import { toPromise } from '../bridge.ts';
+import type { ClientContext } from '../context.ts';
+
+/** Never rejects: the attempt that follows reports a cancellation or a missed deadline. */
+export function reserve(
+  { clock }: ClientContext,
+  reservation: Reservation,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<void> {
+  const acquire: Action<void> = (leftMs, done) => run(reservation.acquire(), () => clock.monotonicMs(), leftMs, done);
+  return toPromise(acquire, signal, undefined, timeoutMs).catch(() => undefined);
+}

@@ -1,0 +1,133 @@
+/**
+ * Reserves the keys of a transaction that has had a conflict, so that its next attempt has none. docs/internals/reservations.md
+ * describes the rules.
+ *
+ * State: the wanted keys, and the current attempt's share of them in each group. Invariants: groups are reserved in ascending order,
+ * so transactions do not wait for each other in a cycle; no failure of a reservation fails the transaction.
+ */
+import type { AtomicCommand, GroupId, Layout } from '@kvorum/common';
+import { bytesToMapKey, clusterVersionOf, groupOfKey, KvorumError } from '@kvorum/common';
+import type { ReserveCommand } from '@kvorum/common/internal';
+import { definitionOf, groupsOfSteps, RESERVATION_MS, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
+import type { ClientPorts } from '../routes.ts';
+import type { Operation } from '../task.ts';
+import type { RequestCore } from './requests.ts';
+import { submitting } from './requests.ts';
+import type { Action, Steps } from './steps.ts';
+import { performAll } from './steps.ts';
+
+interface Share {
+  readonly group: GroupId;
+  readonly command: ReserveCommand & { readonly reads: Uint8Array[]; readonly writes: Uint8Array[] };
+  /** -Infinity unless it is granted. */
+  grantedMs: number;
+  /** Whether its leader may have it. */
+  isOpen: boolean;
+}
+
+/** An older grant is renewed before the attempt, which then has most of `RESERVATION_MS` in every group. */
+const FRESH_MS = 100;
+/** Outlasts an election. */
+const REQUEST_MS = 2000;
+
+export class Reservation {
+  readonly #ports: Pick<ClientPorts, 'clock' | 'random'>;
+  readonly #core: RequestCore;
+  readonly #wanted = new Map<string, { readonly key: Uint8Array; readonly isWritten: boolean }>();
+  #id: number | undefined;
+  #shares: Share[] = [];
+  #acquiredMs = Infinity;
+  /** The attempts that outlasted their reservation. Each only delayed others, so ever more attempts after one go without. */
+  #overruns = 0;
+  #skips = 0;
+
+  constructor(ports: Pick<ClientPorts, 'clock' | 'random'>, core: RequestCore) {
+    this.#ports = ports;
+    this.#core = core;
+  }
+
+  get isWanted(): boolean {
+    return this.#wanted.size > 0;
+  }
+
+  /** Adds keys for the later attempts. The earlier ones stay, because an attempt may use other keys than the one before. */
+  want(reads: readonly Uint8Array[], writes: readonly Uint8Array[]): void {
+    if (this.#wanted.size + reads.length + writes.length > RESERVED_KEYS_MAX) this.#wanted.clear();
+    for (const key of reads) {
+      const name = bytesToMapKey(key);
+      if (!this.#wanted.has(name)) this.#wanted.set(name, { key, isWritten: false });
+    }
+    for (const key of writes) this.#wanted.set(bytesToMapKey(key), { key, isWritten: true });
+  }
+
+  /** Returns when the wanted keys are reserved, or cannot be. `release` must follow the attempt. */
+  *acquire(): Steps<void> {
+    const { clock, random } = this.#ports;
+    const { layout } = this.#core;
+    this.#skips -= 1;
+    if (this.#skips >= 0 || layout === undefined || clusterVersionOf(layout) < definitionOf('reserve').clusterVersion)
+      return;
+    this.#id = 1 + (random.nextUint32() >>> 16) * 2 ** 32 + random.nextUint32();
+    const shares = (this.#shares = this.#divide(layout));
+    for (let next = 0; ;) {
+      const staleMs = clock.monotonicMs() - FRESH_MS;
+      const due = shares.slice(0, next + 1).filter(({ grantedMs }) => grantedMs < staleMs);
+      if ((yield* performAll(due.map((share) => this.#ask(share)))).includes(false)) return;
+      const first = shares.findIndex(({ grantedMs }) => grantedMs === -Infinity);
+      if (first < 0 && next === shares.length) break;
+      next = first < 0 ? shares.length : first;
+      for (const share of shares.slice(next)) share.grantedMs = -Infinity;
+    }
+    this.#acquiredMs = clock.monotonicMs();
+  }
+
+  /** The operation as a part of the current attempt. */
+  within<Each extends Operation>(operation: Each): Each {
+    return this.#id === undefined ? operation : { ...operation, reservation: this.#id };
+  }
+
+  /** The commit has been answered, so it has ended the reservation in its groups. */
+  onCommit(command: AtomicCommand): void {
+    if (this.#id === undefined) return;
+    const groups = groupsOfSteps(this.#core.layout as Layout, command);
+    for (const share of this.#shares) share.isOpen &&= !groups.has(share.group);
+  }
+
+  release(): void {
+    for (const { command, isOpen } of this.#shares.splice(0))
+      if (isOpen)
+        this.#core.submit(this.within({ ...command, reads: [], writes: [] }), RESERVATION_MS, () => undefined);
+    if (this.#ports.clock.monotonicMs() - this.#acquiredMs > RESERVATION_MS - FRESH_MS)
+      this.#skips = 2 ** (this.#overruns += 1) - 1;
+    [this.#id, this.#acquiredMs] = [undefined, Infinity];
+  }
+
+  #divide(layout: Layout): Share[] {
+    const shares: Share[] = [];
+    for (const { key, isWritten } of this.#wanted.values()) {
+      const group = groupOfKey(layout, key);
+      const command: Share['command'] = { type: 'reserve', key, reads: [], writes: [] };
+      const share = (shares[group] ??= { group, command, grantedMs: -Infinity, isOpen: false });
+      share.command[isWritten ? 'writes' : 'reads'].push(key);
+    }
+    return shares.filter(Boolean);
+  }
+
+  /** The result is false if the share cannot be reserved. */
+  #ask(share: Share): Action<boolean> {
+    return (timeoutMs, done) => {
+      share.isOpen = true;
+      return submitting(
+        this.#core,
+        this.within(share.command),
+        {},
+      )(Math.min(timeoutMs, REQUEST_MS), (outcome) => {
+        const result =
+          outcome instanceof KvorumError || outcome.reply.type !== 'result' ? undefined : outcome.reply.result;
+        const state = result?.type === 'reserved' ? result.state : 'ended';
+        share.grantedMs = state === 'granted' ? this.#ports.clock.monotonicMs() : -Infinity;
+        done(state !== 'ended');
+      });
+    };
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * The command with which a transaction reserves keys at their leader. The leader answers it without the log, and the request names the
+ * reservation. docs/internals/reservations.md describes the rules.
+ */
+import type { Reader, Writer } from '../codec.ts';
+import { TRANSACTION_CHECKS_MAX, TRANSACTION_OPERATIONS_MAX } from '../limits.ts';
+import type { CommandDefinition, ResultDefinition } from './definitions.ts';
+import { countProblem, sizeProblem } from './definitions.ts';
+import { anyBytes, readKind } from './fields.ts';
+
+/** Takes, awaits or renews the reservation of its request. Without `reads` and `writes`, it ends the reservation. @internal */
+export interface ReserveCommand {
+  readonly type: 'reserve';
+  readonly key: Uint8Array;
+  /** Other reservations may read these keys too. */
+  readonly reads: readonly Uint8Array[];
+  readonly writes: readonly Uint8Array[];
+}
+
+const states = ['granted', 'waiting', 'ended'] as const;
+
+/** A client that gets `waiting` repeats the command. @internal */
+export interface Reserved {
+  readonly type: 'reserved';
+  readonly state: (typeof states)[number];
+  readonly version?: undefined;
+}
+
+/** @internal */
+export const RESERVED_KEYS_MAX = TRANSACTION_CHECKS_MAX + TRANSACTION_OPERATIONS_MAX;
+/** About the memory that the leader needs for a key, besides its bytes. */
+const KEY_BYTES = 128;
+
+const keysOf = ({ key, reads, writes }: ReserveCommand): Uint8Array[] => [key, ...reads, ...writes];
+const readKeys = (reader: Reader): Uint8Array[] => reader.list(RESERVED_KEYS_MAX, (r) => r.bytes(anyBytes));
+const writeKey = (writer: Writer, key: Uint8Array): void => void writer.bytes(key);
+
+export const reserveCommand: CommandDefinition<ReserveCommand> = {
+  tag: 23,
+  clusterVersion: 4,
+  displayName: 'a reservation',
+  isNegotiated: true,
+  hasPriority: true,
+  scope: keysOf,
+  write: (writer, { reads, writes }) => void writer.list(reads, writeKey).list(writes, writeKey),
+  read: (reader, key) => ({ type: 'reserve', key, reads: readKeys(reader), writes: readKeys(reader) }),
+  payloadBytes: ({ reads, writes }) => [...reads, ...writes].reduce((sum, key) => sum + KEY_BYTES + key.length, 0),
+  problem: (command, limits) =>
+    countProblem('keys in the reservation', command.reads.length + command.writes.length, RESERVED_KEYS_MAX) ??
+    keysOf(command)
+      .map((key) => sizeProblem(key.length, 0, limits))
+      .find(Boolean),
+  grows: () => false,
+};
+
+export const reservedResult: ResultDefinition<Reserved> = {
+  tag: 18,
+  write: (writer, { state }) => void writer.u8(states.indexOf(state)),
+  read: (reader) => ({ type: 'reserved', state: readKind(reader, states) }),
+};

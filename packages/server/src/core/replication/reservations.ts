@@ -1,0 +1,267 @@
+/**
+ * The keys that transactions have reserved at this leader, and the writes that wait for them. A reservation only spares its transaction
+ * a conflict, because the commit still checks every version. So it is not logged, and it may be lost at any time.
+ *
+ * 1. Reservations that conflict become active in order of arrival.
+ * 2. An active reservation holds back new writes of its keys. It is granted once the earlier writes and intents have finished. It ends
+ *    with the commit of its transaction, or after `RESERVATION_MS`.
+ * 3. The waiting writes go before the next reservation, so no write waits longer than that.
+ * 4. A client repeats its request every `POLL_MS`. A reservation without a request keeps its place but is passed over, so the waiting
+ *    reservations of a client that has paused delay nobody.
+ * 5. A transaction that waits for another group renews its granted reservations. Each then lets the waiting writes pass and keeps its
+ *    place, for up to `TURN_MS_MAX`.
+ * 6. Reads wait for intents, so a transaction across groups waits only `BRIEF_MS` while it may have some. Likewise, a batch is split
+ *    after that time if some of its commands need not wait.
+ *
+ * State: the reservations and the waiting writes in order of arrival, and the keys of both.
+ */
+import type { ExecuteRequest, GroupReply, GroupRequest, Served } from '@kvorum/common';
+import { unwrapped } from '@kvorum/common';
+import type { ReserveCommand, Reserved } from '@kvorum/common/internal';
+import { RESERVATION_MS } from '@kvorum/common/internal';
+import { mark } from '../marks.ts';
+import { refusal } from '../replies.ts';
+import { CONFLICT } from '../state/commands/conflicts.ts';
+import type { CoordinationView } from '../state/coordination-machine.ts';
+import type { Locks, NamedLocks } from '../state/intents/lock-set.ts';
+import { keyLock, LockUnion } from '../state/intents/lock-set.ts';
+import type { ReplicaSeat } from './replication-protocol.ts';
+import { soleCommand } from './sole-command.ts';
+import type { Waiter } from './waiter.ts';
+import { exclusively, writtenBy } from './written-keys.ts';
+
+export interface ReservationHost {
+  /** The requests that have passed and are not answered yet. */
+  inFlight(): GroupRequest[];
+  pass(request: GroupRequest, waiter: Waiter): void;
+  served(): Served;
+  /** Has the replica take a step, around which it calls `advance`. */
+  wake(): void;
+}
+
+interface Reservation {
+  readonly locks: NamedLocks;
+  readonly bytes: number;
+  state: 'queued' | 'active' | 'granted';
+  /** When it ends. Each request postpones this while it is queued. */
+  endsAtMs: number;
+  /** From then on, a renewal loses its place. */
+  turnEndsAtMs: number;
+  poll: { readonly waiter: Waiter; readonly endsAtMs: number } | undefined;
+}
+
+interface Write {
+  readonly request: ExecuteRequest;
+  readonly waiter: Waiter;
+  readonly locks: readonly Locks[];
+  /** Rule 6. */
+  readonly limit: { readonly atMs: number; readonly refusal: GroupReply } | undefined;
+}
+
+/** Well below the time after which a client or a forwarding node sends a request again. */
+const POLL_MS = 200;
+const PLACE_MS = 2000;
+const TURN_MS_MAX = 5000;
+/** Most reservations end sooner. */
+const BRIEF_MS = 50;
+/** Bounds the work of `advance`. The reservation that reaches it is the last to be admitted. */
+const RESERVED_BYTES_MAX = 512 * 1024;
+
+const IN_CONFLICT = refusal(CONFLICT.code, CONFLICT.message);
+/** Clients of every release split a batch after this code. */
+const SPLIT = refusal('wrong-group', 'a transaction has reserved a key of the batch');
+
+/** In place of a reservation's id, marks the prepare of a transaction that has no intent yet. */
+export const WITHOUT_INTENTS = 0;
+
+export class Reservations {
+  readonly #state: CoordinationView;
+  readonly #seat: Pick<ReplicaSeat, 'clock' | 'settings'>;
+  readonly #host: ReservationHost;
+  /** By principal and id. */
+  readonly #reservations = new Map<string, Reservation>();
+  #reservedBytes = 0;
+  #writes: Write[] = [];
+  #writeBytes = 0;
+  /** The keys of the reservations that are not queued. */
+  #reserved = new LockUnion();
+  /** The keys of the waiting writes. */
+  #awaited = new LockUnion();
+
+  constructor(state: CoordinationView, seat: Pick<ReplicaSeat, 'clock' | 'settings'>, host: ReservationHost) {
+    this.#state = state;
+    this.#seat = seat;
+    this.#host = host;
+  }
+
+  get isEmpty(): boolean {
+    return this.#reservations.size + this.#writes.length === 0;
+  }
+
+  /** Returns false if the request concerns no reservation, and may pass. */
+  take(request: ExecuteRequest, waiter: Waiter): boolean {
+    if (request.reservation === undefined) return !this.isEmpty && this.#holdBack(request, waiter);
+    const name = `${request.principal ?? 0} ${request.reservation}`;
+    const command = soleCommand(request)?.decode();
+    this.#host.wake();
+    if (command?.type !== 'reserve') {
+      this.#end(name);
+      return this.#holdBack(request, waiter);
+    }
+    this.#reserve(name, command, request.commands.weight, waiter);
+    return true;
+  }
+
+  /** Does what is due. Returns the time of the next deadline. */
+  advance(): number {
+    const nowMs = this.#seat.clock.monotonicMs();
+    for (const [name, reservation] of this.#reservations) {
+      if (nowMs >= reservation.endsAtMs) {
+        if (reservation.state !== 'queued') mark('reservation-expired');
+        this.#end(name);
+      } else if (reservation.poll?.waiter.isAbandoned?.() === true || nowMs >= (reservation.poll?.endsAtMs ?? Infinity))
+        this.#answer(reservation, 'waiting');
+    }
+    this.#passWrites(nowMs);
+    this.#activate(nowMs);
+    this.#grant();
+    let nextMs = Infinity;
+    for (const { endsAtMs, poll } of this.#reservations.values())
+      nextMs = Math.min(nextMs, endsAtMs, poll?.endsAtMs ?? Infinity);
+    return this.#writes.reduce((first, { limit }) => Math.min(first, limit?.atMs ?? Infinity), nextMs);
+  }
+
+  /** The replica no longer leads. It refuses the waiting requests like any others. */
+  clear(): void {
+    for (const name of this.#reservations.keys()) this.#end(name);
+    this.#passWrites(-Infinity);
+  }
+
+  #reserve(name: string, { reads, writes }: ReserveCommand, bytes: number, waiter: Waiter): void {
+    const nowMs = this.#seat.clock.monotonicMs();
+    const isWanted = reads.length + writes.length > 0;
+    const earlier = this.#reservations.get(name);
+    if (!isWanted || (earlier?.state === 'granted' && nowMs >= earlier.turnEndsAtMs)) this.#end(name);
+    let reservation = this.#reservations.get(name);
+    if (reservation === undefined) {
+      if (!isWanted || this.#reservedBytes >= RESERVED_BYTES_MAX) return this.#reply(waiter, 'ended');
+      const locks = { shared: reads.map(keyLock), exclusive: writes.map(keyLock) };
+      reservation = { locks, bytes, state: 'queued', endsAtMs: 0, turnEndsAtMs: Infinity, poll: undefined };
+      this.#reservations.set(name, reservation);
+      this.#reservedBytes += bytes;
+    } else if (reservation.state === 'granted') {
+      mark('reservation-renewed');
+      reservation.state = 'queued';
+      this.#collectReserved();
+    }
+    this.#answer(reservation, 'waiting');
+    reservation.poll = { waiter, endsAtMs: nowMs + POLL_MS };
+    if (reservation.state === 'queued') reservation.endsAtMs = nowMs + PLACE_MS;
+  }
+
+  /** Returns false if the write may pass now. */
+  #holdBack(request: ExecuteRequest, waiter: Waiter): boolean {
+    const locks = writtenBy(request);
+    // A commit goes before the writes that have waited for it.
+    const blocked = locks.filter((each) => this.#isTaken(each, !request.reservation)).length;
+    if (blocked === 0) return false;
+    const sole = soleCommand(request)?.decode();
+    const command = sole && unwrapped(sole);
+    // Its own intent has kept its place, and the reservation waits for that.
+    if (command?.type === 'decide' && this.#meetsIntent(exclusively([...command.checks, ...command.operations])))
+      return false;
+    // These hold locks in other groups, taken in no particular order, so waiting could deadlock.
+    if (command?.type === 'decide' || (command?.type === 'prepare' && command.ageMs === undefined))
+      waiter.reply(IN_CONFLICT);
+    else if (this.#writeBytes >= this.#seat.settings.limits.pendingBytesPerGroupMax)
+      waiter.reply(refusal('busy', `too many writes wait for transactions in group ${request.group}; retry later`));
+    else {
+      mark('waited-for-reservation');
+      const mayHaveIntents = command?.type === 'prepare' && request.reservation !== WITHOUT_INTENTS;
+      const refused = mayHaveIntents ? IN_CONFLICT : blocked < locks.length ? SPLIT : undefined;
+      const limit = refused && { atMs: this.#seat.clock.monotonicMs() + BRIEF_MS, refusal: refused };
+      this.#keepWaiting({ request, waiter, locks, limit });
+      if (limit !== undefined) this.#host.wake();
+    }
+    return true;
+  }
+
+  /** Rule 3. */
+  #passWrites(nowMs: number): void {
+    const writes = this.#writes;
+    [this.#writes, this.#writeBytes, this.#awaited] = [[], 0, new LockUnion()];
+    for (const write of writes) {
+      const { request, waiter, locks, limit } = write;
+      if (!locks.some((each) => this.#isTaken(each))) this.#host.pass(request, waiter);
+      else if (limit === undefined || nowMs < limit.atMs) this.#keepWaiting(write);
+      else waiter.reply(limit.refusal);
+    }
+  }
+
+  #keepWaiting(write: Write): void {
+    this.#writes.push(write);
+    this.#writeBytes += write.request.commands.weight;
+    for (const locks of write.locks) this.#awaited.add(locks);
+  }
+
+  /** Rules 1 and 4. */
+  #activate(nowMs: number): void {
+    const earlier = new LockUnion();
+    for (const reservation of this.#reservations.values()) {
+      const { state, poll, locks } = reservation;
+      if (state !== 'queued' || poll === undefined) continue;
+      if (this.#isTaken(locks) || earlier.conflictsWith(locks)) earlier.add(locks);
+      else {
+        reservation.state = 'active';
+        reservation.endsAtMs = nowMs + RESERVATION_MS;
+        reservation.turnEndsAtMs = Math.min(reservation.turnEndsAtMs, nowMs + TURN_MS_MAX);
+        this.#reserved.add(locks);
+      }
+    }
+  }
+
+  /** Rule 2. */
+  #grant(): void {
+    const asking = [...this.#reservations.values()].filter(({ state, poll }) => state === 'active' && poll);
+    if (asking.length === 0) return;
+    const inFlight = new LockUnion();
+    for (const locks of this.#host.inFlight().flatMap(writtenBy)) inFlight.add(locks);
+    for (const reservation of asking) {
+      if (inFlight.conflictsWith(reservation.locks) || this.#meetsIntent(reservation.locks)) continue;
+      reservation.state = 'granted';
+      this.#answer(reservation, 'granted');
+    }
+  }
+
+  #isTaken(locks: Locks, byWrites = true): boolean {
+    return this.#reserved.conflictsWith(locks) || (byWrites && this.#awaited.conflictsWith(locks));
+  }
+
+  #meetsIntent(locks: NamedLocks): boolean {
+    return this.#state.intents.blockerOf(locks) < Infinity;
+  }
+
+  #end(name: string): void {
+    const reservation = this.#reservations.get(name);
+    if (reservation === undefined) return;
+    this.#reservations.delete(name);
+    this.#reservedBytes -= reservation.bytes;
+    if (reservation.state !== 'queued') this.#collectReserved();
+    this.#answer(reservation, 'ended');
+  }
+
+  #collectReserved(): void {
+    this.#reserved = new LockUnion();
+    for (const { state, locks } of this.#reservations.values()) if (state !== 'queued') this.#reserved.add(locks);
+  }
+
+  #answer(reservation: Reservation, state: Reserved['state']): void {
+    const { poll } = reservation;
+    reservation.poll = undefined;
+    if (poll !== undefined) this.#reply(poll.waiter, state);
+  }
+
+  #reply(waiter: Waiter, state: Reserved['state']): void {
+    waiter.reply({ type: 'results', results: [{ type: 'reserved', state }], served: this.#host.served() });
+  }
+}

@@ -1,0 +1,168 @@
+/** The rules are those in the header of reservations.ts. A round is 100 ms. */
+import type { Command } from '@kvorum/common';
+import { encodeCommands } from '@kvorum/common';
+import { describe, expect, it } from 'vitest';
+import { step } from '../state/coordination/rig.ts';
+import { b, put } from '../values.ts';
+import { abort, distributed, prepare } from './commands.ts';
+import type { Pending } from './lone-groups.ts';
+import { A, B, C, LoneGroups } from './lone-groups.ts';
+
+const reserving = (writes: string[], reads: string[] = []): Command => ({
+  type: 'reserve',
+  key: b(writes[0] ?? reads[0] ?? A),
+  reads: reads.map(b),
+  writes: writes.map(b),
+});
+const putting = (...keys: string[]) => distributed(keys.map((key) => step.put(key, 'v')));
+const stateOf = ({ outcome, state }: Pending) =>
+  outcome === undefined ? 'no answer' : outcome.type === 'reserved' ? outcome.state : state;
+
+class Groups extends LoneGroups {
+  within(reservation: number, command: Command, principal = 0): Pending {
+    return this.submit({ ...this.request(command), reservation, principal });
+  }
+
+  reserve(reservation: number, ...keys: string[]): Pending {
+    return this.within(reservation, reserving(keys));
+  }
+}
+
+describe('a reservation', () => {
+  it('holds back the writes of its keys until its commit, and no read and no other write', () => {
+    const groups = new Groups();
+    expect(stateOf(groups.reserve(1, A))).toBe('granted');
+    const writes = [
+      groups.write(put(A, 'later')),
+      groups.write({ type: 'delete-range', key: b(A), end: b(`${A}0`) }, 1),
+    ];
+    const others = [groups.read({ type: 'get', key: b(A) }), groups.write(put(`${A}other`, ''))];
+    expect([...writes, ...others].map(stateOf)).toEqual(['no answer', 'no answer', 'value', 'written']);
+    const commit = groups.within(1, put(A, 'first'));
+    expect([commit, ...writes].map(stateOf)).toEqual(['written', 'written', 'range-deleted']);
+    expect(groups.values(A)).toEqual([undefined]);
+  });
+
+  it('is granted after the writes and intents that came before it', () => {
+    const groups = new Groups();
+    const intent = groups.plant(2, prepare([step.put(B, 'v')]));
+    const reserved = groups.reserve(1, B);
+    expect(stateOf(reserved)).toBe('no answer');
+    groups.send(2, abort(intent));
+    expect(stateOf(reserved)).toBe('granted');
+
+    groups.enqueue(groups.request(put(A, 'earlier')));
+    let seen;
+    groups
+      .replica(1)
+      .submit({ ...groups.request(reserving([A])), reservation: 2 }, { reply: () => (seen = groups.values(A)) });
+    groups.settle();
+    expect(seen).toEqual(['earlier']);
+  });
+
+  it('takes its turn in order of arrival, after the waiting writes', () => {
+    const groups = new Groups();
+    const [, second, third] = [1, 2, 3].map((id) => groups.reserve(id, A)) as [Pending, Pending, Pending];
+    const write = groups.write(put(A, 'v'));
+    groups.within(1, reserving([]));
+    expect([write, second, third].map(stateOf)).toEqual(['written', 'granted', 'no answer']);
+  });
+
+  it('shares the keys that it only reads', () => {
+    const groups = new Groups();
+    const readers = [1, 2].map((id) => groups.within(id, reserving([`${A}${id}`], [A])));
+    expect([...readers, groups.reserve(3, A)].map(stateOf)).toEqual(['granted', 'granted', 'no answer']);
+  });
+
+  it('is not ended by another token', () => {
+    const groups = new Groups();
+    groups.reserve(1, A);
+    groups.within(1, reserving([]), 7);
+    expect(stateOf(groups.write(put(A, 'v')))).toBe('no answer');
+  });
+
+  it('is not logged, and is refused without an id', () => {
+    const groups = new Groups();
+    const { logLength } = groups.replica(1).describe();
+    groups.reserve(1, A);
+    expect(groups.replica(1).describe()).toMatchObject({ logLength });
+    expect(groups.write(reserving([A])).outcome).toMatchObject({ code: 'bad-request' });
+  });
+
+  it('is declined when the leader has too many', () => {
+    const groups = new Groups();
+    const keys = (id: number) => Array.from({ length: 2000 }, (_, place) => `${A}${id}/${place}`);
+    expect([1, 2, 3].map((id) => stateOf(groups.reserve(id, ...keys(id))))).toEqual(['granted', 'granted', 'ended']);
+  });
+});
+
+describe('a holder that misbehaves', () => {
+  it('delays others for 800 ms if it pauses, however many reservations it has queued', () => {
+    const groups = new Groups();
+    const [, ...queued] = [1, 2, 3, 4].map((id) => groups.reserve(id, A));
+    const write = groups.write(put(A, 'v'));
+    groups.rounds(7);
+    expect([write, ...queued].map(stateOf)).toEqual(['no answer', 'waiting', 'waiting', 'waiting']);
+    const next = groups.reserve(5, A);
+    groups.rounds(1);
+    expect([write, next].map(stateOf)).toEqual(['written', 'granted']);
+  });
+
+  it('lets the writes pass whenever it renews, and loses its place after 5 s', () => {
+    const groups = new Groups();
+    groups.reserve(1, A);
+    for (let round = 0; round < 50; round += 1) {
+      const [write, other] = [groups.write(put(A, 'v')), groups.reserve(2, A)];
+      expect([groups.reserve(1, A), write, other].map(stateOf)).toEqual(['granted', 'written', 'no answer']);
+      groups.rounds(1);
+    }
+    expect([groups.reserve(2, A), groups.reserve(1, A)].map(stateOf)).toEqual(['granted', 'no answer']);
+  });
+
+  it('does not hold up the other commands of a batch', () => {
+    const groups = new Groups();
+    groups.reserve(1, A);
+    const batchOf = (...keys: string[]) => {
+      const commands = encodeCommands(keys.map((key, place) => ({ sequence: 100 + place, command: put(key, '') })));
+      return groups.submit({ ...groups.request(put(A, '')), commands });
+    };
+    const batches = [batchOf(A, A), batchOf(A, `${A}other`)];
+    groups.rounds(1);
+    expect(batches.map(stateOf)).toEqual(['no answer', 'wrong-group']);
+  });
+});
+
+describe('a transaction across groups', () => {
+  it('ends its reservations in all groups', () => {
+    const groups = new Groups();
+    for (const key of [A, B]) groups.reserve(1, key);
+    const writes = [A, B].map((key) => groups.write(put(key, 'later')));
+    expect(groups.within(1, putting(A, B)).state).toBe('committed');
+    expect([writes.map(stateOf), groups.values(A, B)]).toEqual([
+      ['written', 'written'],
+      ['later', 'later'],
+    ]);
+  });
+
+  it.each([A, B, C])(
+    'waits for the reservation of %s without locking its other keys, and goes before the next',
+    (key) => {
+      const groups = new Groups();
+      groups.reserve(1, key);
+      const transaction = groups.write(putting(B, A, C));
+      groups.rounds(2);
+      expect([transaction.state, groups.intents]).toEqual(['waiting', [0, 0, 0]]);
+      const next = groups.reserve(2, key);
+      groups.within(1, put(key, 'first'));
+      expect([transaction, next].map(stateOf)).toEqual(['committed', 'granted']);
+    },
+  );
+});
+
+it('answers every waiting request when the replica closes', () => {
+  const groups = new Groups();
+  groups.reserve(1, A);
+  const waiting = [groups.reserve(2, A), groups.write(put(A, 'v'))];
+  groups.replica(1).close();
+  expect(waiting.map(stateOf)).toEqual(['ended', 'outcome-unknown']);
+});

@@ -1,0 +1,137 @@
+/**
+ * Reservations under faults. Greedy clients keep writing a few keys, and keep reserving them without a commit. Once the faults have
+ * ended, and with that load still running, every transaction must finish and no put may wait long.
+ */
+import { defaultClientTimings } from '@kvorum/client/core';
+import { Reservation } from '@kvorum/client/core/internal';
+import { encodeUtf8, METADATA_PROTOCOL } from '@kvorum/common';
+import { modelsOf, transactionComplaints } from '../run/judge-coordination.ts';
+import { LogRecorder } from '../run/log-recorder.ts';
+import type { Run, Scenario } from '../run/run.ts';
+import type { Application } from '../workload/coordination/application.ts';
+import { Applications } from '../workload/coordination/applications.ts';
+import { TransactionLoad } from '../workload/coordination/transaction-load.ts';
+import type { Strike } from './chaos.ts';
+import { inflict } from './chaos.ts';
+
+const KEYS = ['txn/1', 'txn/2', 'txn/3'];
+const STRIKES: readonly Strike[] = [
+  'crash',
+  'crash-all',
+  'pause',
+  'isolate',
+  'cut',
+  'noise',
+  'client-pause',
+  'client-crash',
+];
+/** The longest that a function may take. */
+const FUNCTION_MS = 480;
+const PUT_MS_MAX = 1000;
+/** By then the leaders have returned home. */
+const SETTLE_MS = 5000;
+const CALM_MS = 3000;
+const FINISH_MS_MAX = 20_000;
+
+export const contention: Scenario = {
+  name: 'contention',
+  summary: 'greedy writers and reservations amid faults; afterwards every transaction gets its turn',
+  nodes: 3,
+  partitions: 3,
+  seconds: 3,
+  mixed: true,
+  unsuited: ({ name }) => (name === METADATA_PROTOCOL ? undefined : 'it has no snapshots of the cluster'),
+  run(run) {
+    const { world, random } = run;
+    const logs = new LogRecorder(world);
+    run.form();
+    run.startLoad({ clients: 2, pauseMs: [0, 500] });
+    const options = { timings: defaultClientTimings, spansGroups: true, timeoutMs: 5000, pauseMsMax: 30 };
+    const applications = new Applications(world, options, (name) => run.count(name));
+    const contenders = new Contenders(run);
+    for (const program of contenders.programs) applications.start({ run: program });
+
+    for (const endMs = world.nowMs + run.durationMs; world.nowMs < endMs; run.nemesis.heal()) {
+      world.runFor(random.int(200, 800));
+      inflict(run, 'crash', 0, 0, applications);
+      inflict(run, random.pick(STRIKES), 0, 0, applications);
+      world.runFor(random.int(200, 1000));
+    }
+
+    run.heal();
+    world.runFor(SETTLE_MS);
+    contenders.isCalm = true;
+    world.runFor(CALM_MS);
+    contenders.isCalm = false;
+    const haveFinished = world.runUntil(() => contenders.judged === 0, FINISH_MS_MAX, 50);
+    run.require(haveFinished, `no progress of a transaction within ${FINISH_MS_MAX} ms`);
+    applications.isStopping = true;
+    run.load.burst(16);
+    run.load.stop();
+    const areIdle = world.runUntil(() => applications.areIdle, FINISH_MS_MAX, 50);
+    run.require(areIdle, `no progress of an application within ${FINISH_MS_MAX} ms`);
+    world.runFor(SETTLE_MS);
+    for (const complaint of transactionComplaints(contenders.load.history, modelsOf(run, logs)))
+      run.expect(false, complaint);
+    run.finish({ okShareMin: 0.2, okRateMin: 0.35 });
+  },
+};
+
+type Step = (app: Application, done: () => void) => void;
+
+class Contenders {
+  readonly load = new TransactionLoad();
+  /** What begins meanwhile is judged. */
+  isCalm = false;
+  /** The transactions in flight that must finish. */
+  judged = 0;
+  readonly #run: Run;
+
+  constructor(run: Run) {
+    this.#run = run;
+  }
+
+  get programs(): ((app: Application) => void)[] {
+    const some = (): string[] => this.#run.random.shuffle(KEYS).slice(0, this.#run.random.int(1, KEYS.length));
+    const steps: Step[] = [
+      (app, done) => this.#put(app, done),
+      (app, done) => this.load.commit(app, [], [], some(), done),
+      (app, done) => this.#transact(app, some(), true, 0, done),
+      (app, done) => this.#transact(app, some(), true, FUNCTION_MS, done),
+      (app, done) => this.#transact(app, KEYS, false, FUNCTION_MS, done),
+      (app, done) => this.#squat(app, done),
+    ];
+    return steps.map((step) => (app) => app.repeat((done) => step(app, done)));
+  }
+
+  #put(app: Application, done: () => void): void {
+    const { world, random } = this.#run;
+    const [startMs, isJudged] = [world.nowMs, this.isCalm];
+    this.load.put(app, random.pick(KEYS), () => {
+      const tookMs = world.nowMs - startMs;
+      this.#run.expect(!isJudged || tookMs <= PUT_MS_MAX, `a put has waited for ${Math.round(tookMs)} ms`);
+      done();
+    });
+  }
+
+  #transact(app: Application, keys: readonly string[], writes: boolean, functionMs: number, done: () => void): void {
+    const isJudged = this.isCalm;
+    if (isJudged) this.judged += 1;
+    const onEnd = (hasFinished: boolean): void => {
+      if (isJudged) {
+        this.judged -= 1;
+        this.#run.count('contended transactions');
+        this.#run.expect(hasFinished, `a transaction of ${app.name} on ${keys.join(', ')} has starved`);
+      }
+      done();
+    };
+    this.load.transact(app, keys, writes ? keys : [], onEnd, Math.floor(functionMs / keys.length));
+  }
+
+  /** Reserves a key, and then does nothing, as a holder that has died. */
+  #squat({ requests, core, host }: Application, done: () => void): void {
+    const reservation = new Reservation(requests, core);
+    reservation.want([], [encodeUtf8(host.random.pick(KEYS))]);
+    requests.run(reservation.acquire(), Infinity, () => requests.clock.setTimer(host.random.int(500, 1500), done));
+  }
+}
