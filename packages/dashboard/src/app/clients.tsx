@@ -23,7 +23,9 @@ export function Clients(): JSX.Element {
   const { value, error } = usePolled(PATH, (signal) => getJson<ClientsView>(PATH, TIMEOUT_MS, signal));
   return (
     <section class="card clients" aria-labelledby="clients-title">
-      <h2 id="clients-title">Busiest clients</h2>
+      <header>
+        <h2 id="clients-title">Busiest clients</h2>
+      </header>
       {error !== undefined && (
         <p class="notice" role="status">
           {explainListError('Clients', error)}

@@ -23,6 +23,7 @@ import { OVERDRAFT, Shares } from '@kvorum/common/internal';
 import { refusal } from '../replies.ts';
 import type { LinkHost, Stream } from './client-link.ts';
 import { ClientLink } from './client-link.ts';
+import { GroupShares } from './group-shares.ts';
 import { OneReply } from './one-reply.ts';
 import type { ReadHost } from './paced-read.ts';
 import { PacedRead } from './paced-read.ts';
@@ -51,6 +52,7 @@ export class Gateway {
   #dirty = new Set<ClientLink>();
   #badFrames = 0;
   readonly #pacer: ReadPacer;
+  readonly #groupShares: GroupShares;
   readonly #linkHost: LinkHost;
   readonly #readHost: ReadHost;
   /** Of all links, closed ones too: their commands are still under way. */
@@ -69,6 +71,7 @@ export class Gateway {
     this.#limits = settings.limits;
     this.#measures = measures;
     this.#pacer = pacer;
+    this.#groupShares = new GroupShares(settings.limits.pendingBytesPerGroupMax);
     this.#linkHost = {
       backlogBytesMax: settings.limits.clientBacklogBytesMax,
       pushBacklogBytesMax: settings.limits.watchBacklogBytesMax,
@@ -171,7 +174,7 @@ export class Gateway {
     const bytes = bytesOf(body);
     // A client that is idle still polls the layout.
     if (body.type !== 'layout') link.usage.requests += countOf(body) || 1;
-    const full = this.#whatIsFull(link, bytes);
+    const full = this.#whatIsFull(link, bytes) ?? this.#checkGroupShare(link, body);
     if (full !== undefined) {
       this.#reply(link, { id, body: this.#withHint(refusal('busy', full)) });
       return;
@@ -205,6 +208,13 @@ export class Gateway {
     return `the node has reached its limit of ${pendingBytesPerNodeMax} bytes of commands in flight`;
   }
 
+  #checkGroupShare({ usage }: ClientLink, body: RequestBody): string | undefined {
+    if (body.type !== 'group' || body.request.type !== 'execute') return undefined;
+    if (this.#groupShares.admit(body.request, usage.holder, this.#cameInMs)) return undefined;
+    usage.onRefused('bytes');
+    return `this client has its share of the undecided commands of group ${body.request.group}; retry later`;
+  }
+
   #isBelowShare({ usage }: ClientLink, bytes: number): boolean {
     if (this.#byteShares === undefined) {
       this.#byteShares = new Shares();
@@ -232,6 +242,10 @@ export class Gateway {
     if (asked.type === 'group') {
       this.#repliesMs ??= this.#measures.clock.monotonicMs();
       this.#measures.requests.note(asked.request, body as GroupReply, this.#repliesMs - cameInMs);
+      if (asked.request.type === 'execute') {
+        const isBusy = body.type === 'refused' && body.code === 'busy';
+        this.#groupShares.onAnswered(asked.request, link.usage.holder, isBusy, this.#repliesMs);
+      }
       if (body.type !== 'refused') this.#servedInMs = this.#repliesMs - cameInMs;
     }
     this.#reply(link, { id, body: this.#withHint(body) });

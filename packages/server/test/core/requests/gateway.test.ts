@@ -447,6 +447,20 @@ describe('unanswered commands', () => {
     expect([refused, rig.asked.length]).toEqual([['a', 'a', 'c'], 4]);
   });
 
+  it('of a larger holder leave room in a group for one that the group has refused, for a while', () => {
+    const rig = new Rig({ ...defaultLimits, pendingBytesPerGroupMax: 4000 });
+    const admits = (token: string): boolean => {
+      const before = rig.asked.length;
+      rig.put(rig.gateway.open(Object.assign(new FakeConnection(), { account: unlistedAccount([token]) })), 1000);
+      return rig.asked.length > before;
+    };
+    admits('b');
+    rig.answers.pop()?.({ type: 'refused', code: 'busy', message: '', leader: 0, epoch: 0 });
+    expect([...'aaaba'].map(admits)).toEqual([true, true, false, true, false]);
+    rig.clock.advance(1001);
+    expect(admits('a')).toBe(true);
+  });
+
   it.each([0, 100])(
     'are bounded for the node until they are answered, though their connections close (credit %i)',
     (credit) => {
