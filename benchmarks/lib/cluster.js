@@ -36,17 +36,27 @@ export class Cluster {
   }
 
   /**
-   * Chooses the addresses and starts nothing. `flags` are further flags of the founders, `secured` turns on TLS and tokens, `checkout` has
+   * Chooses the addresses and starts nothing. `flags` are further flags of the founders and `commonFlags` of all servers, `secured` turns on TLS and tokens, `checkout` has
    * the program, and `environmentOf(index)` returns further environment variables of a server.
    */
-  static async plan({ nodes = 3, spares = 0, partitions = 12, flags = [], secured, checkout, environmentOf } = {}) {
+  static async plan({
+    nodes = 3,
+    spares = 0,
+    partitions = 12,
+    flags = [],
+    commonFlags = [],
+    secured,
+    checkout,
+    environmentOf,
+  } = {}) {
     const cluster = new Cluster();
     cluster.ports = await freePorts(nodes + spares);
     cluster.addresses = cluster.ports.map((port) => `${HOST}:${port}`);
     cluster.founders = [...Array(nodes).keys()];
     cluster.access = { servers: cluster.addresses.slice(0, nodes) };
     const founderFlags = ['--cluster-size', nodes, '--partitions', partitions, ...flags];
-    cluster.#options = { founderFlags, securityFlags: secured ? await cluster.#secure() : [], checkout, environmentOf };
+    const securityFlags = secured ? await cluster.#secure() : [];
+    cluster.#options = { founderFlags, commonFlags: [...commonFlags, ...securityFlags], checkout, environmentOf };
     return cluster;
   }
 
@@ -62,11 +72,11 @@ export class Cluster {
 
   /** Starts or restarts a server, and resolves once it passes the probe. */
   launch(index, probe, checkout = this.#options.checkout) {
-    const { founderFlags, securityFlags, environmentOf } = this.#options;
+    const { founderFlags, commonFlags, environmentOf } = this.#options;
     const args = ['-p', this.ports[index], '--data-dir', path.join(this.directory, `${index}`), '--log-level', 'error'];
     if (index > 0) args.push('-s', this.addresses[0]);
     if (this.founders.includes(index)) args.push(...founderFlags);
-    this.processes[index] = startProcess(process.execPath, [programOf(checkout), 'server', ...args, ...securityFlags], {
+    this.processes[index] = startProcess(process.execPath, [programOf(checkout), 'server', ...args, ...commonFlags], {
       // The IPC channel ends the server even if the benchmark is killed.
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
       env: { ...process.env, ...environmentOf?.(index) },

@@ -72,7 +72,7 @@ async function status(access, seconds) {
 }
 
 /** 100 clients of one server ask for 2,000 values of 1 MiB each, two thirds of them forwarded, and never read. */
-async function unread(access, seconds) {
+export async function unread(access, seconds, clients = CLIENTS) {
   const [server] = access.servers;
   const first = await openWebSocket(server, access);
   first.send(encodeRequests([{ id: 1, body: { type: 'layout' } }]));
@@ -83,12 +83,12 @@ async function unread(access, seconds) {
     return { id: n + 1, body: { type: 'group', forward: true, request } };
   });
   const frame = encodeRequests(requests);
-  for (const socket of await openMany(CLIENTS, () => openWebSocket(server, access))) {
+  for (const socket of await openMany(clients, () => openWebSocket(server, access))) {
     socket.pause();
     socket.send(frame);
   }
   await delay(seconds * 1000);
-  return { text: `${CLIENTS} clients never read` };
+  return { text: `${clients} clients never read` };
 }
 
 /** Fills the connection table of every server with connections that present no token and send no request. */

@@ -705,3 +705,21 @@ tests:
     alert_rule_test:
       - { alertname: KvorumMoveStalled, eval_time: 20m, exp_alerts: [] }
       - { alertname: KvorumTokenTableStale, eval_time: 20m, exp_alerts: [] }
+
+  # a2 is short of memory only briefly.
+  - interval: 1m
+    input_series:
+      - series: kvorum_memory_pressure{job="kvorum-a",instance="a1"}
+        values: 0x9 1x9 0x10
+      - series: kvorum_memory_pressure{job="kvorum-a",instance="a2"}
+        values: 0x14 1 1 0x13
+    alert_rule_test:
+      - { alertname: KvorumMemoryShort, eval_time: 12m, exp_alerts: [] }
+      - alertname: KvorumMemoryShort
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: a1 of kvorum-a has been short of memory for much of 10 minutes.
+              runbook_url: docs/operations/monitoring.md#kvorummemoryshort
+      - { alertname: KvorumMemoryShort, eval_time: 29m, exp_alerts: [] }

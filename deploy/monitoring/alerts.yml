@@ -41,6 +41,14 @@ groups:
           summary: '{{ $labels.instance }} of {{ $labels.job }} restarted at least 3 times in 15 minutes.'
           runbook_url: docs/operations/monitoring.md#kvorumnoderestarting
 
+      - alert: KvorumMemoryShort
+        expr: avg_over_time(kvorum_memory_pressure[10m]) > 0.5
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} has been short of memory for much of 10 minutes.'
+          runbook_url: docs/operations/monitoring.md#kvorummemoryshort
+
       # One node that is cut off sees no leader either, so all members must agree. "other" stands for different groups on
       # each node, so there one node is enough.
       - alert: KvorumGroupWithoutLeader

@@ -119,3 +119,4 @@ export { roundTripMsMax, timingsFor } from './timings.ts';
 export { floorReasons, isCaughtUp } from './watch/watch-protocol.ts';
 export type { SystemError } from './system-error.ts';
 export { nameSystemError } from './system-error.ts';
+export { readSize, showSize } from './size.ts';

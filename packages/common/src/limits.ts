@@ -118,10 +118,18 @@ export const defaultLimits = {
   httpJsonBytesMax: 4 * 1024 * 1024,
   /** Large request bodies that the HTTP API of a node holds, and likewise its large unread replies. Further ones get HTTP status 503. */
   httpBufferedBytesMax: 64 * 1024 * 1024,
+  /** Listings that the HTTP API of a node serves at once, each with a page of every group. Other large reads are limited in proportion. */
+  httpListingsMax: 16,
   /** Tokens that the HTTP API of a node serves at once, and as many for its Redis port. Further ones get HTTP status 503, or `TRYAGAIN`. */
   httpClientsMax: 128,
   /** Open watches in the HTTP API of a node. Further ones get HTTP status 503. */
   httpEventStreamsMax: 512,
+  /** Unexecuted commands and unread replies of all Redis connections. Beyond this, the server closes the one that holds the most. */
+  redisBufferedBytesMax: 256 * 1024 * 1024,
+  /** What one Redis request reads or replies, what all running ones read, and the unread replies at which a connection's commands wait. */
+  redisResultBytesMax: 32 * 1024 * 1024,
+  /** Cached Lua scripts and SCAN cursors of the Redis port. */
+  redisCacheBytes: 40 * 1024 * 1024,
   /** Connections that are not a client's or a peer's: in a TCP, TLS or HTTP handshake, or used for probes and metrics. A further one evicts the oldest. */
   pendingConnectionsMax: 1024,
   /** Frames queued for one peer. Further frames are dropped, and the protocol resends them. */
@@ -158,6 +166,8 @@ export const defaultLimits = {
   retainedEntriesMax: 4096,
   /** Applied log entries that a group keeps, by size. */
   retainedBytesMax: 2 * 1024 * 1024,
+  /** Applied log entries that all groups of a node keep. Each group has an equal share. */
+  retainedBytesPerNodeMax: 1024 * 1024 * 1024,
   /** Applied data at which a busy group flushes. A larger value makes writes cheaper and restarts slower. */
   flushBytes: 4 * 1024 * 1024,
   /** Unflushed data of all groups at which the largest group flushes. This bounds replay after a restart. */
@@ -170,6 +180,12 @@ export const defaultLimits = {
   recordCacheBytes: 16 * 1024 * 1024,
   /** Applied data that is not flushed yet. Beyond this, writes are refused as `busy`. */
   unflushedBytesMax: 64 * 1024 * 1024,
+  /** Data of all groups that waits for the WAL or a flush. Leaders refuse large writes as `busy` at half of this; at all of it, followers wait. */
+  unwrittenBytesPerNodeMax: 1024 * 1024 * 1024,
+  /** Dead buffers at which the storage thread collects its garbage. */
+  threadGarbageBytesMax: 64 * 1024 * 1024,
+  /** Threads that read from a slow disk. */
+  readerThreadsMax: 8,
   /** Size of one part of a snapshot. */
   snapshotChunkBytes: 64 * 1024,
   /** Snapshots that one node receives at a time. */

@@ -171,6 +171,8 @@ export interface Vitals {
   readonly diskTotalBytes?: number | undefined;
   /** The resident set size of the process. Absent before 0.3.0. */
   readonly residentBytes?: number | undefined;
+  /** The bound on `residentBytes`, from `--memory`. Absent before 0.4.0. */
+  readonly memoryBudgetBytes?: number | undefined;
   /** Client requests that were refused or have an unknown outcome. `reads` and `writes` omit them. Absent before 0.3.0. */
   readonly failures?: number | undefined;
   /** Latency of client requests. The sum of the counts is the number of requests. */

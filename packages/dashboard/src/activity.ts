@@ -13,7 +13,9 @@ export function vitalsOf({ raw }: NodeStatus): Vitals | undefined {
   if (!isNumber(startedAtMs) || !isNumbers(reads) || !isNumbers(writes) || !isNumbers(fsyncs)) return undefined;
   const disk = isNumber(diskFreeBytes) && isNumber(diskTotalBytes) && { diskFreeBytes, diskTotalBytes };
   const since03 = isNumber(residentBytes) && isNumber(failures) && { residentBytes, failures };
-  return { startedAtMs, ...disk, ...since03, reads, writes, fsyncs };
+  const { memoryBudgetBytes } = vitals;
+  const budget = isNumber(memoryBudgetBytes) && { memoryBudgetBytes };
+  return { startedAtMs, ...disk, ...since03, ...budget, reads, writes, fsyncs };
 }
 
 /** `answeredAtMs` is when the status arrived. */

@@ -6,6 +6,7 @@
  * are not counted: a connection has one at a time.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Limits } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { Shares } from '@kvorum/common/internal';
 import { errorReply, HttpError } from './errors.ts';
@@ -26,13 +27,13 @@ export function transferMsMax(bytes: number, timeoutMs: number): number {
 }
 
 export class Downloads {
-  readonly #budgetBytes: number;
+  readonly #limits: Pick<Limits, 'httpBufferedBytesMax'>;
   readonly #timeoutMs: number;
   readonly #unread = new Map<ServerResponse, { readonly account: ClientAccount; readonly sinceMs: number }>();
   readonly #shares = new Shares<ServerResponse>();
 
-  constructor(budgetBytes: number, timeoutMs: number) {
-    this.#budgetBytes = budgetBytes;
+  constructor(limits: Pick<Limits, 'httpBufferedBytesMax'>, timeoutMs: number) {
+    this.#limits = limits;
     this.#timeoutMs = timeoutMs;
   }
 
@@ -63,7 +64,8 @@ export class Downloads {
   }
 
   #makeRoom({ holder }: ClientAccount, bytes: number): boolean {
-    while (this.#shares.total + bytes > this.#budgetBytes) {
+    // A reply that exceeds a small budget by itself is sent alone.
+    while (this.#shares.total > 0 && this.#shares.total + bytes > this.#limits.httpBufferedBytesMax) {
       const [oldest] = this.#unread;
       const isSlow = oldest !== undefined && performance.now() - oldest[1].sinceMs >= SLOW_AFTER_MS;
       const victim = isSlow

@@ -20,8 +20,14 @@ export interface ServerEvent {
   readonly data: object;
 }
 
+export interface PendingEvent {
+  /** The size of its value. */
+  readonly bytes?: number;
+  readonly build: () => ServerEvent;
+}
+
 export interface EventSource {
-  readonly events: AsyncIterable<() => ServerEvent>;
+  readonly events: AsyncIterable<PendingEvent>;
   /** The id from which a reader resumes if it has seen all events so far. */
   idleId(): string;
 }
@@ -56,20 +62,23 @@ export class EventStreams {
    * `open` has succeeded, so its errors are ordinary replies. An event is built only when there is memory for it.
    */
   async serve(call: Call, open: () => Promise<EventSource>): Promise<void> {
-    const { account, request, response, signal } = call;
+    const { account, request, response } = call;
     if (this.#shares.total >= this.#settings.limits.httpEventStreamsMax) this.#displaceFor(call);
     this.#shares.set(call, account.holder);
     account.watches += 1;
+    // A watch that is starting already buffers values, whose size is unknown here.
+    account.heldBytes = this.#settings.limits.valueBytesMax;
     try {
       const source = await open();
       response.writeHead(200, HEADERS);
-      if (request.method !== 'HEAD') await this.#pump(source, response, signal);
+      if (request.method !== 'HEAD') await this.#pump(source, call);
       // A reader that has stalled would never take the end.
       if (response.writableNeedDrain) response.destroy();
       else response.end();
     } finally {
       this.#shares.delete(call);
       account.watches -= 1;
+      account.heldBytes = 0;
     }
   }
 
@@ -87,7 +96,7 @@ export class EventStreams {
     victim.response.destroy();
   }
 
-  async #pump(source: EventSource, response: ServerResponse, signal: AbortSignal): Promise<void> {
+  async #pump(source: EventSource, { account, response, signal }: Call): Promise<void> {
     const { limits, timings } = this.#settings;
     let isIdle = false;
     const heartbeat = setInterval(() => {
@@ -96,12 +105,14 @@ export class EventStreams {
       else response.write(`: heartbeat\nid: ${source.idleId()}\n\n`);
     }, timings.httpHeartbeatMs);
     try {
-      for await (const build of source.events) {
+      for await (const { bytes = 0, build } of source.events) {
         isIdle = false;
+        account.heldBytes = Math.max(bytes, account.heldBytes);
         while (this.#unsentBytes > limits.httpBufferedBytesMax)
           await new Promise<void>((wake) => this.#waiters.push(wake));
         if (signal.aborted) return;
         if (!response.write(formatEvent(build()))) await this.#drain(response, signal);
+        account.heldBytes = 0;
         isIdle = true;
       }
     } finally {

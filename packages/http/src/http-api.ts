@@ -11,6 +11,7 @@ import { ClientPool } from '@kvorum/client/internal';
 import type { Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { unlistedAccount } from '@kvorum/common/internal';
+import { defaultLimits } from '@kvorum/common';
 import { Downloads } from './downloads.ts';
 import type { Refusal } from './errors.ts';
 import { errorReply, isExpected, refusalError } from './errors.ts';
@@ -63,7 +64,7 @@ export class HttpApi {
     this.#router = new Router([...apiRoutes(options.settings), ...(options.routes ?? [])]);
     this.#pool = new ClientPool(limits.httpClientsMax, timings.httpIdleMs);
     this.#uploads = new Uploads({ limits, timings });
-    this.#downloads = new Downloads(limits.httpBufferedBytesMax, timings.httpTransferMsMax);
+    this.#downloads = new Downloads(limits, timings.httpTransferMsMax);
   }
 
   /** The listener of a server's `request` and `checkContinue` events. With `refusal`, that is the answer. */
@@ -140,7 +141,8 @@ export class HttpApi {
 
   #handle(route: Route, call: RequestCall): ReturnType<Route['handle']> {
     if (route.concurrencyMax === undefined) return route.handle(call);
-    const gate = this.#gates.get(route) ?? new Gate(route.concurrencyMax);
+    const share = this.#options.settings.limits.httpListingsMax / defaultLimits.httpListingsMax;
+    const gate = this.#gates.get(route) ?? new Gate(Math.ceil(route.concurrencyMax * share));
     this.#gates.set(route, gate);
     const waitMs = call.options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     return gate.run(waitMs, () => (call.response.destroyed ? undefined : route.handle(call)));

@@ -6,7 +6,7 @@
  * while large ones have used up the budget.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Settings } from '@kvorum/common';
+import type { Limits, Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { OVERDRAFT, Shares } from '@kvorum/common/internal';
 import { badRequest, HttpError } from './errors.ts';
@@ -25,14 +25,14 @@ interface Upload {
 }
 
 export class Uploads {
-  readonly #budgetBytes: number;
+  readonly #limits: Limits;
   readonly #stallMs: number;
   /** An upload must advance by this much in each period. */
   readonly #rateMin: { readonly bytes: number; readonly periodMs: number };
   readonly #shares = new Shares<Upload>();
 
   constructor({ limits, timings }: Settings) {
-    this.#budgetBytes = limits.httpBufferedBytesMax;
+    this.#limits = limits;
     this.#stallMs = timings.headersTimeoutMs;
     this.#rateMin = { bytes: limits.transferBytesMin, periodMs: timings.httpTransferMsMax };
   }
@@ -106,10 +106,11 @@ export class Uploads {
     const added = bytes - upload.bytes;
     if (added === 0) return true;
     if (response.destroyed) return false;
-    while (this.#shares.total + added > this.#budgetBytes) {
+    while (this.#shares.total + added > this.#limits.httpBufferedBytesMax) {
       const yielding = [...this.#shares.yielding(account.holder, added)];
       const victim = yielding.find((other) => !other.response.req.complete);
-      const mayOverdraw = yielding.length > 0 && this.#shares.total + added <= OVERDRAFT * this.#budgetBytes;
+      const mayOverdraw =
+        yielding.length > 0 && this.#shares.total + added <= OVERDRAFT * this.#limits.httpBufferedBytesMax;
       if (victim === undefined && mayOverdraw) break;
       (victim ?? upload).account.onRefused('bytes');
       if (victim === undefined) return false;

@@ -13,7 +13,6 @@ import {
   BATCH_BYTES_MAX,
   BATCH_KEYS_MAX,
   INPUT_BYTES_MAX,
-  OUTPUT_BYTES_MAX,
   STALL_MS_MAX,
 } from './limits.ts';
 import { Outbox } from './outbox.ts';
@@ -134,7 +133,8 @@ export class Connection implements Holder {
       this.#refuse(new ReplyError('ERR Protocol error: unauthenticated request is too large'));
       return this.#advance();
     }
-    const isBlocked = this.#outbox.bytes >= OUTPUT_BYTES_MAX;
+    // Some clients send a whole pipeline before they read.
+    const isBlocked = this.#outbox.bytes >= session.shared.limits.redisResultBytesMax;
     if (!isIdle && !this.#isWorking && !isBlocked) this.#work();
     const hasEnded = isIdle && this.#isEnding;
     // Input is still read then, because closing a socket with unread bytes can discard the replies.

@@ -1,4 +1,4 @@
-/** The gateway's limits. docs/guide/redis.md lists those that users meet. */
+/** The gateway's limits. docs/guide/redis.md lists those that users meet. Those that follow the memory budget are in the settings. */
 import { defaultLimits } from '@kvorum/common';
 
 const KIB = 1024;
@@ -16,10 +16,8 @@ export const INLINE_BYTES_MAX = 64 * KIB;
 /** The patterns of one command. */
 export const PATTERN_BYTES_MAX = 4 * KIB;
 
-/** What one transaction reads, and what it replies. */
+/** What one transaction reads, and what it replies, at any budget. */
 export const RESULT_BYTES_MAX = 32 * MIB;
-/** What all running transactions read together, besides one that has waited for its turn. */
-export const READ_BYTES_MAX = 32 * MIB;
 /** Requests join a transaction up to these sizes, which the cluster accepts. */
 export const BATCH_KEYS_MAX = 1000;
 export const BATCH_BYTES_MAX = MIB;
@@ -28,15 +26,8 @@ export const RETRY_MS_MAX = 10_000;
 
 /** A connection is not read while so much of its input waits. */
 export const INPUT_BYTES_MAX = MIB;
-/** A connection's commands wait while so many of its replies do. Some clients send a whole pipeline before they read. */
-export const OUTPUT_BYTES_MAX = 32 * MIB;
-/** A connection whose commands wait for that reason is closed if it reads nothing for so long. */
+/** A connection whose commands wait for its unread replies is closed if it reads nothing for so long. */
 export const STALL_MS_MAX = 10_000;
-/** For all connections together. Beyond it, the one that holds the most is closed. */
-export const BUFFERED_BYTES_MAX = 256 * MIB;
 
 /** One script, or one MULTI. */
 export const RUN_MS_MAX = 2000;
-/** For the scripts of EVAL, and again for those of SCRIPT LOAD and EVALSHA. */
-export const SCRIPT_CACHE_BYTES_MAX = 16 * MIB;
-export const SCAN_CURSOR_BYTES_MAX = 8 * MIB;

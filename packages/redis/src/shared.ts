@@ -2,20 +2,19 @@
  * What the connections of a gateway share.
  *
  * State: the callers' clients, the threads, the caches, and the bytes that each connection holds. Invariants: two callers never share an
- * executor, and so no batch; the connections together hold at most `BUFFERED_BYTES_MAX`.
+ * executor, and so no batch; the connections together hold at most `redisBufferedBytesMax`.
  */
 import type { Worker } from 'node:worker_threads';
 import type { Client } from '@kvorum/client';
 import type { Caller } from '@kvorum/client/internal';
 import { ClientPool } from '@kvorum/client/internal';
-import type { Metrics, Settings } from '@kvorum/common';
+import type { Limits, Metrics, Settings } from '@kvorum/common';
 import { LRUCache } from 'lru-cache';
 import { createServerClock } from './data/server-clock.ts';
 import { Executor } from './execution/executor.ts';
 import { ReadBudget } from './execution/read-budget.ts';
 import { Runners } from './execution/runners.ts';
 import { Store } from './execution/store.ts';
-import { BUFFERED_BYTES_MAX, SCAN_CURSOR_BYTES_MAX } from './limits.ts';
 import { RedisMetrics } from './redis-metrics.ts';
 import { ScriptCache } from './session/script-cache.ts';
 
@@ -45,6 +44,8 @@ export interface Holder {
   destroy(): void;
 }
 
+/** The cursors' share of `redisCacheBytes`. The scripts have the rest. */
+const CURSOR_SHARE = 1 / 5;
 const CURSOR_BYTES = 256;
 const LOGIN_CHECK_MS = 1000;
 
@@ -52,18 +53,16 @@ export class Shared {
   readonly metrics: RedisMetrics;
   readonly release: string;
   readonly onError: (error: unknown) => void;
-  readonly scripts = new ScriptCache();
+  readonly limits: Limits;
+  readonly scripts: ScriptCache;
   /** The last key of each page of a SCAN, by caller and cursor. */
-  readonly cursors = new LRUCache<string, string>({
-    maxSize: SCAN_CURSOR_BYTES_MAX,
-    sizeCalculation: (key) => CURSOR_BYTES + key.length,
-  });
+  readonly cursors: LRUCache<string, string>;
   /** With the bytes that each holds. */
   readonly connections = new Map<Holder, number>();
   readonly #pool: ClientPool;
   readonly #runners: Runners;
   readonly #executors = new WeakMap<Client, Executor>();
-  readonly #budget = new ReadBudget();
+  readonly #budget: ReadBudget;
   readonly #clock = createServerClock();
   readonly #loginChecks = setInterval(() => {
     for (const holder of this.connections.keys()) holder.checkLogin();
@@ -73,9 +72,15 @@ export class Shared {
   constructor({ settings, metrics, release, startThread, onError }: RedisGatewayOptions, threadProgram: string) {
     this.metrics = new RedisMetrics(metrics);
     this.release = release;
+    this.limits = settings.limits;
+    const { redisCacheBytes, redisResultBytesMax } = settings.limits;
+    const maxSize = Math.ceil(redisCacheBytes * CURSOR_SHARE);
+    this.cursors = new LRUCache({ maxSize, sizeCalculation: (key) => CURSOR_BYTES + key.length });
+    this.scripts = new ScriptCache(redisCacheBytes - maxSize);
+    this.#budget = new ReadBudget(redisResultBytesMax);
     this.onError = onError;
     this.#pool = new ClientPool(settings.limits.httpClientsMax, settings.timings.httpIdleMs);
-    this.#runners = new Runners(() => startThread(threadProgram));
+    this.#runners = new Runners(() => startThread(threadProgram), redisResultBytesMax);
   }
 
   /** Throws `busy` if too many callers are connected. */
@@ -99,7 +104,7 @@ export class Shared {
   hold(holder: Holder, bytes: number): void {
     this.#bufferedBytes += bytes - (this.connections.get(holder) ?? 0);
     this.metrics.connections.set(this.connections.set(holder, bytes).size);
-    while (this.#bufferedBytes > BUFFERED_BYTES_MAX) {
+    while (this.#bufferedBytes > this.limits.redisBufferedBytesMax) {
       const [largest] = [...this.connections].reduce((most, each) => (each[1] > most[1] ? each : most));
       largest.evict('memory');
     }

@@ -1,12 +1,12 @@
 /** The bound on what running transactions have read. */
 import { expect, it } from 'vitest';
 import { ReadBudget } from '../src/execution/read-budget.ts';
-import { READ_BYTES_MAX } from '../src/limits.ts';
 
+const READ_BYTES_MAX = 1024 * 1024;
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
 it('lets large work take turns, and small work pass', async () => {
-  const budget = new ReadBudget();
+  const budget = new ReadBudget(READ_BYTES_MAX);
   let [running, most] = [0, 0];
   const large = Array.from({ length: 10 }, (_, index) =>
     budget.run(Infinity, async (hold) => {
@@ -23,8 +23,11 @@ it('lets large work take turns, and small work pass', async () => {
 });
 
 it('refuses work whose turn comes too late, and frees its bytes', async () => {
-  const budget = new ReadBudget();
+  const budget = new ReadBudget(READ_BYTES_MAX);
   const holding = (bytes: number) => budget.run(0, (hold) => turn().then(() => hold(bytes)));
-  await expect(holding(READ_BYTES_MAX + 1)).rejects.toMatchObject({ code: 'busy', outcome: 'not-applied' });
+  const first = budget.run(0, (hold) => Promise.resolve(hold(1)).then(turn).then(turn));
+  await expect(holding(READ_BYTES_MAX)).rejects.toMatchObject({ code: 'busy', outcome: 'not-applied' });
+  await first;
+  await expect(holding(READ_BYTES_MAX + 1)).rejects.toMatchObject({ code: 'too-large' });
   await expect(holding(READ_BYTES_MAX)).resolves.toBeUndefined();
 });

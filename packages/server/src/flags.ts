@@ -10,6 +10,9 @@ import type { Address, NodeId } from '@kvorum/common';
 import type { LogFormat, LogLevel } from './adapters/logs/log-options.ts';
 import { logOutput } from './adapters/logs/log-output.ts';
 import type { PeerDelay } from './adapters/websocket/delayed-transport.ts';
+import type { MemoryBudget } from './config/memory-budget.ts';
+import { memoryBudget } from './config/memory-budget.ts';
+import { connectionsWithin } from './config/memory-shares.ts';
 import { serverOptions } from './config/options.ts';
 import type { SecurityFlags, SecurityOptions } from './config/security-flags.ts';
 import { securityFlags } from './config/security-flags.ts';
@@ -59,6 +62,8 @@ export interface ServerFlags {
   readonly peerDelays: readonly PeerDelay[];
   /** Of clients, at a time. */
   readonly connectionsMax: number;
+  /** @internal */
+  readonly memory: MemoryBudget;
   /** How long an idle HTTP connection stays open; undefined for the default. */
   readonly httpIdleMs?: number;
   /** False with --no-http-api. */
@@ -86,6 +91,8 @@ type Derived =
   | 'deadAfterMs'
   | 'shutdownDelayMs'
   | 'httpIdleMs'
+  | 'connectionsMax'
+  | 'memory'
   | 'security'
   | 'formationGiven';
 
@@ -100,6 +107,8 @@ interface RawFlags extends Omit<ServerFlags, Derived>, SecurityOptions {
   readonly deadAfter?: number;
   readonly shutdownDelay?: number;
   readonly httpKeepAlive?: number;
+  readonly connectionsMax?: number;
+  readonly memory?: number;
 }
 
 const REPLICATION_DEFAULT = 3;
@@ -184,7 +193,10 @@ function combine(command: Command): ServerFlags {
     );
   }
   const formationGiven = ['clusterSize', 'replication', 'partitions'].some((name) => isGiven(command, name));
+  const memory = memoryBudget(raw.memory);
   const derived = {
+    memory,
+    connectionsMax: raw.connectionsMax ?? connectionsWithin(memory.bytes),
     join,
     allowedHosts,
     peerDelays,

@@ -22,14 +22,21 @@ export class NodeActivity implements NodeObserver {
   readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
   readonly #metrics: MetricsRegistry;
   readonly #disk: Readonly<DiskSpace>;
+  readonly #memoryBudgetBytes: number;
   readonly #startedAtMs: number;
   readonly #events: { readonly atMs: number; readonly fields: StatusEvent }[] = [];
   #elections = 0;
 
-  constructor(clock: Pick<Clock, 'wallMs' | 'monotonicMs'>, metrics: MetricsRegistry, disk: Readonly<DiskSpace>) {
+  constructor(
+    clock: Pick<Clock, 'wallMs' | 'monotonicMs'>,
+    metrics: MetricsRegistry,
+    disk: Readonly<DiskSpace>,
+    memoryBudgetBytes: number,
+  ) {
     this.#clock = clock;
     this.#metrics = metrics;
     this.#disk = disk;
+    this.#memoryBudgetBytes = memoryBudgetBytes;
     this.#startedAtMs = Math.round(clock.wallMs());
   }
 
@@ -64,6 +71,7 @@ export class NodeActivity implements NodeObserver {
         startedAtMs: this.#startedAtMs,
         ...this.#disk,
         residentBytes: process.memoryUsage.rss(),
+        memoryBudgetBytes: this.#memoryBudgetBytes,
         failures: requestOperations.reduce((sum, operation) => sum + (this.#failedBuckets(operation).at(-1) ?? 0), 0),
         reads: requests(READS),
         writes: requests(WRITES),

@@ -45,6 +45,7 @@ import { peerProtocolsAt, readPeerHeaders } from './adapters/websocket/peer-hand
 import { WsClientGateway } from './adapters/websocket/ws-client-gateway.ts';
 import { createWsDialer } from './adapters/websocket/ws-dialer.ts';
 import { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
+import { limitsWithin, MEMORY_BYTES_DEFAULT } from './config/memory-shares.ts';
 import { checkMayRunOpen } from './core/access/access-control.ts';
 import { Node, protocols } from './core/index.ts';
 import { warnUnlessLinearizable } from './core/lab/consistency-warning.ts';
@@ -53,6 +54,7 @@ import { exposureWarning, packageVersion } from './flags.ts';
 import { flags } from './command-line.ts';
 import { NodeActivity } from './node-activity.ts';
 import type { NodeApiParts } from './node-api.ts';
+import { watchMemory } from './node-memory.ts';
 import { NodeMetrics } from './node-metrics.ts';
 import { nodeProbes } from './node-probes.ts';
 import type { NodeSecurity } from './node-security.ts';
@@ -66,7 +68,7 @@ import { describeFailure, describeStorageFailure } from './start-failure.ts';
 
 const { heartbeatRoundMs, electionTimeoutMs, deadAfterMs = defaultTimings.deadAfterMs } = flags;
 const settings = settingsWith({
-  limits: { clientConnectionsMax: flags.connectionsMax },
+  limits: { ...limitsWithin(flags.memory.bytes), clientConnectionsMax: flags.connectionsMax },
   timings: {
     ...timingsFor(heartbeatRoundMs, electionTimeoutMs),
     deadAfterMs,
@@ -102,7 +104,11 @@ function tuneV8(): void {
   // Buffers outside the small heap come and go fast, and would cause several full collections a second.
   setFlagsFromString('--heap-growing-percent=200');
   // The young generation shrinks while idle. Few objects survive, so it would stay small under load, and helper threads would not pay.
-  setFlagsFromString('--semi-space-growth-factor=16');
+  // A small budget has no room for its 32 MiB or more, and keeps the size that it has. Each new thread resets a factor of 1.
+  const factor = flags.memory.bytes < MEMORY_BYTES_DEFAULT / 2 ? 1 : 16;
+  const setGrowth = (): void => setFlagsFromString(`--semi-space-growth-factor=${factor}`);
+  setGrowth();
+  process.on('worker', (thread) => thread.once('online', setGrowth));
   setFlagsFromString('--no-parallel-scavenge');
   // Node.js 20 has no mid-tier compiler, and a request passes hundreds of short functions, which would stay slow for 10,000 requests.
   // With a still smaller budget, bursts of compilation delay requests. Later versions have that compiler, and reject the flag.
@@ -160,6 +166,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   const processMetrics = watchProcess(metrics, systemClock, settings.timings, directory.path);
   const budget = socketBudget(flags);
   const registry = new ClientRegistry({ budget, clock: systemClock, logger, metrics, tokens: () => running.node });
+  const memory = watchMemory(flags.memory, { limits: settings.limits, logger, metrics, storages, registry });
   const guard = security && new RequestGuard(security.tls, { logger, metrics, node: () => running.node });
   const redis = await startRedis(flags, budget, registry, guard);
   const web = await startWeb(flags, security, processMetrics, budget, registry, guard);
@@ -184,6 +191,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       nodeRecords: storages.records,
       disposal: fileDisposal(directory.path, storages, logger, onStorageFailure),
       rebuildStorage: storages.rebuild,
+      memory,
       metrics,
     },
     {
@@ -199,10 +207,10 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       ...(flags.replace === undefined ? {} : { replaces: flags.replace }),
       settings,
       release: packageVersion(),
-      observer: new NodeActivity(systemClock, metrics, processMetrics.disk),
       clients: registry,
+      observer: new NodeActivity(systemClock, metrics, processMetrics.disk, flags.memory.bytes),
       warnings: () =>
-        [storages.warning, budget.warning, ...(security?.certificates.warnings ?? [])].filter(
+        [storages.warning, memory.warning, budget.warning, ...(security?.certificates.warnings ?? [])].filter(
           (each) => each !== undefined,
         ),
       onClusterVersion: (version) => {

@@ -39,6 +39,7 @@ describe('the three sources', () => {
     seeds: ['db-1:7000', '[::1]:7001', 'db-3:7000'],
     replace: 'n3',
     zone: 'rack-1',
+    memory: '300MiB',
     'dead-after': '90s',
     'shutdown-delay': '5s',
     'http-keep-alive': '11m',

@@ -9,7 +9,7 @@ function rig() {
   const time = { nowMs: 0 };
   const metrics = new MetricsRegistry();
   const clock = { wallMs: () => 5000, monotonicMs: () => time.nowMs };
-  return { time, metrics, activity: new NodeActivity(clock, metrics, { diskFreeBytes: 1, diskTotalBytes: 2 }) };
+  return { time, metrics, activity: new NodeActivity(clock, metrics, { diskFreeBytes: 1, diskTotalBytes: 2 }, 3) };
 }
 
 function layoutOf(members: number[], configuration: number): Layout {
@@ -30,6 +30,7 @@ test('the vitals count reads, writes and fsyncs by latency', () => {
     diskFreeBytes: 1,
     diskTotalBytes: 2,
     residentBytes: expect.any(Number) as number,
+    memoryBudgetBytes: 3,
     failures: 0,
     reads: [3, 0, 1],
     writes: [0, 3],

@@ -39,16 +39,23 @@ export const limits: Scenario = {
 /** They must fit each other, so they are chosen together. */
 const related = new Set(['keyBytesMax', 'valueBytesMax', 'retainedBytesMax', 'retainedForSnapshotBytesMax']);
 
+type SocketLimit =
+  | 'clientConnectionsMax'
+  | 'pendingConnectionsMax'
+  | 'unfinishedFrameBytesMax'
+  | 'transferBytesMin'
+  | `${'http' | 'redis'}${string}`;
+/** These follow the memory budget of a process. */
+type MemoryLimit =
+  'retainedBytesPerNodeMax' | 'unwrittenBytesPerNodeMax' | 'threadGarbageBytesMax' | 'readerThreadsMax';
+
 /** Each is at its smallest in half of the seeds. That of connections is in the scenario half-open-connections; the simulator has no sockets. */
 function smallestLimits(random: RandomStream): Limits {
   const keyBytesMax = random.int(KEY_BYTES_MIN, 40);
   const valueBytesMax = random.int(KEY_BYTES_MIN, 300);
   const commandBytes = COMMAND_BYTES + keyBytesMax + 2 * valueBytesMax;
   const retainedBytesMax = random.int(1, 2000);
-  const smallest: Omit<
-    Limits,
-    'clientConnectionsMax' | 'pendingConnectionsMax' | 'unfinishedFrameBytesMax' | 'transferBytesMin' | `http${string}`
-  > = {
+  const smallest: Omit<Limits, SocketLimit | MemoryLimit> = {
     keyBytesMax,
     valueBytesMax,
     requestsPerConnectionMax: random.int(1, 4),

@@ -4,11 +4,11 @@
 import type { NodeClients } from '@kvorum/client/internal';
 import { clientsOf } from '@kvorum/client/internal';
 import { showDuration } from '@kvorum/common';
+import { showSize } from '@kvorum/common/internal';
 import type { ClientGroup } from '@kvorum/common/internal';
 import { exitStatus } from '../exit-status.ts';
 import type { Report } from '../report.ts';
 import { ok } from '../report.ts';
-import { showSize } from '../size.ts';
 import { titled } from '../table.ts';
 import { escapeControls } from '../terminal-text.ts';
 import { UsageError } from '../words.ts';

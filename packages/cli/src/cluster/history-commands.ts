@@ -5,12 +5,13 @@
  */
 import type { HistoryChange, HistorySettings } from '@kvorum/client';
 import { encodeUtf8, showDuration } from '@kvorum/common';
+import { showSize } from '@kvorum/common/internal';
 import { HISTORY_AGE_MS_MAX, HISTORY_AGE_MS_MIN, HISTORY_BYTES_MAX, HISTORY_BYTES_MIN } from '@kvorum/common/internal';
 import { parseDuration } from '../duration.ts';
 import type { Report } from '../report.ts';
 import { ok } from '../report.ts';
 import { showBytes } from '../show-bytes.ts';
-import { parseSize, showSize } from '../size.ts';
+import { parseSize } from '../size.ts';
 import { alignColumns } from '../table.ts';
 import { shellWord } from '../words.ts';
 import type { ChangeFlags } from './change-commands.ts';

@@ -4,6 +4,8 @@
 import type { ChangeProgress } from '@kvorum/client';
 import type { GroupId, Layout, NodeLayout } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
+import type { Vitals } from '@kvorum/common/internal';
+import { fieldsOf, showSize } from '@kvorum/common/internal';
 import type { ClusterView } from '../cluster-view.ts';
 import { viewCluster } from '../cluster-view.ts';
 import { layoutOf } from '../command.ts';
@@ -41,6 +43,8 @@ interface Member extends Pick<NodeLayout, 'id' | 'zone' | 'leaving'> {
   readonly trouble: string | undefined;
   readonly replicas: number;
   readonly leaders: number;
+  /** Absent if the node is down, or of a release before 0.4. */
+  readonly memory: { readonly residentBytes: number; readonly budgetBytes: number } | undefined;
 }
 
 const QUORUM_ADVICE =
@@ -73,6 +77,8 @@ export async function runStatus(context: ClusterCommandContext): Promise<Report>
 function placementOf(layout: Layout, { nodes }: ClusterView, change: ChangeProgress): Placement {
   const members = nodes.map(({ id, address, status, trouble, holds, leads }): Member => {
     const { zone, leaving } = layout.nodes.find((node) => node.id === id) ?? {};
+    const { residentBytes, memoryBudgetBytes: budgetBytes } = fieldsOf<Vitals>(status?.raw['vitals']);
+    const hasMemory = typeof residentBytes === 'number' && typeof budgetBytes === 'number';
     return {
       id,
       name: nodeName(id),
@@ -88,6 +94,7 @@ function placementOf(layout: Layout, { nodes }: ClusterView, change: ChangeProgr
       leaving,
       replicas: holds.length,
       leaders: leads.length,
+      memory: hasMemory ? { residentBytes, budgetBytes } : undefined,
     };
   });
   const outsiders = (kind: 'spares' | 'removed'): Outsider[] => {
@@ -105,10 +112,11 @@ function placementOf(layout: Layout, { nodes }: ClusterView, change: ChangeProgr
   };
 }
 
-function placementRows({ replication, change, recovered }: Placement, paint: Paint): string[][] {
+function placementRows({ replication, members, change, recovered }: Placement, paint: Paint): string[][] {
   const { inProgress, moves, blockedBy, failure } = change;
   const rows = [
     ['replicas', `${replication} per group`],
+    ...memoryRows(members),
     ['change', inProgress ? paint('yellow', `in progress, ${counted(moves.length, 'move')} left`) : 'none'],
   ];
   if (blockedBy !== undefined) rows.push(['blocked', paint('red', blockedBy)]);
@@ -118,6 +126,18 @@ function placementRows({ replication, change, recovered }: Placement, paint: Pai
     rows.push(['recovered', paint('yellow', `${groups}; writes before the recovery may have been lost`)]);
   }
   return rows;
+}
+
+/** Names the node that uses the largest part of its budget. */
+function memoryRows(members: readonly Member[]): string[][] {
+  return members
+    .flatMap(({ name, memory }) => (memory === undefined ? [] : { name, ...memory }))
+    .sort((a, b) => b.residentBytes / b.budgetBytes - a.residentBytes / a.budgetBytes)
+    .slice(0, 1)
+    .map((most) => [
+      'memory',
+      `${showSize(most.residentBytes)} of ${showSize(most.budgetBytes)} on ${most.name}, the fullest node`,
+    ]);
 }
 
 function nodesTable({ members, spares, removed }: Placement, paint: Paint): string[] {

@@ -85,6 +85,13 @@ export const metricFamilies = {
     labels: {},
   },
   resident_memory_bytes: { kind: 'gauge', unit: 'bytes', help: 'Resident memory of the process.', labels: {} },
+  memory_budget_bytes: { kind: 'gauge', unit: 'bytes', help: 'Memory budget of the process (`--memory`).', labels: {} },
+  memory_pressure: {
+    kind: 'gauge',
+    unit: 'none',
+    help: '1 while memory is short and the node slows or disconnects its largest clients, 2 while it also refuses new leases and locks, else 0.',
+    labels: {},
+  },
   heap_bytes: { kind: 'gauge', unit: 'bytes', help: 'JavaScript heap in use.', labels: {} },
   cpu_seconds_total: { kind: 'counter', unit: 'seconds', help: 'User and system CPU time.', labels: {} },
   gc_seconds_total: {

@@ -65,7 +65,7 @@ function NodeRow({
     formatCount(report.lag),
     formatMs(report.vitals && fsyncP99Ms(history, id, report.vitals)),
     <DiskFree vitals={report.vitals} />,
-    formatBytes(report.vitals?.residentBytes),
+    <Memory vitals={report.vitals} />,
     formatDuration(report.vitals && nowMs - report.vitals.startedAtMs),
     report.release ?? 'before 0.2.0',
   ];
@@ -98,6 +98,16 @@ function State({ node: { report, leaving } }: { readonly node: NodeView }): JSX.
   if (report.diskState !== 'ok') return <Badge tone="bad">Disk {report.diskState}</Badge>;
   if (report.recovering === true) return <Badge tone="warn">Recovering</Badge>;
   return leaving === undefined ? <Badge tone="good">Up</Badge> : <Badge tone="warn">Leaving</Badge>;
+}
+
+function Memory({ vitals }: { readonly vitals: Vitals | undefined }): JSX.Element {
+  const { residentBytes, memoryBudgetBytes } = vitals ?? {};
+  return (
+    <>
+      {formatBytes(residentBytes)}
+      {memoryBudgetBytes !== undefined && <span class="muted"> of {formatBytes(memoryBudgetBytes)}</span>}
+    </>
+  );
 }
 
 function DiskFree({ vitals }: { readonly vitals: Vitals | undefined }): JSX.Element {

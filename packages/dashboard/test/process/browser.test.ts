@@ -420,7 +420,7 @@ describePage('the dashboard', () => {
   });
 
   it('shows memory, uptime and failed requests', async () => {
-    await shows('.nodes [data-label=Memory]', /^[\d.]+ MB\|/);
+    await shows('.nodes [data-label=Memory]', /^[\d.]+ MB of [\d.]+ [MG]B\|/);
     await shows('.nodes [data-label=Uptime]', /^\d+ (s|min)\|/);
     await shows('.chart dl', /Failed\/s\d/);
     await shows('.health', 'Under-replicated0');

@@ -1,6 +1,8 @@
 /**
  * Reads several keys, separately or as they were at one instant.
  */
+import { setMaxListeners } from 'node:events';
+import type { Client, GetOptions, GetResult } from '@kvorum/client';
 import { badRequest, HttpError } from '../errors.ts';
 import { bytesField, bytesFields } from '../json-bytes.ts';
 import { bytes, flag, repeated } from '../parameters.ts';
@@ -12,6 +14,7 @@ import { readQuery } from './options.ts';
 
 const KEYS_MAX = 100;
 const VALUES_MIB_MAX = 4;
+const UNMEASURED_KEYS_MAX = 8;
 
 const entry = object({ version: integer() }, { ...bytesFields('key'), ...bytesFields('value') });
 const entries = described(array(entry), 'One for each key, in order. An absent key has version 0 and no value.');
@@ -36,16 +39,12 @@ export const mgetRoute = route({
       throw badRequest(`give the parameter key 1 to ${KEYS_MAX} times, not ${keys.length} times`);
     await beforeRead(call, level);
     const session = new Session(call);
-    const options = {
-      timeoutMs: call.options.timeoutMs,
-      snapshot,
-      level,
-      fallback,
-      onServed: session.note.bind(session),
-    };
-    const found = await call.client.getMany(keys, options);
-    if (found.reduce((sum, each) => sum + (each?.value.length ?? 0), 0) > VALUES_MIB_MAX * 2 ** 20)
-      throw new HttpError(413, 'too-large', `the values have more than ${VALUES_MIB_MAX} MiB; read fewer keys at once`);
+    const options = { timeoutMs: call.options.timeoutMs, level, fallback, onServed: session.note.bind(session) };
+    // A snapshot holds all values before their size is known, so a large one is measured first.
+    const isMeasured = snapshot !== true || keys.length > UNMEASURED_KEYS_MAX;
+    let found = isMeasured ? await getEach(call.client, keys, options) : [];
+    if (snapshot === true) found = await call.client.getMany(keys, { ...options, snapshot });
+    checkSize(found.reduce((sum, each) => sum + (each?.value.length ?? 0), 0));
     const states = keys.map((key, index) => {
       const { value, version = 0 } = found[index] ?? {};
       return { ...bytesField('key', key), ...bytesField('value', value), version };
@@ -53,3 +52,30 @@ export const mgetRoute = route({
     return json({ entries: states }, 200, session.headers());
   },
 });
+
+/** Cancels the other reads as soon as the values are too large. */
+async function getEach(
+  client: Client,
+  keys: readonly Uint8Array[],
+  options: GetOptions,
+): Promise<(GetResult | undefined)[]> {
+  const others = new AbortController();
+  setMaxListeners(KEYS_MAX, others.signal);
+  let bytes = 0;
+  const get = async (key: Uint8Array): Promise<GetResult | undefined> => {
+    const found = await client.get(key, { ...options, signal: others.signal });
+    checkSize((bytes += found?.value.length ?? 0));
+    return found;
+  };
+  try {
+    return await Promise.all(keys.map(get));
+  } catch (error) {
+    others.abort();
+    throw error;
+  }
+}
+
+function checkSize(bytes: number): void {
+  if (bytes <= VALUES_MIB_MAX * 2 ** 20) return;
+  throw new HttpError(413, 'too-large', `the values have more than ${VALUES_MIB_MAX} MiB; read fewer keys at once`);
+}

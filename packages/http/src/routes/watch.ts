@@ -9,7 +9,7 @@ import type { Watch, WatchEvent, WatchOptions } from '@kvorum/client';
 import { DEFAULT_TIMEOUT_MS, KvorumError } from '@kvorum/client';
 import type { Settings } from '@kvorum/common';
 import { badRequest, errorReply } from '../errors.ts';
-import type { ServerEvent } from '../event-streams.ts';
+import type { PendingEvent } from '../event-streams.ts';
 import { EventStreams } from '../event-streams.ts';
 import { bytesField } from '../json-bytes.ts';
 import * as parameter from '../parameters.ts';
@@ -116,19 +116,19 @@ function isReadyWithin({ ready }: Watch, timeoutMs: number): Promise<boolean> {
   return Promise.race([ready.then(() => true), late]).finally(() => clearTimeout(timer));
 }
 
-async function* eventsOf(
-  watch: Watch,
-  reason: OwnReset | undefined,
-  signal: AbortSignal,
-): AsyncIterable<() => ServerEvent> {
-  if (reason !== undefined) yield () => ({ type: 'reset', id: RESET_ID, data: { type: 'reset', reason } });
-  yield () => ({ type: 'ready', id: idOf(watch.cursor), data: { type: 'ready' } });
+async function* eventsOf(watch: Watch, reason: OwnReset | undefined, signal: AbortSignal): AsyncIterable<PendingEvent> {
+  if (reason !== undefined) yield { build: () => ({ type: 'reset', id: RESET_ID, data: { type: 'reset', reason } }) };
+  yield { build: () => ({ type: 'ready', id: idOf(watch.cursor), data: { type: 'ready' } }) };
   try {
-    for await (const event of watch) yield () => ({ type: event.type, id: idOf(event.cursor), data: dataOf(event) });
+    for await (const event of watch) {
+      const bytes = event.type === 'put' ? event.value.length : 0;
+      yield { bytes, build: () => ({ type: event.type, id: idOf(event.cursor), data: dataOf(event) }) };
+    }
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     const { detail, code, outcome } = error;
-    if (!signal.aborted) yield () => ({ type: 'error', data: { type: 'error', error: detail, code, outcome } });
+    if (!signal.aborted)
+      yield { build: () => ({ type: 'error', data: { type: 'error', error: detail, code, outcome } }) };
   }
 }
 

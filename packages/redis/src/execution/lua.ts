@@ -24,6 +24,8 @@ import { fromLua, toLua } from './lua-values.ts';
 const SPECULATIVE_CALLS_MAX = 2000;
 /** The deadline of the thread stops a script, because `pcall` can catch the engine's own limit. */
 const FUEL = 2 ** 32 - 1;
+const ENGINE_BYTES = 64 * 1024 * 1024;
+const ENGINE_BYTES_PER_RESULT_BYTE = 4;
 const NOT_IN_SCRIPTS =
   /^(?:evalsha|script|multi|exec|discard|(?:un)?watch|auth|hello|quit|reset|client|config|info|command|scan|keys|dbsize|flush(?:db|all))$/;
 
@@ -39,6 +41,10 @@ const redisProps = {
   set_repl: { returns: null },
 };
 
+interface Allocating {
+  readonly exports: { _alloc(bytes: number): number };
+}
+
 interface Running {
   readonly draft: Draft;
   protocol: Protocol;
@@ -52,9 +58,14 @@ interface Running {
 export class Lua {
   #engine!: LuaEngine;
   #running!: Running;
+  readonly #resultBytesMax: number;
 
-  static async start(): Promise<Lua> {
-    const lua = new Lua();
+  private constructor(resultBytesMax: number) {
+    this.#resultBytesMax = resultBytesMax;
+  }
+
+  static async start(resultBytesMax = RESULT_BYTES_MAX): Promise<Lua> {
+    const lua = new Lua(resultBytesMax);
     const call = (words: Buffer[]): ReplyValue => lua.#call(words);
     const module = await load({ profile: 'redis-7.0', limits: { maxFuel: FUEL }, redisProps });
     lua.#engine = module.create({
@@ -63,6 +74,9 @@ export class Lua {
       onSetResp: (protocol) => (lua.#running.protocol = protocol),
       log: () => undefined,
     });
+    // The engine has no setting for its memory. A block that is never touched takes a part of it away, and is not resident.
+    const unusedBytes = ENGINE_BYTES - ENGINE_BYTES_PER_RESULT_BYTE * resultBytesMax;
+    if (unusedBytes > 0) (lua.#engine as unknown as Allocating).exports._alloc(unusedBytes);
     // Every engine begins with the same seed, so the nodes would hand out the same numbers.
     lua.#engine.eval(`math.randomseed(${randomInt(2 ** 31)})`);
     return lua;
@@ -74,7 +88,7 @@ export class Lua {
     const [source] = args;
     const passed = [...values, source, preludeOf(source)];
     const result = this.#engine.evalWithArgs(LOADER, keys.map(toBytes), passed.map(toBytes));
-    if (running.argumentBytes > RESULT_BYTES_MAX) throw new RangeError('it passed too much data to commands');
+    if (running.argumentBytes > this.#resultBytesMax) throw new RangeError('it passed too much data to commands');
     // The prelude catches the script's own errors.
     if (hasFailed(result)) throw new RangeError('its result is nested too deeply');
     return fromLua(result, source);
@@ -85,13 +99,14 @@ export class Lua {
     const running = this.#running;
     for (const { length } of words) running.argumentBytes += ARGUMENT_BYTES + length;
     if (running.draft.unread.size > 0) running.speculativeCalls += 1;
-    if (running.argumentBytes > RESULT_BYTES_MAX || running.speculativeCalls > SPECULATIVE_CALLS_MAX)
+    if (running.argumentBytes > this.#resultBytesMax || running.speculativeCalls > SPECULATIVE_CALLS_MAX)
       fail('ERR the script is being stopped');
     let replyBytes = 0;
     return toLua(
       replyOf(() => callCommand(running, words.map(fromBytes))),
       running.protocol,
-      (text) => ((replyBytes += text.length) > RESULT_BYTES_MAX ? fail('ERR the reply is too large') : toBytes(text)),
+      (text) =>
+        (replyBytes += text.length) > this.#resultBytesMax ? fail('ERR the reply is too large') : toBytes(text),
     );
   }
 }

@@ -6,6 +6,7 @@ import { runCommand } from '../commands/table.ts';
 import type { Change, Reads } from '../data/draft.ts';
 import { Draft } from '../data/draft.ts';
 import type { ServerClock } from '../data/server-clock.ts';
+import { RESULT_BYTES_MAX } from '../limits.ts';
 import { checkResultBytes, encodeReply } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { NO_ARRAY, replyOf } from '../resp/reply.ts';
@@ -17,6 +18,8 @@ export interface Batch {
   readonly reads: Reads;
   readonly nowMs: number;
   readonly clock: ServerClock;
+  /** The size of all replies. Default: `RESULT_BYTES_MAX`. */
+  readonly resultBytesMax?: number;
 }
 
 export type Outcome =
@@ -40,7 +43,13 @@ export interface Runner {
   evaluate?(draft: Draft, args: Arguments): Reply;
 }
 
-export function runBatch({ steps, reads, nowMs, clock }: Batch, runner: Runner): Outcome {
+/** Several steps are split at this share of the limit, because all connections may get such replies in one turn. */
+const JOINED_SHARE = 1 / 4;
+
+export function runBatch(
+  { steps, reads, nowMs, clock, resultBytesMax = RESULT_BYTES_MAX }: Batch,
+  runner: Runner,
+): Outcome {
   const draft = new Draft(reads, nowMs, clock);
   const replies: string[] = [];
   let bytes = 0;
@@ -48,7 +57,7 @@ export function runBatch({ steps, reads, nowMs, clock }: Batch, runner: Runner):
     for (const [index, step] of steps.entries()) {
       const reply = isRequest(step) ? runRequest(draft, step, runner, index) : step;
       if (reply === undefined) return { type: 'out-of-time' };
-      checkResultBytes((bytes += reply.length));
+      checkResultBytes((bytes += reply.length), steps.length > 1 ? resultBytesMax * JOINED_SHARE : resultBytesMax);
       replies.push(reply);
     }
     if (draft.unread.size > 0) return { type: 'unread', keys: [...draft.unread] };

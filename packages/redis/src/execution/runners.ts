@@ -13,13 +13,16 @@ const TURN_MS_MAX = 20;
 export class Runners {
   readonly #forScripts: BatchThread;
   readonly #forSlowBatches: BatchThread;
+  readonly #resultBytesMax: number;
 
-  constructor(startThread: () => Worker) {
+  constructor(startThread: () => Worker, resultBytesMax: number) {
+    this.#resultBytesMax = resultBytesMax;
     this.#forScripts = new BatchThread(startThread);
     this.#forSlowBatches = new BatchThread(startThread);
   }
 
-  run(batch: Batch, deadlineMs: number): Outcome | Promise<Outcome> {
+  run({ steps, reads, nowMs, clock }: Batch, deadlineMs: number): Outcome | Promise<Outcome> {
+    const batch = { steps, reads, nowMs, clock, resultBytesMax: this.#resultBytesMax };
     if (hasCommand(batch.steps, (name) => name === 'eval')) return this.#forScripts.run(batch, deadlineMs);
     const endMs = performance.now() + TURN_MS_MAX;
     const outcome = runBatch(batch, { hasTime: () => performance.now() < endMs });

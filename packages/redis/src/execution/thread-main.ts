@@ -20,7 +20,7 @@ Object.assign(console, { error: () => undefined });
 port.on('message', (task: ThreadTask) => void run(task).then((outcome) => port.postMessage(outcome)));
 
 async function run({ batch, running }: ThreadTask): Promise<Outcome> {
-  if (hasCommand(batch.steps, (name) => name === 'eval')) lua ??= await Lua.start();
+  if (hasCommand(batch.steps, (name) => name === 'eval')) lua ??= await Lua.start(batch.resultBytesMax);
   const endMs = performance.now() + RUN_MS_MAX / 2;
   return runBatch(batch, {
     // Many slow steps end the batch between two of them, so that it is split.

@@ -44,9 +44,9 @@ export function inPairs<Item>(items: readonly Item[]): [Item, Item][] {
   );
 }
 
-export function checkResultBytes(bytes: number): void {
-  if (bytes <= RESULT_BYTES_MAX) return;
-  const message = `the request reads or returns more than ${RESULT_BYTES_MAX} bytes; ask for less at a time`;
+export function checkResultBytes(bytes: number, bytesMax = RESULT_BYTES_MAX): void {
+  if (bytes <= bytesMax) return;
+  const message = `the request reads or returns more than ${bytesMax} bytes; ask for less at a time`;
   throw new KvorumError('too-large', message);
 }
 

@@ -3,7 +3,6 @@ import { LRUCache } from 'lru-cache';
 import { compilingOnly, shaOf } from '../commands/scripts.ts';
 import type { Step } from '../execution/request.ts';
 import { isRequest, requestOf } from '../execution/request.ts';
-import { SCRIPT_CACHE_BYTES_MAX } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
 import { error, fail, OK } from '../resp/reply.ts';
 import type { Words } from '../resp/request-parser.ts';
@@ -13,13 +12,18 @@ import type { Session } from './session.ts';
 
 const ENTRY_BYTES = 256;
 const NOT_COMPILED = '-ERR Error compiling script';
-const SIZES = { maxSize: SCRIPT_CACHE_BYTES_MAX, sizeCalculation: (source: string) => ENTRY_BYTES + source.length };
 
 export class ScriptCache {
   /** Loaded, or called by their SHA-1. Programs rely on these, also inside a MULTI, where a NOSCRIPT cannot be retried. */
-  readonly #named = new LRUCache<string, string>(SIZES);
+  readonly #named: LRUCache<string, string>;
   /** Sent with EVAL. A program that writes its arguments into the source makes any number of them. */
-  readonly #evaluated = new LRUCache<string, string>(SIZES);
+  readonly #evaluated: LRUCache<string, string>;
+
+  constructor(bytesMax: number) {
+    const sizeCalculation = (source: string): number => ENTRY_BYTES + source.length;
+    this.#named = new LRUCache({ maxSize: bytesMax >> 1, sizeCalculation });
+    this.#evaluated = new LRUCache({ maxSize: bytesMax >> 1, sizeCalculation });
+  }
 
   /** Returns the SHA-1. */
   add(source: string, sha = shaOf(source)): string {

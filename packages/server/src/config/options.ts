@@ -211,12 +211,18 @@ export const serverOptions: readonly ServerOption[] = [
     parse: values.peerDelay,
   },
   {
+    name: 'memory',
+    kind: 'text',
+    argument: 'size',
+    help: 'memory budget of the whole process, at least 256MiB (default: the limit of the container, or 1GiB without one)',
+    parse: values.memory,
+  },
+  {
     name: 'connections-max',
     kind: 'integer',
     argument: 'n',
-    help: 'maximum number of client connections; lowered if "ulimit -n" leaves too few file descriptors for storage and peers',
+    help: `maximum number of client connections; lowered if "ulimit -n" leaves too few file descriptors for storage and peers (default: ${defaultLimits.clientConnectionsMax}, and in proportion fewer below 1GiB of --memory)`,
     parse: values.count(1_000_000),
-    default: defaultLimits.clientConnectionsMax,
   },
   {
     name: 'http-keep-alive',

@@ -15,7 +15,9 @@ import {
   showDuration,
   ZONE_BYTES_MAX,
 } from '@kvorum/common';
+import { readSize } from '@kvorum/common/internal';
 import type { PeerDelay } from '../adapters/websocket/delayed-transport.ts';
+import { MEMORY_BYTES_MIN } from './memory-shares.ts';
 
 export interface Advertised {
   readonly host: string;
@@ -72,6 +74,13 @@ export function keepAlive(text: string): number {
   const ms = durationMs(text);
   if (ms >= KEEP_ALIVE_MS_MIN && ms <= KEEP_ALIVE_MS_MAX) return ms;
   throw new InvalidArgumentError('It must be a duration from 1s to 1d with its unit, for example 90s or 11m.');
+}
+
+/** In bytes. Kubernetes writes 512MiB as 512Mi. */
+export function memory(text: string): number {
+  const bytes = readSize(text.replace(/i$/, 'iB')) ?? 0;
+  if (bytes >= MEMORY_BYTES_MIN && Number.isSafeInteger(bytes)) return bytes;
+  throw new InvalidArgumentError('It must be a size of at least 256MiB with its unit, for example 512MiB or 2GiB.');
 }
 
 /** NaN for text that is not a duration. */

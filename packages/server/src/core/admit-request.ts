@@ -2,10 +2,12 @@
 import type { GroupRequest, OperationType } from '@kvorum/common';
 import type { GroupReplica, Waiter } from './replication/group-replica.ts';
 import type { DiskGuard } from './requests/disk-guard.ts';
+import type { MemoryGuard } from './requests/memory-guard.ts';
 import type { Coordinator } from './transactions/coordinator.ts';
 
 export interface AdmissionStages {
   readonly transactions: Pick<Coordinator, 'start' | 'resolve'>;
+  readonly memoryGuard?: Pick<MemoryGuard, 'refusalOf'>;
   readonly diskGuard: Pick<DiskGuard, 'admit'>;
 }
 
@@ -14,7 +16,7 @@ export interface AdmissionStages {
  * The coordinator's own requests come without it, and so skip stage 1.
  */
 export function admitRequest(
-  { transactions, diskGuard }: AdmissionStages,
+  { transactions, memoryGuard, diskGuard }: AdmissionStages,
   replica: GroupReplica,
   request: GroupRequest,
   waiter: Waiter,
@@ -25,7 +27,9 @@ export function admitRequest(
     if (type === 'distributed') return transactions.start(replica, request, waiter);
     if (type === 'resolve') return transactions.resolve(replica, request, waiter);
   }
-  // 2. The disk guard refuses or delays a write that would use the disk reserve.
+  // 2. The guards refuse or delay a write that would exceed the memory budget, or use the disk reserve.
+  const refused = memoryGuard?.refusalOf(replica, request);
+  if (refused !== undefined) return waiter.reply(refused);
   const admitted = diskGuard.admit(replica, request, waiter);
   if (admitted === undefined) return;
   // 3. `Reservations` answers a `reserve` command, and holds a write of reserved keys.

@@ -33,6 +33,8 @@ export interface HostPorts {
   readonly disposal?: Disposal;
   /** Without it, a node with a full disk waits for space. @internal */
   readonly rebuildStorage?: RebuildStorage;
+  /** Whether the process has used up its memory budget. @internal */
+  readonly memory?: { readonly isFull: boolean };
 }
 
 export interface HostOptions {

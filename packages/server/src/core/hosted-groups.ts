@@ -201,6 +201,7 @@ export class HostedGroups implements Member {
     this.watches.endTurn();
     this.#parts.readBudgets.endTurn();
     this.#parts.workBudget.endTurn();
+    this.#parts.memoryGuard.endTurn();
     this.#eventLog.flush();
   }
 
@@ -262,6 +263,8 @@ export class HostedGroups implements Member {
     const budgets = {
       ...noServices,
       workBudget: this.#parts.workBudget,
+      isDiskBehind: () => this.#parts.memoryGuard.shouldWait(group),
+      hostedGroups: () => this.replicas.size,
       limitsExpiry: () => supports(this.layout, 'expiryLimits'),
       overdueGroups: () => [...this.replicas.values()].filter(({ logState }) => logState?.hasOverdue === true).length,
     };

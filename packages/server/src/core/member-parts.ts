@@ -24,6 +24,7 @@ import { SnapshotSender } from './replication/snapshot-sender.ts';
 import { WorkBudget } from './replication/work-budget.ts';
 import { DiskGuard } from './requests/disk-guard.ts';
 import { Exports } from './requests/exports.ts';
+import { MemoryGuard } from './requests/memory-guard.ts';
 import { PeerReadBudgets } from './requests/peer-read-budgets.ts';
 import type { RouterHost } from './requests/router.ts';
 import { Router } from './requests/router.ts';
@@ -59,6 +60,7 @@ interface ReplicationParts {
 
 interface RequestParts {
   readonly diskGuard: DiskGuard;
+  readonly memoryGuard: MemoryGuard;
   readonly transactions: Coordinator;
   readonly readBudgets: PeerReadBudgets;
   readonly router: Router;
@@ -215,11 +217,13 @@ function wireRequests(
     leadsReadOnly: host.leadsReadOnly,
     missedForMs: (peer) => heartbeats.missedForMs(peer),
   });
+  const { limits } = options.settings;
+  const memoryGuard = new MemoryGuard({ limits, memory: ports.memory, flusher, loop: host.loop });
   const admit: RouterHost['admit'] = (replica, request, waiter, type) =>
     admitRequest(stages, replica, request, waiter, type);
   const transactions = new Coordinator({ ...shared, admit }, measures.metrics);
-  const stages = { transactions, diskGuard };
-  const readBudgets = new PeerReadBudgets(ports.transport, options.settings.limits);
+  const stages = { transactions, memoryGuard, diskGuard };
+  const readBudgets = new PeerReadBudgets(ports.transport, limits);
   const router = new Router({
     ...shared,
     incarnation,
@@ -237,7 +241,7 @@ function wireRequests(
     onDelayed: host.onDelayed,
     onRedirect: (reason) => measures.redirects[reason].add(1),
   });
-  return { diskGuard, transactions, readBudgets, router };
+  return { diskGuard, memoryGuard, transactions, readBudgets, router };
 }
 
 function wireStreams(

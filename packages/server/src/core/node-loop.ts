@@ -28,6 +28,8 @@ class CommitBatch {
   readonly waiting = new Set<GroupId>();
   /** When its first write was added, then when it was given to the storage. */
   sinceMs = 0;
+  /** The size of its log entries. */
+  bytes = 0;
 
   get isEmpty(): boolean {
     return this.writes.length === 0;
@@ -37,6 +39,7 @@ class CommitBatch {
     if (persist === undefined) return;
     if (this.isEmpty) this.sinceMs = nowMs;
     this.writes.push(persist.write);
+    for (const entry of persist.write.append?.entries ?? []) this.bytes += entry.payload.length;
     this.receipts.set(replica, persist.receipt);
   }
 }
@@ -134,6 +137,11 @@ export class NodeLoop {
     if (this.#committing === undefined || storage.isFull || this.#commitRounds <= stalledCommitRoundsMax)
       return undefined;
     return clock.monotonicMs() - this.#committing.sinceMs;
+  }
+
+  /** The size of the log entries that wait for the WAL. @internal */
+  get uncommittedBytes(): number {
+    return this.#next.bytes + (this.#committing?.bytes ?? 0);
   }
 
   stop(): void {

@@ -143,8 +143,9 @@ it('disconnects the largest buffer of the token that buffers the most', () => {
   const connections = Object.entries({ 'mail 1': 50, 'shop 1': 30, 'shop 2': 40, 'idle 1': 0 }).map(
     ([key, heldBytes]) => Object.assign(open(key.slice(0, 4)) as ClientConnection, { heldBytes }),
   );
-  expect(registry.disconnectLargest('memory is short')).toBe(true);
+  expect(registry.disconnectLargest('memory is short', 51)).toBe(0);
+  expect(registry.disconnectLargest('memory is short')).toBe(40);
   expect(connections.map(isOpen)).toEqual([true, true, false, true]);
   expect(lines).toEqual(['disconnected token shop at 10.0.0.1, which held 40 bytes: memory is short']);
-  expect([1, 2, 3].map(() => registry.disconnectLargest('memory is short'))).toEqual([true, true, false]);
+  expect([1, 2, 3].map(() => registry.disconnectLargest('memory is short'))).toEqual([50, 30, 0]);
 });

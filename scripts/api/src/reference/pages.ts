@@ -130,7 +130,7 @@ function limits(root: string): string[] {
   return [
     '# Limits',
     '## Server',
-    'Only `clientConnectionsMax` has a flag.',
+    'Only `clientConnectionsMax` has a flag. A server fits its caches and queues to its [memory budget](../operations/memory.md), which lowers some of these values.',
     rows(common.defaultLimits),
     '## Formats',
     'These are fixed, because clients, servers and data directories must agree on them.',

@@ -105,18 +105,19 @@ export class ClientRegistry {
     return { groups: groups.slice(0, LISTED_GROUPS_MAX), connections };
   }
 
-  /** Closes the connection that buffers the most, of the token that buffers the most. Returns false if none buffers anything. */
-  disconnectLargest(reason: string): boolean {
+  /** Closes the connection that buffers the most, of the token that buffers the most. Returns those bytes; 0 if none has `bytesMin`. */
+  disconnectLargest(reason: string, bytesMin = 1): number {
     const buffers = new Shares<ClientConnection>();
     for (const connection of this.#connections.values()) {
       const { bufferedBytes, group } = connection;
-      if (bufferedBytes > 0) buffers.set(connection, [group.origin.credentialId], bufferedBytes);
+      if (bufferedBytes >= bytesMin) buffers.set(connection, [group.origin.credentialId], bufferedBytes);
     }
     const largest = best(buffers.largest(), (a, b) => a.bufferedBytes > b.bufferedBytes);
-    if (largest === undefined) return false;
-    this.#log.onDisconnected(largest.group.origin, largest.bufferedBytes, reason);
+    if (largest === undefined) return 0;
+    const { group, bufferedBytes } = largest;
+    this.#log.onDisconnected(group.origin, bufferedBytes, reason);
     this.#close(largest, 'memory', reason);
-    return true;
+    return bufferedBytes;
   }
 
   #makeRoom({ holder, isAdmin }: Origin): boolean {

@@ -44,7 +44,7 @@ export interface RegisterStorage {
 
 /** What a tree needs. */
 export interface DatabaseOptions {
-  readonly limits: Pick<Limits, 'memoryTableBytes' | 'blockCacheBytes'>;
+  readonly limits: Pick<Limits, 'memoryTableBytes' | 'blockCacheBytes' | 'threadGarbageBytesMax'>;
   readonly room: DiskRoom;
   /** A write failed: the process must stop. Where there is no room for one it waits. */
   readonly onFailure: (error: Error) => void;
@@ -81,6 +81,7 @@ export interface OwnState extends AppliedStateStorage {
   /** A random number that tells it from those of other nodes; undefined before it has one. */
   readonly id: number | undefined;
   setId(id: number, done: () => void): void;
+  dropCaches(): void;
   /** Removes the records of deleted replicas from the files, however few they are. May reject with NoRoom. */
   purge(): Promise<void>;
   close(): Promise<void>;
@@ -131,7 +132,11 @@ function openTree(directory: string, options: DatabaseOptions, generations?: Gen
   if (readOnly) return LsmTree.view(viewFiles(directory), treeOptions);
   const files = openFiles(directory);
   if (generations === undefined) return LsmTree.open(files, treeOptions);
-  return ThreadedTree.open(reads?.over(files) ?? files, { ...treeOptions, generations });
+  return ThreadedTree.open(reads?.over(files) ?? files, {
+    ...treeOptions,
+    generations,
+    garbageBytesMax: limits.threadGarbageBytesMax,
+  });
 }
 
 async function openDatabase(directory: string, options: DatabaseOptions, generations?: Generations): Promise<Database> {
@@ -296,6 +301,11 @@ class TreeStateStorage implements OwnState, StateUpkeep {
 
   get isBacklogged(): boolean {
     return this.#database.reclaimer.isBacklogged;
+  }
+
+  dropCaches(): void {
+    const { tree } = this.#database;
+    if (tree instanceof ThreadedTree) tree.dropCaches();
   }
 
   relieve(): Promise<void> {

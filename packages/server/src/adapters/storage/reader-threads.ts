@@ -7,6 +7,7 @@
 import type * as Fs from 'node:fs';
 import type * as Threads from 'node:worker_threads';
 import type { Worker } from 'node:worker_threads';
+import { defaultLimits } from '@kvorum/common';
 import { startThread } from '../process/start-thread.ts';
 import type { StorageView } from './storage-files.ts';
 
@@ -43,7 +44,6 @@ interface Thread {
   sinceMs: number;
 }
 
-const THREADS_MAX = 8;
 /** A thread has work for this many reads while the event loop is busy. An urgent read waits for as many. */
 const DEPTH = 8;
 /** A faster read does not justify another thread. */
@@ -92,10 +92,15 @@ export class ReaderThreads implements Readers {
   readonly #threads: Thread[] = [];
   #idle: NodeJS.Timeout | undefined;
 
-  constructor(warn: (message: string) => void, descriptorsMax = Infinity, start = startThread) {
+  constructor(
+    warn: (message: string) => void,
+    descriptorsMax = Infinity,
+    start = startThread,
+    threadsMax = defaultLimits.readerThreadsMax,
+  ) {
     this.#startThread = start;
     this.#warn = warn;
-    this.#threadsMax = Math.max(1, Math.min(THREADS_MAX, Math.floor(descriptorsMax / DESCRIPTOR_LIMIT_PER_THREAD)));
+    this.#threadsMax = Math.max(1, Math.min(threadsMax, Math.floor(descriptorsMax / DESCRIPTOR_LIMIT_PER_THREAD)));
   }
 
   get hasRoom(): boolean {

@@ -8,6 +8,7 @@ import type { AppliedStateStorage, NodeRecord, NodeRecords, ReplicatedLogStorage
 import { CorruptRecord, readSealed, seal } from '../../core/index.ts';
 import type { RebuildStorage } from '../../core/storage/rebuild-storage.ts';
 import { descriptorLimit } from '../process/descriptor-limit.ts';
+import { startThread } from '../process/start-thread.ts';
 import { isEmptyDirectory } from './data-parts.ts';
 import type { DatabaseOptions, OwnState } from './databases.ts';
 import { DiskReads } from './disk-reads.ts';
@@ -35,6 +36,8 @@ export interface Storages {
   readonly warning: string | undefined;
   /** Takes down what is only worth looking at when somebody asks. */
   collect(): void;
+  /** @internal */
+  dropCaches(): void;
   /** Removes what deleted replicas have left in the files. Waits for disk space if it needs some, and `close` waits for it. */
   purge(): Promise<void>;
   close(): Promise<void>;
@@ -72,7 +75,12 @@ export async function openStorages(
   const own = await openRecords(directory, databaseOptions);
   const { records, registers } = own;
   const host = { space: disk.state, makeRoom: () => disk.releaseBallast(), ...reclaimReports(directory, options) };
-  const readers = new ReaderThreads((message) => options.logger?.warn(message), descriptorLimit());
+  const readers = new ReaderThreads(
+    (message) => options.logger?.warn(message),
+    descriptorLimit(),
+    startThread,
+    limits.readerThreadsMax,
+  );
   const reads = new DiskReads(readers, options.metrics.counter('disk_background_reads_total'));
   const hasValueFiles = (): boolean => (options.dataFormat?.() ?? 0) >= VALUE_FILES_FORMAT;
   const state = await openState(directory, { ...databaseOptions, host, reads, hasValueFiles });
@@ -133,6 +141,7 @@ export async function openStorages(
       log.collect();
       disk.collect();
     },
+    dropCaches: () => state.dropCaches(),
     purge: () => (purging = purge()),
     close: async () => {
       // An operator stops a removed node at once, and may never start it again.

@@ -5,7 +5,7 @@
  * State: the waiting frames by connection. Invariants: the frames of a connection are handled in order; a connection is paused exactly
  * while it has waiting frames; the frames of a closed connection are dropped.
  */
-import type { Clock, Counter, Metrics, Settings } from '@kvorum/common';
+import type { Clock, Counter, Limits, Metrics, Settings } from '@kvorum/common';
 
 /** Frames up to this size get a second slice, so that a light client does not queue behind heavy ones. */
 const LIGHT_FRAME_BYTES = 1024;
@@ -19,7 +19,7 @@ export interface FrameSource {
 export class FrameScheduler {
   readonly #clock: Pick<Clock, 'monotonicMs' | 'defer'>;
   readonly #sliceMs: number;
-  readonly #waitingBytesMax: number;
+  readonly #limits: Limits;
   readonly #deferred: Counter;
   /** In the order of their turns. */
   readonly #waiting = new Map<FrameSource, Uint8Array[]>();
@@ -31,7 +31,7 @@ export class FrameScheduler {
   constructor(clock: Pick<Clock, 'monotonicMs' | 'defer'>, metrics: Metrics, { limits, timings }: Settings) {
     this.#clock = clock;
     this.#sliceMs = timings.turnSliceMs;
-    this.#waitingBytesMax = limits.unfinishedFrameBytesMax;
+    this.#limits = limits;
     this.#deferred = metrics.counter('frames_deferred_total');
   }
 
@@ -48,7 +48,7 @@ export class FrameScheduler {
       source.pause();
     } else queue.push(frame);
     // A longer turn is better than unbounded memory.
-    while (this.#waitingBytes > this.#waitingBytesMax) this.#handleNext();
+    while (this.#waitingBytes > this.#limits.unfinishedFrameBytesMax) this.#handleNext();
   }
 
   onClose(source: FrameSource): void {

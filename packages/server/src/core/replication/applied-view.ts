@@ -26,6 +26,8 @@ export interface LogState extends AppliedState {
   readonly logMs: number;
   /** Whether the last applied entry left keys, leases or results behind that were due. */
   readonly hasOverdue: boolean;
+  /** The size of the replies that the sessions keep for retries. */
+  readonly keptReplyBytes: number;
   /** Limits the tombstones of the entries that this replica proposes. */
   readonly expiryPacer: Pick<ExpiryPacer, 'bytesMax' | 'isInFlight'>;
   /** Undefined if the group runs a custom state machine. */
@@ -85,6 +87,10 @@ export class AppliedView<T extends LogTypes> implements LogState {
 
   get hasOverdue(): boolean {
     return (this.#state.machine.dueInMs?.(this.#state.applied) ?? Infinity) <= 0;
+  }
+
+  get keptReplyBytes(): number {
+    return this.#state.sessions.replyBytes;
   }
 
   get hasUnflushed(): boolean {

@@ -119,6 +119,11 @@ export class Flusher {
     this.#costs[group] = cost;
   }
 
+  /** Starts a flush unless one is in flight, because writes wait for memory. */
+  hurry(): void {
+    if (!this.#isBusy) this.#addLargest();
+  }
+
   /** So many that a transaction is worth it. None while logs are still being applied, which clients wait for. */
   #addLargest(): void {
     if ([...this.#host.replicas.values()].some(({ applied }) => applied?.isBehind === true)) return;

@@ -9,16 +9,19 @@ import type { ReplicaInput } from './replication-protocol.ts';
 
 type Message = Extract<ReplicaInput, { type: 'message' }>;
 
-/** Further messages are dropped, and the leader sends their entries again. */
+/** Further messages, and those beyond the group's share of memory, are dropped, and the leader sends their entries again. */
 const MESSAGES_MAX = 256;
 const NONE: readonly never[] = [];
 
 export class HeldMessages {
   readonly #messages: Message[] = [];
+  #bytes = 0;
 
-  add(message: Message): void {
+  add(message: Message, bytesMax: number): void {
     mark('follower-waits-for-reads');
-    if (this.#messages.length < MESSAGES_MAX) this.#messages.push(message);
+    if (this.#messages.length >= MESSAGES_MAX || this.#bytes >= bytesMax) return;
+    this.#messages.push(message);
+    this.#bytes += message.body.length;
   }
 
   get isEmpty(): boolean {
@@ -26,6 +29,7 @@ export class HeldMessages {
   }
 
   takeAll(): readonly Message[] {
+    this.#bytes = 0;
     return this.isEmpty ? NONE : this.#messages.splice(0);
   }
 }

@@ -217,12 +217,14 @@ export class LogReplica<T extends LogTypes> implements Replica {
   /** Whether reads or flushes cannot keep up. The margin lets a follower with a sound disk take whatever its leader admits. */
   #isLagging(nowMs: number): boolean {
     const { unflushedBytesMax, flushBytesPerNode } = this.#seat.settings.limits;
-    return this.#applier.isLagging(nowMs) || this.applied.unflushedBytes > unflushedBytesMax + flushBytesPerNode;
+    const isFlushBehind = this.applied.unflushedBytes > unflushedBytesMax + flushBytesPerNode;
+    return this.#applier.isLagging(nowMs) || isFlushBehind || this.#seat.isDiskBehind();
   }
 
   #holdsBack(input: ReplicaInput, nowMs: number): boolean {
     if (input.type !== 'message' || input.from !== this.leader || !this.#isLagging(nowMs)) return false;
-    this.#heldMessages.add(input);
+    const { settings, hostedGroups } = this.#seat;
+    this.#heldMessages.add(input, settings.limits.unwrittenBytesPerNodeMax / hostedGroups() / 2);
     return true;
   }
 
@@ -428,8 +430,8 @@ export class LogReplica<T extends LogTypes> implements Replica {
 
   /** Compacts the log after a flush of the applied state. */
   #compact(retainFrom: number, dropsStart: boolean): void {
-    const { durableIndex } = this.#state;
-    let index = compactionIndex(this.#log, durableIndex, retainFrom, this.#seat.settings.limits);
+    const [{ durableIndex }, { settings, hostedGroups }] = [this.#state, this.#seat];
+    let index = compactionIndex(this.#log, durableIndex, retainFrom, settings.limits, hostedGroups());
     if (dropsStart && this.#log.compactedIndex === 0 && Math.min(durableIndex, retainFrom) > 0) index ??= 1;
     if (index === undefined) return;
     if (this.#log.compactedIndex <= retainFrom && retainFrom < index) this.#events.push({ type: 'retention-exceeded' });

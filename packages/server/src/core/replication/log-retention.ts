@@ -8,20 +8,28 @@ import type { Limits } from '@kvorum/common';
 import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import { entryBytes } from '@kvorum/consensus';
 
+/** A tail has at most one entry for so many bytes of its share, because an entry takes memory besides its payload. */
+const BYTES_PER_ENTRY = 512;
+
 /**
  * Returns the index below which the log should be compacted, or undefined to leave it as it is.
  *
  * @param durableIndex - The number of entries whose effects are on disk.
  * @param retainFrom - The first entry that the receiver of a snapshot in flight will need.
+ * @param groups - The number of logs that share `retainedBytesPerNodeMax`.
  */
 export function compactionIndex<T extends LogTypes>(
   log: ReplicatedLog<T>,
   durableIndex: number,
   retainFrom: number,
-  { retainedEntriesMax, retainedBytesMax, retainedForSnapshotBytesMax }: Limits,
+  limits: Limits,
+  groups = 1,
 ): number | undefined {
+  const shareBytes = limits.retainedBytesPerNodeMax / groups / 2;
+  const retainedBytesMax = Math.min(limits.retainedBytesMax, shareBytes);
+  const retainedEntriesMax = Math.min(limits.retainedEntriesMax, shareBytes / BYTES_PER_ENTRY);
   // Without these entries, the receiver would need another snapshot as soon as it has installed this one.
-  const pinnedFrom = log.logBytes > retainedForSnapshotBytesMax ? Infinity : retainFrom;
+  const pinnedFrom = log.logBytes > limits.retainedForSnapshotBytesMax ? Infinity : retainFrom;
   const limit = Math.min(durableIndex, pinnedFrom);
   let index = log.compactedIndex;
   let bytes = log.logBytes;

@@ -24,6 +24,10 @@ export interface NodeServices {
   readonly limitsExpiry: () => boolean;
   /** The number of the node's groups that have overdue keys, led or followed. */
   readonly overdueGroups: () => number;
+  /** Whether the node's groups together have so much unwritten data that a follower must wait. */
+  readonly isDiskBehind: () => boolean;
+  /** The number of replicas that share the node's memory. */
+  readonly hostedGroups: () => number;
   /** Spreads costly entries of the node's groups over turns. */
   readonly workBudget: Pick<WorkBudget, 'postpones' | 'charge' | 'costMs'>;
 }
@@ -39,5 +43,7 @@ export const noServices: NodeServices = {
   shouldPaceExpiry: () => false,
   limitsExpiry: () => false,
   overdueGroups: () => 0,
+  isDiskBehind: () => false,
+  hostedGroups: () => 1,
   workBudget: { postpones: () => false, charge: () => undefined, costMs: 0 },
 };

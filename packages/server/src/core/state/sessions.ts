@@ -101,6 +101,10 @@ export class Sessions implements Table {
     return this.#byId.size;
   }
 
+  get replyBytes(): number {
+    return this.#replyBytes;
+  }
+
   /** Opens the session whose id is this revision. */
   open(revision: number, leaseMs: number, owner = 0): void {
     const session: Session = {

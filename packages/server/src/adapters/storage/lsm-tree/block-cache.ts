@@ -65,6 +65,12 @@ export class BlockCache {
     return isAdmitted ? this.#addCopy(name, value) : this.#values.copy(value);
   }
 
+  clear(): void {
+    this.#present.clear();
+    this.#past.clear();
+    this.#presentBytes = 0;
+  }
+
   #admits(table: number, place: number): boolean {
     const name = table * PLACES_MAX + place;
     const slot = (table * TABLE_STRIDE + place) % this.#missed.length;

@@ -32,6 +32,10 @@ export class PageCache {
     pages[number] = page;
   }
 
+  clear(): void {
+    while (this.#oldest < this.#slots.length) this.#evictOldest();
+  }
+
   #evictOldest(): void {
     const { pages, number, bytes } = this.#slots[this.#oldest] as Slot;
     pages[number] = undefined;

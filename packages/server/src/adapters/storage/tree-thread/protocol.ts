@@ -10,7 +10,7 @@ import type { SentError } from './sent-error.ts';
 
 /** Calls to the tree's thread. */
 export interface TreeCalls {
-  open(directory: string, options: Pick<TreeOptions, 'memoryBytesMax'>): Promise<void>;
+  open(directory: string, options: Pick<TreeOptions, 'memoryBytesMax'>, garbageBytesMax: number): Promise<void>;
   /** Adds blocks of records to the next commit. They need not be sorted. */
   stage(blocks: readonly Uint8Array[]): void;
   /** Both take all staged records, also if they reject, and then those of these blocks. */

@@ -29,6 +29,8 @@ export type Tree = Omit<LsmTree, 'commitInOrder'>;
 export interface ThreadedTreeOptions extends Omit<TreeOptions, 'newId' | 'isObsolete' | 'onVersion'> {
   /** Compactions drop the records of other generations. The owner changes the map in place. */
   readonly generations: Generations;
+  /** The dead buffers at which the thread collects its garbage. Default: V8 decides. */
+  readonly garbageBytesMax?: number | undefined;
 }
 
 /** While the thread works, it learns the free space, and the main thread whether it still compacts, at least so often. */
@@ -89,7 +91,12 @@ export class ThreadedTree implements Tree {
   static async open(files: StorageFiles, options: ThreadedTreeOptions): Promise<ThreadedTree> {
     const tree = new ThreadedTree(files, options);
     try {
-      await tree.#call('open', files.pathOf(''), { memoryBytesMax: options.memoryBytesMax });
+      await tree.#call(
+        'open',
+        files.pathOf(''),
+        { memoryBytesMax: options.memoryBytesMax },
+        options.garbageBytesMax ?? Infinity,
+      );
     } catch (error) {
       await tree.#end();
       throw error;
@@ -116,6 +123,10 @@ export class ThreadedTree implements Tree {
 
   snapshot(range: KeyRange, reverse: boolean): StateSnapshot {
     return this.#mirror.version.snapshot(range, reverse);
+  }
+
+  dropCaches(): void {
+    this.#mirror.dropCaches();
   }
 
   pin(): PinnedVersion {

@@ -46,6 +46,11 @@ export class TreeMirror {
     for (const [id, part] of before) if (!this.#tables.has(id) && !this.#values.has(id)) part.release();
   }
 
+  dropCaches(): void {
+    this.#caches.blocks.clear();
+    this.#caches.pages.clear();
+  }
+
   #reported<Part extends DiskTable | ValueFiles>(id: number, part: Part): Part {
     void part.closed.then(() => this.#onClosed(id));
     return part;

@@ -9,6 +9,8 @@ import type { MessagePort } from 'node:worker_threads';
 import { parentPort } from 'node:worker_threads';
 import { copyBytes } from '@kvorum/common';
 import type { StateRecord } from '../../../core/index.ts';
+import { garbageLimit } from '../../process/heap.ts';
+import type { FileCalls } from '../file-calls.ts';
 import { isOfFormerGeneration } from '../generations.ts';
 import { LsmTree } from '../lsm-tree/lsm-tree.ts';
 import { openFiles } from '../storage-files.ts';
@@ -29,8 +31,11 @@ let opened: LsmTree | undefined;
 const tree = (): LsmTree => opened as LsmTree;
 
 const calls: TreeCalls = {
-  open: async (directory, options) => {
-    opened = await LsmTree.open(openFiles(directory, blockingCalls), {
+  open: async (directory, options, garbageBytesMax) => {
+    // Flushes and compactions allocate in proportion to what they write.
+    const limitGarbage = garbageLimit(garbageBytesMax);
+    const write: FileCalls['write'] = (...args) => blockingCalls.write(...args).finally(limitGarbage);
+    opened = await LsmTree.open(openFiles(directory, { ...blockingCalls, write }), {
       ...options,
       newId: () => randomInt(1, 2 ** 32),
       cacheBytesMax: CACHE_BYTES,

@@ -5,7 +5,7 @@
  * segment; segment numbers are never reused; only the log decides what is recorded and trimmed, and trimming reads nothing.
  */
 import type { FloorReason, LogFields, Version, Versioned } from '@kvorum/common';
-import { copyBytes } from '@kvorum/common';
+import { copyBytes, Writer } from '@kvorum/common';
 import type { HistoryPolicy, HistoryPolicyResult, HistorySetCommand } from '@kvorum/common/internal';
 import { compareKey } from '../../storage/key-order.ts';
 import type { Flush } from '../../storage/record-span.ts';
@@ -28,6 +28,7 @@ const SPANS = 64;
 /** A previous value is left out if its segment would exceed this. Only a transaction that replaces several large values can:
  * a batch of a delete by prefix has less than 2 MiB, and the segment a little before it. */
 const PREVIOUS_BYTES_MAX = 2.25 * 1024 * 1024;
+const OPEN_BYTES_KEPT = 4 * SEGMENT_BYTES;
 const REMOVALS_PER_ENTRY_MAX = 256;
 /** With less disk space to spare than this, even a larger budget shrinks. */
 const AMPLE_BYTES = 2 ** 30;
@@ -56,7 +57,9 @@ export class HistoryTable implements Table {
 
   constructor(place: GroupStorage) {
     this.#record = new SingleRecord(place, summaryRecord, emptySummary());
-    this.#summary = { ...this.#record.value };
+    // The record keeps its initial value, which must not keep a grown buffer.
+    const { open, ...rest } = this.#record.value;
+    this.#summary = { ...rest, open: new Writer(new Uint8Array(0)).raw(open.written) };
     this.#segments = new SideRecords(place, segmentRecord);
     this.#bytes = this.spans.reduce((sum, { bytes }) => sum + bytes, 0);
   }
@@ -160,9 +163,9 @@ export class HistoryTable implements Table {
     valueEnd: number,
     previous: Versioned | undefined,
   ): void {
-    const { isRecording, open, stamp } = this.#summary;
-    if (!isRecording) return;
+    if (!this.#summary.isRecording) return;
     const span = this.#spanFor(revision);
+    const { open, stamp } = this.#summary;
     const start = open.length;
     const author = kind === EXPIRED ? '' : this.author;
     if (author !== this.#writtenAuthor) writeOrigin(open, stamp.wallMs, author);
@@ -247,9 +250,13 @@ export class HistoryTable implements Table {
     const { open, spans } = summary;
     if (open.length === 0) return;
     const through = spans.at(-1)?.through ?? 0;
-    this.#segments.create(segmentName(summary.openNumber), { through, bytes: this.#memory.copy(open.written) });
+    // Otherwise each group would keep a buffer for its largest value.
+    const isLarge = open.memory.length > OPEN_BYTES_KEPT;
+    const bytes =
+      isLarge && open.length > (7 / 8) * open.memory.length ? open.written : this.#memory.copy(open.written);
+    this.#segments.create(segmentName(summary.openNumber), { through, bytes });
     summary.openNumber += 1;
-    open.truncate(0);
+    summary.open = isLarge ? new Writer(new Uint8Array(0)) : open.truncate(0);
     this.#writtenAuthor = undefined;
   }
 

@@ -43,7 +43,7 @@ export interface Summary {
   firstStored: number;
   openNumber: number;
   openSinceLogMs: number;
-  readonly open: Writer;
+  open: Writer;
   /** The segment of each open intent that has changes, by the intent's revision. */
   readonly pending: Map<Version, number>;
 }

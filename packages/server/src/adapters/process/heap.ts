@@ -1,0 +1,41 @@
+/** The calling thread's JavaScript heap, and the buffers that it keeps alive. */
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+let collect: ((options?: { type: 'minor' }) => void) | undefined;
+
+/** Both include garbage. `limitShare` is the used part of V8's heap limit, at which V8 ends the process. */
+export function heapUse(): { readonly bytes: number; readonly limitShare: number } {
+  const heap = getHeapStatistics();
+  return {
+    bytes: heap.total_physical_size + heap.external_memory,
+    limitShare: heap.used_heap_size / heap.heap_size_limit,
+  };
+}
+
+/** V8 knows no budget for buffers, and lets up to 100 MiB of dead ones pile up in each thread. */
+export function collectGarbage(generation: 'young' | 'all'): void {
+  if (collect === undefined) {
+    setFlagsFromString('--expose-gc');
+    // Dead buffers are then freed before the collection returns.
+    setFlagsFromString('--no-concurrent-array-buffer-sweeping');
+    collect = runInNewContext('gc') as NonNullable<typeof collect>;
+  }
+  if (generation === 'young') collect({ type: 'minor' });
+  else collect();
+}
+
+/** Returns a function that keeps the thread's garbage near `bytesMax`, mostly by cheap collections of the young generation. */
+export function garbageLimit(bytesMax: number): () => void {
+  let [leastSinceAll, leastSinceYoung] = [Infinity, Infinity];
+  return () => {
+    leastSinceYoung = Math.min(leastSinceYoung, heapUse().bytes);
+    if (heapUse().bytes - leastSinceYoung < bytesMax / 2) return;
+    leastSinceAll = Math.min(leastSinceAll, leastSinceYoung);
+    collectGarbage('young');
+    const isPromoted = heapUse().bytes - leastSinceAll >= bytesMax;
+    if (isPromoted) collectGarbage('all');
+    leastSinceYoung = heapUse().bytes;
+    if (isPromoted) leastSinceAll = leastSinceYoung;
+  };
+}

@@ -1,0 +1,132 @@
+/**
+ * Keeps the process within its memory budget. The allocator keeps freed memory, so the resident size rarely falls, and says only that
+ * the budget is near. From there on, the watch bounds what the main thread holds: its heap and its buffers.
+ *
+ * 1. Garbage is collected before that reaches the ceiling.
+ * 2. If too little room is left afterwards, memory is _short_: caches are dropped, and client queues lose their overdraft.
+ * 3. If none is left, the largest consumers are disconnected.
+ * 4. If there are none, memory is _full_: leaders refuse the commands that would take more (core/requests/memory-guard.ts).
+ *
+ * State: the pressure, and the last samples. Invariant: the watch has a timer only while memory is short, or is being allocated near the budget.
+ */
+import type { CancelTimer, Clock } from '@kvorum/common';
+import type { heapUse } from './heap.ts';
+
+export type Pressure = 'none' | 'short' | 'full';
+
+export interface MemoryHost {
+  readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
+  residentBytes(): number;
+  readonly heapUse: typeof heapUse;
+  collectGarbage(generation: 'young' | 'all'): void;
+  dropCaches(): void;
+  /** Returns the bytes that the connection held; 0 if none holds much. */
+  disconnectLargest(): number;
+  onPressure(pressure: Pressure): void;
+}
+
+/** Shares of the budget. */
+const NEAR_SHARE = 0.6;
+const CRITICAL_SHARE = 0.88;
+/** The share of V8's heap limit that counts as the ceiling. */
+const HEAP_CEILING_SHARE = 0.7;
+/** Loads, which are shares of the ceiling. */
+const SHORT_LOAD = 0.85;
+const URGENT_LOAD = 1.2;
+/** Between two collections, the load grows by at least so much. */
+const STEP_LOAD = 0.06;
+/** Unless it is urgent, a full collection waits for so many times the duration of the last one. */
+const REST_FACTOR = 3;
+const SAMPLE_MS = 5;
+/** Pressure lasts at least so long, and is measured again at this interval. */
+const PRESSURE_MS = 2000;
+
+export class MemoryWatch {
+  pressure: Pressure = 'none';
+  readonly #host: MemoryHost;
+  readonly #budgetBytes: number;
+  readonly #ceilingBytes: number;
+  #load = 0;
+  /** The least load since the last collection, and since the last full one. */
+  #leastLoad = 0;
+  #liveLoad = 0;
+  #residentBytes = 0;
+  #pressedAtMs = 0;
+  #restedAtMs = 0;
+  #cancelTimer: CancelTimer | undefined;
+
+  /** `ceilingBytes` is the part of the budget that the main thread may hold. */
+  constructor(host: MemoryHost, budgetBytes: number, ceilingBytes: number) {
+    this.#host = host;
+    this.#budgetBytes = budgetBytes;
+    this.#ceilingBytes = ceilingBytes;
+  }
+
+  /** To be called whenever much may have been allocated, as after each of V8's own collections. */
+  check(): void {
+    const { clock } = this.#host;
+    const [loadBefore, residentBefore] = [this.#load, this.#residentBytes];
+    const load = this.#measure();
+    this.#residentBytes = this.#host.residentBytes();
+    const residentShare = this.#residentBytes / this.#budgetBytes;
+    // Threads and native code can take more than their shares, which only the resident size shows.
+    const isCritical = residentShare > CRITICAL_SHARE && this.#residentBytes > residentBefore;
+    if (this.pressure !== 'none' && clock.monotonicMs() - this.#pressedAtMs >= PRESSURE_MS) this.#relieve();
+    else if (load > this.#leastLoad + STEP_LOAD && (load > 1 || isCritical)) this.#collect(isCritical);
+
+    this.#cancelTimer?.();
+    const isAllocating = Math.abs(load - loadBefore) > STEP_LOAD / 8 && Math.max(load, residentShare) > NEAR_SHARE;
+    const delayMs = isAllocating ? SAMPLE_MS : this.pressure === 'none' ? undefined : PRESSURE_MS;
+    this.#cancelTimer = delayMs === undefined ? undefined : clock.setTimer(delayMs, () => this.check());
+  }
+
+  #measure(): number {
+    const { bytes, limitShare } = this.#host.heapUse();
+    this.#load = Math.max(bytes / this.#ceilingBytes, limitShare / HEAP_CEILING_SHARE);
+    this.#leastLoad = Math.min(this.#load, this.#leastLoad);
+    this.#liveLoad = Math.min(this.#load, this.#liveLoad);
+    return this.#load;
+  }
+
+  /** Step 1. Collecting the young generation takes a millisecond or two, and collecting all takes tens. */
+  #collect(isCritical: boolean): void {
+    this.#host.collectGarbage('young');
+    const load = (this.#leastLoad = this.#measure());
+    if (load <= Math.max(SHORT_LOAD, this.#liveLoad + STEP_LOAD)) return;
+    if (isCritical || load > URGENT_LOAD || this.#host.clock.monotonicMs() >= this.#restedAtMs) this.#relieve();
+  }
+
+  /** Measures what is alive, and takes steps 2 to 4. */
+  #relieve(): void {
+    const host = this.#host;
+    const startMs = host.clock.monotonicMs();
+    host.collectGarbage('all');
+    const load = (this.#liveLoad = this.#leastLoad = this.#measure());
+    const nowMs = host.clock.monotonicMs();
+    this.#restedAtMs = nowMs + REST_FACTOR * (nowMs - startMs);
+    if (load > SHORT_LOAD) {
+      this.#pressedAtMs = nowMs;
+      host.dropCaches();
+      const isExhausted = load > 1 && this.pressure !== 'none';
+      this.#setPressure(isExhausted && !this.#disconnect() ? 'full' : 'short');
+    } else if (nowMs - this.#pressedAtMs >= PRESSURE_MS) this.#setPressure('none');
+  }
+
+  /** Returns false if there is nobody to disconnect. */
+  #disconnect(): boolean {
+    const excessBytes = (this.#load - SHORT_LOAD) * this.#ceilingBytes;
+    let freedBytes = 0;
+    while (freedBytes < excessBytes) {
+      const bytes = this.#host.disconnectLargest();
+      if (bytes === 0) break;
+      freedBytes += bytes;
+    }
+    return freedBytes > 0;
+  }
+
+  #setPressure(pressure: Pressure): void {
+    if (pressure === this.pressure) return;
+    this.pressure = pressure;
+    this.#host.onPressure(pressure);
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * Divides a node's memory budget, and derives its limits from the shares. Stateless.
+ *
+ * Invariants: the shares add up to the budget; no limit that the state machine reads depends on it, so replicas with different budgets
+ * compute the same results.
+ */
+import type { Limits } from '@kvorum/common';
+import { defaultLimits } from '@kvorum/common';
+
+const MIB = 1024 * 1024;
+export const MEMORY_BYTES_MIN = 256 * MIB;
+export const MEMORY_BYTES_DEFAULT = 1024 * MIB;
+
+/** In MiB, of the smallest budget and of the default one. Other budgets continue the line through the two. */
+const SHARES = {
+  /** Node.js, the program, and the threads with their heaps. */
+  runtime: [120, 160],
+  /** Freed memory that the allocator keeps, and what is allocated between two samples of the memory watch. */
+  reserve: [50, 104],
+  /** The main thread's objects, besides those below. */
+  heap: [12, 48],
+  /** Blocks, index pages and records, as 4 : 2 : 1. */
+  caches: [7, 112],
+  watchHistory: [4, 48],
+  logTails: [4, 52],
+  unwritten: [12, 128],
+  /** The backlog of a slow peer. */
+  peers: [5, 32],
+  commands: [3, 32],
+  frames: [9, 32],
+  replies: [4, 64],
+  /** Uploads and downloads, half each. */
+  http: [8, 64],
+  /** Sockets, watches and deferred reads, which are limited by count. */
+  connections: [6, 48],
+  redisBuffers: [5, 48],
+  redisResults: [4, 32],
+  redisCaches: [3, 20],
+} as const;
+
+export type Shares = Readonly<Record<keyof typeof SHARES, number>>;
+
+/** Client queues are rarely full together, so each may take this multiple of its share until memory is short. */
+const OVERDRAFT = 2;
+/** Beyond this, memory serves better as the system's page cache. */
+const CACHE_BYTES_MAX = 1792 * MIB;
+
+/** 0 at the smallest budget, and 1 at the default. */
+function extraOf(budgetBytes: number): number {
+  return Math.max(0, budgetBytes - MEMORY_BYTES_MIN) / (MEMORY_BYTES_DEFAULT - MEMORY_BYTES_MIN);
+}
+
+/** In bytes. A budget below the smallest gets the shares of the smallest. */
+export function sharesOf(budgetBytes: number): Shares {
+  const extra = extraOf(budgetBytes);
+  const entries = Object.entries(SHARES).map(([name, [low, high]]) => [name, (low + extra * (high - low)) * MIB]);
+  return Object.fromEntries(entries) as Shares;
+}
+
+/** What the main thread may hold in its heap and buffers, dead or alive. */
+export function ceilingOf(budgetBytes: number): number {
+  const { runtime, reserve } = sharesOf(budgetBytes);
+  return Math.max(budgetBytes, MEMORY_BYTES_MIN) - runtime - reserve;
+}
+
+/** The limits that depend on the budget. Only the caches grow beyond their defaults. */
+export function limitsWithin(budgetBytes: number, isShort = false): Partial<Limits> {
+  const shares = sharesOf(budgetBytes);
+  const overdraft = isShort ? 1 : OVERDRAFT;
+  const countShare = shares.connections / sharesOf(MEMORY_BYTES_DEFAULT).connections;
+  const bounds: Partial<Limits> = {
+    watchHistoryBytesPerNodeMax: shares.watchHistory,
+    retainedBytesPerNodeMax: shares.logTails,
+    retainedForSnapshotBytesMax: isShort ? shares.logTails : budgetBytes / 4,
+    unwrittenBytesPerNodeMax: shares.unwritten,
+    // Flushes begin well before writes are refused.
+    flushBytesPerNode: (shares.unwritten * 3) / 16,
+    flushBytes: shares.unwritten / 8,
+    peerBacklogBytesMax: shares.peers,
+    pendingBytesPerNodeMax: shares.commands * overdraft,
+    pendingBytesPerConnectionMax: shares.commands,
+    unfinishedFrameBytesMax: shares.frames * overdraft,
+    readBytesPerNodeMax: shares.replies * overdraft,
+    httpBufferedBytesMax: (shares.http / 2) * overdraft,
+    watchesPerNodeMax: defaultLimits.watchesPerNodeMax * countShare,
+    subscriptionsPerNodeMax: defaultLimits.subscriptionsPerNodeMax * countShare,
+    httpEventStreamsMax: defaultLimits.httpEventStreamsMax * countShare,
+    httpListingsMax: Math.max(1, defaultLimits.httpListingsMax * extraOf(budgetBytes)),
+    deferredReadsPerNodeMax: defaultLimits.deferredReadsPerNodeMax * countShare,
+    redisBufferedBytesMax: shares.redisBuffers * overdraft,
+    redisResultBytesMax: shares.redisResults,
+    redisCacheBytes: shares.redisCaches,
+    readerThreadsMax: Math.max(1, defaultLimits.readerThreadsMax * extraOf(budgetBytes)),
+    threadGarbageBytesMax: shares.unwritten / 2,
+  };
+  const cachePart = Math.floor(Math.min(shares.caches, CACHE_BYTES_MAX) / 7);
+  const limits = { blockCacheBytes: 4 * cachePart, recordCacheBytes: cachePart };
+  for (const [name, bound] of Object.entries(bounds))
+    Object.assign(limits, { [name]: Math.min(Math.ceil(bound), defaultLimits[name as keyof Limits]) });
+  return limits;
+}
+
+/** The default of `--connections-max`. */
+export function connectionsWithin(budgetBytes: number): number {
+  return Math.ceil(defaultLimits.clientConnectionsMax * Math.min(1, budgetBytes / MEMORY_BYTES_DEFAULT));
+}

@@ -1,0 +1,84 @@
+import type { Command } from '@kvorum/common';
+import { defaultLimits, encodeCommands, NO_EXPIRY } from '@kvorum/common';
+import { expect, test, vi } from 'vitest';
+import type { LogState } from '../../../src/core/replication/applied-view.ts';
+import { HeldMessages } from '../../../src/core/replication/held-messages.ts';
+import { MemoryGuard } from '../../../src/core/requests/memory-guard.ts';
+
+const key = Uint8Array.of(1);
+const put = (bytes: number): Command => ({ type: 'put', key, value: new Uint8Array(bytes) });
+const remove: Command = { type: 'delete', key };
+const atomic = (lease?: number): Command => {
+  const expiry = lease === undefined ? NO_EXPIRY : ({ type: 'lease', lease } as const);
+  return { type: 'atomic', key, checks: [], operations: [{ type: 'put', key, value: key, expiry }] };
+};
+
+function rig() {
+  const host = {
+    limits: { ...defaultLimits, unwrittenBytesPerNodeMax: 1000 },
+    memory: { isFull: false },
+    flusher: { unwrittenBytes: 0, hurry: vi.fn() },
+    loop: { uncommittedBytes: 0, wake: vi.fn() },
+  };
+  const guard = new MemoryGuard(host);
+  const admits = (command: Command, { group = 1, keptReplyBytes = 0 } = {}): boolean => {
+    const commands = encodeCommands([{ sequence: 0, command }]);
+    const request = { type: 'execute', group, session: 1, floor: 0, commands } as const;
+    return guard.refusalOf({ logState: { keptReplyBytes } as LogState }, request) === undefined;
+  };
+  return { host, guard, admits };
+}
+
+test('while the disk is behind, large writes are refused first, and deletes and metadata never', () => {
+  const { host, admits } = rig();
+  const admitted = (): boolean[] => [
+    admits(put(5000)),
+    admits(put(10)),
+    admits(remove),
+    admits(put(5000), { group: 0 }),
+  ];
+  host.flusher.unwrittenBytes = 500;
+  expect(admitted()).toEqual([true, true, true, true]);
+  host.loop.uncommittedBytes = 1;
+  expect(admitted()).toEqual([false, true, true, true]);
+  expect(host.flusher.hurry).toHaveBeenCalled();
+  host.loop.uncommittedBytes = 2000;
+  expect(admitted()).toEqual([false, false, true, true]);
+});
+
+test('a follower waits for the disk, and is woken once', () => {
+  const { host, guard } = rig();
+  host.flusher.unwrittenBytes = 1001;
+  expect([guard.shouldWait(0), guard.shouldWait(3)]).toEqual([false, true]);
+  guard.endTurn();
+  expect(host.loop.wake).not.toHaveBeenCalled();
+  host.flusher.unwrittenBytes = 1000;
+  guard.endTurn();
+  guard.endTurn();
+  expect(host.loop.wake.mock.calls).toEqual([[3]]);
+});
+
+test('a waiting follower holds only its share of messages', () => {
+  const held = new HeldMessages();
+  const holdFive = (): number => {
+    for (let n = 0; n < 5; n += 1) held.add({ type: 'message', from: 1, body: new Uint8Array(100) }, 150);
+    return held.takeAll().length;
+  };
+  expect([holdFive(), holdFive()]).toEqual([2, 2]);
+});
+
+test('full memory refuses only what would stay in it', () => {
+  const { host, admits } = rig();
+  const grant: Command = { type: 'lease-grant', key: new Uint8Array(), lease: 0, ttlMs: 1000, remainingMs: 1000 };
+  const commands = [grant, atomic(7), atomic(), put(10), remove];
+  expect(commands.map((command) => admits(command))).toEqual([true, true, true, true, true]);
+  host.memory.isFull = true;
+  expect(commands.map((command) => admits(command))).toEqual([false, false, true, true, true]);
+  expect(commands.map((command) => admits(command, { keptReplyBytes: 2 ** 21 }))).toEqual([
+    false,
+    false,
+    false,
+    true,
+    true,
+  ]);
+});

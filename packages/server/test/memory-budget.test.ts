@@ -1,0 +1,54 @@
+import { defaultLimits, FRAME_BYTES_MAX, settingsWith } from '@kvorum/common';
+import { expect, test } from 'vitest';
+import { memoryBudget } from '../src/config/memory-budget.ts';
+import { limitsWithin, sharesOf } from '../src/config/memory-shares.ts';
+import { memory } from '../src/config/values.ts';
+
+const MIB = 2 ** 20;
+const MACHINE = 8192 * MIB;
+const budgets = [256, 257, 300.5, 512, 1024, 4096, 2 ** 20].map((mib) => mib * MIB);
+
+test.for(budgets)('the shares of %d bytes add up, and give limits that admit the largest request', (budget) => {
+  expect(Object.values(sharesOf(budget)).reduce((sum, bytes) => sum + bytes)).toBeCloseTo(budget, 0);
+  for (const isShort of [false, true]) {
+    const { limits } = settingsWith({ limits: limitsWithin(budget, isShort) });
+    expect(limits.unfinishedFrameBytesMax).toBeGreaterThan(FRAME_BYTES_MAX);
+    expect(limits.httpBufferedBytesMax).toBeGreaterThanOrEqual(limits.httpJsonBytesMax);
+  }
+});
+
+test('no limit of the state machine depends on the budget', () => {
+  expect(Object.keys(limitsWithin(256 * MIB)).filter((name) => /session|^key|^value|^entry|expir/i.test(name))).toEqual(
+    [],
+  );
+});
+
+test('the default budget keeps the limits that bear on speed', () => {
+  const { flushBytes, flushBytesPerNode, blockCacheBytes, recordCacheBytes, pendingBytesPerNodeMax } = defaultLimits;
+  const kept = { flushBytes, flushBytesPerNode, blockCacheBytes, recordCacheBytes, pendingBytesPerNodeMax };
+  expect(limitsWithin(1024 * MIB)).toMatchObject(kept);
+});
+
+test.for([
+  [undefined, 0, 1024, undefined],
+  [undefined, 2 ** 44, 1024, undefined],
+  [undefined, 512, 512, undefined],
+  [undefined, 4096, 4096, undefined],
+  [300, 512, 300, undefined],
+  [2048, 2 ** 44, 2048, undefined],
+  [2048, 512, 512, 'the container has only 512 MiB of memory, which is used instead of --memory 2 GiB; lower --memory'],
+  [
+    undefined,
+    200,
+    200,
+    'the container has only 200 MiB of memory, so this node may be killed under load; give it 256 MiB',
+  ],
+] as const)('--memory %s within a limit of %d MiB gives %d MiB', ([given, limit, mib, warning]) => {
+  expect(memoryBudget(given && given * MIB, limit * MIB, MACHINE)).toEqual({ bytes: mib * MIB, warning });
+});
+
+test('--memory needs a unit and 256 MiB', () => {
+  expect(['256MiB', '512Mi', '1.5GiB', '1GB'].map(memory)).toEqual([256 * MIB, 512 * MIB, 1536 * MIB, 1e9]);
+  for (const text of ['255MiB', '256MB', '1073741824', '', '-1GiB', '99999999TiB'])
+    expect(() => memory(text)).toThrow('at least 256MiB');
+});
