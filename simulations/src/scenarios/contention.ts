@@ -28,6 +28,7 @@ const STRIKES: readonly Strike[] = [
 /** The longest that a function may take. */
 const FUNCTION_MS = 480;
 const PUT_MS_MAX = 1000;
+const COMMIT_MS_MAX = 2000;
 /** By then the leaders have returned home. */
 const SETTLE_MS = 5000;
 const CALM_MS = 3000;
@@ -94,22 +95,29 @@ class Contenders {
   get programs(): ((app: Application) => void)[] {
     const some = (): string[] => this.#run.random.shuffle(KEYS).slice(0, this.#run.random.int(1, KEYS.length));
     const steps: Step[] = [
-      (app, done) => this.#put(app, done),
-      (app, done) => this.load.commit(app, [], [], some(), done),
+      (app, done) =>
+        this.#timed((end) => this.load.put(app, this.#run.random.pick(KEYS), end), 'a put', PUT_MS_MAX, done),
+      (app, done) =>
+        this.#timed((end) => this.load.commit(app, [], [], some(), end), 'a blind commit', COMMIT_MS_MAX, done),
       (app, done) => this.#transact(app, some(), true, 0, done),
       (app, done) => this.#transact(app, some(), true, FUNCTION_MS, done),
+      ...KEYS.flatMap((key): Step[] =>
+        Array<Step>(this.#run.random.pick([0, 2])).fill((app, done) =>
+          this.#transact(app, [key], true, FUNCTION_MS / 4, done),
+        ),
+      ),
       (app, done) => this.#transact(app, KEYS, false, FUNCTION_MS, done),
       (app, done) => this.#squat(app, done),
     ];
     return steps.map((step) => (app) => app.repeat((done) => step(app, done)));
   }
 
-  #put(app: Application, done: () => void): void {
-    const { world, random } = this.#run;
+  #timed(write: (end: () => void) => void, what: string, msMax: number, done: () => void): void {
+    const { world } = this.#run;
     const [startMs, isJudged] = [world.nowMs, this.isCalm];
-    this.load.put(app, random.pick(KEYS), () => {
+    write(() => {
       const tookMs = world.nowMs - startMs;
-      this.#run.expect(!isJudged || tookMs <= PUT_MS_MAX, `a put has waited for ${Math.round(tookMs)} ms`);
+      this.#run.expect(!isJudged || tookMs <= msMax, `${what} has waited for ${Math.round(tookMs)} ms`);
       done();
     });
   }

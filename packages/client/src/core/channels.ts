@@ -67,7 +67,7 @@ export class Channels {
       group,
       this.#routes.firstRotation(group),
       this.#token?.revisions.get(group) ?? 0,
-      new Window(windowBytes, this.#backlog),
+      () => new Window(windowBytes, this.#backlog),
       // A leaderless protocol serves each command separately, so its commands are not batched.
       this.#routes.isLed(group) ? windowBytes / 2 : 0,
     );

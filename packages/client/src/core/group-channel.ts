@@ -30,8 +30,10 @@ export class GroupChannel {
   readonly waiting = new Set<(refusal?: Problem) => void>();
   /** Turns among the members while the leader is not known. */
   rotation: number;
-  /** What of it is under way. */
+  /** The commands in flight. */
   readonly window: Window<Task>;
+  /** Reads and renewals have their own window, because writes may wait long for a transaction. */
+  readonly readWindow: Window<Task>;
   /** What a block of several commands may take of that. */
   readonly blockBytesMax: number;
   #lastSequence = 0;
@@ -40,11 +42,12 @@ export class GroupChannel {
   /** Those above it whose commands are. */
   readonly #settled = new Set<number>();
 
-  constructor(group: GroupId, rotation: number, seen: Version, window: Window<Task>, blockBytesMax: number) {
+  constructor(group: GroupId, rotation: number, seen: Version, newWindow: () => Window<Task>, blockBytesMax: number) {
     this.group = group;
     this.seen = seen;
     this.rotation = rotation;
-    this.window = window;
+    this.window = newWindow();
+    this.readWindow = newWindow();
     this.blockBytesMax = blockBytesMax;
   }
 

@@ -4,7 +4,7 @@
  * State: those that are under way. Invariants: a call ends once; a task ends with its last call, and then holds no request, sequence or part of a window.
  */
 import type { GroupId, NodeId, ReplyBody } from '@kvorum/common';
-import { KvorumError, nodeName, NumberMap } from '@kvorum/common';
+import { isQuery, KvorumError, nodeName, NumberMap } from '@kvorum/common';
 import type { Symptom } from '@kvorum/common/internal';
 import type { GroupChannel } from './group-channel.ts';
 import type { Freshness } from './levels.ts';
@@ -104,8 +104,10 @@ export class Tasks {
   }
 
   /** Whether it is under way; else it is attempted again when others have made room. */
-  isLetIn(task: Task, { window }: GroupChannel): boolean {
-    if (task.window !== undefined || reservationOf(operationOf(task)) !== undefined) return true;
+  isLetIn(task: Task, channel: GroupChannel): boolean {
+    const operation = operationOf(task);
+    if (task.window !== undefined || reservationOf(operation) !== undefined) return true;
+    const window = isQuery(operation) || operation.type === 'lease-renew' ? channel.readWindow : channel.window;
     if (window.enter(task, task.bytes, task.open)) {
       task.window = window;
       return true;

@@ -39,13 +39,17 @@ const OVERDUE_WAIT_MS = 10;
 const OVERDUE_WAITS_MAX = 10;
 
 /**
- * Resolves with one encoded reply per step. Rejects with a `KvorumError`. `onReserved` is called when an attempt has waited for its keys,
+ * Resolves with one encoded reply per step. Rejects with a `KvorumError`. `onWaited` is called while an attempt waits for its keys,
  * and may append to `steps`.
  */
-export function transact(host: TransactionHost, steps: readonly Step[], onReserved?: () => void): Promise<string[]> {
+export function transact(
+  host: TransactionHost,
+  steps: readonly Step[],
+  onWaited = (): void => undefined,
+): Promise<string[]> {
   return host.store.budget.run(performance.now() + RETRY_MS_MAX, (hold) => {
     const reservation = host.store.parts.newReservation();
-    return repeatUntilDone(host, steps, hold, reservation, onReserved).finally(() => reservation.release());
+    return repeatUntilDone(host, steps, hold, reservation, onWaited).finally(() => reservation.release());
   });
 }
 
@@ -54,7 +58,7 @@ async function repeatUntilDone(
   given: readonly Step[],
   hold: Hold,
   reservation: Reservation,
-  onReserved?: () => void,
+  onWaited: () => void,
 ): Promise<string[]> {
   const { store, runners, metrics, clock } = host;
   let deadlineMs = performance.now() + RETRY_MS_MAX;
@@ -64,12 +68,13 @@ async function repeatUntilDone(
   let steps = [...given];
   let overdueWaits = 0;
   let isReadOnly = !requests.some(({ writes }) => writes);
-  if (!isReadOnly) reservation.want([], store.hotKeys.take(keys).map(toBytes));
+  // While it waited, a watched key would change.
+  if (!isReadOnly && !isWatchedOnly(given)) reservation.want([], store.hotKeys.take(keys).map(toBytes));
   let mustReserve = reservation.isWanted;
   do {
     if (mustReserve) {
-      await store.parts.reserve(reservation, deadlineMs - performance.now());
-      onReserved?.();
+      await store.parts.reserve(reservation, deadlineMs - performance.now(), onWaited);
+      onWaited();
       const added = given.slice(steps.length);
       for (const key of neededBy(added)) keys.add(key);
       [steps, mustReserve] = [[...steps, ...added], false];
@@ -99,12 +104,21 @@ async function repeatUntilDone(
       metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
       if (changed.length === 0) return outcome.replies;
       reservation.release();
+      [isReadOnly, mustReserve] = [false, !isWatchedOnly(steps, changed)];
+      if (!mustReserve) continue;
       store.hotKeys.add(changed);
-      reservation.want([], (reservation.isWanted ? outcome.used : changed).map(toBytes));
-      [isReadOnly, mustReserve] = [false, true];
+      const all = [...outcome.used, ...outcome.changes.map(({ key }) => key)];
+      reservation.want([], (reservation.isWanted ? all : changed).map(toBytes));
     }
   } while (performance.now() < deadlineMs);
   throw new KvorumError('busy', `other clients kept changing the keys for ${RETRY_MS_MAX / 1000} s`);
+}
+
+/** Whether every request has a WATCH, which one of the `changed` keys breaks if they are given. */
+function isWatchedOnly(steps: readonly Step[], changed?: readonly string[]): boolean {
+  return steps
+    .filter(isRequest)
+    .every(({ watched }) => changed?.some((key) => watched?.has(key)) ?? Boolean(watched?.size));
 }
 
 function neededBy(steps: readonly Step[]): string[] {

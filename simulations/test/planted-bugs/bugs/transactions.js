@@ -17,7 +17,7 @@ export const transactionBugs = [
     'reservation-holds-nothing',
     'A write does not wait for a reservation.',
     'Reservations.#holdBack',
-    'blocked === 0',
+    '!isBlocked.includes(true)',
     'true',
     contended,
   ),

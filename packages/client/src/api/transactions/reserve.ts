@@ -1,4 +1,5 @@
 /** Waits for a transaction's reservation. Stateless. */
+import type { Submitted } from '../../core/procedures/requests.ts';
 import type { Reservation } from '../../core/procedures/reservation.ts';
 import type { Action } from '../../core/procedures/steps.ts';
 import { run } from '../../core/procedures/steps.ts';
@@ -10,8 +11,10 @@ export function reserve(
   { clock }: ClientContext,
   reservation: Reservation,
   timeoutMs: number,
+  onAnswer: (answer: Submitted) => void,
   signal?: AbortSignal,
 ): Promise<void> {
-  const acquire: Action<void> = (leftMs, done) => run(reservation.acquire(), () => clock.monotonicMs(), leftMs, done);
+  const acquire: Action<void> = (leftMs, done) =>
+    run(reservation.acquire(onAnswer), () => clock.monotonicMs(), leftMs, done);
   return toPromise(acquire, signal, undefined, timeoutMs).catch(() => undefined);
 }

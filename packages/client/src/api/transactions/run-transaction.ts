@@ -5,6 +5,7 @@ import { bytesToMapKey, crossPartition, KvorumError, sharePartition } from '@kvo
 import { hasDistributed } from '../../core/admission.ts';
 import { clientClosed, deadlineMissed } from '../../core/procedures/errors.ts';
 import { readHost } from '../../core/procedures/read-host.ts';
+import type { Submitted } from '../../core/procedures/requests.ts';
 import { Reservation } from '../../core/procedures/reservation.ts';
 import type { KeyRead, KeyReader } from '../../core/procedures/snapshot-read.ts';
 import type { Steps } from '../../core/procedures/steps.ts';
@@ -72,19 +73,24 @@ export async function runTransaction<Result>(
   const sleep = (delayMs: number) =>
     waiting<void>((finish) => [clock.setTimer(delayMs, finish), context.failOnClose(finish)]);
   const nextTurn = () => new Promise<void>((resolve) => clock.defer(resolve));
-  let endTurn: (() => void) | undefined;
+  let turn: OwnTurn | undefined;
   const awaitTurn = waiting<void>((finish) => {
     const { reads = [], writes = [] } = latest ?? {};
     const keys = writes.length === 0 ? [] : [...reads, ...writes].map(({ key }) => bytesToMapKey(key));
-    endTurn = takeTurn(context, keys, finish);
+    turn = takeTurn(context, keys, finish);
     return [setDeadline(clock, leftMs, finish), context.failOnClose(finish)];
   });
   // A first attempt that may be repeated yields to the transactions that have had a conflict already.
   const mustYield = ({ reads, writes }: Attempt<Result>): boolean =>
-    endTurn === undefined &&
+    turn === undefined &&
     attemptsMax > 1 &&
     reads.length > 0 &&
     writes.some(({ key }) => turns.firstAt(bytesToMapKey(key)) !== undefined);
+  // A wait at a leader is progress, for the transactions and updates that queue behind this one.
+  const onAnswer = ({ reply, group }: Submitted): void => {
+    turn?.extend();
+    context.servedBy(reply, group, options);
+  };
   // Each step observes the signal itself, and the body cannot be stopped.
   const host: TransactionHost = {
     random,
@@ -92,7 +98,7 @@ export async function runTransaction<Result>(
     attemptsMax,
     leftMs,
     reservation,
-    reserve: () => awaiting(() => reserve(context, reservation, leftMs(), signal)),
+    reserve: () => awaiting(() => reserve(context, reservation, leftMs(), onAnswer, signal)),
     isFinalized: hasDistributed(layout),
     read: (keys) => awaiting(() => Promise.all(keys.map(get))),
     removals: (keys) => request(reads.removals(keys)),
@@ -105,7 +111,7 @@ export async function runTransaction<Result>(
       ),
     pause: (delayMs) =>
       awaiting(async () => {
-        endTurn?.();
+        turn?.end();
         await toPromise(sleep(delayMs), signal, 'the transaction');
         await toPromise(awaitTurn, signal, 'the transaction');
       }),
@@ -116,21 +122,31 @@ export async function runTransaction<Result>(
     latest = new Attempt({ guard, body, nextTurn, read: (key, firstKey) => read(reader, key, firstKey) }, number);
     return latest;
   });
-  return runProcedure(steps).finally(() => endTurn?.());
+  return runProcedure(steps).finally(() => turn?.end());
 }
 
-/** Returns a function that ends the turn, or the wait for it. */
-function takeTurn({ clock, turns }: ClientContext, keys: readonly string[], onTurn: () => void): () => void {
+interface OwnTurn {
+  extend(): void;
+  /** Ends the turn, or the wait for it. */
+  end(): void;
+}
+
+function takeTurn({ clock, turns }: ClientContext, keys: readonly string[], onTurn: () => void): OwnTurn {
   const turn = { keys };
   let cancelTimer: (() => void) | undefined;
-  turns.join(turn, () => {
+  const extend = (): void => {
+    cancelTimer?.();
     cancelTimer = clock.setTimer(TURN_MS_MAX, () => turns.leave(turn));
+  };
+  turns.join(turn, () => {
+    extend();
     onTurn();
   });
-  return () => {
+  const end = (): void => {
     cancelTimer?.();
     turns.leave(turn);
   };
+  return { extend, end };
 }
 
 function checkAttempts(attempts: number): number {

@@ -69,8 +69,8 @@ export class TransactionParts {
     return new Reservation(this.#context, this.#context.core);
   }
 
-  reserve(reservation: Reservation, timeoutMs: number): Promise<void> {
-    return reserve(this.#context, reservation, timeoutMs);
+  reserve(reservation: Reservation, timeoutMs: number, onAnswer: () => void): Promise<void> {
+    return reserve(this.#context, reservation, timeoutMs, onAnswer);
   }
 
   async commit(

@@ -11,7 +11,7 @@ import type { ReserveCommand } from '@kvorum/common/internal';
 import { definitionOf, groupsOfSteps, RESERVATION_MS, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routes.ts';
 import type { Operation } from '../task.ts';
-import type { RequestCore } from './requests.ts';
+import type { RequestCore, Submitted } from './requests.ts';
 import { submitting } from './requests.ts';
 import type { Action, Steps } from './steps.ts';
 import { performAll } from './steps.ts';
@@ -60,19 +60,21 @@ export class Reservation {
     for (const key of writes) this.#wanted.set(bytesToMapKey(key), { key, isWritten: true });
   }
 
-  /** Returns when the wanted keys are reserved, or cannot be. `release` must follow the attempt. */
-  *acquire(): Steps<void> {
+  /** Returns when the wanted keys are reserved, or cannot be. `release` must follow the attempt. `onAnswer` gets each reply. */
+  *acquire(onAnswer?: (answer: Submitted) => void): Steps<void> {
     const { clock, random } = this.#ports;
     const { layout } = this.#core;
     this.#skips -= 1;
     if (this.#skips >= 0 || layout === undefined || clusterVersionOf(layout) < definitionOf('reserve').clusterVersion)
       return;
-    this.#id = 1 + (random.nextUint32() >>> 16) * 2 ** 32 + random.nextUint32();
+    this.#id = (random.nextUint32() >>> 16) * 2 ** 32 + random.nextUint32();
     const shares = (this.#shares = this.#divide(layout));
     for (let next = 0; ;) {
       const staleMs = clock.monotonicMs() - FRESH_MS;
-      const due = shares.slice(0, next + 1).filter(({ grantedMs }) => grantedMs < staleMs);
-      if ((yield* performAll(due.map((share) => this.#ask(share)))).includes(false)) return;
+      const isStale = ({ grantedMs }: Share): boolean => grantedMs < staleMs;
+      // The closing round renews all or none, because it would leave the others stale in turn.
+      const due = next < shares.length ? shares.slice(0, next + 1).filter(isStale) : shares.some(isStale) ? shares : [];
+      if ((yield* performAll(due.map((share) => this.#ask(share, onAnswer)))).includes(false)) return;
       const first = shares.findIndex(({ grantedMs }) => grantedMs === -Infinity);
       if (first < 0 && next === shares.length) break;
       next = first < 0 ? shares.length : first;
@@ -114,7 +116,7 @@ export class Reservation {
   }
 
   /** The result is false if the share cannot be reserved. */
-  #ask(share: Share): Action<boolean> {
+  #ask(share: Share, onAnswer?: (answer: Submitted) => void): Action<boolean> {
     return (timeoutMs, done) => {
       share.isOpen = true;
       return submitting(
@@ -125,6 +127,7 @@ export class Reservation {
         const result =
           outcome instanceof KvorumError || outcome.reply.type !== 'result' ? undefined : outcome.reply.result;
         const state = result?.type === 'reserved' ? result.state : 'ended';
+        if (!(outcome instanceof KvorumError)) onAnswer?.(outcome);
         share.grantedMs = state === 'granted' ? this.#ports.clock.monotonicMs() : -Infinity;
         done(state !== 'ended');
       });

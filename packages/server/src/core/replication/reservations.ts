@@ -10,14 +10,13 @@
  *    reservations of a client that has paused delay nobody.
  * 5. A transaction that waits for another group renews its granted reservations. Each then lets the waiting writes pass and keeps its
  *    place, for up to `TURN_MS_MAX`.
- * 6. Reads wait for intents, so a transaction across groups waits only `BRIEF_MS` while it may have some. Likewise, a batch is split
- *    after that time if some of its commands need not wait.
+ * 6. Reads wait for intents, so a transaction across groups, which may have some, waits only `BRIEF_MS`. Then it asks for gaps.
+ * 7. Of a batch, the commands that need not wait go on at once, and the client resends the others.
  *
  * State: the reservations and the waiting writes in order of arrival, and the keys of both.
  */
-import type { ExecuteRequest, GroupReply, GroupRequest, Served } from '@kvorum/common';
-import { unwrapped } from '@kvorum/common';
-import type { ReserveCommand, Reserved } from '@kvorum/common/internal';
+import type { Command, ExecuteRequest, GroupRequest, Served } from '@kvorum/common';
+import type { Reserved } from '@kvorum/common/internal';
 import { RESERVATION_MS } from '@kvorum/common/internal';
 import { mark } from '../marks.ts';
 import { refusal } from '../replies.ts';
@@ -25,10 +24,12 @@ import { CONFLICT } from '../state/commands/conflicts.ts';
 import type { CoordinationView } from '../state/coordination-machine.ts';
 import type { Locks, NamedLocks } from '../state/intents/lock-set.ts';
 import { keyLock, LockUnion } from '../state/intents/lock-set.ts';
+import { refusePart } from './refuse-part.ts';
 import type { ReplicaSeat } from './replication-protocol.ts';
+import { ReservationGaps } from './reservation-gaps.ts';
 import { soleCommand } from './sole-command.ts';
 import type { Waiter } from './waiter.ts';
-import { exclusively, writtenBy } from './written-keys.ts';
+import { commandsOf, conditionallyWrittenBy, exclusively, writtenBy, writtenByCommand } from './written-keys.ts';
 
 export interface ReservationHost {
   /** The requests that have passed and are not answered yet. */
@@ -41,6 +42,7 @@ export interface ReservationHost {
 
 interface Reservation {
   readonly locks: NamedLocks;
+  readonly session: number;
   readonly bytes: number;
   state: 'queued' | 'active' | 'granted';
   /** When it ends. Each request postpones this while it is queued. */
@@ -55,24 +57,21 @@ interface Write {
   readonly waiter: Waiter;
   readonly locks: readonly Locks[];
   /** Rule 6. */
-  readonly limit: { readonly atMs: number; readonly refusal: GroupReply } | undefined;
+  readonly refusedAtMs: number;
 }
 
 /** Well below the time after which a client or a forwarding node sends a request again. */
 const POLL_MS = 200;
-const PLACE_MS = 2000;
+/** A transaction that has lost its turn in one group must find its places in the others when it returns. */
+const PLACE_MS = 30_000;
 const TURN_MS_MAX = 5000;
 /** Most reservations end sooner. */
 const BRIEF_MS = 50;
-/** Bounds the work of `advance`. The reservation that reaches it is the last to be admitted. */
-const RESERVED_BYTES_MAX = 512 * 1024;
+/** These bound the work of `advance`. The reservation that reaches one is the last to be admitted. */
+const RESERVED_BYTES_MAX = { group: 1024 * 1024, session: 256 * 1024 };
 
 const IN_CONFLICT = refusal(CONFLICT.code, CONFLICT.message);
-/** Clients of every release split a batch after this code. */
-const SPLIT = refusal('wrong-group', 'a transaction has reserved a key of the batch');
-
-/** In place of a reservation's id, marks the prepare of a transaction that has no intent yet. */
-export const WITHOUT_INTENTS = 0;
+const WAITS = { code: 'busy', message: 'a transaction has reserved the key; retry later' } as const;
 
 export class Reservations {
   readonly #state: CoordinationView;
@@ -80,7 +79,7 @@ export class Reservations {
   readonly #host: ReservationHost;
   /** By principal and id. */
   readonly #reservations = new Map<string, Reservation>();
-  #reservedBytes = 0;
+  readonly #gaps = new ReservationGaps();
   #writes: Write[] = [];
   #writeBytes = 0;
   /** The keys of the reservations that are not queued. */
@@ -95,7 +94,7 @@ export class Reservations {
   }
 
   get isEmpty(): boolean {
-    return this.#reservations.size + this.#writes.length === 0;
+    return this.#reservations.size + this.#writes.length + this.#gaps.size === 0;
   }
 
   /** Returns false if the request concerns no reservation, and may pass. */
@@ -106,9 +105,13 @@ export class Reservations {
     this.#host.wake();
     if (command?.type !== 'reserve') {
       this.#end(name);
+      this.#gaps.onUsed(name, this.#seat.clock.monotonicMs());
       return this.#holdBack(request, waiter);
     }
-    this.#reserve(name, command, request.commands.weight, waiter);
+    const locks = { shared: command.reads.map(keyLock), exclusive: command.writes.map(keyLock) };
+    // Only a coordinator has no session.
+    if (request.session === 0) this.#gaps.open(name, locks, () => this.#reply(waiter, 'granted'));
+    else this.#reserve(name, locks, request, waiter);
     return true;
   }
 
@@ -123,32 +126,41 @@ export class Reservations {
         this.#answer(reservation, 'waiting');
     }
     this.#passWrites(nowMs);
-    this.#activate(nowMs);
+    const gaps = this.#gaps.advance(this.#reserved, nowMs);
+    this.#activate(gaps.kept, nowMs);
     this.#grant();
-    let nextMs = Infinity;
+    let { nextMs } = gaps;
     for (const { endsAtMs, poll } of this.#reservations.values())
       nextMs = Math.min(nextMs, endsAtMs, poll?.endsAtMs ?? Infinity);
-    return this.#writes.reduce((first, { limit }) => Math.min(first, limit?.atMs ?? Infinity), nextMs);
+    return this.#writes.reduce((first, { refusedAtMs }) => Math.min(first, refusedAtMs), nextMs);
   }
 
   /** The replica no longer leads. It refuses the waiting requests like any others. */
   clear(): void {
     for (const name of this.#reservations.keys()) this.#end(name);
     this.#passWrites(-Infinity);
+    this.#gaps.clear();
   }
 
-  #reserve(name: string, { reads, writes }: ReserveCommand, bytes: number, waiter: Waiter): void {
+  #reserve(name: string, locks: NamedLocks, { session, commands }: ExecuteRequest, waiter: Waiter): void {
     const nowMs = this.#seat.clock.monotonicMs();
-    const isWanted = reads.length + writes.length > 0;
+    const isWanted = locks.shared.length + locks.exclusive.length > 0;
     const earlier = this.#reservations.get(name);
     if (!isWanted || (earlier?.state === 'granted' && nowMs >= earlier.turnEndsAtMs)) this.#end(name);
     let reservation = this.#reservations.get(name);
     if (reservation === undefined) {
-      if (!isWanted || this.#reservedBytes >= RESERVED_BYTES_MAX) return this.#reply(waiter, 'ended');
-      const locks = { shared: reads.map(keyLock), exclusive: writes.map(keyLock) };
-      reservation = { locks, bytes, state: 'queued', endsAtMs: 0, turnEndsAtMs: Infinity, poll: undefined };
+      if (!isWanted || !this.#makeRoom(session)) return this.#reply(waiter, 'ended');
+      reservation = {
+        locks,
+        session,
+        bytes: commands.weight,
+        state: 'queued',
+        endsAtMs: 0,
+        turnEndsAtMs: Infinity,
+        poll: undefined,
+      };
       this.#reservations.set(name, reservation);
-      this.#reservedBytes += bytes;
+      this.#gaps.forgetLosses(session, locks.exclusive, nowMs);
     } else if (reservation.state === 'granted') {
       mark('reservation-renewed');
       reservation.state = 'queued';
@@ -159,29 +171,53 @@ export class Reservations {
     if (reservation.state === 'queued') reservation.endsAtMs = nowMs + PLACE_MS;
   }
 
+  /** Drops the reservations that only keep a place, if the group has too many. */
+  #makeRoom(session: number): boolean {
+    const bytesOf = (owner?: number): number =>
+      [...this.#reservations.values()].reduce(
+        (sum, each) => sum + ((owner ?? each.session) === each.session ? each.bytes : 0),
+        0,
+      );
+    const hasRoom = (): boolean =>
+      bytesOf() < RESERVED_BYTES_MAX.group && bytesOf(session) < RESERVED_BYTES_MAX.session;
+    if (hasRoom()) return true;
+    for (const [name, { state, poll }] of this.#reservations)
+      if (state === 'queued' && poll === undefined) this.#end(name);
+    return hasRoom();
+  }
+
   /** Returns false if the write may pass now. */
   #holdBack(request: ExecuteRequest, waiter: Waiter): boolean {
-    const locks = writtenBy(request);
+    const nowMs = this.#seat.clock.monotonicMs();
+    const commands = commandsOf(request);
+    const locks = commands.map(writtenByCommand);
     // A commit goes before the writes that have waited for it.
-    const blocked = locks.filter((each) => this.#isTaken(each, !request.reservation)).length;
-    if (blocked === 0) return false;
-    const sole = soleCommand(request)?.decode();
-    const command = sole && unwrapped(sole);
+    const isBlocked = locks.map((each) => this.#isTaken(each, request.reservation === undefined));
+    commands.forEach((command, place) => {
+      if (isBlocked[place] !== true) this.#gaps.forgetLosses(request.session, conditionallyWrittenBy(command), nowMs);
+    });
+    if (!isBlocked.includes(true)) return false;
+    const [command] = commands as [Command];
     // Its own intent has kept its place, and the reservation waits for that.
-    if (command?.type === 'decide' && this.#meetsIntent(exclusively([...command.checks, ...command.operations])))
+    if (command.type === 'decide' && this.#meetsIntent(exclusively([...command.checks, ...command.operations])))
       return false;
     // These hold locks in other groups, taken in no particular order, so waiting could deadlock.
-    if (command?.type === 'decide' || (command?.type === 'prepare' && command.ageMs === undefined))
+    if (command.type === 'decide' || (command.type === 'prepare' && command.ageMs === undefined))
       waiter.reply(IN_CONFLICT);
+    else if (isBlocked.includes(false)) this.#host.pass(...refusePart(request, waiter, isBlocked, WAITS));
     else if (this.#writeBytes >= this.#seat.settings.limits.pendingBytesPerGroupMax)
-      waiter.reply(refusal('busy', `too many writes wait for transactions in group ${request.group}; retry later`));
+      waiter.reply(refusal(WAITS.code, WAITS.message));
     else {
       mark('waited-for-reservation');
-      const mayHaveIntents = command?.type === 'prepare' && request.reservation !== WITHOUT_INTENTS;
-      const refused = mayHaveIntents ? IN_CONFLICT : blocked < locks.length ? SPLIT : undefined;
-      const limit = refused && { atMs: this.#seat.clock.monotonicMs() + BRIEF_MS, refusal: refused };
-      this.#keepWaiting({ request, waiter, locks, limit });
-      if (limit !== undefined) this.#host.wake();
+      for (const key of new Set(commands.flatMap(conditionallyWrittenBy)))
+        this.#gaps.onLoss(request.session, key, nowMs);
+      this.#keepWaiting({
+        request,
+        waiter,
+        locks,
+        refusedAtMs: command.type === 'prepare' ? nowMs + BRIEF_MS : Infinity,
+      });
+      if (command.type === 'prepare') this.#host.wake();
     }
     return true;
   }
@@ -191,10 +227,10 @@ export class Reservations {
     const writes = this.#writes;
     [this.#writes, this.#writeBytes, this.#awaited] = [[], 0, new LockUnion()];
     for (const write of writes) {
-      const { request, waiter, locks, limit } = write;
+      const { request, waiter, locks, refusedAtMs } = write;
       if (!locks.some((each) => this.#isTaken(each))) this.#host.pass(request, waiter);
-      else if (limit === undefined || nowMs < limit.atMs) this.#keepWaiting(write);
-      else waiter.reply(limit.refusal);
+      else if (nowMs < refusedAtMs) this.#keepWaiting(write);
+      else waiter.reply(IN_CONFLICT);
     }
   }
 
@@ -204,9 +240,8 @@ export class Reservations {
     for (const locks of write.locks) this.#awaited.add(locks);
   }
 
-  /** Rules 1 and 4. */
-  #activate(nowMs: number): void {
-    const earlier = new LockUnion();
+  /** Rules 1 and 4. `earlier` has the keys of the gaps, and gets those of the reservations that stay queued. */
+  #activate(earlier: LockUnion, nowMs: number): void {
     for (const reservation of this.#reservations.values()) {
       const { state, poll, locks } = reservation;
       if (state !== 'queued' || poll === undefined) continue;
@@ -245,7 +280,6 @@ export class Reservations {
     const reservation = this.#reservations.get(name);
     if (reservation === undefined) return;
     this.#reservations.delete(name);
-    this.#reservedBytes -= reservation.bytes;
     if (reservation.state !== 'queued') this.#collectReserved();
     this.#answer(reservation, 'ended');
   }

@@ -1,18 +1,30 @@
 /** The keys that a request may write, as locks. Unlike the footprints of commands, this reads no state. Stateless. */
-import type { Command, GroupRequest } from '@kvorum/common';
+import type { Command, ExecuteRequest, GroupRequest } from '@kvorum/common';
 import { decodeCommands, isBasicType, unwrapped } from '@kvorum/common';
 import type { Locks, NamedLocks } from '../state/intents/lock-set.ts';
 import { keyLock, rangeLock } from '../state/intents/lock-set.ts';
 
-/** One element for each command. The keys that go with a lease are left out: a lease ends only once. */
+/** One element for each command. */
 export function writtenBy(request: GroupRequest): Locks[] {
-  if (request.type !== 'execute') return [];
-  return decodeCommands(request.commands).map(({ command: outer }) => {
-    const command = unwrapped(outer) as Command;
-    if (command.type === 'delete-range') return rangeLock({ start: command.key, end: command.end }, true);
-    if ('operations' in command) return exclusively(command.operations.filter(({ type }) => type !== 'get'));
-    return exclusively(isBasicType(command.type) ? [command] : []);
-  });
+  return request.type === 'execute' ? commandsOf(request).map(writtenByCommand) : [];
+}
+
+export function commandsOf({ commands }: ExecuteRequest): Command[] {
+  return decodeCommands(commands).map(({ command }) => unwrapped(command) as Command);
+}
+
+/** The keys that go with a lease are left out: a lease ends only once. */
+export function writtenByCommand(command: Command): Locks {
+  if (command.type === 'delete-range') return rangeLock({ start: command.key, end: command.end }, true);
+  if ('operations' in command) return exclusively(command.operations.filter(({ type }) => type !== 'get'));
+  return exclusively(isBasicType(command.type) ? [command] : []);
+}
+
+/** The keys that a client's command writes only if a condition holds. */
+export function conditionallyWrittenBy(command: Command): readonly string[] {
+  const hasChecks = command.type === 'atomic' && command.checks.some(({ type }) => type !== 'lock');
+  const isConditional = hasChecks || command.type === 'cas' || command.type === 'cas-version';
+  return isConditional ? (writtenByCommand(command) as NamedLocks).exclusive : [];
 }
 
 export function exclusively(steps: readonly { readonly key: Uint8Array }[]): NamedLocks {

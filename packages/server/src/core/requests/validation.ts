@@ -44,7 +44,7 @@ import type { RouterHost } from './router-host.ts';
 const NOT_RAISED = refusal('unavailable', 'this node does not know yet that the cluster version has been raised');
 
 /** The commands of two-phase commit that travel between nodes. A `decide` never leaves its coordinator. */
-const BETWEEN_NODES: ReadonlySet<OperationType> = new Set(['prepare', 'finish', 'resolve', 'forget']);
+const BETWEEN_NODES: ReadonlySet<OperationType> = new Set(['prepare', 'finish', 'resolve', 'forget', 'reserve']);
 
 /** The refusal of an invalid request. A valid one yields the type of its only command, unless that was checked without decoding it. */
 export type Validation = GroupReply | OperationType | undefined;

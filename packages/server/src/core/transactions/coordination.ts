@@ -4,7 +4,7 @@
  *
  * 1. The first attempt prepares all other shares at once, and no prepare waits.
  * 2. After a conflict, an attempt prepares all shares, home's too, in the order of their groups, and each prepare waits for its locks.
- *    It waits only briefly for a reservation. If that is not enough, the next attempt waits there first, and then goes on as in rule 1.
+ *    It waits only briefly for a reservation. If that is not enough, the last attempt waits for a gap between reservations in every group.
  * 3. `decide` goes only to this node's replica. A forwarded copy could be executed after another one was refused.
  * 4. An intent is dropped only if `decide` was never proposed, or was applied and did not commit that intent. If its outcome is unknown,
  *    the participants resolve their intents themselves.
@@ -26,10 +26,10 @@ import type { DecideCommand, DistributedCommand, IntentId, TransactionOutcome, V
 import { extended } from '../extended.ts';
 import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
-import { WITHOUT_INTENTS } from '../replication/reservations.ts';
 import { nodeRequest, soleOutcome } from '../replication/sole-command.ts';
 import { notLeader, refusal } from '../replies.ts';
 import { mergeOutcomes } from '../state/commands/merge-outcomes.ts';
+import { supports } from '../versions/features.ts';
 import type { Finisher } from './finisher.ts';
 import type { Share, Shares } from './shares.ts';
 import { divide, homeOrOthers, withoutHome } from './shares.ts';
@@ -61,15 +61,13 @@ const ATTEMPTS_MAX = 3;
 
 export class Coordination {
   readonly #parts: CoordinationParts;
-  readonly #transaction: Transaction;
+  #transaction: Transaction;
   readonly #shares: Shares;
   readonly #home: GroupReplica;
   readonly #done: (reply: GroupReply) => void;
   #attempts = 0;
   #base: Version = 0;
   readonly #votes = new Map<Share, Vote>();
-  /** The share at which the last attempt has waited in vain. */
-  #reserved: Share | undefined;
 
   constructor(parts: CoordinationParts, home: GroupReplica, transaction: Transaction, done: Waiter['reply']) {
     this.#parts = parts;
@@ -90,7 +88,6 @@ export class Coordination {
     this.#votes.clear();
     const { shares } = this.#shares;
     if (this.#attempts === 1) this.#prepareAtOnce(shares.slice(1));
-    else if (this.#reserved !== undefined) this.#prepareFrom(this.#reserved);
     else this.#prepareInOrder(shares.toSorted((a, b) => a.group - b.group));
   }
 
@@ -100,7 +97,7 @@ export class Coordination {
     let left = shares.length;
     let worst: Problem | undefined;
     for (const share of shares) {
-      this.#prepare(share, 'never', (problem) => {
+      this.#prepare(share, undefined, (problem) => {
         if (worst === undefined || worst.code === 'conflict') worst = problem ?? worst;
         left -= 1;
         if (left > 0) return;
@@ -113,27 +110,16 @@ export class Coordination {
   /** Rule 2. */
   #prepareInOrder([share, ...rest]: readonly Share[]): void {
     if (share === undefined) return this.#decide();
-    this.#prepare(share, 'briefly', (problem) => {
-      if (problem === undefined) return this.#prepareInOrder(rest);
-      this.#reserved = share;
-      this.#abort(problem);
-    });
-  }
-
-  #prepareFrom(first: Share): void {
-    const rest = this.#shares.shares.slice(1).filter((share) => share !== first);
-    this.#prepare(first, 'fully', (problem) =>
-      problem === undefined ? this.#prepareAtOnce(rest) : this.#abort(problem),
+    const ageMs = Math.floor(this.#parts.host.clock.monotonicMs() - this.#transaction.arrivedMs);
+    this.#prepare(share, ageMs, (problem) =>
+      problem === undefined ? this.#prepareInOrder(rest) : this.#abort(problem),
     );
   }
 
   /** A prepare is never sent again. If its reply is lost, the participant resolves the intent. */
-  #prepare(share: Share, waits: 'never' | 'briefly' | 'fully', done: (problem?: Problem) => void): void {
+  #prepare(share: Share, ageMs: number | undefined, done: (problem?: Problem) => void): void {
     const { group, checks, operations } = share;
-    const { after, principal, author } = this.#transaction.request;
-    const reservation = waits === 'fully' ? WITHOUT_INTENTS : this.#transaction.request.reservation;
-    const ageMs =
-      waits === 'never' ? undefined : Math.floor(this.#parts.host.clock.monotonicMs() - this.#transaction.arrivedMs);
+    const { after, principal, author, reservation } = this.#transaction.request;
     const { key } = this.#transaction.command;
     const home = this.#home.group;
     const command = { type: 'prepare', key, home, base: this.#base, ageMs, checks, operations } as const;
@@ -203,8 +189,28 @@ export class Coordination {
     mark(isConflict ? 'transaction-conflict' : 'transaction-aborted');
     attempts[isConflict ? 'conflict' : 'aborted'].add(1);
     for (const intent of this.intents) finisher.abort(intent);
-    if (isConflict && this.#attempts < ATTEMPTS_MAX) this.attempt();
-    else this.#refuse(refusal(isConflict ? 'busy' : problem.code, problem.message));
+    if (!isConflict || this.#attempts === ATTEMPTS_MAX)
+      this.#refuse(refusal(isConflict ? 'busy' : problem.code, problem.message));
+    else if (this.#attempts > 1 && supports(this.#parts.host.layout(), 'reservations')) this.#awaitGaps();
+    else this.attempt();
+  }
+
+  /** Rule 2. Whatever the groups answer, the attempt follows. */
+  #awaitGaps(): void {
+    const { request, sequence } = this.#transaction;
+    // A gap needs a name. One that two transactions share by chance costs one of them a retry.
+    const reservation =
+      request.reservation ?? (request.group * 2 ** 20 + (request.session % 2 ** 20)) * 2 ** 20 + (sequence % 2 ** 20);
+    this.#transaction = { ...this.#transaction, request: extended(request, { reservation }) };
+    const sender = request.principal === undefined ? { reservation } : { reservation, principal: request.principal };
+    let left = this.#shares.shares.length;
+    for (const { group, checks, operations } of this.#shares.shares) {
+      const keys = [...checks, ...operations].map(({ key }) => key);
+      const command = { type: 'reserve', key: keys[0] as Uint8Array, reads: [], writes: keys } as const;
+      this.#parts.host.sendToLeader(extended(nodeRequest(group, command), sender), {
+        reply: () => (left -= 1) === 0 && this.attempt(),
+      });
+    }
   }
 
   /** Rule 5. A state machine never executes `distributed`, so only a stored result can come back. */

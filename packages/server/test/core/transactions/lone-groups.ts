@@ -64,7 +64,7 @@ export class LoneGroups {
   readonly sent: Sent[] = [];
   /** The groups whose leader the coordinator cannot reach. */
   readonly down = new Set<GroupId>();
-  readonly #layout = layoutOf(GROUPS.length, [1]);
+  readonly #layout = { ...layoutOf(GROUPS.length, [1]), clusterVersion: 4 };
   readonly #clock = new ManualClock();
   readonly #awake = new Set<GroupId>();
   readonly #sessions = new Map<GroupId, number>();

@@ -3,7 +3,7 @@ import type { Command } from '@kvorum/common';
 import { encodeCommands } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { step } from '../state/coordination/rig.ts';
-import { b, put } from '../values.ts';
+import { b, casVersion, put } from '../values.ts';
 import { abort, distributed, prepare } from './commands.ts';
 import type { Pending } from './lone-groups.ts';
 import { A, B, C, LoneGroups } from './lone-groups.ts';
@@ -89,10 +89,11 @@ describe('a reservation', () => {
     expect(groups.write(reserving([A])).outcome).toMatchObject({ code: 'bad-request' });
   });
 
-  it('is declined when the leader has too many', () => {
+  it('is declined when its session has too many, and not that of another session', () => {
     const groups = new Groups();
     const keys = (id: number) => Array.from({ length: 2000 }, (_, place) => `${A}${id}/${place}`);
-    expect([1, 2, 3].map((id) => stateOf(groups.reserve(id, ...keys(id))))).toEqual(['granted', 'granted', 'ended']);
+    expect([1, 2].map((id) => stateOf(groups.reserve(id, ...keys(id))))).toEqual(['granted', 'ended']);
+    expect(stateOf(groups.submit({ ...groups.request(reserving([A])), session: 99, reservation: 3 }))).toBe('granted');
   });
 });
 
@@ -126,9 +127,9 @@ describe('a holder that misbehaves', () => {
       const commands = encodeCommands(keys.map((key, place) => ({ sequence: 100 + place, command: put(key, '') })));
       return groups.submit({ ...groups.request(put(A, '')), commands });
     };
-    const batches = [batchOf(A, A), batchOf(A, `${A}other`)];
-    groups.rounds(1);
-    expect(batches.map(stateOf)).toEqual(['no answer', 'wrong-group']);
+    const [blocked, mixed] = [batchOf(A, A), batchOf(A, `${A}other`)];
+    expect(stateOf(blocked)).toBe('no answer');
+    expect(mixed.answer).toMatchObject({ results: [{ code: 'busy' }, { type: 'written' }] });
   });
 });
 
@@ -144,19 +145,44 @@ describe('a transaction across groups', () => {
     ]);
   });
 
-  it.each([A, B, C])(
-    'waits for the reservation of %s without locking its other keys, and goes before the next',
-    (key) => {
-      const groups = new Groups();
-      groups.reserve(1, key);
-      const transaction = groups.write(putting(B, A, C));
-      groups.rounds(2);
-      expect([transaction.state, groups.intents]).toEqual(['waiting', [0, 0, 0]]);
-      const next = groups.reserve(2, key);
-      groups.within(1, put(key, 'first'));
-      expect([transaction, next].map(stateOf)).toEqual(['committed', 'granted']);
-    },
-  );
+  it('gets a gap in every group, and locks nothing while it waits', () => {
+    const groups = new Groups();
+    [A, C].forEach((key, id) => groups.reserve(id, key));
+    const transaction = groups.write(putting(B, A, C));
+    groups.rounds(2);
+    expect([transaction.state, groups.intents]).toEqual(['waiting', [0, 0, 0]]);
+    const next = groups.reserve(7, A);
+    groups.within(0, put(A, 'first'));
+    expect([groups.write(put(A, 'passes')), transaction, next].map(stateOf)).toEqual([
+      'written',
+      'no answer',
+      'no answer',
+    ]);
+    groups.within(1, put(C, 'first'));
+    groups.rounds(1);
+    expect([transaction, next].map(stateOf)).toEqual(['committed', 'granted']);
+  });
+});
+
+it('leaves a gap for a session that keeps losing conditional writes', () => {
+  const groups = new Groups();
+  const swap = () => groups.write(casVersion(A, groups.tables(1).keys.get(b(A))?.version ?? 0, 'mine'));
+  const holders = [1, 2, 3].map((id) => groups.reserve(id, A));
+  const lost = [1, 2].map((id) => {
+    const write = swap();
+    groups.within(id, put(A, 'theirs'));
+    return write;
+  });
+  expect([...lost, swap(), ...holders].map(stateOf)).toEqual([
+    'mismatch',
+    'mismatch',
+    'written',
+    'granted',
+    'granted',
+    'no answer',
+  ]);
+  groups.rounds(1);
+  expect(stateOf(holders[2] as Pending)).toBe('granted');
 });
 
 it('answers every waiting request when the replica closes', () => {
