@@ -25,7 +25,7 @@ const flags = benchmark('memory', 'Measures the peak memory of servers under a m
   .option('--budgets <list>', 'in MiB; one run for each', numbers(256, 65_536), [256, 512])
   .option('--loads <names>', everyLoad.join(', '), names(everyLoad), everyLoad)
   .option('--partitions <n>', 'number of data groups', positiveInteger, 12)
-  .option('--seconds <n>', 'how long the loads last', positiveInteger, 20)
+  .option('--seconds <n>', 'how long the loads last', positiveInteger, 30)
   .parse()
   .opts();
 

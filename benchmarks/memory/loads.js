@@ -8,10 +8,10 @@ import { connect } from '@kvorum/client';
 import { randomKey } from '../lib/load.js';
 import { LARGE_KEYS, LARGE_VALUE_BYTES, unread } from '../overload/loads.js';
 
-const SLOW_READERS = 24;
+const SLOW_READERS = 12;
 /** Slow readers are replaced after this time. */
-const SLOW_MS = 6000;
-const WATCHES = 1000;
+const SLOW_MS = 10_000;
+const WATCHES = 500;
 const RETRY_MS = 100;
 
 const largeValue = new Uint8Array(LARGE_VALUE_BYTES).fill(66);
@@ -20,11 +20,11 @@ const largeKey = () => LARGE_KEYS[Math.floor(Math.random() * LARGE_KEYS.length)]
 const never = new Promise(() => undefined);
 
 export const loads = {
-  'large-puts': ({ client, count }) => repeat(32, () => client.put(largeKey(), largeValue).then(count)),
-  'small-puts': ({ client, count }) => repeat(1000, () => client.put(randomKey(1e6), smallValue).then(count)),
-  scans: ({ client, count }) => repeat(2, () => drain(client.scan()).then(count)),
+  'large-puts': ({ client, count }) => repeat(4, () => client.put(largeKey(), largeValue).then(count)),
+  'small-puts': ({ client, count }) => repeat(200, () => client.put(randomKey(1e6), smallValue).then(count)),
+  scans: ({ client, count }) => repeat(1, () => drain(client.scan()).then(count)),
   listings: ({ access, count }) =>
-    repeat(16, async () => {
+    repeat(2, async () => {
       const response = await fetch(`http://${access.servers[0]}/v1/kv?prefix=large-`);
       await response.arrayBuffer();
       if (response.ok) count();

@@ -16,12 +16,12 @@ const SHARES = {
   /** Node.js, the program, and the threads with their heaps. */
   runtime: [120, 160],
   /** Freed memory that the allocator keeps, and what is allocated between two samples of the memory watch. */
-  reserve: [50, 104],
+  reserve: [50, 176],
   /** The main thread's objects, besides those below. */
-  heap: [12, 48],
+  heap: [14, 32],
   /** Blocks, index pages and records, as 4 : 2 : 1. */
   caches: [7, 112],
-  watchHistory: [4, 48],
+  watchHistory: [4, 32],
   logTails: [4, 52],
   unwritten: [12, 128],
   /** The backlog of a slow peer. */
@@ -32,10 +32,10 @@ const SHARES = {
   /** Uploads and downloads, half each. */
   http: [8, 64],
   /** Sockets, watches and deferred reads, which are limited by count. */
-  connections: [6, 48],
-  redisBuffers: [5, 48],
+  connections: [4, 32],
+  redisBuffers: [5, 32],
   redisResults: [4, 32],
-  redisCaches: [3, 20],
+  redisCaches: [3, 12],
 } as const;
 
 export type Shares = Readonly<Record<keyof typeof SHARES, number>>;
@@ -91,7 +91,7 @@ export function limitsWithin(budgetBytes: number, isShort = false): Partial<Limi
     redisResultBytesMax: shares.redisResults,
     redisCacheBytes: shares.redisCaches,
     readerThreadsMax: Math.max(1, defaultLimits.readerThreadsMax * extraOf(budgetBytes)),
-    threadGarbageBytesMax: shares.unwritten / 2,
+    threadGarbageBytesMax: 4 * MIB + shares.unwritten / 6,
   };
   const cachePart = Math.floor(Math.min(shares.caches, CACHE_BYTES_MAX) / 7);
   const limits = { blockCacheBytes: 4 * cachePart, recordCacheBytes: cachePart };

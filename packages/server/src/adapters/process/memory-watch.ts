@@ -30,13 +30,13 @@ const NEAR_SHARE = 0.6;
 const CRITICAL_SHARE = 0.88;
 /** The share of V8's heap limit that counts as the ceiling. */
 const HEAP_CEILING_SHARE = 0.7;
-/** Loads, which are shares of the ceiling. */
+/** A load is a share of the ceiling. */
 const SHORT_LOAD = 0.85;
-const URGENT_LOAD = 1.2;
 /** Between two collections, the load grows by at least so much. */
 const STEP_LOAD = 0.06;
-/** Unless it is urgent, a full collection waits for so many times the duration of the last one. */
+/** A full collection waits for so many times the duration of the last one, unless the ceiling is exceeded by so much. */
 const REST_FACTOR = 3;
+const URGENT_BYTES = 16 * 1024 * 1024;
 const SAMPLE_MS = 5;
 /** Pressure lasts at least so long, and is measured again at this interval. */
 const PRESSURE_MS = 2000;
@@ -93,7 +93,8 @@ export class MemoryWatch {
     this.#host.collectGarbage('young');
     const load = (this.#leastLoad = this.#measure());
     if (load <= Math.max(SHORT_LOAD, this.#liveLoad + STEP_LOAD)) return;
-    if (isCritical || load > URGENT_LOAD || this.#host.clock.monotonicMs() >= this.#restedAtMs) this.#relieve();
+    const isUrgent = isCritical || (load - 1) * this.#ceilingBytes > URGENT_BYTES;
+    if (isUrgent || this.#host.clock.monotonicMs() >= this.#restedAtMs) this.#relieve();
   }
 
   /** Measures what is alive, and takes steps 2 to 4. */
