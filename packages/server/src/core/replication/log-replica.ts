@@ -430,7 +430,8 @@ export class LogReplica<T extends LogTypes> implements Replica {
 
   /** Compacts the log after a flush of the applied state. */
   #compact(retainFrom: number, dropsStart: boolean): void {
-    const [{ durableIndex }, { settings, hostedGroups }] = [this.#state, this.#seat];
+    const { durableIndex } = this.#state;
+    const { settings, hostedGroups } = this.#seat;
     let index = compactionIndex(this.#log, durableIndex, retainFrom, settings.limits, hostedGroups());
     if (dropsStart && this.#log.compactedIndex === 0 && Math.min(durableIndex, retainFrom) > 0) index ??= 1;
     if (index === undefined) return;
