@@ -110,7 +110,7 @@ export const defaultLimits = {
   readBytesPerNodeMax: 128 * 1024 * 1024,
   /** Deferred read requests of a node. Further ones are refused as `busy`, except the first of each connection. */
   deferredReadsPerNodeMax: 32_768,
-  /** Partly received frames of all clients. Beyond this, the server closes the sender that has been silent for the longest. */
+  /** Partly received frames of all clients. Beyond this, the server closes a sender of the client that holds the most. */
   unfinishedFrameBytesMax: 64 * 1024 * 1024,
   /** Progress that renews the timeout of an unfinished client frame or HTTP upload. A slower sender is disconnected. */
   transferBytesMin: 16 * 1024,

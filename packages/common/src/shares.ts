@@ -12,7 +12,7 @@
 export type Holder = readonly string[];
 
 /**
- * Commands in flight cannot be taken back. So a claimant below its share may exceed their limit by this factor, while the largest holder
+ * Bytes in flight cannot be taken back. So a claimant below its share may exceed their limit by up to this factor, while the largest holder
  * is refused and drains. @internal
  */
 export const OVERDRAFT = 1.25;
@@ -22,6 +22,8 @@ class Share<Item> {
   /** The number of items below it. */
   count = 0;
   readonly children = new Map<string, Share<Item>>();
+  /** The key of the largest child; undefined after a change below, until it is needed again. */
+  largest: string | undefined;
   /** The items of a leaf, oldest first. */
   readonly items = new Set<Item>();
 }
@@ -37,6 +39,16 @@ export class Shares<Item> {
   /** `allowanceOf` returns the amount that does not count against a holder of the first level. */
   constructor(allowanceOf: (key: string) => number = () => 0) {
     this.#allowanceOf = allowanceOf;
+  }
+
+  /** The shares at this moment, for a resource that needs them only when it is used up. */
+  static of<Item>(items: Iterable<Item>, weigh: (item: Item) => readonly [Holder, number]): Shares<Item> {
+    const shares = new Shares<Item>();
+    for (const item of items) {
+      const [holder, amount] = weigh(item);
+      if (amount > 0) shares.set(item, holder, amount);
+    }
+    return shares;
   }
 
   get total(): number {
@@ -64,16 +76,17 @@ export class Shares<Item> {
 
   /** The items that may be taken for a claim, oldest first. Empty if the claimant has its share. */
   yielding(claimant: Holder, amount = 1): ReadonlySet<Item> {
-    let parent: Share<Item> | undefined = this.#root;
-    for (const key of claimant) {
-      const largest = this.#largestChild(parent);
-      if (largest === undefined) break;
-      const lead = this.#standing(parent, largest) - this.#standing(parent, key);
-      if (lead > amount) return this.#itemsOfLargest(parent.children.get(largest) as Share<Item>);
-      parent = parent.children.get(key);
-      if (parent === undefined) break;
-    }
-    return NOTHING;
+    const rival = this.#rivalOf(claimant, amount);
+    return rival === undefined ? NOTHING : this.#itemsOfLargest(rival.share);
+  }
+
+  /**
+   * The factor by which a claim may exceed the limit; 1 if the claimant has its share. Each level gets half the excess of the level above,
+   * so the hosts and names of the largest token cannot use up what other tokens need.
+   */
+  overdraft(claimant: Holder, amount: number): number {
+    const rival = this.#rivalOf(claimant, amount);
+    return rival === undefined ? 1 : 1 + (OVERDRAFT - 1) / 2 ** rival.level;
   }
 
   /** Compares two holders at the level where their paths part. */
@@ -87,12 +100,27 @@ export class Shares<Item> {
     return false;
   }
 
+  /** The largest holder of the first level at which the claimant is below its share. */
+  #rivalOf(claimant: Holder, amount: number): { share: Share<Item>; level: number } | undefined {
+    let parent: Share<Item> | undefined = this.#root;
+    for (const [level, key] of claimant.entries()) {
+      const largest = this.#largestChild(parent);
+      if (largest === undefined) break;
+      const lead = this.#standing(parent, largest) - this.#standing(parent, key);
+      if (lead > amount) return { share: parent.children.get(largest) as Share<Item>, level };
+      parent = parent.children.get(key);
+      if (parent === undefined) break;
+    }
+    return undefined;
+  }
+
   /** Returns the holder's leaf. */
   #change(holder: Holder, amount: number, count: number): Share<Item> {
     let share = this.#root;
     share.amount += amount;
     for (const key of holder) {
       const { children } = share;
+      share.largest = undefined;
       share = children.get(key) ?? new Share();
       share.amount += amount;
       share.count += count;
@@ -107,13 +135,13 @@ export class Shares<Item> {
   }
 
   #largestChild(parent: Share<Item>): string | undefined {
-    let largest: string | undefined;
+    if (parent.largest !== undefined) return parent.largest;
     let most = -Infinity;
     for (const key of parent.children.keys()) {
       const standing = this.#standing(parent, key);
-      if (standing > most) [largest, most] = [key, standing];
+      if (standing > most) [parent.largest, most] = [key, standing];
     }
-    return largest;
+    return parent.largest;
   }
 
   #itemsOfLargest(share: Share<Item>): ReadonlySet<Item> {

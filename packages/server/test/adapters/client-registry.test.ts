@@ -68,6 +68,15 @@ describe('a full node', () => {
     expect([open('shop'), modest].map(isOpen)).toEqual([true, false]);
   });
 
+  it('spares the unused Redis connection of a modest token, and names a token that leaks silent ones', () => {
+    const { clock, metrics, open } = rig(4);
+    const pooled = open('mail', { protocol: 'redis' }, true);
+    clock.advance(3000);
+    for (let n = 0; n < 5; n += 1) open('shop', { protocol: 'redis' }, true);
+    expect(isOpen(pooled)).toBe(true);
+    expect(metrics.value('client_refusals_total', { token: 'shop', resource: 'connections' })).toBe(2);
+  });
+
   it.each([
     ['another token', (n: number) => `token-${n}`, 'admin', ''],
     ['the admin token', () => 'admin', 'admin', 'kvorum-admin'],

@@ -1,6 +1,7 @@
 /** The limits that the adapters put on sockets and frames, on a manual clock. */
 import { PassThrough, Writable } from 'node:stream';
 import { defaultSettings, defaultTimings, FrameMeter, MetricsRegistry, settingsWith } from '@kvorum/common';
+import { unlistedAccount } from '@kvorum/common/internal';
 import { ManualClock, Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import { SocketBudget } from '../../src/adapters/http/socket-budget.ts';
@@ -112,8 +113,12 @@ describe('unfinished frames', () => {
     const metrics = new MetricsRegistry();
     const frames = new UnfinishedFrames(clock, metrics, settingsWith({ limits: { unfinishedFrameBytesMax: 100 } }));
     const evicted: string[] = [];
-    const sender = (name: string) => ({ evict: (reason: string) => void evicted.push(`${name}: ${reason}`) });
-    return { clock, metrics, frames, evicted, a: sender('a'), b: sender('b'), c: sender('c') };
+    const refused: string[] = [];
+    const sender = (name: string, token = 'shop') => ({
+      account: unlistedAccount([token], () => refused.push(token)),
+      evict: (reason: string) => void evicted.push(`${name}: ${reason}`),
+    });
+    return { clock, metrics, frames, evicted, refused, sender, a: sender('a'), b: sender('b'), c: sender('c') };
   }
 
   it('have a deadline that a trickle of bytes does not extend', () => {
@@ -132,7 +137,7 @@ describe('unfinished frames', () => {
     const clock = new ManualClock();
     const frames = new UnfinishedFrames(clock, new MetricsRegistry(), defaultSettings);
     let isEvicted = false;
-    const sender = { evict: () => (isEvicted = true) };
+    const sender = { account: unlistedAccount(['shop']), evict: () => (isEvicted = true) };
     for (let part = 1; part < 10; part += 1) {
       frames.grow(sender, part * defaultSettings.limits.transferBytesMin);
       clock.advance(defaultTimings.frameTimeoutMs - 1);
@@ -152,6 +157,13 @@ describe('unfinished frames', () => {
     frames.grow(c, 31);
     expect(evicted).toEqual(['b: the server has reached its limit of 100 bytes of unfinished frames']);
     expect(metrics.value('unfinished_frame_bytes')).toBe(71);
+  });
+
+  it('of a modest token outlast those of the largest, which is named', () => {
+    const { frames, evicted, refused, sender, a, b, c } = rig();
+    frames.grow(sender('slow', 'mail'), 40);
+    for (const each of [a, b, c]) frames.grow(each, 25);
+    expect([evicted, refused]).toEqual([[expect.stringMatching(/^a: /)], ['shop']]);
   });
 });
 

@@ -2,8 +2,8 @@
  * The client connections of a node, of all protocols. The registry admits them, lists them and disconnects them.
  *
  * A node that is full makes room for a new connection in this order:
- * 1. It closes a connection that has sent nothing, or an idle HTTP connection. One that was used lately is spared if step 2 would take
- *    another holder's, or if the newcomer holds more than its owner. So no newcomer undoes the admission of a modest client.
+ * 1. It closes a connection that has sent nothing, or an idle HTTP connection. A Redis connection, or one that was used lately, is spared
+ *    if step 2 would take another holder's, or if the newcomer holds more than its owner. So no newcomer displaces a modest client.
  * 2. It closes the least used connection of the largest holder, if the newcomer is below its share. Admins have an allowance.
  * 3. For an admin, it closes an unused connection of the largest holder, even if that is the admin's own group.
  * Otherwise it refuses the newcomer. So no client, whatever its role, takes the node beyond its limit.
@@ -107,11 +107,10 @@ export class ClientRegistry {
 
   /** Closes the connection that buffers the most, of the token that buffers the most. Returns those bytes; 0 if none has `bytesMin`. */
   disconnectLargest(reason: string, bytesMin = 1): number {
-    const buffers = new Shares<ClientConnection>();
-    for (const connection of this.#connections.values()) {
-      const { bufferedBytes, group } = connection;
-      if (bufferedBytes >= bytesMin) buffers.set(connection, [group.origin.credentialId], bufferedBytes);
-    }
+    const buffers = Shares.of(this.#connections.values(), ({ group, bufferedBytes }) => [
+      [group.origin.credentialId],
+      bufferedBytes >= bytesMin ? bufferedBytes : 0,
+    ]);
     const largest = best(buffers.largest(), (a, b) => a.bufferedBytes > b.bufferedBytes);
     if (largest === undefined) return 0;
     const { group, bufferedBytes } = largest;
@@ -127,12 +126,19 @@ export class ClientRegistry {
       watches === 0 && nowMs - usedMs >= UNUSED_AFTER_MS;
     while (budget.held >= budget.clientLimit) {
       const yielding = this.#shares.yielding(holder);
-      const mayEvict = (socket: Duplex): boolean => {
-        const other = this.#connections.get(socket);
-        if (other === undefined || isUnused(other)) return true;
+      const mustYield = (other: ClientConnection): boolean => {
+        // A connection of a Redis pool may have sent nothing since its login.
+        if (isUnused(other) && other.claim.protocol !== 'redis') return true;
         return yielding.size > 0 ? yielding.has(other) : !this.#shares.holdsMore(holder, other.holder);
       };
-      if (budget.makeRoomForClient(budget.clientLimit, mayEvict)) break;
+      const confirmEviction = (socket: Duplex): boolean => {
+        const other = this.#connections.get(socket);
+        if (other !== undefined && !mustYield(other)) return false;
+        // HTTP clients expect a server to close idle connections.
+        if (other?.claim.protocol !== 'http') other?.onRefused('connections');
+        return true;
+      };
+      if (budget.makeRoomForClient(budget.clientLimit, confirmEviction)) break;
       const victim = best(yielding.size > 0 || !isAdmin ? yielding : this.#shares.largest(), isLessUsed);
       if (victim === undefined || (yielding.size === 0 && !isUnused(victim))) return false;
       victim.onRefused('connections');

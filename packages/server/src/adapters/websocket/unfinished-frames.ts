@@ -1,11 +1,15 @@
 /**
  * Bounds the memory of client frames that have arrived in part: each has a deadline that progress renews, and all share a budget.
+ * Beyond the budget, the largest holder loses the sender that has been silent for the longest.
  *
  * State: the senders with an unfinished frame, the longest silent first. Invariant: their bytes total at most `unfinishedFrameBytesMax`.
  */
 import type { CancelTimer, Clock, Counter, Gauge, Metrics, Settings } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
+import { Shares } from '@kvorum/common/internal';
 
 export interface FrameSender {
+  readonly account: ClientAccount;
   /** Closes the connection and stops reading from it. */
   evict(reason: string): void;
 }
@@ -52,8 +56,10 @@ export class UnfinishedFrames {
     frame.bytes = bytes;
     this.#gauge.set(this.#bytes);
     const bytesMax = this.#settings.limits.unfinishedFrameBytesMax;
-    for (const silent of this.#senders.keys()) {
-      if (this.#bytes <= bytesMax) return;
+    while (this.#bytes > bytesMax) {
+      const [largest] = Shares.of(this.#senders, ([{ account }, held]) => [account.holder, held.bytes]).largest();
+      const [silent] = largest as [FrameSender, Unfinished];
+      silent.account.onRefused('bytes');
       this.#evict(
         silent,
         this.#overBudget,

@@ -114,6 +114,7 @@ export class WsClientGateway {
     const confirm = atReceiptRate(this.#clock, () => sendReceipt(socket));
     // The memory must be released now, so the client gets no time to answer.
     const sender: FrameSender = {
+      account,
       evict: (reason) => {
         stream.off('data', onData);
         socket.pause();

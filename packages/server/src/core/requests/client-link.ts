@@ -150,6 +150,7 @@ export class ClientLink {
   closeAsSlow(): void {
     mark('slow-reader-closed');
     this.#host.slowReaders.add(1);
+    if (this.#host.pacer.isCongesting(this.account)) this.usage.onRefused('bytes');
     this.close('replies are not being read');
   }
 

@@ -19,7 +19,7 @@ import type {
   Settings,
 } from '@kvorum/common';
 import { Arena, CREDIT_BYTES_MAX, DecodeError, decodeRequests, operationsIn, RETRY_AFTER_MS_MAX } from '@kvorum/common';
-import { OVERDRAFT, Shares } from '@kvorum/common/internal';
+import { Shares } from '@kvorum/common/internal';
 import { refusal } from '../replies.ts';
 import type { LinkHost, Stream } from './client-link.ts';
 import { ClientLink } from './client-link.ts';
@@ -198,12 +198,17 @@ export class Gateway {
     const { requestsPerConnectionMax, pendingBytesPerConnectionMax, pendingBytesPerNodeMax } = this.#limits;
     if (link.unanswered >= requestsPerConnectionMax)
       return `the connection has reached its limit of ${requestsPerConnectionMax} requests in flight`;
-    if (this.#pacer.isCongesting(link.account)) return 'the connection has too many replies that it has not read';
+    if (this.#pacer.isCongesting(link.account)) {
+      link.usage.onRefused('bytes');
+      return 'the connection has too many replies that it has not read';
+    }
     if (bytes === 0) return undefined;
     if (link.pendingBytes >= pendingBytesPerConnectionMax)
       return `the connection has reached its limit of ${pendingBytesPerConnectionMax} bytes of commands in flight`;
     if (this.#pendingBytes < pendingBytesPerNodeMax) return undefined;
-    if (this.#pendingBytes < OVERDRAFT * pendingBytesPerNodeMax && this.#isBelowShare(link, bytes)) return undefined;
+    this.#byteShares ??= Shares.of(this.#links, ({ usage, pendingBytes }) => [usage.holder, pendingBytes]);
+    if (this.#pendingBytes < pendingBytesPerNodeMax * this.#byteShares.overdraft(link.usage.holder, bytes))
+      return undefined;
     link.usage.onRefused('bytes');
     return `the node has reached its limit of ${pendingBytesPerNodeMax} bytes of commands in flight`;
   }
@@ -213,14 +218,6 @@ export class Gateway {
     if (this.#groupShares.admit(body.request, usage.holder, this.#cameInMs)) return undefined;
     usage.onRefused('bytes');
     return `this client has its share of the undecided commands of group ${body.request.group}; retry later`;
-  }
-
-  #isBelowShare({ usage }: ClientLink, bytes: number): boolean {
-    if (this.#byteShares === undefined) {
-      this.#byteShares = new Shares();
-      for (const link of this.#links) if (link.pendingBytes > 0) this.#hold(link, 0);
-    }
-    return this.#byteShares.yielding(usage.holder, bytes).size > 0;
   }
 
   #hold(link: ClientLink, bytes: number): void {

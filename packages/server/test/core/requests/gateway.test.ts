@@ -447,6 +447,18 @@ describe('unanswered commands', () => {
     expect([refused, rig.asked.length]).toEqual([['a', 'a', 'c'], 4]);
   });
 
+  it('of the largest token leave room for another token, however many hosts it has', () => {
+    const rig = new Rig({ ...limits, pendingBytesPerNodeMax: 8000 });
+    const admits = (bytes: number, ...holder: string[]): boolean => {
+      const before = rig.asked.length;
+      rig.put(rig.gateway.open(Object.assign(new FakeConnection(), { account: unlistedAccount(holder) })), bytes);
+      return rig.asked.length > before;
+    };
+    for (let n = 0; n < 8; n += 1) admits(1000, 'a', 'first');
+    for (let n = 0; n < 20; n += 1) admits(200, 'a', `host-${n}`);
+    expect([admits(200, 'a', 'last'), admits(200, 'b', 'first')]).toEqual([false, true]);
+  });
+
   it('of a larger holder leave room in a group for one that the group has refused, for a while', () => {
     const rig = new Rig({ ...defaultLimits, pendingBytesPerGroupMax: 4000 });
     const admits = (token: string): boolean => {
