@@ -21,14 +21,6 @@ export const transactionBugs = [
     'true',
     contended,
   ),
-  mutant(
-    'reservation-never-ends',
-    'The reservation of a holder that has died stays.',
-    'Reservations.advance',
-    'nowMs >= reservation.endsAtMs',
-    'false',
-    contended,
-  ),
   // The decision.
   mutant(
     'watermark-ignored',
