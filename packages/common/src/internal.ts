@@ -27,7 +27,7 @@ export {
   unlistedAccount,
 } from './client-protocol/clients.ts';
 export type { Holder } from './shares.ts';
-export { OVERDRAFT, Shares } from './shares.ts';
+export { Shares } from './shares.ts';
 export { editDistance } from './closest-name.ts';
 export { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from './clock-offset.ts';
 export type { Symptom } from './errors.ts';

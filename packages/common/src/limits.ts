@@ -124,7 +124,7 @@ export const defaultLimits = {
   httpClientsMax: 128,
   /** Open watches in the HTTP API of a node. Further ones get HTTP status 503. */
   httpEventStreamsMax: 512,
-  /** Unexecuted commands and unread replies of all Redis connections. Beyond this, the server closes the one that holds the most. */
+  /** Unexecuted commands and unread replies of all Redis connections. Beyond this, the server closes one of the client that holds the most. */
   redisBufferedBytesMax: 256 * 1024 * 1024,
   /** What one Redis request reads or replies, what all running ones read, and the unread replies at which a connection's commands wait. */
   redisResultBytesMax: 32 * 1024 * 1024,

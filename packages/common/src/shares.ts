@@ -13,9 +13,9 @@ export type Holder = readonly string[];
 
 /**
  * Bytes in flight cannot be taken back. So a claimant below its share may exceed their limit by up to this factor, while the largest holder
- * is refused and drains. @internal
+ * is refused and drains.
  */
-export const OVERDRAFT = 1.25;
+const OVERDRAFT = 1.25;
 
 class Share<Item> {
   amount = 0;

@@ -8,7 +8,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Limits, Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { OVERDRAFT, Shares } from '@kvorum/common/internal';
+import { Shares } from '@kvorum/common/internal';
 import { badRequest, HttpError } from './errors.ts';
 
 export const SMALL_BODY_BYTES = 16 * 1024;
@@ -107,11 +107,9 @@ export class Uploads {
     if (added === 0) return true;
     if (response.destroyed) return false;
     while (this.#shares.total + added > this.#limits.httpBufferedBytesMax) {
-      const yielding = [...this.#shares.yielding(account.holder, added)];
-      const victim = yielding.find((other) => !other.response.req.complete);
-      const mayOverdraw =
-        yielding.length > 0 && this.#shares.total + added <= OVERDRAFT * this.#limits.httpBufferedBytesMax;
-      if (victim === undefined && mayOverdraw) break;
+      const victim = [...this.#shares.yielding(account.holder, added)].find((other) => !other.response.req.complete);
+      const bytesMax = this.#limits.httpBufferedBytesMax * this.#shares.overdraft(account.holder, added);
+      if (victim === undefined && this.#shares.total + added <= bytesMax) break;
       (victim ?? upload).account.onRefused('bytes');
       if (victim === undefined) return false;
       victim.fail(busy());

@@ -6,6 +6,7 @@
  * effect in order; every command that is executed gets exactly one reply, in order, unless the socket breaks.
  */
 import type { Socket } from 'node:net';
+import type { ClientAccount } from '@kvorum/common/internal';
 import type { Step } from './execution/request.ts';
 import { isRequest } from './execution/request.ts';
 import {
@@ -57,6 +58,10 @@ export class Connection implements Holder {
     socket.on('end', () => void this.drain());
     socket.on('error', () => this.destroy()).on('close', () => this.destroy());
     this.#advance();
+  }
+
+  get account(): ClientAccount | undefined {
+    return this.#session.account;
   }
 
   /** Answers the commands that have arrived, and ends the connection. Resolves when the client has ended it too, and so has the replies. */

@@ -9,6 +9,8 @@ import type { Client } from '@kvorum/client';
 import type { Caller } from '@kvorum/client/internal';
 import { ClientPool } from '@kvorum/client/internal';
 import type { Limits, Metrics, Settings } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
+import { Shares } from '@kvorum/common/internal';
 import { LRUCache } from 'lru-cache';
 import { createServerClock } from './data/server-clock.ts';
 import { Executor } from './execution/executor.ts';
@@ -37,6 +39,8 @@ export interface Login {
 }
 
 export interface Holder {
+  /** Undefined before the first login. */
+  readonly account: ClientAccount | undefined;
   evict(reason: 'memory'): void;
   checkLogin(): void;
   drain(): Promise<void>;
@@ -100,12 +104,14 @@ export class Shared {
     return { callerId: caller.id, executor, release: () => this.#pool.release(pooled) };
   }
 
-  /** The connection must be `remove`d when it closes. This may evict it, or another one. */
+  /** The connection must be `remove`d when it closes. This may evict the largest connection of the largest holder. */
   hold(holder: Holder, bytes: number): void {
     this.#bufferedBytes += bytes - (this.connections.get(holder) ?? 0);
     this.metrics.connections.set(this.connections.set(holder, bytes).size);
     while (this.#bufferedBytes > this.limits.redisBufferedBytesMax) {
-      const [largest] = [...this.connections].reduce((most, each) => (each[1] > most[1] ? each : most));
+      const shares = Shares.of(this.connections, ([{ account }, held]) => [account?.holder ?? [''], held]);
+      const [largest] = [...shares.largest()].reduce((most, each) => (each[1] > most[1] ? each : most));
+      largest.account?.onRefused('bytes');
       largest.evict('memory');
     }
   }

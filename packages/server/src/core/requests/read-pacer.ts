@@ -1,12 +1,15 @@
 /**
  * Backpressure for reads. A connection holds the replies that it has not sent yet. A read that finds its connection or the node over
  * budget is deferred: it waits here, where it holds no values, and starts again when there is room. Connections take turns.
+ * A client below its share may exceed the node's budget, so the unread replies of one token do not hold up the reads of others.
  *
  * State: an account per connection, and the node's totals. Invariants: the reply that reaches a budget is the last to be admitted, so a
  * large value has the same chance as a small one; a connection that reads its replies can always get a small one; a read waits at most
  * `readWaitMsMax`, and not after its connection has closed; a connection counts against the node until its memory is released.
  */
 import type { CancelTimer, Clock, Counter, Gauge, Limits, Metrics, Settings, Timings } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
+import { Shares } from '@kvorum/common/internal';
 
 /** Of the connection's budget: replies up to this total bypass the node's budget. */
 const SMALL_SHARE = 1 / 128;
@@ -22,6 +25,8 @@ export const FORWARDED_READS_MAX = 128;
 const POLL_MS = { deferred: 2, idle: 100 };
 
 export interface PacedLink {
+  /** @internal */
+  readonly usage: ClientAccount;
   readonly isClosed: boolean;
   backlogBytes(): number;
   closeAsSlow(): void;
@@ -77,6 +82,7 @@ export class ReadPacer {
   readonly #timings: Timings;
   readonly #smallBytes: number;
   readonly #backlogged = new Set<ReadAccount>();
+  readonly #shares = new Shares<ReadAccount>();
   /** The accounts with deferred reads, in the order of their turns. */
   readonly #waiting = new Set<ReadAccount>();
   #backlogBytes = 0;
@@ -105,18 +111,18 @@ export class ReadPacer {
 
   /** Whether the node's budget is spent and this connection holds a part of it. */
   isCongesting(account: ReadAccount): boolean {
-    return account.backlogBytes > 0 && this.#backlogBytes >= this.#limits.readBytesPerNodeMax;
+    return account.backlogBytes > 0 && !this.#fits(account, this.#backlogBytes, this.#limits.readBytesPerNodeMax);
   }
 
   /** Whether a reply of the usual size would be admitted. */
   hasRoom(account: ReadAccount): boolean {
-    return this.#admits(this.#heldBy(account), account.replyBytes);
+    return this.#admits(account, this.#heldBy(account), account.replyBytes);
   }
 
   /** Charges a reply, or returns false if it is not admitted. */
   take(account: ReadAccount, bytes: number): boolean {
     account.replyBytes = Math.max(bytes, account.replyBytes >>> 1);
-    if (!this.#admits(this.#heldBy(account), bytes)) return false;
+    if (!this.#admits(account, this.#heldBy(account), bytes)) return false;
     account.turnBytes = (account.turn === this.#turn ? account.turnBytes : 0) + bytes;
     account.turn = this.#turn;
     this.#turnBytes += bytes;
@@ -190,17 +196,24 @@ export class ReadPacer {
     return account.backlogBytes + (account.turn === this.#turn ? account.turnBytes : 0);
   }
 
-  #admits(heldBytes: number, replyBytes: number): boolean {
+  #admits(account: ReadAccount, heldBytes: number, replyBytes: number): boolean {
     if (heldBytes + replyBytes <= this.#smallBytes) return true;
     const { readBytesPerConnectionMax, readBytesPerNodeMax } = this.#limits;
     const nodeShare = heldBytes > readBytesPerConnectionMax * HEAVY_SHARE ? HEAVY_SHARE : 1;
     return (
-      heldBytes < readBytesPerConnectionMax && this.#backlogBytes + this.#turnBytes < readBytesPerNodeMax * nodeShare
+      heldBytes < readBytesPerConnectionMax &&
+      this.#fits(account, this.#backlogBytes + this.#turnBytes, readBytesPerNodeMax * nodeShare)
     );
+  }
+
+  #fits({ link, replyBytes }: ReadAccount, usedBytes: number, bytesMax: number): boolean {
+    return usedBytes < bytesMax || usedBytes < bytesMax * this.#shares.overdraft(link.usage.holder, replyBytes);
   }
 
   #setBacklog(account: ReadAccount, sampledBytes: number): void {
     const bytes = sampledBytes > this.#smallBytes ? sampledBytes : 0;
+    if (bytes === 0) this.#shares.delete(account);
+    else if (bytes !== account.backlogBytes) this.#shares.set(account, account.link.usage.holder, bytes);
     this.#backlogBytes += bytes - account.backlogBytes;
     account.backlogBytes = bytes;
     if (bytes > 0) this.#backlogged.add(account);
@@ -247,7 +260,7 @@ export class ReadPacer {
       const bytes = Math.max(account.replyBytes, REPLY_BYTES_MIN);
       const isNodeBusy = this.#expectedBytes >= this.#limits.readBytesPerNodeMax * RESTARTED_SHARE;
       if (isNodeBusy && account.expectedBytes + bytes > this.#smallBytes) continue;
-      if (!this.#admits(account.backlogBytes + account.expectedBytes, account.replyBytes)) continue;
+      if (!this.#admits(account, account.backlogBytes + account.expectedBytes, account.replyBytes)) continue;
       const read = account.deferred.shift() as DeferredRead;
       this.#waiting.delete(account);
       if (account.deferred.length > 0) this.#waiting.add(account);

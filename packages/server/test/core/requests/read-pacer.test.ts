@@ -1,6 +1,8 @@
 /** The pacing of reads, through the gateway. The test plays the replicas and the clients. */
 import type { Limits, Reply, ReplyBody, RequestBody } from '@kvorum/common';
 import { decodeReplies, defaultTimings, encodeRequests, MetricsRegistry, settingsWith } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
+import { unlistedAccount } from '@kvorum/common/internal';
 import { FakeConnection, ManualClock, Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import { OVER_BUDGET } from '../../../src/core/read-budget.ts';
@@ -16,11 +18,13 @@ const { readWaitMsMax, clientStallMsMax, congestedStallMsMax } = defaultTimings;
 
 class Client extends FakeConnection {
   readonly link: ClientLink;
+  readonly account: ClientAccount | undefined;
   readonly #gateway: Gateway;
   #lastId = 0;
 
-  constructor(gateway: Gateway) {
+  constructor(gateway: Gateway, account?: ClientAccount) {
     super();
+    this.account = account;
     this.#gateway = gateway;
     this.link = gateway.open(this);
   }
@@ -280,4 +284,21 @@ it('a peer has a read budget for each turn, and none while its link is congested
   expect([1, 2, 3].map((peer) => budgets.of(peer).hasRoom())).toEqual([false, true, false]);
   budgets.endTurn();
   expect(budgets.of(1).hasRoom()).toBe(true);
+});
+
+it('serves another token while the unread replies of one fill the node, and names the first', () => {
+  const rig = new Rig();
+  const refused = new Set<string>();
+  const client = (token: string) =>
+    new Client(
+      rig.gateway,
+      unlistedAccount([token], () => refused.add(token)),
+    );
+  const greedy = Array.from({ length: 20 }, () => client('shop').get(1));
+  rig.turns();
+  const modest = client('mail').get(1);
+  rig.turns();
+  expect([greedy.flatMap(({ values }) => values).length, modest.values]).toEqual([16, [1]]);
+  rig.after(congestedStallMsMax);
+  expect([[...refused], modest.closedWith]).toEqual([['shop'], undefined]);
 });
