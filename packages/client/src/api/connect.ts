@@ -133,15 +133,21 @@ function newClient(options: ConnectOptions): Client {
   const seeds = checkSeeds(options.servers);
   const schemes = new Set(seeds.flatMap(({ scheme }) => scheme ?? []));
   const credentials = resolveCredentials(options, schemes, process.env);
-  const transport = webSocketTransport({ credentials, localPort: checkLocalPort(options.localPort), name: nameOf(options) });
+  const transport = webSocketTransport({
+    credentials,
+    localPort: checkLocalPort(options.localPort),
+    name: nameOf(options),
+  });
   const servers = seeds.map(({ address }) => address);
   return clientOf(servers, transport, options);
 }
 
 function nameOf(options: ConnectOptions): string {
-  const name = options.name ?? process.env[NAME_VARIABLE] ?? '';
+  // Before 0.4, options could have a `name` of any type, which was ignored.
+  const name = typeof options.name === 'string' ? options.name : (process.env[NAME_VARIABLE] ?? '');
   const problem = clientNameProblem(name);
-  if (problem !== undefined) throw badRequest(`${name === options.name ? "the client's name" : NAME_VARIABLE} ${problem}`);
+  if (problem !== undefined)
+    throw badRequest(`${name === options.name ? "the client's name" : NAME_VARIABLE} ${problem}`);
   return name;
 }
 
