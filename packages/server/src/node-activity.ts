@@ -15,7 +15,7 @@ const EVENTS_MAX = 32;
 
 const READS = [...new Set(queryTypes.map(requestOperationOf))];
 /** Clients send these on their own. */
-const OVERHEAD: readonly RequestOperation[] = ['open-session', 'revision', 'reserve'];
+const OVERHEAD: readonly RequestOperation[] = ['open-session', 'revision'];
 const WRITES = requestOperations.filter((operation) => !READS.includes(operation) && !OVERHEAD.includes(operation));
 
 export class NodeActivity implements NodeObserver {

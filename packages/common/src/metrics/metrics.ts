@@ -36,11 +36,13 @@ export type RequestOperation =
       | TwoPhaseCommand['type']
     >
   | 'lease'
-  | 'reserve'
   | 'open-session'
   | 'revision';
+/** A reservation is not counted: its latency is only the wait for other transactions. */
 export const requestOperations: readonly RequestOperation[] = [
-  ...new Set([...allOperationTypes].filter((type) => type !== 'idempotent').map(requestOperationOf)),
+  ...new Set(
+    [...allOperationTypes].filter((type) => type !== 'idempotent' && type !== 'reserve').map(requestOperationOf),
+  ),
   'open-session',
   'revision',
 ];
@@ -89,7 +91,7 @@ export const metricFamilies = {
   memory_pressure: {
     kind: 'gauge',
     unit: 'none',
-    help: '1 while memory is short and the node slows or disconnects its largest clients, 2 while it also refuses new leases and locks, else 0.',
+    help: 'The level is 1 while memory is short and the node slows or disconnects its largest clients, 2 while it also refuses new leases and locks, else 0.',
     labels: {},
   },
   heap_bytes: { kind: 'gauge', unit: 'bytes', help: 'JavaScript heap in use.', labels: {} },

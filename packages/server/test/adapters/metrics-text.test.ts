@@ -17,6 +17,9 @@ function filled(): MetricsRegistry {
   metrics.counter('stood_still_seconds_total').add(1e-7);
   metrics.gauge('resident_memory_bytes').set(7e7);
   metrics.gauge('heap_bytes').set(1e22);
+  metrics.gauge('memory_budget_bytes').set(2 ** 30);
+  metrics.gauge('memory_pressure').set(0);
+  metrics.counter('client_refusals_total', { token: 'shop', resource: 'watches' }).add(1);
   metrics.counter('cpu_seconds_total').add(1.5);
   metrics.counter('gc_seconds_total').add(0.1);
   metrics.counter('log_retention_exceeded_total').add(1);
