@@ -3,7 +3,8 @@
  * load and loses nodes, and an open one, which stays healthy. Skipped without Prometheus, except in CI.
  */
 import { writeFileSync } from 'node:fs';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { createClient } from '@kvorum/client';
+import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { sharedBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { WAIT_MS_MAX } from './support/deadline.ts';
@@ -75,7 +76,16 @@ describe.runIf(isEnabled)('Prometheus', () => {
   }
 
   beforeAll(async () => {
-    const open = bench.start('-p', '0', '--cluster-size', '1', '--data-dir', bench.directory('open'));
+    const open = bench.start(
+      '-p',
+      '0',
+      '--cluster-size',
+      '1',
+      '--connections-max',
+      '1',
+      '--data-dir',
+      bench.directory('open'),
+    );
     cluster = await Cluster.form(bench, 3, { partitions: 3, mode: 'secured' });
     const config = writeConfig({ [OPEN]: [`${HOST}:${(await open.address()).port}`], [SECURED]: cluster.endpoints });
     [token, prometheus] = await Promise.all([
@@ -87,6 +97,14 @@ describe.runIf(isEnabled)('Prometheus', () => {
     expect(await cluster.security.https(cluster.address(0).port, '/metrics', bearer('wrong'))).toMatchObject({
       status: 401,
     });
+    // So does the counter of refusals.
+    const address = `${HOST}:${(await open.address()).port}`;
+    const leaked = Array.from({ length: 3 }, () => createClient({ servers: address }));
+    await vi.waitFor(async () => {
+      await Promise.allSettled(leaked.map((client) => client.get('any', { timeoutMs: 1000 })));
+      expect(await (await fetch(`http://${address}/metrics`)).text()).toContain('kvorum_client_refusals_total{');
+    }, POLL);
+    await Promise.all(leaked.map((client) => client.close()));
   }, 3 * WAIT_MS_MAX);
 
   it('scrapes an open and a secured cluster with the sample configuration', async () => {
