@@ -108,7 +108,11 @@ export function parseInvocation(argv: readonly string[]): Invocation {
       collectServers,
     )
     .option('-p, --local-port <PORT>', help('local source port of outgoing connections', 'any', '-p 50000'), parsePort)
-    .option('--name <NAME>', help('name of this client in "kvorum cluster clients"', '$KVORUM_CLIENT_NAME or kvorum-client', '--name nightly'), parseClientName)
+    .option(
+      '--name <NAME>',
+      help('name of this client in "kvorum cluster clients"', '$KVORUM_CLIENT_NAME or kvorum-client', '--name nightly'),
+      parseClientName,
+    )
     .option(
       '--json',
       help('print results and errors as JSON objects, one per line', 'off', 'kvorum client --json get city'),

@@ -27,7 +27,13 @@ import {
   readIdentityHeaders,
   SHORT_MESSAGE_BYTES_MAX,
 } from '@kvorum/common';
-import { CLIENT_NAME_HEADER, CLIENT_RECORD_POLL_MS, PartialRecords, readAsClient, readHandshakeRefusal } from '@kvorum/common/internal';
+import {
+  CLIENT_NAME_HEADER,
+  CLIENT_RECORD_POLL_MS,
+  PartialRecords,
+  readAsClient,
+  readHandshakeRefusal,
+} from '@kvorum/common/internal';
 import type { ClientOptions, RawData } from 'ws';
 import { WebSocket } from 'ws';
 import { defaultClientTimings } from '../core/timings.ts';

@@ -21,7 +21,9 @@ export interface Transport {
 /** The transport calls `onTrouble` whenever a connection attempt has failed. */
 export type OpenTransport = (onTrouble: () => void, dialMsMax: number) => Transport;
 
-export function webSocketTransport(options: Pick<WsDialerOptions, 'credentials' | 'localPort' | 'name'>): OpenTransport {
+export function webSocketTransport(
+  options: Pick<WsDialerOptions, 'credentials' | 'localPort' | 'name'>,
+): OpenTransport {
   const { connectTimeoutMs, tlsConnectTimeoutMs } = defaultClientTimings;
   return (onTrouble, dialMsMax) => {
     const dialer = new WsDialer({ ...defaultClientTimings, ...options, handshakeTimeoutMs: dialMsMax, onTrouble });

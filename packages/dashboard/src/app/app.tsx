@@ -73,7 +73,7 @@ function Dashboard({
                 <Leases />
                 {/* A request that the cluster version refuses would appear in the chart as a failure. */}
                 {view.clusterVersion >= 3 ? <Locks /> : <LocksUnavailable />}
-<Clients />
+                <Clients />
               </div>
             </>
           )}

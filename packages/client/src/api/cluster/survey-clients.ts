@@ -48,5 +48,7 @@ function selected(members: readonly NodeLayout[], wanted: string | undefined): r
   const namesOf = ({ id, address }: NodeLayout): string[] => [nodeName(id), formatAddress(address)];
   const nodes = members.filter((node) => namesOf(node).includes(wanted) || wanted === String(node.id));
   if (nodes.length > 0) return nodes;
-  throw badRequest(`"${wanted}" is not a member; the members are ${members.map((node) => namesOf(node).join(' ')).join(', ')}`);
+  throw badRequest(
+    `"${wanted}" is not a member; the members are ${members.map((node) => namesOf(node).join(' ')).join(', ')}`,
+  );
 }
