@@ -28,7 +28,7 @@ it('gives a lone holder everything, and a modest one all that it asks for', () =
   expect(contend(10, [...times(20, 'a'), 'b', 'b', ...times(20, 'a')])).toEqual({ a: 8, b: 2 });
 });
 
-it('ends with equal shares for greedy holders, whoever came first', () => {
+it('ends with equal shares for greedy holders, in any order of arrival', () => {
   const property = fc.property(fc.array(fc.constantFrom('a', 'b', 'c'), { maxLength: 40 }), (earlier) => {
     expect(contend(12, [...earlier, ...times(12, 'a', 'b', 'c')])).toEqual({ a: 4, b: 4, c: 4 });
   });

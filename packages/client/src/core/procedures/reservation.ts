@@ -37,7 +37,7 @@ export class Reservation {
   #id: number | undefined;
   #shares: Share[] = [];
   #acquiredMs = Infinity;
-  /** The attempts that outlasted their reservation. Each only delayed others, so ever more attempts after one go without. */
+  /** The attempts that outlasted their reservation. After the nth, the next 2^n - 1 attempts reserve nothing. */
   #overruns = 0;
   #skips = 0;
 

@@ -23,7 +23,7 @@ interface Gap {
 const RETRY_MS = 50;
 /** The longest pause of a client's `transaction()`. */
 const LOSER_GAP_MS_MAX = 1000;
-/** Of gaps, and of losses. */
+/** The limit on the number of gaps, and on that of recorded losses. */
 const ENTRIES_MAX = 1024;
 
 export class ReservationGaps {
@@ -90,7 +90,7 @@ export class ReservationGaps {
     else gap.onBegin?.();
   }
 
-  /** Whoever waits for the gap goes on without it. */
+  /** A coordinator that waits for the gap continues without it. */
   #remove(name: string): void {
     const gap = this.#gaps.get(name);
     this.#gaps.delete(name);

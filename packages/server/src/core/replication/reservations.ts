@@ -56,7 +56,7 @@ interface Write {
   readonly request: ExecuteRequest;
   readonly waiter: Waiter;
   readonly locks: readonly Locks[];
-  /** Rule 6. */
+  /** When a prepare stops waiting (rule 6); Infinity for other writes. */
   readonly refusedAtMs: number;
 }
 
@@ -135,7 +135,7 @@ export class Reservations {
     return this.#writes.reduce((first, { refusedAtMs }) => Math.min(first, refusedAtMs), nextMs);
   }
 
-  /** The replica no longer leads. It refuses the waiting requests like any others. */
+  /** Ends all reservations and passes the waiting writes to the replica, which no longer leads and so refuses them. */
   clear(): void {
     for (const name of this.#reservations.keys()) this.#end(name);
     this.#passWrites(-Infinity);
@@ -171,15 +171,13 @@ export class Reservations {
     if (reservation.state === 'queued') reservation.endsAtMs = nowMs + PLACE_MS;
   }
 
-  /** Drops the reservations that only keep a place, if the group has too many. */
+  /** Returns whether another reservation fits. At a limit, it first drops the queued ones that have no request. */
   #makeRoom(session: number): boolean {
-    const bytesOf = (owner?: number): number =>
-      [...this.#reservations.values()].reduce(
-        (sum, each) => sum + ((owner ?? each.session) === each.session ? each.bytes : 0),
-        0,
-      );
-    const hasRoom = (): boolean =>
-      bytesOf() < RESERVED_BYTES_MAX.group && bytesOf(session) < RESERVED_BYTES_MAX.session;
+    const hasRoom = (): boolean => {
+      const all = [...this.#reservations.values()];
+      const own = all.filter((each) => each.session === session);
+      return bytesOf(all) < RESERVED_BYTES_MAX.group && bytesOf(own) < RESERVED_BYTES_MAX.session;
+    };
     if (hasRoom()) return true;
     for (const [name, { state, poll }] of this.#reservations)
       if (state === 'queued' && poll === undefined) this.#end(name);
@@ -298,4 +296,8 @@ export class Reservations {
   #reply(waiter: Waiter, state: Reserved['state']): void {
     waiter.reply({ type: 'results', results: [{ type: 'reserved', state }], served: this.#host.served() });
   }
+}
+
+function bytesOf(reservations: readonly Reservation[]): number {
+  return reservations.reduce((sum, { bytes }) => sum + bytes, 0);
 }

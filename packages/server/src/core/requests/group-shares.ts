@@ -1,5 +1,5 @@
 /**
- * Shares a group's limit of undecided commands among clients. A full group refuses whoever comes next, so a client with one command
+ * Shares a group's limit of undecided commands among clients. A full group refuses the next request, so a client with one command
  * would have to race the retries of a client with hundreds. Instead, larger holders must leave room for the refused command of the smallest.
  *
  * State: for each group that has lately been busy, the commands in flight and the one that waits. Invariants: a holder never has to leave

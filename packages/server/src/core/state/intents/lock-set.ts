@@ -79,7 +79,7 @@ export class LockSet {
   }
 }
 
-/** The locks that some requests want or have, whoever they are. Ranges do not conflict with each other here. */
+/** The union of the locks of several requests, without their owners. Two ranges never conflict here. */
 export class LockUnion {
   readonly #named = new LockSet();
   readonly #ranges: RangeLock[] = [];
