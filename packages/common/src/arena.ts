@@ -1,12 +1,13 @@
 /**
- * Memory for many small things that go at about the same time. An array with memory of its own costs a call of the system's allocator and an entry in a
- * list of the garbage collector, which is more than all else about a short message. A piece stays as long as anything in it does.
+ * A bump allocator for small byte arrays that die at about the same time. An array with a buffer of its own costs a call of the system's
+ * allocator and an entry in a list of the garbage collector, which is more than the rest of the work on a short message. Arrays share
+ * buffers, called pieces, and a piece stays in memory as long as any array in it does.
  */
 
 /** Each piece is twice as large as the one before, up to the largest. */
 const PIECE_BYTES_MIN = 512;
 const PIECE_BYTES_MAX = 64 * 1024;
-/** What is longer has memory of its own, by default. */
+/** By default, a longer array gets a buffer of its own. */
 export const ARENA_BYTES_MAX = 4000;
 
 export class Arena {
@@ -15,7 +16,7 @@ export class Arena {
   #pieceBytes = 0;
   #end = 0;
 
-  /** `inOrder`: things go in the order in which they came, so that larger ones may share a piece, too. */
+  /** With `inOrder`, the caller drops arrays in the order of their allocation, so larger arrays may share a piece too. */
   constructor({ inOrder = false } = {}) {
     this.#bytesMax = inOrder ? PIECE_BYTES_MAX / 4 : ARENA_BYTES_MAX;
   }
@@ -26,7 +27,7 @@ export class Arena {
     return copy;
   }
 
-  /** So many zeros. */
+  /** Returns a zero-filled array. */
   allocate(length: number): Uint8Array {
     if (length > this.#bytesMax) return new Uint8Array(length);
     if (this.#end + length > this.#pieceBytes) {

@@ -1,7 +1,7 @@
 /**
- * CRC-32 (IEEE 802.3, reflected, polynomial 0xEDB88320) over stored records: detects torn and flipped bytes, proves
- * nothing about intent. The simulated disk and the real one share the record format of server/core, which imports no
- * node:*, so it is implemented here, and a host may lend a faster implementation for long records.
+ * CRC-32 (IEEE 802.3, reflected, polynomial 0xEDB88320) for stored records. It detects torn writes and flipped bits, but not tampering. The
+ * record format belongs to the server's core, which imports no Node.js module, so the function is implemented here. The host may supply a
+ * faster implementation for long records.
  */
 
 /** Below this length, the call into native code costs more than it saves. */
@@ -9,7 +9,7 @@ const NATIVE_BYTES_MIN = 256;
 
 let native: ((bytes: Uint8Array) => number) | undefined;
 
-/** `implementation` must compute the same function, as `crc32` of node:zlib does. Undefined restores the own one. @internal */
+/** `implementation` must compute the same function, as `crc32` of node:zlib does. Undefined restores the built-in one. @internal */
 export function useNativeCrc32(implementation: ((bytes: Uint8Array) => number) | undefined): void {
   native = implementation;
 }
@@ -45,7 +45,7 @@ const [t0, t1, t2, t3, t4, t5, t6, t7] = tables as [
   Uint32Array,
 ];
 
-/** The checksum of the bytes between these places, an unsigned 32-bit integer. crc32 of "123456789" is 0xCBF43926. */
+/** Returns the checksum of the bytes in [from, to), as an unsigned 32-bit integer. The checksum of "123456789" is 0xCBF43926. */
 export function crc32(bytes: Uint8Array, from = 0, to = bytes.length): number {
   if (to - from >= NATIVE_BYTES_MIN && native !== undefined) return native(bytes.subarray(from, to));
   let crc = ~0;

@@ -1,4 +1,4 @@
-/** When the wall clocks of two nodes disagree, and how the log and `status` say so. */
+/** The threshold at which the wall clocks of two nodes disagree, and the wording that the log and `status` use for it. */
 
 /** The alert KvorumClockSkew has the same threshold. */
 export const CLOCK_OFFSET_MS_MAX = 1000;

@@ -1,12 +1,12 @@
 /**
- * The binary encoding under every frame and record: unsigned varints, length-prefixed bytes and text.
+ * The binary encoding of every frame and record: unsigned varints, and length-prefixed bytes and text.
  *
- * Decoding is the validation of what comes from outside: every read is bounded by the bytes that are there, every
- * length and number by a limit the caller names, so that a hostile frame costs no more memory than its own size.
+ * Decoding also validates untrusted input. Every read is bounded by the remaining bytes, and every length and number by a limit that the
+ * caller passes, so a hostile frame costs no more memory than its own size.
  */
 import type { Arena } from './arena.ts';
 
-/** Text encoding is a pure function of the language's hosts; only its type is missing from the ES2023 library. */
+/** Every JavaScript runtime has these deterministic classes, but the ES2023 library lacks their types. */
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 declare const TextDecoder: new (
   label: string,
@@ -16,7 +16,7 @@ declare const TextDecoder: new (
 const utf8Encoder = new TextEncoder();
 const utf8Decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Of text that is so short, one byte after the other is faster: TextEncoder takes a microsecond, however short it is. */
+/** Text up to this length is faster to encode byte by byte, because each call of TextEncoder takes at least a microsecond. */
 const SHORT = 32;
 
 export function encodeUtf8(text: string): Uint8Array {
@@ -40,12 +40,12 @@ export function decodeUtf8(bytes: Uint8Array): string {
   }
 }
 
-/** The bytes are not an encoding of what was asked for. Never leaves the edge that decodes. */
+/** The input is not a valid encoding of the expected type. The code that decodes must catch it; it never reaches a user. */
 export class DecodeError extends Error {
   override readonly name = 'DecodeError';
 }
 
-/** The bytes say that they are of another format than the one that this version reads. */
+/** The input declares a format number that this release cannot read. */
 export class OtherFormat extends DecodeError {
   readonly found: number;
   readonly known: number;
@@ -58,26 +58,29 @@ export class OtherFormat extends DecodeError {
 }
 
 const SCRATCH_BYTES_MIN = 4096;
-/** A larger one is not kept. */
+/** A larger buffer is not reused. */
 const SCRATCH_BYTES_KEPT = 1024 * 1024;
 const SCRATCHES_KEPT = 32;
 
 const SHORT_PART = 40;
 
-/** Buffers of writers that have finished, for the next ones: as many as are written to at a time, one per peer and frame. */
+/** The buffers of finished writers, for reuse. Several are needed, because a frame for each peer may be written at the same time. */
 const spares: Uint8Array[] = [];
 
 const nothing = new Uint8Array(0);
 
-/** To take numbers apart into bytes, and put them together. */
+/** Converts between 64-bit numbers and their bytes. */
 const number = new DataView(new ArrayBuffer(8));
 
 /** Appends values to a growing buffer; `finish` hands out the bytes. */
 export class Writer {
+  /** See {@link Reader.kept}. @internal */
+  static readonly kept = new Writer(nothing);
+
   #bytes: Uint8Array;
   #length = 0;
 
-  /** Writes into this memory at first. */
+  /** `memory` is the initial buffer. */
   constructor(memory = spares.pop() ?? new Uint8Array(SCRATCH_BYTES_MIN)) {
     this.#bytes = memory;
   }
@@ -87,31 +90,31 @@ export class Writer {
     return this.#length;
   }
 
-  /** A copy of the bytes written, in the arena or in memory of its own. The writer is not used afterwards. */
+  /** Returns a copy of the bytes written, allocated in `arena` if one is given. The writer must not be used afterwards. */
   finish(arena?: Arena): Uint8Array {
     const result = arena?.copy(this.written) ?? this.#bytes.slice(0, this.#length);
     this.release();
     return result;
   }
 
-  /** The bytes written so far, where they are: until more is written, or the writer is released. */
+  /** A view of the bytes written so far. It is valid until the next write or `release`. */
   get written(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
   }
 
-  /** What it writes into, until that is full and copied into a larger one: for whoever would have to ask for `written` too often. */
+  /** The current buffer, for callers that would otherwise create too many `written` views. It is replaced when the writer grows. */
   get memory(): Uint8Array {
     return this.#bytes;
   }
 
-  /** For whoever has done with `written`, in place of `finish`. The writer is not used afterwards. */
+  /** Frees the buffer for reuse. Call it instead of `finish` once `written` is no longer needed. The writer must not be used afterwards. */
   release(): void {
     if (this.#bytes.length <= SCRATCH_BYTES_KEPT && spares.length < SCRATCHES_KEPT) spares.push(this.#bytes);
-    // Another writer may have them now.
+    // Another writer may own the buffer now.
     this.#bytes = nothing;
   }
 
-  /** Forgets what was written behind so many bytes. */
+  /** Discards everything after the first `length` bytes. */
   truncate(length: number): this {
     this.#length = length;
     return this;
@@ -132,7 +135,7 @@ export class Writer {
     return this;
   }
 
-  /** In place of four bytes that were written before, from `at` on. */
+  /** Overwrites the four bytes at offset `at`. */
   setU32(at: number, value: number): void {
     const end = this.#length;
     this.#length = at;
@@ -156,8 +159,8 @@ export class Writer {
   }
 
   /**
-   * An unsigned integer up to `max`, seven bits to a byte, least significant first. Throws a RangeError for anything else: what
-   * a reader would refuse is never written.
+   * Writes an unsigned integer up to `max`, seven bits per byte, least significant first. Throws a RangeError for any other value, so
+   * nothing is written that a reader would reject.
    */
   uint(value: number, max: number = Number.MAX_SAFE_INTEGER): this {
     // Most are small, and take one byte.
@@ -185,9 +188,9 @@ export class Writer {
     return this;
   }
 
-  /** What stands between these places. */
+  /** Writes the bytes in [start, end), without a length. */
   part(bytes: Uint8Array, start: number, end: number): this {
-    // To copy so few takes less time than to make a view of them.
+    // Copying a few bytes is faster than creating a view of them.
     if (end - start > SHORT_PART) return this.raw(bytes.subarray(start, end));
     this.#reserve(end - start);
     const own = this.#bytes;
@@ -201,7 +204,7 @@ export class Writer {
     return this.bytes(encodeUtf8(value));
   }
 
-  /** Room for the length of what comes next, in four bytes, so that it can be passed over unread: `endSized` fills it in. */
+  /** Reserves four bytes for the length of what follows, so that a reader can skip it. `endSized` fills in the length. */
   beginSized(): number {
     this.u32(0);
     return this.#length;
@@ -231,20 +234,23 @@ export class Writer {
 
 /** Reads values in the order they were written. Every method throws {@link DecodeError} rather than read past the end. */
 export class Reader {
+  /** Keeps one instance alive. A full GC that finds none drops V8's hidden class, and all optimized code that depends on it. @internal */
+  static readonly kept = new Reader(nothing);
+
   readonly #bytes: Uint8Array;
   readonly #arena: Arena | undefined;
-  /** What they are a view of, once a view is asked for: V8 moves a short array out of its heap to tell. */
+  /** The ArrayBuffer of the input. It is fetched only when a view is needed, because that makes V8 move a short array out of its heap. */
   #buffer: ArrayBufferLike | undefined;
   #offset: number;
 
-  /** `from`: where it begins. `arena`: for the copies that `keptBytes` makes. */
+  /** Reading starts at offset `from`. `keptBytes` allocates its copies in `arena`. */
   constructor(bytes: Uint8Array, from = 0, arena?: Arena) {
     this.#bytes = bytes;
     this.#arena = arena;
     this.#offset = from;
   }
 
-  /** Of the next byte. */
+  /** The offset of the next byte to read. */
   get offset(): number {
     return this.#offset;
   }
@@ -290,7 +296,7 @@ export class Reader {
   }
 
   uint(max: number = Number.MAX_SAFE_INTEGER): number {
-    // Most have one byte. Four fit into a small integer, and few numbers have more.
+    // Most numbers take one byte. Up to four bytes fit into a small integer of V8, and few numbers take more.
     const first = this.u8();
     return first < 0x80 ? atMost(first, max) : this.#longUint(first, max);
   }
@@ -315,20 +321,20 @@ export class Reader {
     return this.raw(this.uint(maxBytes));
   }
 
-  /** As `bytes`, a copy. */
+  /** Like `bytes`, but returns a copy. */
   keptBytes(maxBytes: number): Uint8Array {
     const view = this.bytes(maxBytes);
     return this.#arena?.copy(view) ?? copyBytes(view);
   }
 
-  /** Passes over what `bytes` would read, and returns its length. */
+  /** Skips what `bytes` would read, and returns its length. */
   skipBytes(maxBytes: number): number {
     const length = this.uint(maxBytes);
     this.#take(length);
     return length;
   }
 
-  /** As `bytes`; where they are the same as `before`, it is `before` itself. */
+  /** Like `bytes`, but returns `before` itself if it has the same content. */
   bytesOr(before: Uint8Array | undefined, maxBytes: number): Uint8Array {
     const length = this.uint(maxBytes);
     if (before?.length !== length || !this.#goesOnWith(before)) return this.raw(length);
@@ -340,10 +346,10 @@ export class Reader {
     return this.since(this.#take(length));
   }
 
-  /** A view of what was read from this offset on. */
+  /** Returns a view of the bytes read since offset `start`. */
   since(start: number): Uint8Array {
     this.#buffer ??= this.#bytes.buffer;
-    // Half the time of `subarray`, and never a Buffer.
+    // This is twice as fast as `subarray`, and never returns a Buffer.
     return new Uint8Array(this.#buffer, this.#bytes.byteOffset + start, this.#offset - start);
   }
 
@@ -358,7 +364,7 @@ export class Reader {
 
   list<T>(maxItems: number, read: (reader: this, place: number) => T): T[] {
     const count = this.uint(maxItems);
-    // An item takes at least one byte, so a count beyond what is left is a lie; do not reserve memory for it.
+    // An item takes at least one byte, so a count above the remaining bytes is invalid. Allocate nothing for it.
     if (count > this.remaining) throw new DecodeError('list longer than its frame');
     const items: T[] = [];
     for (let i = 0; i < count; i += 1) items.push(read(this, i));
@@ -399,7 +405,7 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** One UTF-16 unit per byte, so that bytes can be the key of a Map. Not for people: see `printable`. */
+/** Converts bytes to a string with one UTF-16 unit per byte, for use as the key of a Map. The string is not meant for display. */
 export function bytesToMapKey(bytes: Uint8Array): string {
   return String.fromCharCode.apply(null, bytes as unknown as number[]);
 }
@@ -410,7 +416,7 @@ export function mapKeyToBytes(key: string): Uint8Array {
   return bytes;
 }
 
-/** Reads a whole value, which begins there, and insists that nothing follows it. */
+/** Decodes one value that starts at offset `from`. Throws a DecodeError if any bytes follow it. */
 export function decodeAll<T>(bytes: Uint8Array, read: (reader: Reader) => T, from = 0, arena?: Arena): T {
   const reader = new Reader(bytes, from, arena);
   const value = read(reader);

@@ -65,9 +65,9 @@ export type ErrorCode =
   | 'idempotency-conflict'
   /** A snapshot was not read for a minute, reached its maximum lifetime, or lost a node that held it. Start the read again. */
   | 'snapshot-expired'
-  /** The history has no such version of the key. List the key's history to see the versions that are retained. */
+  /** The history has no such version of the key, or does not reach back to the moment. The message says what is retained. */
   | 'not-in-history'
-  /** The idempotency key is too old to prevent a second execution, so the client no longer sends the write. An earlier attempt may have applied it. */
+  /** The idempotency key is too old to prevent a second execution, or a purge has erased its result. An earlier attempt may have applied the write. */
   | 'idempotency-expired';
 
 interface CodeFacts {
@@ -109,10 +109,10 @@ const facts: Record<ErrorCode, CodeFacts> = {
   'idempotency-expired': { retryable: false, outcome: 'unknown' },
 };
 
-/** In wire order: a code's place is its number in a frame, so new codes go to the end. */
+/** The codes in wire order. A code's index is its number in a frame, so new codes are appended. */
 export const errorCodes = Object.keys(facts) as ErrorCode[];
 
-/** Begins the message of a `too-large` that is due to disk space. Clients of older releases could not decode a code of its own. @internal */
+/** The start of the message of a `too-large` error that is due to disk space. A separate code would break older clients. @internal */
 export const DISK_REFUSAL = 'not enough disk space';
 
 /** The one place that reads this refusal from a server's message. @internal */

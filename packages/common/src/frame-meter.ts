@@ -14,9 +14,9 @@ const LENGTH_64 = 127;
 
 /** @internal */
 export class FrameMeter {
-  /** The earlier fragments of the current message. */
+  /** The total size of the earlier fragments of the current message. */
   #fragmentBytes = 0;
-  /** What has arrived of the current frame. */
+  /** The bytes of the current frame that have arrived. */
   #frameBytes = 0;
   #firstByte = 0;
   /** The offset at which the length field ends. */

@@ -52,7 +52,7 @@ export class HostResolver {
     this.#systemLookup = systemLookup;
   }
 
-  /** As the `lookup` option of `net.connect`. Addresses resolved before `sinceMs` are not used. Returns how to cancel the wait. */
+  /** Implements the `lookup` option of `net.connect`. It ignores addresses resolved before `sinceMs`. Returns a function that cancels the wait. */
   lookup(host: string, options: LookupOptions, done: LookupCallback, sinceMs = 0): () => void {
     const name = this.#nameOf(host, options);
     const cancel = (): void => {

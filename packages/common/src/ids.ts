@@ -2,7 +2,7 @@
  * Identifiers shared by every package.
  */
 
-/** A node's stable number, assigned at check-in and kept in its data directory. Sparse: never an array index. */
+/** A node's stable number, assigned when it joins and kept in its data directory. Ids are sparse, so never use one as an array index. */
 export type NodeId = number;
 
 /** A replication group's number. Group 0 holds the layout; groups 1..P hold the partitions. */
@@ -22,17 +22,17 @@ export function formatAddress(address: Address): string {
   return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
 }
 
-/** Names are not looked up: one machine may have several. */
+/** Compares addresses as text. Two names of one machine count as different. */
 export function isSameAddress(a: Address, b: Address): boolean {
   return formatAddress(a) === formatAddress(b);
 }
 
-/** Whether it stands for every address of a machine: one can listen there, and nobody reaches it there. */
+/** Whether the host is a wildcard address, which a server can listen on but a client cannot connect to. */
 export function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }
 
-/** Whether it can be a host: a name as DNS and containers have it, or an IP address. Nothing that would end up elsewhere in a URL. */
+/** Whether the text is a DNS name, a container name or an IP address. It rejects characters that would change the meaning of a URL. */
 export function isHost(host: string): boolean {
   return /^[0-9A-Za-z._-]{1,253}$/.test(host) || (host.includes(':') && /^[0-9A-Fa-f:.]{2,45}$/.test(host));
 }
@@ -46,7 +46,7 @@ export function parseAddress(text: string): Address | undefined {
   return { host, port };
 }
 
-/** How a node is named to people: "n3". */
+/** Returns a node's display name, such as "n3". */
 export function nodeName(node: NodeId): string {
   return `n${node}`;
 }

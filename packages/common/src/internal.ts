@@ -10,6 +10,8 @@ export {
   writeTokenSet,
 } from './access/token-set.ts';
 export type { SkippedToken } from './access/tokens.ts';
+export type { Failed } from './key-value/failure.ts';
+export { breachText } from './key-value/failure.ts';
 export { featureAfterProtocol11 } from './client-protocol/protocol-11.ts';
 export type {
   ClientAccount,
@@ -21,9 +23,9 @@ export type {
 export {
   busiestFirst,
   CLIENT_NAME_HEADER,
-  CLIENT_NAME_LENGTH_MAX,
   clientNameProblem,
   ownClientNames,
+  toClientName,
   unlistedAccount,
 } from './client-protocol/clients.ts';
 export type { Holder } from './shares.ts';
@@ -36,8 +38,25 @@ export { DISK_REFUSAL, isDiskRefusal } from './errors.ts';
 export { nodeNames } from './ids.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
 export type { Feature } from './key-value/definitions.ts';
+export {
+  ATTACHMENT_ID_BYTES,
+  attachmentIdBeside,
+  EVENT_NONCE_BYTES,
+  HIDDEN_KEYS_VERSION,
+  hiddenKinds,
+  hiddenPrefixes,
+  isEvent,
+  isHidden,
+  isOfKind,
+  isSaved,
+  kindPrefixOf,
+  linkOf,
+  SAVED_HIDDEN_KEYS,
+  visibleParts,
+} from './key-value/hidden-keys.ts';
 export type {
   HistoryAnswer,
+  HistoryHoldCommand,
   HistoryPolicy,
   HistoryPolicyResult,
   HistoryPosition,
@@ -52,16 +71,20 @@ export {
   readHistoryPolicy,
   writeHistoryPolicy,
 } from './key-value/history.ts';
+export type { ChangeDetails, HistoryGap, HistoryReach, PastExpiry } from './key-value/history-details.ts';
+export { NEVER, readGaps, readPastExpiry, writeGaps, writePastExpiry } from './key-value/history-details.ts';
 export type { ListedHolder, ListedLock, LockListAnswer, LockListQuery } from './key-value/lock-list.ts';
 export { listedLockBytes } from './key-value/lock-list.ts';
 export { lockLabelProblem } from './key-value/locks.ts';
 export { definitionOf, queryTypes, scopeOf } from './key-value/operations.ts';
+export type { PurgeCommand } from './key-value/purge.ts';
 export { definitionOfAnswer, isAnswer } from './key-value/queries.ts';
 export { keyAfter } from './key-value/records.ts';
 export type { Steps } from './key-value/transactions.ts';
 export { groupsOfSteps } from './key-value/transactions.ts';
 export type {
   DecideCommand,
+  Decision,
   DistributedCommand,
   Fates,
   FinishCommand,
@@ -89,7 +112,11 @@ export {
   HISTORY_BYTES_DEFAULT,
   HISTORY_BYTES_MAX,
   HISTORY_BYTES_MIN,
+  HISTORY_HOLD_MS,
+  HISTORY_PREFIXES_MAX,
+  HISTORY_SKEW_MS_MAX,
   INTENT_BYTES_PER_GROUP_MAX,
+  LARGE_TRANSACTION_STEPS_MAX,
   INTENTS_PER_GROUP_MAX,
   RESERVATION_MS,
   LOCK_LABEL_BYTES_MAX,
@@ -105,6 +132,7 @@ export type {
   NodeStatus,
   OutsiderStatus,
   PeerStatus,
+  ErasureStatus,
   ReplicaFigures,
   RestoreStatus,
   StatusEvent,

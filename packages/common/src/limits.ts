@@ -28,6 +28,10 @@ export const TRANSACTION_CHECKS_MAX = 1000;
 export const TRANSACTION_OPERATIONS_MAX = 1000;
 /** Keys and values in one transaction, and in its reply. @internal */
 export const TRANSACTION_BYTES_MAX = 1024 * 1024 + 64 * 1024;
+/** Checks, and likewise operations, in a transaction of a gateway that names a hidden key. @internal */
+export const LARGE_TRANSACTION_STEPS_MAX = 16_000;
+/** Values, twice the keys, and 72 bytes for each step of such a transaction. With the replies of other partitions it must fit into half a frame. @internal */
+export const LARGE_TRANSACTION_BYTES_MAX = 2944 * 1024;
 /** Values that the checks and operations of one transaction look at. @internal */
 export const TRANSACTION_READ_BYTES_MAX = 32 * 1024 * 1024;
 /** Partitions in one transaction. @internal */
@@ -36,7 +40,7 @@ export const TRANSACTION_PARTITIONS_MAX = 64;
 export const INTENTS_PER_GROUP_MAX = 4096;
 /** Keys and values of those transactions in one partition. @internal */
 export const INTENT_BYTES_PER_GROUP_MAX = 16 * 1024 * 1024;
-/** Time for which a transaction's reservation delays a write of its keys. @internal */
+/** Time for which a transaction holds its reservation, from the grant on. @internal */
 export const RESERVATION_MS = 800;
 /** Keys that one batch of a prefix delete removes. @internal */
 export const DELETE_RANGE_KEYS_MAX = 1000;
@@ -72,10 +76,14 @@ export const HISTORY_BYTES_DEFAULT = 1024 * 1024 * 1024;
 export const HISTORY_BYTES_MIN = 1024 * 1024;
 /** The largest size that an admin can set for the history. */
 export const HISTORY_BYTES_MAX = 1024 * 1024 * 1024 * 1024;
-/** Prefixes under which the history also keeps the value that a change replaces. */
+/** Prefixes in each list of the history: those that always keep previous values, and those without history. */
 export const HISTORY_PREFIXES_MAX = 32;
 /** One such prefix. */
 export const HISTORY_PREFIX_BYTES_MAX = 256;
+/** How long an interrupted revert of a prefix holds the history, and how far a hold extends the history's age. */
+export const HISTORY_HOLD_MS = 60 * 60 * 1000;
+/** The history's times follow the fastest clock, unless that is further ahead of a leader's clock than this. */
+export const HISTORY_SKEW_MS_MAX = 15 * 60 * 1000;
 /** Permits of a semaphore. @internal */
 export const LOCK_PERMITS_MAX = 1000;
 /** Size of the value of a lock claim, such as that of an election's candidate. @internal */
@@ -124,7 +132,7 @@ export const defaultLimits = {
   httpClientsMax: 128,
   /** Open watches in the HTTP API of a node. Further ones get HTTP status 503. */
   httpEventStreamsMax: 512,
-  /** Unexecuted commands and unread replies of all Redis connections. Beyond this, the server closes one of the client that holds the most. */
+  /** Unexecuted commands and unread replies of all Redis connections. From a quarter of this, large writers take turns. Beyond it, the largest holder loses a connection. */
   redisBufferedBytesMax: 256 * 1024 * 1024,
   /** What one Redis request reads or replies, what all running ones read, and the unread replies at which a connection's commands wait. */
   redisResultBytesMax: 32 * 1024 * 1024,
@@ -162,7 +170,7 @@ export const defaultLimits = {
   repairBytesMax: 1024 * 1024,
   /** Size of one WAL segment, unless a single write is larger. */
   logSegmentBytes: 8 * 1024 * 1024,
-  /** Applied log entries that a group keeps, so that a slow follower needs no snapshot. Trimming starts at twice this. */
+  /** Applied log entries that a group keeps, so that a slow follower needs no replica snapshot. Trimming starts at twice this. */
   retainedEntriesMax: 4096,
   /** Applied log entries that a group keeps, by size. */
   retainedBytesMax: 2 * 1024 * 1024,
@@ -180,23 +188,23 @@ export const defaultLimits = {
   recordCacheBytes: 16 * 1024 * 1024,
   /** Applied data that is not flushed yet. Beyond this, writes are refused as `busy`. */
   unflushedBytesMax: 64 * 1024 * 1024,
-  /** Data of all groups that waits for the WAL or a flush. Leaders refuse large writes as `busy` at half of this; at all of it, followers wait. */
+  /** Data of all groups that waits for the WAL or a flush. Leaders refuse large writes as `busy` at half of this; at all of it, replicas wait before they apply entries. */
   unwrittenBytesPerNodeMax: 1024 * 1024 * 1024,
   /** Dead buffers at which the storage thread collects its garbage. */
   threadGarbageBytesMax: 64 * 1024 * 1024,
   /** Threads that read from a slow disk. */
   readerThreadsMax: 8,
-  /** Size of one part of a snapshot. */
+  /** Size of one chunk of a replica snapshot. */
   snapshotChunkBytes: 64 * 1024,
-  /** Snapshots that one node receives at a time. */
+  /** Replica snapshots that one node receives at a time. */
   snapshotFetchesMax: 1,
-  /** Rate at which a node writes received snapshots. The cap leaves disk and network capacity for clients. */
+  /** Rate at which a node writes received replica snapshots. The cap leaves disk and network capacity for clients. */
   snapshotBytesPerSecond: 8 * 1024 * 1024,
   /** Groups that one node streams at a time for backups. Each stream keeps old tables on disk. */
   exportsMax: 16,
   /** Size of one page of such a stream. */
   exportPageBytes: 64 * 1024,
-  /** Open snapshots of the cluster; those that began together count as one. Each keeps old tables on disk and unflushed data in memory. */
+  /** Open cluster snapshots; those that began together count as one. Each keeps old tables on disk and unflushed data in memory. */
   clusterSnapshotsMax: 32,
   /** Watches of one client connection. Further ones are refused as `limit-exceeded`. */
   watchesPerConnectionMax: 10_000,
@@ -204,15 +212,15 @@ export const defaultLimits = {
   watchesPerNodeMax: 100_000,
   /** The groups of all watches of one node, added up. Further watches are refused as `busy`. */
   subscriptionsPerNodeMax: 500_000,
-  /** Memory for the recent changes of one replica. A watch whose cursor is older than these at every member is reset. */
+  /** Memory for the change ring of one replica. A watch with an older cursor reads from the history, and is reset if no member has its changes. */
   watchHistoryBytesPerGroupMax: 16 * 1024 * 1024,
-  /** Memory for the recent changes of all replicas of a node. The largest histories are trimmed first. */
+  /** Memory for the change rings of all replicas of a node. The largest rings are trimmed first. */
   watchHistoryBytesPerNodeMax: 64 * 1024 * 1024,
   /** Unsent watch events of one client connection at which its watches wait. */
   watchBacklogBytesMax: 256 * 1024,
   /** Watch events that a node sends in one turn of the event loop. Matching and each reply count as some bytes too. */
   watchBytesPerTurnMax: 1024 * 1024,
-  /** Log kept for a replica that is receiving a snapshot, so that it can catch up afterwards. */
+  /** Log kept for a member that is receiving a replica snapshot, so that it can catch up afterwards. */
   retainedForSnapshotBytesMax: 256 * 1024 * 1024,
   /** Client sessions of one group. The least recently used one is evicted. */
   sessionsPerGroupMax: 10_000,
@@ -220,6 +228,8 @@ export const defaultLimits = {
   replyBytesPerSessionMax: 1024 * 1024,
   /** Replies kept for the retries of all sessions of a group. */
   sessionReplyBytesMax: 32 * 1024 * 1024,
+  /** Replies kept for retries in all partitions. A leader writes its group's share into each entry, and sessions with large replies are evicted beyond it. */
+  keptReplyBytesPerNodeMax: 1024 * 1024 * 1024,
   /** How far a session's sequence numbers may run ahead of its lowest pending one. */
   sessionWindowMax: 16_384,
   /** Groups with metric series of their own. Beyond this, only the busiest quarter of this number have them. */

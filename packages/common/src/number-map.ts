@@ -1,20 +1,20 @@
 /**
- * What a Map from whole numbers does, for values that pass through: most come in the order of their numbers, and go soon.
+ * A map with integer keys for short-lived values, most of which are inserted in ascending order of their keys.
  *
- * V8 gives a Map or a Set a new table again and again while others come and go, and the old one keeps pointing to it. Once one of them has outlived two
- * collections of young objects, all that passes through afterwards is kept until the next full one, and copied twice: that costs more than
- * the values themselves.
+ * Under constant inserts and deletes, V8 keeps replacing the hash table of a Map or Set, and each old table points to its successor. Once
+ * one table has survived two minor GCs, every later value is copied twice and retained until the next full GC. That costs more than the
+ * values themselves, so this class uses sorted arrays.
  */
 
-/** Of those that went, so many places stay open, and as many as there are others. */
+/** The arrays are compacted when their empty slots outnumber the live entries by more than this. */
 const OPEN_MAX = 16;
 
 export class NumberMap<Value extends object> {
-  /** Ascending. */
+  /** The keys, in ascending order. */
   readonly #numbers: number[] = [];
-  /** At the same places. Undefined: it went. */
+  /** The value of the key at the same index; undefined if it was deleted. */
   readonly #values: (Value | undefined)[] = [];
-  /** The place of the lowest: all before it went. */
+  /** The index of the lowest live key. All earlier slots are empty. */
   #first = 0;
   #size = 0;
 
@@ -22,7 +22,7 @@ export class NumberMap<Value extends object> {
     return this.#size;
   }
 
-  /** Those that are wanted, in the order of their numbers. */
+  /** Returns the values that satisfy `isWanted`, in key order. */
   values(isWanted: (value: Value) => boolean = () => true): Value[] {
     const values: Value[] = [];
     for (let place = this.#first; place < this.#values.length; place += 1) {
@@ -50,7 +50,7 @@ export class NumberMap<Value extends object> {
     this.#values[place] = value;
   }
 
-  /** Returns whether it was there. */
+  /** Returns whether the key was present. */
   delete(number: number): boolean {
     const place = this.#placeOf(number);
     if (this.#numbers[place] !== number || this.#values[place] === undefined) return false;
@@ -60,12 +60,12 @@ export class NumberMap<Value extends object> {
     return true;
   }
 
-  /** The first place, from that of the lowest on, whose number is not below this one. */
+  /** Returns the first index, from `#first` on, whose key is at least `number`. */
   #placeOf(number: number): number {
     const last = this.#numbers.length - 1;
     if (last < this.#first || number > (this.#numbers[last] as number)) return last + 1;
     let low = this.#first;
-    // Whole numbers in order are no closer than that, and most have no others between them.
+    // Distinct integers are at least 1 apart, which bounds the index. Keys are usually consecutive, so the bound is usually exact.
     let high = Math.min(last, low + Math.max(0, number - (this.#numbers[low] as number)));
     if (this.#numbers[high] === number) return high;
     while (low < high) {
@@ -76,7 +76,7 @@ export class NumberMap<Value extends object> {
     return low;
   }
 
-  /** Moves the others together once too many places are open. */
+  /** Skips the leading empty slots, and compacts the arrays if too many slots are empty. */
   #close(): void {
     while (this.#first < this.#values.length && this.#values[this.#first] === undefined) this.#first += 1;
     if (this.#values.length <= 2 * this.#size + OPEN_MAX) return;

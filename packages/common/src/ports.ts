@@ -1,6 +1,6 @@
 /**
- * The only ways in which the deterministic core touches the world. The production adapters and the simulated ones
- * implement the same interfaces and pass the same acceptance suites.
+ * The ports through which the deterministic cores reach the outside world. The production adapters and the simulated ones implement the
+ * same interfaces and pass the same acceptance suites.
  */
 import type { Credential } from './access/tokens.ts';
 import type { ClientAccount } from './client-protocol/clients.ts';
@@ -16,7 +16,7 @@ export interface Clock {
   /** Milliseconds since the Unix epoch; may jump. For log time. */
   wallMs(): number;
   setTimer(delayMs: number, callback: () => void): CancelTimer;
-  /** Calls back once this turn's other events have been taken in: the end of a turn of the event loop. */
+  /** Calls back at the end of the current turn of the event loop, after the turn's other events. */
   defer(callback: () => void): void;
 }
 
@@ -25,12 +25,12 @@ export interface Random {
   nextUint32(): number;
 }
 
-/** A number of at most 48 bits that nobody can tell who does not know the text: the beginning of a cryptographic hash. */
+/** Returns the first 48 bits, at most, of a cryptographic hash of the text. The result cannot be guessed without the text. */
 export type Digest = (text: string) => number;
 
 /**
- * `event` names the kind of event, such as `peer.suspected`, where it may come often: then only so many lines of one kind are
- * written about the same `peer`, `group` and `epoch`, and the rest is counted.
+ * The fields of a log line. Set `event` to a name such as `peer.suspected` if the line may be frequent. Lines with the same `event`,
+ * `peer`, `group` and `epoch` are then rate-limited, and the suppressed ones are counted.
  */
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
 
@@ -41,7 +41,7 @@ export interface Logger {
   error(message: string, fields?: LogFields): void;
 }
 
-/** Which node of which cluster a process is. A server that is not a member has node 0. */
+/** The cluster id and node id of a process. A server that is not a member has node id 0. */
 export interface NodeIdentity {
   readonly clusterId: string;
   readonly node: NodeId;
@@ -54,13 +54,13 @@ export interface Peer {
 
 export interface PeerHandlers {
   onFrame(from: NodeId, frame: Uint8Array): void;
-  /** There is a link to the peer, for the first time or again: what was sent before may be lost. */
+  /** A link to the peer has opened or reopened. Frames that were sent earlier may have been lost. */
   onLinked(peer: NodeId): void;
-  /** The link is lost, and nothing listens where the peer did: its process has ended. Adapters that cannot tell never call it. */
+  /** The link is lost and the peer's address refuses connections, so its process has exited. Adapters that cannot tell never call this. */
   onEnded(peer: NodeId): void;
   /**
-   * Bulk data is moving over the link, so heartbeats may be queued behind it. `inbound`: bytes of the peer have arrived.
-   * `outbound`: the peer has confirmed that bytes of this node have. @internal
+   * Bulk data is moving over the link, so heartbeats may be queued behind it. `inbound` means that bytes have arrived from the peer, and
+   * `outbound` that the peer has confirmed the arrival of this node's bytes. @internal
    */
   onProgress?(peer: NodeId, direction: 'inbound' | 'outbound'): void;
   /** The peer refuses this process because it knows another one with the same node id. */
@@ -68,16 +68,17 @@ export interface PeerHandlers {
 }
 
 /**
- * Frames between the nodes of one cluster. Delivery is best effort: a frame may be lost, repeated or overtaken, and is
- * never changed. The adapter proves cluster and node id before it hands over a frame, connects and reconnects by itself.
+ * Carries frames between the nodes of one cluster. Delivery is best effort: a frame may be lost, duplicated or reordered, but is never
+ * altered. The adapter verifies the cluster id and node id before it delivers a frame, and connects and reconnects by itself.
  *
- * A link over which no byte comes for `peerSilenceRoundsMax` heartbeat rounds, while something is sent in each, is given up, though no error was seen, and
- * made again: frames get through both ways within three times as long. For a peer that does not read, frames of at most
- * `peerBacklogBytesMax` are kept, and the one that goes over it; those after them are dropped and counted in
- * `peer_frames_dropped_total`, until it reads again.
+ * If a link receives no byte for `peerSilenceRoundsMax` heartbeat rounds although it sends in each, the adapter reopens it, even without an
+ * error. Frames then get through in both directions within three times that period.
+ *
+ * For a peer that does not read, the adapter queues up to `peerBacklogBytesMax` bytes, plus the frame that crosses that limit. Until the
+ * peer reads again, further frames are dropped and counted in `peer_frames_dropped_total`.
  */
 export interface PeerTransport {
-  /** Names the peers and where they listen; called again whenever an address changes. */
+  /** Sets the peers and their addresses. It is called again whenever an address changes. */
   setPeers(self: NodeId, clusterId: string, peers: readonly Peer[], handlers: PeerHandlers): void;
   /** Sends, or drops when the peer is unreachable or its queue is full. */
   send(to: NodeId, frame: Uint8Array): void;
@@ -108,7 +109,7 @@ export interface Connection {
   /** Where a node records what an accepted connection uses. @internal */
   readonly account?: ClientAccount | undefined;
   send(frame: Uint8Array): void;
-  /** Bytes handed to `send` that have not left yet. */
+  /** Returns the bytes that were passed to `send` and are still queued. */
   backlogBytes(): number;
   /** Tells the client that its requests are waiting for a slow link between nodes. @internal */
   reportDelay?(): void;
@@ -123,15 +124,15 @@ export interface ConnectionHandlers {
    * end. `isDelayed`: the server has called `reportDelay` instead. @internal
    */
   onProgress?(isDelayed: boolean): void;
-  /** Called once, after an error, a refusal or a close of either side; nothing is called afterwards. `code`: of a refusal that has one. */
+  /** Called once, after an error, a refusal or a close by either side. No handler is called afterwards. Only a refusal can have a `code`. */
   onClose(reason: string, code?: ErrorCode): void;
 }
 
-/** Opens client connections: the client library's way out, and a node's way to check in. */
+/** Opens client connections. The client library uses it, and so does a node that sends a join request. */
 export interface Dialer {
   dial(address: Address, handlers: ConnectionHandlers): Connection;
   /**
-   * Asks the server at `relay` to pass the connection on to a member. An older server answers as itself instead.
+   * Asks the server at `relay` to forward the connection to a member. An older server answers as itself instead.
    * The connection closes with the code `unavailable` if the relay cannot reach the member.
    */
   dialVia?(relay: Address, target: NodeIdentity, handlers: ConnectionHandlers): Connection;

@@ -22,7 +22,7 @@ export interface ReceiptSocket {
   on(event: 'pong', listener: (payload: Uint8Array) => void): unknown;
 }
 
-/** Sends nothing behind a backlog, whose bytes show progress themselves. So an end that does not read costs no memory. @internal */
+/** Sends nothing while the socket has a backlog, whose bytes show progress anyway. So a peer that does not read costs no memory. @internal */
 export function sendReceipt(socket: ReceiptSocket, payload?: string): void {
   if (socket.bufferedAmount === 0) socket.pong(payload);
 }

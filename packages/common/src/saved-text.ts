@@ -56,12 +56,12 @@ export function malformedAt(text: string): number {
   return text.search(MALFORMED);
 }
 
-/** Puts U+FFFD for what the decoder could not decode. */
+/** Replaces undecodable input with U+FFFD. */
 export function replaceMalformed(text: string): string {
   return text.replaceAll(MALFORMED, '\ufffd');
 }
 
-/** Without a byte order mark, the zero bytes of the first character tell: scripts, TOML and JSON all begin with ASCII. */
+/** Detects the encoding. Without a byte order mark, the zero bytes of the first character identify it, because scripts, TOML and JSON begin with ASCII. */
 export function encodingOf(start: Uint8Array): Encoding {
   const signature = Array.from(start.subarray(0, SIGNATURE_BYTES), (byte) => byte.toString(16).padStart(2, '0')).join(
     '',

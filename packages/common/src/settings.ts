@@ -1,6 +1,4 @@
-/**
- * All bounds and times that a node works with, and what must hold between them.
- */
+/** The limits and timings of a node, and the constraints between them. */
 import type { Limits } from './limits.ts';
 import { defaultLimits, FRAME_BYTES_MAX } from './limits.ts';
 import type { Timings } from './timings.ts';
@@ -13,10 +11,10 @@ export interface Settings {
 
 export const defaultSettings: Settings = { limits: defaultLimits, timings: defaultTimings };
 
-/** Settings that contradict each other, or are no amounts: a node must not start with them. */
+/** Settings contradict each other or are out of range. A node must not start with them. */
 export class InvalidSettings extends Error {
   override readonly name = 'InvalidSettings';
-  /** The settings that do not fit. */
+  /** The names of the offending settings. */
   readonly settings: readonly string[];
 
   constructor(settings: readonly string[], message: string) {
@@ -25,7 +23,7 @@ export class InvalidSettings extends Error {
   }
 }
 
-/** The default settings with these changed; throws {@link InvalidSettings} when the result contradicts itself. */
+/** Returns the default settings with the given overrides. Throws {@link InvalidSettings} if the result is inconsistent. */
 export function settingsWith(changes: { limits?: Partial<Limits>; timings?: Partial<Timings> } = {}): Settings {
   const settings = {
     limits: { ...defaultLimits, ...changes.limits },
@@ -35,11 +33,11 @@ export function settingsWith(changes: { limits?: Partial<Limits>; timings?: Part
   return settings;
 }
 
-/** Room in a frame for what a message has besides its values or entries. */
+/** The allowance for a message's fields other than its values or entries. */
 const MESSAGE_HEAD_BYTES = 64 * 1024;
-/** A frame that is half full must have room for any message. */
+/** Any message must fit into a frame that is half full. */
 const MESSAGE_BYTES_MAX = FRAME_BYTES_MAX / 2 - MESSAGE_HEAD_BYTES;
-/** What a command has besides its key and values. */
+/** The allowance for a command's fields other than its key and values. */
 const COMMAND_HEAD_BYTES = 64;
 const TIMEOUT_MS_MAX = 24 * 60 * 60 * 1000;
 
@@ -93,7 +91,7 @@ export function checkSettings({ limits, timings }: Settings): void {
   }
 }
 
-/** What may be switched off. */
+/** The settings for which 0 is valid and turns the feature off. */
 const MAY_BE_ZERO = new Set(['retainedEntriesMax', 'forwardHopsMax', 'suspicionStepMs', 'deadAfterMs']);
 
 function atMost<A extends string, B extends string>(

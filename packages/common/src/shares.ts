@@ -19,7 +19,7 @@ const OVERDRAFT = 1.25;
 
 class Share<Item> {
   amount = 0;
-  /** The number of items below it. */
+  /** The number of items in this subtree. */
   count = 0;
   readonly children = new Map<string, Share<Item>>();
   /** The key of the largest child; undefined after a change below, until it is needed again. */
@@ -41,7 +41,7 @@ export class Shares<Item> {
     this.#allowanceOf = allowanceOf;
   }
 
-  /** The shares at this moment, for a resource that needs them only when it is used up. */
+  /** Builds the tree from the current items, for a resource that needs shares only when it is used up. */
   static of<Item>(items: Iterable<Item>, weigh: (item: Item) => readonly [Holder, number]): Shares<Item> {
     const shares = new Shares<Item>();
     for (const item of items) {
@@ -74,7 +74,7 @@ export class Shares<Item> {
     return this.#itemsOfLargest(this.#root);
   }
 
-  /** The items that may be taken for a claim, oldest first. Empty if the claimant has its share. */
+  /** Returns the items that may be evicted in favour of the claimant, oldest first. Empty if the claimant already has its fair share. */
   yielding(claimant: Holder, amount = 1): ReadonlySet<Item> {
     const rival = this.#rivalOf(claimant, amount);
     return rival === undefined ? NOTHING : this.#itemsOfLargest(rival.share);
@@ -89,7 +89,7 @@ export class Shares<Item> {
     return rival === undefined ? 1 : 1 + (OVERDRAFT - 1) / 2 ** rival.level;
   }
 
-  /** Compares two holders at the level where their paths part. */
+  /** Compares two holders at the level where their paths diverge. */
   holdsMore(one: Holder, other: Holder): boolean {
     let parent: Share<Item> | undefined = this.#root;
     for (const [level, key] of one.entries()) {
@@ -100,7 +100,7 @@ export class Shares<Item> {
     return false;
   }
 
-  /** The largest holder of the first level at which the claimant is below its share. */
+  /** Finds the first level at which the claimant is below its fair share, and returns the largest holder of that level. */
   #rivalOf(claimant: Holder, amount: number): { share: Share<Item>; level: number } | undefined {
     let parent: Share<Item> | undefined = this.#root;
     for (const [level, key] of claimant.entries()) {

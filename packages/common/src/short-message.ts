@@ -5,13 +5,13 @@
  */
 import { ARENA_BYTES_MAX } from './arena.ts';
 
-/** A longer message is not worth a copy. It has memory of its own, so it keeps nothing else alive while it waits for a slow reader. @internal */
+/** A longer message is not worth copying. It has a buffer of its own, so it retains no other memory while it waits for a slow reader. @internal */
 export const SHORT_MESSAGE_BYTES_MAX = ARENA_BYTES_MAX;
 
 const FINAL_BINARY = 0x82;
 const MASKED = 0x80;
 const MASK_BYTES = 4;
-/** Up to here a length takes one byte. The next value announces two more. */
+/** The longest payload whose length fits into one byte. The next value announces a 16-bit length. */
 const SHORT_LENGTH_MAX = 125;
 
 /** The end that dialled must mask its frames, and uses a mask of zero. `allocate` need not clear its memory. @internal */

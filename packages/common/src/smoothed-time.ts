@@ -1,6 +1,4 @@
-/**
- * How long something usually takes: mean and deviation, smoothed as TCP smooths its round trips (RFC 6298, section 2).
- */
+/** Estimates a duration by its mean and deviation, smoothed as TCP smooths round-trip times (RFC 6298, section 2). */
 export class SmoothedTime {
   #meanMs: number;
   #deviationMs: number;
@@ -15,7 +13,7 @@ export class SmoothedTime {
     this.#meanMs += (tookMs - this.#meanMs) / 8;
   }
 
-  /** It hardly ever takes longer. A quarter is added to what always takes the same time. */
+  /** A bound that is rarely exceeded. It is at least a quarter above the mean, even if all samples are equal. */
   get longestMs(): number {
     return this.#meanMs + Math.max(4 * this.#deviationMs, this.#meanMs / 4);
   }

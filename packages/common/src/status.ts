@@ -10,13 +10,13 @@ import type { NodeLayout } from './layout/layout.ts';
 export type NodeStatus = {
   readonly node: NodeId;
   readonly clusterId: string;
-  /** Names the data directory. */
+  /** The unique id of the node's data directory. */
   readonly instance: string;
   /** The address that the node advertises, as "HOST:PORT". */
   readonly address: string;
   readonly zone?: string | undefined;
   readonly state: 'forming' | 'spare' | 'member' | 'removed' | 'stopping';
-  /** Why the node does not get into its cluster. */
+  /** Why the node cannot join its cluster. */
   readonly joinProblem?: string | undefined;
   /** While an empty node waits behind a seed name: the addresses that the name gives it, and the cluster size that it expects. */
   readonly seedView?: { readonly addresses: readonly string[]; readonly clusterSize: number } | undefined;
@@ -57,17 +57,35 @@ export type NodeStatus = {
   readonly groups: readonly GroupStatus[];
   /** The spares that this member knows to be waiting. Absent before 0.2.0. */
   readonly spares?: readonly OutsiderStatus[];
-  /** The removed nodes that still run and are no spares, as far as this member knows. Absent before 0.3.0. */
+  /** The removed nodes that this member knows to be still running, other than spares. Absent before 0.3.0. */
   readonly removed?: readonly OutsiderStatus[];
-  /** During a change: the time since this member last got a layout or a part of a snapshot. Absent before 0.3.0. */
+  /** During a change: the time since this member last got a layout or a part of a replica snapshot. Absent before 0.3.0. */
   readonly changeIdleMs?: number | undefined;
   /** Absent before 0.3.0. */
   readonly transactionAttempts?: TransactionAttempts;
   /** The faults that the node foresees, each as a sentence with its remedy. Absent before 0.4.0. */
   readonly warnings?: readonly string[];
+  /** Absent until the node has seen a purge, unless it hosts no data group. */
+  readonly erasure?: ErasureStatus | undefined;
   readonly vitals?: Vitals;
   readonly events?: readonly (StatusEvent & { readonly ageMs: number })[];
 };
+
+/** A node's progress in erasing purged values from its disk, and what holds it up. */
+export interface ErasureStatus {
+  /** For each group, the revision up to which the node has erased the values of purges. */
+  readonly groups: readonly { readonly group: GroupId; readonly erasedThrough: number }[];
+  /** The files still hold replicas that have moved away. */
+  readonly hasFormerReplicas: boolean;
+  /** The last attempt found too little disk space. */
+  readonly lacksSpace: boolean;
+  /** The erasure cannot go on until one of the `readers` ends. */
+  readonly isBlocked: boolean;
+  /** The open cluster snapshots, exports and transfers that keep the old files open. */
+  readonly readers: readonly string[];
+  /** The folders in the data directory that hold copies of older data. */
+  readonly setAside: readonly string[];
+}
 
 /** One node's view of a member. */
 export interface PeerStatus {
@@ -81,7 +99,7 @@ export interface PeerStatus {
   readonly clockOffsetMs?: number | undefined;
 }
 
-/** A running server that is no member. */
+/** A running server that is not a member. */
 export interface OutsiderStatus {
   readonly address: string;
   readonly zone: string | undefined;
@@ -101,13 +119,13 @@ export interface GroupStatus extends ReplicaFigures {
   readonly caughtUp?: boolean | undefined;
   /** The ballot in which the replica last accepted entries: its number, priority and node. */
   readonly acceptedBallot?: readonly number[] | undefined;
-  /** The bytes received so far, while the replica receives a snapshot. */
+  /** The bytes received so far, while the replica fetches a replica snapshot. */
   readonly copiedBytes?: number | undefined;
   /** Present while a restore is unfinished; `restored` counts this group's keys. */
   readonly restore?: RestoreStatus | undefined;
 }
 
-/** What a replica reports of itself. Its protocol and its state machine may add figures; a protocol without a log has no indexes. */
+/** The statistics of one replica. Its protocol and its state machine may add fields. A protocol without a log reports no indexes. */
 export type ReplicaFigures = {
   /** The leader known to this node; 0 for none. */
   readonly leader: NodeId;
@@ -191,15 +209,15 @@ export type StatusEvent = { readonly id: string; readonly group: GroupId } & (
   | { readonly type: 'move'; readonly from: readonly NodeId[]; readonly to: readonly NodeId[] }
 );
 
-/** The fields of any variant of `T`, as outside input. */
+/** The fields of all variants of `T`, as untrusted input: each is optional and of unknown type. */
 export type Unchecked<T> = { readonly [Name in T extends unknown ? keyof T : never]?: unknown };
 
-/** No fields if `value` is not an object. */
+/** Gives access to the unchecked fields of `value`. Returns an empty object if `value` is not an object. */
 export function fieldsOf<T>(value: unknown): Unchecked<T> {
   return typeof value === 'object' && value !== null ? value : {};
 }
 
-/** No fields if `json` is not a JSON object. */
+/** Parses a node's status without validating it. Returns an empty object if `json` is not a JSON object. */
 export function statusFieldsOf(json: string): Unchecked<NodeStatus> {
   try {
     return fieldsOf<NodeStatus>(JSON.parse(json));
@@ -208,7 +226,7 @@ export function statusFieldsOf(json: string): Unchecked<NodeStatus> {
   }
 }
 
-/** Whether a group refuses writes that add data, given its members' disks: one is low on space, and those with space are no majority. */
+/** Whether a group refuses writes that add data, given its members' disks: one is low on space, and those with space are not a majority. */
 export function refusesGrowth(
   group: GroupId,
   disks: readonly ('ok' | 'low' | 'full' | 'stalled' | undefined)[],

@@ -1,4 +1,4 @@
-/** Rows of text in columns. */
+/** Formats rows of text as aligned columns. */
 
 export type Alignment = 'left' | 'right';
 

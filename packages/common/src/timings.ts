@@ -57,17 +57,17 @@ export const defaultTimings = {
   localReadRoundsMax: 2,
   /** A duplicate of a forwarded request is recognised for at least this many rounds. */
   forwardMemoryRounds: 100,
-  /** A part of a snapshot is requested again after this many rounds. */
+  /** A chunk of a replica snapshot is requested again after this many rounds. */
   snapshotRepeatRounds: 5,
-  /** A snapshot transfer without progress is abandoned after this many rounds. */
+  /** The transfer of a replica snapshot is abandoned after this many rounds without progress. */
   snapshotIdleRoundsMax: 50,
-  /** An export or a snapshot of the cluster that its client does not read ends after this many rounds. */
+  /** An export or a cluster snapshot that its client does not read ends after this many rounds. */
   exportIdleRoundsMax: 600,
-  /** A leader waits at least this long for the coordinator of a snapshot before it resumes its writes; longer on slow links or under load. */
+  /** A leader waits at least this long for the coordinator of a cluster snapshot before it resumes its writes; longer on slow links or under load. */
   snapshotPauseMsMin: 80,
-  /** A snapshot of the cluster pauses a leader's writes for at most this long, also if its coordinator fails. */
+  /** A cluster snapshot pauses a leader's writes for at most this long, also if its coordinator fails. */
   snapshotPauseMsMax: 500,
-  /** A snapshot of the cluster expires after this time, even if it is still being read. */
+  /** A cluster snapshot expires after this time, even if it is still being read. */
   snapshotLifetimeMsMax: 6 * 60 * 60 * 1000,
   /** How long a watch waits for a member to confirm and reach its starting revision, before it must try another member. */
   watchStartMsMax: 1000,
@@ -93,7 +93,7 @@ export const defaultTimings = {
   firstFrameTimeoutMs: 10_000,
   /** An unfinished client frame must be completed, or grow by `transferBytesMin`, within this time. */
   frameTimeoutMs: 10_000,
-  /** A deferred read is refused as `busy` after this time, well before its client gives up the attempt. */
+  /** A deferred read is refused as `busy` after this time, well before its client's attempt times out. */
   readWaitMsMax: 500,
   /** A client that has used up a read budget and reads nothing for this long is closed. */
   clientStallMsMax: 5000,

@@ -1,8 +1,9 @@
 /**
- * A shortcut for the usual read of a WebSocket: a chunk that is exactly one binary message. It goes straight to the `message` listeners,
- * past the two streams through which it would reach ws. Every other chunk takes that way, so ws still validates all that is unusual.
+ * A fast path for the usual read of a WebSocket: a chunk that is exactly one binary message. Such a chunk goes straight to the `message`
+ * listeners, and bypasses the two streams that lead to ws. Every other chunk takes the normal path, so ws still validates all unusual
+ * input.
  *
- * State: the position of ws within the framing. Invariant: messages keep their order, because the shortcut is taken only while the stream
+ * State: the position of ws within the framing. Invariant: messages keep their order, because the fast path is taken only while the stream
  * flows with an empty buffer and ws is between two messages.
  */
 import { FrameMeter } from './frame-meter.ts';

@@ -108,7 +108,13 @@ const failureCode = fc.constantFrom<FailureCode>(
   'idempotency-conflict',
 );
 const outcomes = [
-  tagged('failed', { code: failureCode }),
+  fc.oneof(
+    tagged('failed', { code: failureCode }),
+    tagged('failed', {
+      code: fc.constant('out-of-range' as const),
+      breach: fc.record({ key: bytes, value: int64, delta: int64, bound: int64 }),
+    }),
+  ),
   tagged('committed', { version: uint, results: few(stepResult) }),
   tagged('rejected', { failed: few(fc.record({ index: fc.nat(999), version: uint, value: expected })) }),
 ] as const;
@@ -118,6 +124,7 @@ const fates = { commit: few(uint), abort: few(uint) };
 const verdict = tagged('verdict', {
   outcome: fc.oneof(...outcomes),
   intents: few(fc.record({ group: dataGroup, revision: uint })),
+  timeMs: optional(fc.nat()),
 });
 const owners = fc.record({ checks: few(fc.nat(1)), operations: few(fc.nat(1)) });
 
@@ -130,7 +137,7 @@ const plainCommand: fc.Arbitrary<Command> = fc.oneof(
   { arbitrary: tagged('atomic', steps), weight: 3 },
   tagged('distributed', steps),
   tagged('prepare', { ...steps, home: dataGroup, base: uint, ageMs: optional(fc.nat()) }),
-  tagged('decide', { ...steps, base: uint, others: verdict, owners }),
+  tagged('decide', { ...steps, base: uint, others: verdict, owners, otherKeys: optional(few(bytes)) }),
   tagged('finish', { key: bytes, ...fates }),
   tagged('resolve', { key: bytes, group: dataGroup, intents: few(fc.record({ revision: uint, base: uint })) }),
   tagged('forget', { key: bytes, group: dataGroup, revisions: few(uint) }),
@@ -141,10 +148,24 @@ const plainCommand: fc.Arbitrary<Command> = fc.oneof(
   tagged('lease-revoke', { key: bytes, lease: uint }),
   tagged('lease-break', { key: bytes, lease: uint }),
   tagged('lease-list', { key: bytes, after: uint }),
+  tagged('purge', { key: bytes, end: optional(bytes) }),
   tagged('reserve', {
     key: bytes,
     reads: fc.array(bytes, { maxLength: 3 }),
     writes: fc.array(bytes, { maxLength: 3 }),
+  }),
+  tagged('history-hold', { key: bytes, end: expected, id: uint, isHeld: fc.boolean() }),
+  tagged('finish', {
+    key: bytes,
+    ...fates,
+    decisions: few(fc.record({ revision: uint, decidedAt: uint, timeMs: fc.nat() })),
+  }),
+  tagged('history-set', {
+    key: bytes,
+    purges: fc.boolean(),
+    prefixes: optional(few(bytes)),
+    isDetailed: fc.constant(true),
+    excluded: optional(few(bytes)),
   }),
   tagged('history-set', {
     key: bytes,
@@ -176,6 +197,8 @@ const idempotentCommand = fc
 
 export const command: fc.Arbitrary<Command> = fc.oneof({ arbitrary: plainCommand, weight: 8 }, idempotentCommand);
 
+const policy = { isEnabled: fc.boolean(), ageMs: uint, bytes: uint, prefixes: few(bytes), retainedBytes: uint };
+
 export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
   fc.record({ type: fc.constant('written' as const), version: uint }),
   fc.record({ type: fc.constant('mismatch' as const), version: uint, value: expected }),
@@ -185,13 +208,10 @@ export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
   verdict,
   tagged('settled', fates),
   tagged('reserved', { state: fc.constantFrom('granted' as const, 'waiting' as const, 'ended' as const) }),
-  tagged('history-policy', {
-    isEnabled: fc.boolean(),
-    ageMs: uint,
-    bytes: uint,
-    prefixes: few(bytes),
-    retainedBytes: uint,
-  }),
+  fc.oneof(
+    tagged('history-policy', policy),
+    tagged('history-policy', { ...policy, excluded: few(bytes), heldForMs: uint }),
+  ),
   tagged('range-deleted', { count: uint, next: expected }),
   tagged('lease', leaseStatus),
   tagged('renewed', { leases: few(optional(fc.record({ grantedAt: uint, parts: few(part) }))) }),
@@ -215,6 +235,7 @@ const query = fc.oneof(
     sinceWallMs: uint,
     version: optional(uint),
     changesMax: uint,
+    isDetailed: optional(fc.constant(true)),
   }),
   tagged('lock-state', { key: bytes, token: uint }),
   tagged('lock-list', { key: bytes, end: expected, locksMax: uint }),

@@ -60,7 +60,9 @@ it('sends protocol 10 only the basic operations, wherever they are in a batch', 
       'resolve',
       'forget',
       'history',
+      'history-hold',
       'history-set',
+      'purge',
       'record',
     ];
     const isNewer = [...types, ...commands.map((command) => unwrapped(command).type)].some((type) =>

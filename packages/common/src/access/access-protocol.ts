@@ -22,11 +22,11 @@ import { TOKEN_TABLE_BYTES_MAX, TOKENS_MAX } from './tokens.ts';
 export type AccessRequest =
   | ({ readonly type: 'create'; readonly hash: string } & TokenGrant)
   | { readonly type: 'list' }
-  /** Succeeds also if there is no such token. */
+  /** Succeeds even if there is no such token. */
   | { readonly type: 'revoke'; readonly name: string }
   /** Ends the transitional mode on every node, permanently. */
   | { readonly type: 'enforce' }
-  /** A node without peer links asks a member for the token table. It has the table of `version`, or 0. */
+  /** A node without peer links asks a member for the token table. `version` is that of the sender's table, or 0 if it has none. */
   | { readonly type: 'fetch'; readonly clusterId: string; readonly version: number }
   /** Reads the tokens with their hashes, and the revocations. */
   | { readonly type: 'backup' }
@@ -46,7 +46,7 @@ export interface TokenTableReply {
   readonly type: 'token-table';
   /** The time since the metadata group last confirmed the table. */
   readonly ageMs: number;
-  /** The encoded table; empty if it has the version that the sender has. */
+  /** The encoded table; empty if the requester already has this version. */
   readonly table: Uint8Array;
 }
 

@@ -35,7 +35,7 @@ export interface SkippedToken {
 export type Credential =
   | { readonly type: 'anonymous' }
   | { readonly type: 'token'; readonly hash: string }
-  /** A verified node certificate. `mayClaim` tells whether it is valid for a host. `host` is its first name, for logs. */
+  /** A verified node certificate. `mayClaim` tells whether it is valid for a host. `host` is the first name in the certificate, for logs. */
   | { readonly type: 'node'; readonly host?: string | undefined; mayClaim(host: string): boolean };
 
 /** The `security` field of a node's status. */
@@ -69,7 +69,7 @@ export function isTokenHash(text: string): boolean {
   return /^[0-9a-f]{64}$/.test(text);
 }
 
-/** Why no token can have these properties; undefined if one can. @internal */
+/** Returns why these properties are invalid for a token; undefined if they are valid. @internal */
 export function tokenProblem(
   { name, role, prefixes, expiresAtMs }: Omit<TokenInfo, 'createdAtMs'>,
   keyBytesMax: number,

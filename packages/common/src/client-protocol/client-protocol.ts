@@ -36,7 +36,7 @@ export type GroupRequest =
   /** Opens a session through the log; the reply carries the session id. */
   | { readonly type: 'open-session'; readonly group: GroupId; readonly principal?: number }
   | ExecuteRequest
-  /** A linearizable read, served by the node that accepts the group's commands, or a get or scan of an open `snapshot`. */
+  /** A linearizable read, served by the node that accepts the group's commands, or a get or scan of the open cluster snapshot `snapshot`. */
   | { readonly type: 'read'; readonly group: GroupId; readonly query: Query | GetBlock; readonly snapshot?: number }
   /** A read that any member serves from its applied state, once that state is fresh enough. */
   | LocalRead
@@ -115,9 +115,9 @@ export type RequestBody =
   | { readonly type: 'clients'; readonly filter: ClientFilter; readonly disconnect: boolean }
   /** With `forward`, a node that does not lead the group forwards the request instead of replying not-leader. */
   | { readonly type: 'group'; readonly forward: boolean; readonly request: GroupRequest }
-  /** Streams a snapshot of a group's keys and values as pages. The last reply has the type `revision`. */
+  /** Streams one group's keys and values, as of one revision, in pages. The last reply has the type `revision`. */
   | { readonly type: 'export'; readonly group: GroupId }
-  /** Opens a snapshot of the whole cluster. The node pushes its id, and it stays open on this connection until the stream ends. */
+  /** Opens a cluster snapshot. The node pushes its id, and the snapshot stays open on this connection until the stream ends. */
   | { readonly type: 'snapshot' }
   /** Raises the cluster version to the highest that the node supports. The reply is the layout once that is done, and a refusal until then. */
   | { readonly type: 'finalize' }

@@ -6,8 +6,7 @@ import type { Holder } from '../shares.ts';
 
 /** Carries a client's name, as UTF-8 that may be percent-encoded. @internal */
 export const CLIENT_NAME_HEADER = 'kvorum-client-name';
-/** @internal */
-export const CLIENT_NAME_LENGTH_MAX = 128;
+const CLIENT_NAME_LENGTH_MAX = 128;
 
 /** The names of Kvorum's own clients. With an admin's rights, they get into a node that is full. @internal */
 export const ownClientNames = {
@@ -17,13 +16,14 @@ export const ownClientNames = {
   gateway: 'kvorum-gateway',
 } as const;
 
+/** Cuts a text to a valid name, with spaces for its control characters. @internal */
+export function toClientName(text: string): string {
+  return text.slice(0, CLIENT_NAME_LENGTH_MAX).replaceAll(/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, ' ');
+}
+
 /** @internal */
-export function clientNameProblem(name: unknown): string | undefined {
-  const isValid =
-    typeof name === 'string' &&
-    name.length <= CLIENT_NAME_LENGTH_MAX &&
-    !/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/u.test(name);
-  return isValid
+export function clientNameProblem(name: string): string | undefined {
+  return name === toClientName(name)
     ? undefined
     : `must be text of at most ${CLIENT_NAME_LENGTH_MAX} characters, without control characters`;
 }
@@ -31,24 +31,26 @@ export function clientNameProblem(name: unknown): string | undefined {
 /** @internal */
 export type SharedResource = 'connections' | 'watches' | 'bytes';
 
-/** The part that serves a connection keeps these figures up to date. @internal */
+/** The resource usage of one connection. The component that serves the connection keeps it up to date. @internal */
 export interface ClientAccount {
   readonly holder: Holder;
-  /** Since the connection opened. A batch counts as its operations. */
+  /** The requests since the connection opened. Each operation of a batch counts as one. */
   requests: number;
   watches: number;
   /** Requests and replies in memory, apart from those in the socket's own buffer. */
   heldBytes: number;
-  /** The node is full, and has refused the client something, or has taken it away for another client. */
+  /** Reports bytes that were buffered, however briefly. One turn of the event loop can move more bytes than the node's memory budget allows. */
+  onTraffic(bytes: number): void;
+  /** Reports that the node has run out of the resource, and has refused it to this client or reassigned it to another. */
   onRefused(resource: SharedResource): void;
 }
 
-/** An account that no list shows. @internal */
+/** Creates an account that does not appear in the list of clients. @internal */
 export function unlistedAccount(
   holder: Holder,
   onRefused: ClientAccount['onRefused'] = () => undefined,
 ): ClientAccount {
-  return { holder, requests: 0, watches: 0, heldBytes: 0, onRefused };
+  return { holder, requests: 0, watches: 0, heldBytes: 0, onTraffic: () => undefined, onRefused };
 }
 
 /** Each field that is present must match exactly. The empty string matches a client without a token or a name. */
@@ -82,9 +84,9 @@ export interface ClientGroup {
   /** The proxy or relay that reported `address`, or empty. */
   readonly via: string;
   readonly name: string;
-  /** A `relay` is passed on to another node. A `gateway` carries the HTTP and Redis requests that another node has received. */
+  /** A `relay` connection is forwarded to another node. A `gateway` connection carries the HTTP and Redis requests that another node has received. */
   readonly protocol: 'websocket' | 'http' | 'redis' | 'relay' | 'gateway';
-  /** 0 for a few seconds after the last one has closed. */
+  /** The number of open connections. A group stays listed with 0 for a few seconds after its last one has closed. */
   readonly connections: number;
   /** The age of the oldest connection. */
   readonly ageMs: number;
@@ -99,7 +101,7 @@ export interface ClientGroup {
 export interface ClientList {
   /** The busiest first. */
   readonly groups: readonly ClientGroup[];
-  /** The connections of all matching groups, including those that `groups` has no space for. */
+  /** The number of connections in all matching groups, including the groups that were cut from `groups`. */
   readonly connections: number;
 }
 

@@ -19,7 +19,7 @@ export type ClusterChange =
   | { readonly type: 'replication'; readonly factor: number }
   /** Stops the change in progress. Completed moves stay. */
   | { readonly type: 'cancel' }
-  /** Gives up the lost nodes, and restarts each group without a quorum from one survivor's log. */
+  /** Abandons the lost nodes, and restarts each group that has no quorum from one survivor's log. */
   | {
       readonly type: 'recover';
       /** The epoch of the layout that the operator confirmed the recovery for. */
@@ -32,7 +32,7 @@ export type ClusterChange =
 
 interface GroupRestart {
   readonly group: GroupId;
-  /** The next members. The first one is the source. */
+  /** The members after the recovery. The first one supplies the log. */
   readonly members: readonly NodeId[];
   /** The members that answer but cannot vote, because they have lost durable state. */
   readonly learners?: readonly NodeId[];

@@ -2,7 +2,7 @@
  * Reads the HTTP answer with which a server or a proxy refuses a WebSocket handshake. Stateless.
  */
 
-/** Has the error code of a refusal. Proxies answer with the same statuses as a server. @internal */
+/** The header that carries the error code of a refusal. The status is ambiguous, because proxies use the same ones as a server. @internal */
 export const REFUSAL_HEADER = 'x-kvorum-error';
 const BODY_LENGTH_MAX = 512;
 
@@ -15,7 +15,7 @@ export interface HandshakeResponse {
   destroy(): void;
 }
 
-/** `isBusy`: the server has no connection to spare. @internal */
+/** Reads the response and calls `done`. `isBusy` means that the server has reached its connection limit. @internal */
 export function readHandshakeRefusal(
   response: HandshakeResponse,
   done: (status: number, body: string, isBusy: boolean) => void,

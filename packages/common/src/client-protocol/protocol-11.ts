@@ -8,6 +8,7 @@ import type { Feature } from '../key-value/definitions.ts';
 import { definitionOf, operationTypes } from '../key-value/operations.ts';
 import type { Query } from '../key-value/queries.ts';
 import type { GroupRequest, ReplyBody, RequestBody } from './client-protocol.ts';
+import { protocol12 } from './protocol-12.ts';
 
 export const protocol11 = {
   needsEveryProgressReport: true,
@@ -24,10 +25,10 @@ export const protocol11 = {
   downgradeReply: (reply: ReplyBody): ReplyBody =>
     reply.type === 'layout' && reply.layout?.removed
       ? { ...reply, layout: { ...reply.layout, removed: undefined } }
-      : reply,
+      : protocol12.downgradeReply(reply),
 };
 
-/** The first feature of the request that needs a later protocol. A client never sends a negotiated one to an older node. */
+/** Returns the first feature of the request that needs a later protocol. A client never sends a feature with `isNegotiated` to an older node. */
 export function featureAfterProtocol11(request: GroupRequest): Feature | undefined {
   if (request.type === 'execute') {
     for (const command = new CommandCursor(request.commands); command.next();) {
@@ -40,6 +41,7 @@ export function featureAfterProtocol11(request: GroupRequest): Feature | undefin
 
 function newerFeature(operation: Command | Query): Feature | undefined {
   const definition = definitionOf(operation.type);
-  const feature = definition.newerOption?.(operation) ?? definition;
-  return feature.clusterVersion > 2 && feature.isNegotiated !== true ? feature : undefined;
+  return [definition.newerOption?.(operation) ?? definition, definition].find(
+    ({ clusterVersion, isNegotiated }) => clusterVersion > 2 && isNegotiated !== true,
+  );
 }

@@ -1,18 +1,16 @@
-/**
- * Asking a node who it is, in a way that every release answers: by a `status` request as the first frame of a connection.
- */
+/** Asks a node for its identity in a way that every release supports: with a `status` request as the first frame of a connection. */
 import { tryDecode } from '../codec.ts';
 import type { NodeIdentity } from '../ports.ts';
 import { statusFieldsOf } from '../status.ts';
 import { decodeReplies } from './reply-codec.ts';
 import { encodeRequests } from './request-codec.ts';
 
-/** Its id is below that of every request that follows. @internal */
+/** Encodes the `status` request. Its id is 0, which is below that of every later request. @internal */
 export function encodeIdentityRequest(): Uint8Array {
   return encodeRequests([{ id: 0, body: { type: 'status' } }]);
 }
 
-/** Undefined if the frame is no status. `address` is the one that the node advertises. @internal */
+/** Returns undefined if the frame is not a status reply. `address` is the one that the node advertises. @internal */
 export function decodeIdentityReply(frame: Uint8Array): (NodeIdentity & { readonly address: unknown }) | undefined {
   return tryDecode(() => {
     const body = decodeReplies(frame)[0]?.body;

@@ -6,7 +6,7 @@ import type { Failed } from './failure.ts';
 import { anyBytes, readOptionalBytes, writeOptionalBytes } from './fields.ts';
 import type { Records, Version, Versioned } from './records.ts';
 
-/** What each command has besides its type and key. */
+/** The fields of each command, besides its type and key. */
 interface CommandFields {
   put: { readonly value: Uint8Array };
   /** Writes `next` if the value is `expected`; undefined expects the key to be absent. */
@@ -23,7 +23,7 @@ export type BasicCommand = { [T in keyof CommandFields]: CommandOf<T> }[keyof Co
 
 export type BasicResult =
   | { readonly type: 'written'; readonly version: Version }
-  /** Nothing was written; this is what the key has. Version 0 and no value: absent. */
+  /** Nothing was written. The fields are the key's current version and value, or 0 and undefined if it is absent. */
   | { readonly type: 'mismatch'; readonly version: Version; readonly value: Uint8Array | undefined }
   /** `existed` is false when there was nothing to delete. */
   | { readonly type: 'deleted'; readonly existed: boolean; readonly version: Version }
@@ -70,6 +70,8 @@ export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefiniti
     ...basic,
     tag: 2,
     displayName: 'cas-version',
+    // Reading or clearing the restore marker adds no data, and the sweep that frees a full disk depends on it.
+    grows: ({ key, next }) => key.length + next.length > 0,
     write: (writer, { expectedVersion, next }) => void writer.uint(expectedVersion).bytes(next),
     read: (reader, key) => {
       return { type: 'cas-version', key, expectedVersion: reader.uint(), next: reader.bytes(anyBytes) };
@@ -151,7 +153,7 @@ export const basicResults: ResultDefinitions<BasicResult> = {
   },
 };
 
-/** The number that a counter's value stands for; undefined when it stands for none. No zeros in front, no plus, no space. */
+/** Parses a counter's value. Returns undefined unless it is a 64-bit decimal integer without leading zeros, a plus sign or spaces. */
 export function parseCounter(value: Uint8Array): bigint | undefined {
   // A sign and 19 digits.
   if (value.length > 20) return undefined;

@@ -1,6 +1,6 @@
 /**
- * The commands of one client's turn for one group, as bytes. The client encodes them; gateway, router and followers check them where they stand; frames,
- * log entries and the disk carry the same bytes. A put is applied from there, too.
+ * A batch of one client's commands for one group, in encoded form. The client encodes the commands once. The gateway, the router and the
+ * followers validate them in place, and frames, log entries and the disk carry the same bytes. A put is also applied without decoding it.
  */
 import type { Arena } from '../arena.ts';
 import { DecodeError, Reader, Writer } from '../codec.ts';
@@ -8,19 +8,19 @@ import { COMMANDS_PER_REQUEST_MAX } from '../limits.ts';
 import type { Command } from './commands.ts';
 import { commandBytes, CommandSpan, readCommand, writeCommand } from './commands.ts';
 
-/** A command and its place in its session. */
+/** A command with its sequence number in its session. */
 export interface NumberedCommand {
   readonly sequence: number;
   readonly command: Command;
 }
 
-/** Made by {@link encodeCommands} or {@link readCommandBlock}, and so known to decode. */
+/** Encoded commands. Only {@link encodeCommands} and {@link readCommandBlock} create blocks, so a block always decodes. */
 export interface CommandBlock {
-  /** How many commands it has. */
+  /** The number of commands. */
   readonly length: number;
-  /** What they count against limits: the sum of their {@link commandBytes}. */
+  /** The size that counts against limits: the sum of the commands' {@link commandBytes}. */
   readonly weight: number;
-  /** Of each its sequence, then the command. */
+  /** For each command, its sequence number followed by its encoding. */
   readonly bytes: Uint8Array;
   /** Whether all of them are plain puts, which read nothing. @internal */
   readonly hasOnlyPuts?: boolean;
@@ -38,7 +38,7 @@ export function encodeCommands(commands: readonly NumberedCommand[], arena?: Are
   return { length: commands.length, weight, bytes: writer.finish(arena), hasOnlyPuts };
 }
 
-/** Keys and values are views of the block. */
+/** Decodes all commands. Their keys and values are views of the block. */
 export function decodeCommands({ bytes }: CommandBlock): NumberedCommand[] {
   const reader = new Reader(bytes);
   const commands: NumberedCommand[] = [];
@@ -46,9 +46,12 @@ export function decodeCommands({ bytes }: CommandBlock): NumberedCommand[] {
   return commands;
 }
 
-/** Goes through a block: it is the span of one command after the other. */
+/** Iterates over a block without decoding it. The inherited fields describe the current command. */
 export class CommandCursor extends CommandSpan {
-  /** What its offsets are in. */
+  /** See {@link Reader.kept}. @internal */
+  static readonly kept = [new CommandSpan(), new CommandCursor({ length: 0, weight: 0, bytes: new Uint8Array(0) })];
+
+  /** The block's bytes, to which the offsets refer. */
   readonly bytes: Uint8Array;
   sequence = 0;
   readonly #reader: Reader;
@@ -59,7 +62,7 @@ export class CommandCursor extends CommandSpan {
     this.#reader = new Reader(bytes);
   }
 
-  /** Moves to the first command, or the next one; false behind the last. */
+  /** Advances to the next command, or at first to the first one. Returns false after the last. */
   next(): boolean {
     if (this.#reader.remaining === 0) return false;
     this.sequence = this.#reader.uint();
@@ -67,7 +70,7 @@ export class CommandCursor extends CommandSpan {
     return true;
   }
 
-  /** Keys and values are views of the block. */
+  /** Decodes the current command. Its key and values are views of the block. */
   decode(): Command {
     return readCommand(new Reader(this.bytes, this.start));
   }
@@ -77,7 +80,7 @@ export function writeCommandBlock(writer: Writer, { length, bytes }: CommandBloc
   writer.uint(length).raw(bytes);
 }
 
-/** A view. Throws DecodeError unless it has a command, and all of them decode. */
+/** Returns a block that is a view of the input. Throws a DecodeError if the block is empty or any command is malformed. */
 export function readCommandBlock(reader: Reader): CommandBlock {
   const length = reader.uint(COMMANDS_PER_REQUEST_MAX);
   if (length === 0) throw new DecodeError('no command to execute');

@@ -23,14 +23,16 @@ import { failedResult } from './failure.ts';
 import type { FenceCommand, Fenced } from './fence.ts';
 import { fenceCommand, fencedResult } from './fence.ts';
 import { anyBytes, byTag, readKind, readTag } from './fields.ts';
-import type { HistoryPolicyResult, HistorySetCommand } from './history.ts';
-import { historyPolicyResult, historySetCommand } from './history.ts';
+import type { HistoryHoldCommand, HistoryPolicyResult, HistorySetCommand } from './history.ts';
+import { historyHoldCommand, historyPolicyResult, historySetCommand } from './history.ts';
 import type { IdempotentCommand } from './idempotency.ts';
 import { idempotentCommand } from './idempotency.ts';
 import type { LeaseCommand, LeaseResult } from './leases.ts';
 import { leaseCommands, leaseResults } from './leases.ts';
 import type { AcquiredResult, ClaimResult, LockCommand } from './locks.ts';
 import { lockCommand, lockResults } from './locks.ts';
+import type { PurgeCommand } from './purge.ts';
+import { purgeCommand } from './purge.ts';
 import type { Records, Version } from './records.ts';
 import type { ReserveCommand, Reserved } from './reserve.ts';
 import { reserveCommand, reservedResult } from './reserve.ts';
@@ -49,6 +51,8 @@ export type Command =
   | IdempotentCommand
   | TwoPhaseCommand
   | HistorySetCommand
+  | HistoryHoldCommand
+  | PurgeCommand
   | ReserveCommand;
 
 export const commands: CommandDefinitions<Command> = {
@@ -61,6 +65,8 @@ export const commands: CommandDefinitions<Command> = {
   idempotent: idempotentCommand,
   ...twoPhaseCommands,
   'history-set': historySetCommand,
+  'history-hold': historyHoldCommand,
+  purge: purgeCommand,
   reserve: reserveCommand,
 };
 
@@ -95,7 +101,7 @@ const results: ResultDefinitions<CommandResult> = {
 const commandsByTag = byTag(commands);
 const resultsByTag = byTag(results);
 
-/** The compiler cannot follow that a command and the entry under its type belong together. */
+/** The cast is needed because the compiler cannot relate a command to the table entry for its type. */
 export function definitionOfCommand(type: Command['type']): CommandDefinition<Command> {
   return commands[type] as CommandDefinition<Command>;
 }
@@ -129,16 +135,16 @@ export function readCommandResult(reader: Reader): CommandResult {
   return definitionOfResult(readKind(reader, resultsByTag)).read(reader);
 }
 
-/** What a command weighs besides its key and values. */
+/** The fixed overhead that a command counts against limits, besides its key and values. */
 const COMMAND_HEAD_BYTES = 40;
 
 /** The key of a command that is about a group as a whole. @internal */
 export const NO_KEY = new Uint8Array();
 
-/** What can be said of an encoded command without making an object of it. */
+/** The type, offsets and size of an encoded command, read without allocating a command object. */
 export class CommandSpan {
   type: Command['type'] = 'put';
-  /** Offsets of the reader. */
+  /** Offsets into the reader's input. */
   start = 0;
   end = 0;
   keyStart = 0;
@@ -146,7 +152,7 @@ export class CommandSpan {
   /** The weight of what follows the key. For a basic command, the size of its values. */
   valueBytes = 0;
 
-  /** Moves to the reader's next command. Throws what {@link readCommand} would. */
+  /** Skips the reader's next command and records its span. Throws the same errors as {@link readCommand}. */
   passOver(reader: Reader): this {
     this.start = reader.offset;
     this.type = readTag(reader, commandsByTag);
@@ -159,12 +165,12 @@ export class CommandSpan {
     return this;
   }
 
-  /** Whether its size alone shows that it has no {@link operationProblem}. */
+  /** Whether the command's sizes alone prove that it has no {@link operationProblem}. */
   fits(limits: KeyLimits): boolean {
     return isBasicType(this.type) && sizeProblem(this.keyEnd - this.keyStart, this.valueBytes, limits) === undefined;
   }
 
-  /** Its {@link commandBytes}. */
+  /** The command's {@link commandBytes}. */
   get weight(): number {
     return COMMAND_HEAD_BYTES + this.keyEnd - this.keyStart + this.valueBytes;
   }

@@ -21,13 +21,13 @@ export type KeyLimits = Pick<Limits, 'keyBytesMax' | 'valueBytesMax'>;
 /** Something that a cluster supports from a certain version on. */
 export interface Feature {
   readonly clusterVersion: number;
-  /** Names it in refusals. Users know the client's calls, not the commands behind them. */
+  /** The feature's name in error messages. It names the client's call, because users do not know the commands. */
   readonly displayName: string;
   /** Clients use it only after they have seen its cluster version. */
   readonly isNegotiated?: true;
 }
 
-/** What a token's prefixes must contain: these keys and lock names, or this range. No prefix contains the whole `group`. */
+/** The keys and lock names, or the range, that a token's prefixes must cover. `group` means the whole group, which no prefix covers. */
 export type Scope = readonly Uint8Array[] | KeyRange | 'group';
 
 /** Where a server is about to send an operation. */
@@ -50,7 +50,10 @@ export interface Definition<Operation> extends Feature {
   readonly isGroupAddressed?: true;
   /** Only nodes send it. It is refused from every client. */
   readonly isInternal?: true;
-  /** Neither an overloaded client nor the other commands of a log entry crowd it out. Replicas must agree on this, so it never changes after a release. */
+  /**
+   * The command is served even if its client is overloaded or other commands fill its log entry. Replicas must agree on this flag, so it
+   * never changes after a release.
+   */
   readonly hasPriority?: true;
   /** Writes the fields that follow the tag and the key. */
   write(writer: Writer, operation: Operation): void;
@@ -59,7 +62,7 @@ export interface Definition<Operation> extends Feature {
   problem(operation: Operation, limits: KeyLimits): Problem | undefined;
   /** Checks valid arguments against the cluster. The state machine knows no layout, and relies on this. */
   targetProblem?(operation: Operation, target: Target): Problem | undefined;
-  /** The option that the operation uses, if that is newer than its type. */
+  /** Returns the feature of an option that the operation uses, if the option needs a higher cluster version than the operation's type. */
   newerOption?(operation: Operation): Feature | undefined;
 }
 
@@ -74,13 +77,13 @@ export interface CommandDefinition<Command> extends Definition<Command> {
   deletes?(command: Command): boolean;
   /** It ends a lease, and so deletes any number of keys. */
   readonly isRevocation?: true;
-  /** Otherwise the role writer suffices. */
+  /** Whether the command needs the role admin. Otherwise the role writer suffices. */
   needsAdmin?(command: Command): boolean;
   /** Describes the command in the audit log, which omits the commands without this method. */
   auditText?(command: Command): string;
 }
 
-/** What a command or query returns. */
+/** The encoding and metric label of a command's result or a query's answer. */
 export interface ReplyDefinition<Reply> {
   /** Writes the fields that follow the tag. */
   write(writer: Writer, reply: Reply): void;
@@ -94,7 +97,7 @@ export interface ResultDefinition<Result> extends ReplyDefinition<Result> {
   readonly tag: number;
 }
 
-/** Its tag is its place among the kinds of replies, in reply-codec.ts. */
+/** The definition of a query's answer. Its tag is its index among the kinds of replies in reply-codec.ts. */
 export interface AnswerDefinition<Answer> extends ReplyDefinition<Answer> {
   /** The size of its keys and values. */
   payloadBytes(answer: Answer): number;
@@ -133,7 +136,7 @@ export function sizeProblem(keyBytes: number, valueBytes: number, limits: KeyLim
   return valueBytes > limits.valueBytesMax ? tooLarge('value', valueBytes, limits.valueBytesMax) : undefined;
 }
 
-/** The ends of a range need not be keys: the place right behind the longest one has a byte more. */
+/** A bound of a range may be one byte longer than a key, so that it can be the successor of the longest key. */
 export function rangeEndBytesMax({ keyBytesMax }: Pick<Limits, 'keyBytesMax'>): number {
   return keyBytesMax + 1;
 }

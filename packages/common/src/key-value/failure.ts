@@ -1,4 +1,4 @@
-/** The result that any command can have: it failed. A code's index is its tag, so new ones are appended. */
+/** The `failed` result, which any command can have. A code's index is its tag, so new codes are appended. */
 import type { ErrorCode } from '../errors.ts';
 import {
   LEASE_KEYS_MAX,
@@ -9,13 +9,23 @@ import {
   TRANSACTION_READ_BYTES_MAX,
 } from '../limits.ts';
 import type { ResultDefinition } from './definitions.ts';
-import { readKind } from './fields.ts';
+import { anyBytes, readKind } from './fields.ts';
 
-/** The command was executed and changed nothing, for a reason that lies in the data. */
+/** The command was executed but changed nothing, because of the data that it found. */
 export interface Failed {
   readonly type: 'failed';
   readonly code: FailureCode;
   readonly version?: undefined;
+  /** Explains an `out-of-range`, from cluster version 4 on. @internal */
+  readonly breach?: BoundBreach;
+}
+
+/** An `add` that would have taken a counter from `value` past its `min` or `max`. @internal */
+export interface BoundBreach {
+  readonly key: Uint8Array;
+  readonly value: bigint;
+  readonly delta: bigint;
+  readonly bound: bigint;
 }
 
 const failureTexts = {
@@ -37,16 +47,32 @@ const failureTexts = {
 
 export type FailureCode = keyof typeof failureTexts;
 
-const failureCodes = Object.keys(failureTexts) as FailureCode[];
+/** An `out-of-range` with a breach is encoded as a kind of its own, with the last tag, so that codes can still be appended. */
+const failureKinds: (FailureCode | 'breach')[] = Object.keys(failureTexts) as FailureCode[];
+failureKinds[255] = 'breach';
 
 /** The error message of a failed command. */
 export function failureText(code: FailureCode): string {
   return failureTexts[code];
 }
 
+/** The error message of an `out-of-range` whose cause is known. @internal */
+export function breachText({ value, delta, bound }: BoundBreach): string {
+  const sum = value + delta;
+  return `adding ${delta} to ${value} gives ${sum}, which is ${sum < bound ? 'below min' : 'above max'} ${bound}; nothing was changed`;
+}
+
 export const failedResult: ResultDefinition<Failed> = {
   tag: 4,
-  write: (writer, { code }) => void writer.u8(failureCodes.indexOf(code)),
-  read: (reader) => ({ type: 'failed', code: readKind(reader, failureCodes) }),
+  write: (writer, { code, breach }) => {
+    writer.u8(failureKinds.indexOf(breach === undefined ? code : 'breach'));
+    if (breach !== undefined) writer.bytes(breach.key).i64(breach.value).i64(breach.delta).i64(breach.bound);
+  },
+  read: (reader) => {
+    const kind = readKind(reader, failureKinds);
+    if (kind !== 'breach') return { type: 'failed', code: kind };
+    const breach = { key: reader.bytes(anyBytes), value: reader.i64(), delta: reader.i64(), bound: reader.i64() };
+    return { type: 'failed', code: 'out-of-range', breach };
+  },
   outcome: () => 'refused',
 };

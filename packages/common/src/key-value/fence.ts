@@ -1,5 +1,5 @@
 /**
- * The command that separates a group's history from its future, for a restore or a recovery. The revision jumps, so that no version or
+ * The command that fences a group at a restore or a recovery. The revision jumps, so that no version or
  * fencing token repeats; every lease ends; and watches are reset.
  */
 import { FENCE_REVISION_MAX } from '../limits.ts';

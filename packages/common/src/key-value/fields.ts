@@ -4,7 +4,7 @@ import { DecodeError, OtherFormat } from '../codec.ts';
 import { FRAME_BYTES_MAX } from '../limits.ts';
 import type { Versioned } from './records.ts';
 
-/** The decoder's bound on a key or value. One that exceeds its limit is refused by name, not as a malformed frame. */
+/** The decoder's bound on a key or value. It is loose, so that an oversized one gets an error that names the limit, instead of a malformed frame. */
 export const anyBytes = FRAME_BYTES_MAX;
 
 export function writeOptionalBytes(writer: Writer, value: Uint8Array | undefined): void {
@@ -23,6 +23,16 @@ export function writeOptionalUint(writer: Writer, value: number | undefined): vo
 
 export function readOptionalUint(reader: Reader): number | undefined {
   return reader.bool() ? reader.uint() : undefined;
+}
+
+/** A boolean, with 2 added if the fields of a later version follow. Earlier versions wrote a plain boolean in its place. */
+export function writeExtendedBool(writer: Writer, value: boolean, isExtended: boolean): Writer {
+  return writer.u8(Number(value) + (isExtended ? 2 : 0));
+}
+
+export function readExtendedBool(reader: Reader): [value: boolean, isExtended: boolean] {
+  const code = reader.uint(3);
+  return [code % 2 === 1, code >= 2];
 }
 
 export function writeFound(writer: Writer, found: Versioned | undefined): void {
@@ -46,7 +56,7 @@ export function byTag<K extends string>(
   return types;
 }
 
-/** Tags only grow: one that is not known here is that of a newer version. */
+/** Reads a type tag. Tags are only ever added, so an unknown one comes from a newer release. */
 export function readTag<K extends string>(reader: Reader, types: readonly (K | undefined)[]): K {
   const tag = reader.u8();
   const type = types[tag];
@@ -54,7 +64,7 @@ export function readTag<K extends string>(reader: Reader, types: readonly (K | u
   return type;
 }
 
-/** Reads a discriminator that was written as its place in `kinds`. */
+/** Reads a discriminator that was written as its index in `kinds`. */
 export function readKind<K extends string>(reader: Reader, kinds: readonly (K | undefined)[]): K {
   const number = reader.u8();
   const kind = kinds[number];

@@ -1,20 +1,20 @@
-/** The gets of one client's turn for one group, as bytes: they share a request, the proof that the state is fresh enough, and a reply. */
+/** A batch of one client's gets for one group, in encoded form. The gets share one request, one freshness check and one reply. */
 import type { Arena } from '../arena.ts';
 import { Reader, Writer } from '../codec.ts';
 import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../limits.ts';
 import type { Query } from './queries.ts';
 import { readQuery, writeQuery } from './queries.ts';
 
-/** Made by {@link encodeGets} or {@link readQueries}, and so known to decode. */
+/** Encoded gets. Only {@link encodeGets} and {@link readQueries} create blocks, so a block always decodes. */
 export interface GetBlock {
   readonly type: 'gets';
-  /** How many keys it has, one at least. */
+  /** The number of keys; at least 1. */
   readonly length: number;
-  /** Of each its length, then the key. */
+  /** For each key, its length followed by its bytes. */
   readonly bytes: Uint8Array;
 }
 
-/** What a key takes of a block at most. */
+/** An upper bound on the bytes that a key takes in a block. */
 export function getBytes(key: Uint8Array): number {
   return 2 + key.length;
 }
@@ -25,7 +25,7 @@ export function encodeGets(keys: readonly Uint8Array[], arena?: Arena): GetBlock
   return { type: 'gets', length: keys.length, bytes: writer.finish(arena) };
 }
 
-/** Goes through a block: it tells where one key after the other stands. */
+/** Iterates over a block, and gives the offsets of each key. */
 export class GetCursor {
   keyStart = 0;
   keyEnd = 0;
@@ -35,7 +35,7 @@ export class GetCursor {
     this.#reader = new Reader(bytes);
   }
 
-  /** Moves to the first key, or the next one; false behind the last. */
+  /** Advances to the next key, or at first to the first one. Returns false after the last. */
   next(): boolean {
     if (this.#reader.remaining === 0) return false;
     const length = this.#reader.skipBytes(FRAME_BYTES_MAX);
@@ -44,19 +44,19 @@ export class GetCursor {
     return true;
   }
 
-  /** Its key is a view of the block. */
+  /** Decodes the current get. Its key is a view of the block. */
   decode(): Query {
     return { type: 'get', key: this.#reader.since(this.keyStart) };
   }
 }
 
-/** The number of keys of a block comes first; 0 says that one query follows instead. */
+/** Writes a block with its number of keys in front, or a single query with 0 in front. */
 export function writeQueries(writer: Writer, query: Query | GetBlock): void {
   if (query.type === 'gets') writer.uint(query.length).raw(query.bytes);
   else writeQuery(writer.uint(0), query);
 }
 
-/** A view. Throws DecodeError. */
+/** Reads a query or a block, as a view of the input. Throws a DecodeError if it is malformed. */
 export function readQueries(reader: Reader): Query | GetBlock {
   const length = reader.uint(COMMANDS_PER_REQUEST_MAX);
   if (length === 0) return readQuery(reader);

@@ -1,4 +1,4 @@
-/** The query for a page of a group's past changes, and the command that changes how many of them the group keeps. */
+/** The query for a page of a group's past changes, and the commands that change how many of them the group keeps. */
 import type { Reader, Writer } from '../codec.ts';
 import {
   HISTORY_AGE_MS_MAX,
@@ -11,14 +11,18 @@ import type { AnswerDefinition, CommandDefinition, Definition, Problem, ResultDe
 import { countProblem, integerProblem, keylessProblem, rangeProblem, rangeScope, tooLarge } from './definitions.ts';
 import {
   anyBytes,
+  readExtendedBool,
   readFound,
   readKind,
   readOptionalBytes,
   readOptionalUint,
+  writeExtendedBool,
   writeFound,
   writeOptionalBytes,
   writeOptionalUint,
 } from './fields.ts';
+import type { ChangeDetails, HistoryReach } from './history-details.ts';
+import { readDetails, readReach, writeDetails, writeReach } from './history-details.ts';
 import type { Version, Versioned } from './records.ts';
 import { PAGE_KEYS_MAX } from './scan.ts';
 
@@ -28,13 +32,13 @@ export const AUTHOR_BYTES_MAX = 64;
 /** The first kinds of `changeKinds`, with the same tags. @internal */
 export const pastKinds = ['put', 'delete', 'expired'] as const;
 
-/** A place in a group's history. It means the same at every member. @internal */
+/** A position in a group's history. It is the same on every member. @internal */
 export interface HistoryPosition {
   readonly segment: number;
   readonly offset: number;
 }
 
-/** Asks for the changes of the keys from `key`, which may be empty, to before `end`, newest first. @internal */
+/** Asks for the changes of the keys in [key, end), newest first. `key` may be empty. @internal */
 export interface HistoryQuery {
   readonly type: 'history';
   readonly key: Uint8Array;
@@ -43,9 +47,11 @@ export interface HistoryQuery {
   readonly before: HistoryPosition | undefined;
   /** Leaves out the changes with an earlier wall-clock time. */
   readonly sinceWallMs: number;
-  /** Only the changes that made this version, or that replaced it and kept its value. */
+  /** Selects only the changes that wrote this version, or that replaced it and retained its value. */
   readonly version: Version | undefined;
   readonly changesMax: number;
+  /** Also asks for the details of each change, and for the reach. Needs cluster version 4. */
+  readonly isDetailed?: true | undefined;
 }
 
 /** @internal */
@@ -54,14 +60,15 @@ export interface PastChange {
   readonly type: (typeof pastKinds)[number];
   readonly key: Uint8Array;
   readonly revision: Version;
-  /** By the clock of the leader that proposed the change. */
+  /** By the clock of the leader that proposed the change. From cluster version 4, by the group's hybrid clock. */
   readonly wallMs: number;
   /** The name of the sender's token; empty for an anonymous client and for an expiry. */
   readonly author: string;
   /** Only a put has one. */
   readonly value: Uint8Array | undefined;
-  /** What the change replaced, if the key existed and the group keeps previous values for it. */
+  /** What the change replaced, if the key existed and the group has kept its value. */
   readonly previous: Versioned | undefined;
+  readonly details?: ChangeDetails | undefined;
 }
 
 /** @internal */
@@ -70,6 +77,8 @@ export interface HistoryAnswer {
   readonly changes: readonly PastChange[];
   /** The `before` of the next page; undefined on the last one. Any page can be empty. */
   readonly next: HistoryPosition | undefined;
+  /** Present if the query is detailed. Every change then has its details. */
+  readonly reach?: HistoryReach | undefined;
 }
 
 /** How much history a group keeps. @internal */
@@ -78,8 +87,10 @@ export interface HistoryPolicy {
   readonly ageMs: number;
   /** For all data groups together. Each has an equal share. */
   readonly bytes: number;
-  /** A change of a key with one of these prefixes also keeps the value that it replaces. */
+  /** A change of a key with one of these prefixes always keeps the value that it replaces. */
   readonly prefixes: readonly Uint8Array[];
+  /** The changes of the keys with these prefixes are not recorded. Needs cluster version 4. */
+  readonly excluded?: readonly Uint8Array[] | undefined;
 }
 
 /** Changes the fields of the policy that it names. Needs the role admin. Result: `history-policy`. @internal */
@@ -89,37 +100,51 @@ export type HistorySetCommand = {
   readonly key: Uint8Array;
   /** Also drops all changes so far. */
   readonly purges: boolean;
+  /** The sender knows `excluded`, so the command may have that field, and the result has it. Needs cluster version 4. */
+  readonly isDetailed?: true | undefined;
 } & { readonly [Name in keyof HistoryPolicy]: HistoryPolicy[Name] | undefined };
+
+/** Delays the trimming of a group's history while a revert of the range from `key` to `end` runs. Result: `written`. @internal */
+export interface HistoryHoldCommand {
+  readonly type: 'history-hold';
+  readonly key: Uint8Array;
+  readonly end: Uint8Array | undefined;
+  /** Distinguishes the holds of one principal. */
+  readonly id: number;
+  /** False ends the hold. */
+  readonly isHeld: boolean;
+}
 
 /** @internal */
 export interface HistoryPolicyResult extends HistoryPolicy {
   readonly type: 'history-policy';
   readonly retainedBytes: number;
+  /** The time until the last hold lapses; 0 without one. It is sent only with `excluded`. */
+  readonly heldForMs?: number | undefined;
   readonly version?: undefined;
 }
 
 const feature = { clusterVersion: 3, displayName: 'history', isGroupAddressed: true } as const;
+const undo = { clusterVersion: 4, displayName: 'undoing changes', isNegotiated: true } as const;
 
 export const historyQuery: Definition<HistoryQuery> = {
   ...feature,
   tag: 6,
   metricLabel: 'scan',
   scope: rangeScope,
-  write: (writer, { end, before, sinceWallMs, version, changesMax }) => {
+  write: (writer, { end, before, sinceWallMs, version, changesMax, isDetailed }) => {
     writeOptionalBytes(writer, end);
-    writeOptionalPosition(writer, before);
+    writeOptionalPosition(writer, before, isDetailed === true);
     writeOptionalUint(writer.uint(sinceWallMs), version);
     writer.uint(changesMax);
   },
-  read: (reader, key) => ({
-    type: 'history',
-    key,
-    end: readOptionalBytes(reader),
-    before: readOptionalPosition(reader),
-    sinceWallMs: reader.uint(),
-    version: readOptionalUint(reader),
-    changesMax: reader.uint(),
-  }),
+  read: (reader, key) => {
+    const end = readOptionalBytes(reader);
+    const [before, isDetailed] = readOptionalPosition(reader);
+    const [sinceWallMs, version, changesMax] = [reader.uint(), readOptionalUint(reader), reader.uint()];
+    return { type: 'history', key, end, before, sinceWallMs, version, changesMax, ...(isDetailed && { isDetailed }) };
+  },
+  newerOption: ({ isDetailed }) => isDetailed && undo,
   problem: (query, limits) =>
     rangeProblem(query, limits) ??
     integerProblem('the number of changes in a page', query.changesMax, 1, PAGE_KEYS_MAX),
@@ -133,12 +158,20 @@ export function pastChangeBytes({ key, author, value, previous }: PastChange): n
 }
 
 export const historyAnswer: AnswerDefinition<HistoryAnswer> = {
-  write: (writer, { changes, next }) => writeOptionalPosition(writer.list(changes, writeChange), next),
-  read: (reader) => ({
-    type: 'history',
-    changes: reader.list(PAGE_KEYS_MAX, readChange),
-    next: readOptionalPosition(reader),
-  }),
+  write: (writer, { changes, next, reach }) => {
+    writeOptionalPosition(writer.list(changes, writeChange), next, reach !== undefined);
+    if (reach === undefined) return;
+    writeReach(writer, reach);
+    for (const { details } of changes) writeDetails(writer, details as ChangeDetails);
+  },
+  read: (reader) => {
+    const changes = reader.list(PAGE_KEYS_MAX, readChange);
+    const [next, isDetailed] = readOptionalPosition(reader);
+    if (!isDetailed) return { type: 'history', changes, next };
+    const reach = readReach(reader);
+    for (const change of changes) Object.assign(change, { details: readDetails(reader) });
+    return { type: 'history', changes, next, reach };
+  },
   payloadBytes: ({ changes }) => changes.reduce((sum, change) => sum + pastChangeBytes(change), 0),
 };
 
@@ -147,12 +180,15 @@ export const historySetCommand: CommandDefinition<HistorySetCommand> = {
   tag: 22,
   metricLabel: 'delete-range',
   scope: 'group',
-  write: (writer, { purges, isEnabled, ageMs, bytes, prefixes }) => {
+  write: (writer, { purges, isEnabled, ageMs, bytes, prefixes, isDetailed, excluded }) => {
     writeOptionalUint(writer.bool(purges), isEnabled === undefined ? undefined : Number(isEnabled));
     writeOptionalUint(writer, ageMs);
     writeOptionalUint(writer, bytes);
-    writer.bool(prefixes !== undefined);
+    writeExtendedBool(writer, prefixes !== undefined, isDetailed === true);
     if (prefixes !== undefined) writePrefixes(writer, prefixes);
+    if (isDetailed !== true) return;
+    writer.bool(excluded !== undefined);
+    if (excluded !== undefined) writePrefixes(writer, excluded);
   },
   read: (reader, key) => ({
     type: 'history-set',
@@ -161,45 +197,87 @@ export const historySetCommand: CommandDefinition<HistorySetCommand> = {
     isEnabled: reader.bool() ? reader.bool() : undefined,
     ageMs: readOptionalUint(reader),
     bytes: readOptionalUint(reader),
-    prefixes: reader.bool() ? readPrefixes(reader) : undefined,
+    ...readChangedPrefixes(reader),
   }),
-  payloadBytes: ({ prefixes = [] }) => prefixes.reduce((sum, prefix) => sum + prefix.length, 0),
+  payloadBytes: ({ prefixes = [], excluded = [] }) =>
+    [...prefixes, ...excluded].reduce((sum, prefix) => sum + prefix.length, 0),
+  newerOption: ({ isDetailed }) => isDetailed && undo,
   problem: (command) => keylessProblem(command) ?? policyProblem(command),
   grows: () => false,
   needsAdmin: () => true,
-  auditText: ({ purges, isEnabled, ageMs, bytes, prefixes }) => {
-    const changed = JSON.stringify({ enabled: isEnabled, ageMs, bytes, prefixes: prefixes?.length });
+  auditText: ({ purges, isEnabled, ageMs, bytes, prefixes, excluded }) => {
+    const lists = { prefixes: prefixes?.length, excluded: excluded?.length };
+    const changed = JSON.stringify({ enabled: isEnabled, ageMs, bytes, ...lists });
     if (purges) return 'purge of the history';
     return changed === '{}' ? 'read of the history settings' : `change of the history settings: ${changed}`;
   },
 };
 
+export const historyHoldCommand: CommandDefinition<HistoryHoldCommand> = {
+  ...feature,
+  tag: 24,
+  metricLabel: 'delete-range',
+  scope: rangeScope,
+  write: (writer, { end, id, isHeld }) => writeOptionalBytes(writer.uint(id).bool(isHeld), end),
+  read: (reader, key) => ({
+    type: 'history-hold',
+    key,
+    id: reader.uint(),
+    isHeld: reader.bool(),
+    end: readOptionalBytes(reader),
+  }),
+  payloadBytes: ({ end }) => end?.length ?? 0,
+  newerOption: () => undo,
+  problem: rangeProblem,
+  grows: () => false,
+};
+
 export const historyPolicyResult: ResultDefinition<HistoryPolicyResult> = {
   tag: 17,
-  write: (writer, result) => writeHistoryPolicy(writer.uint(result.retainedBytes), result),
-  read: (reader) => ({ type: 'history-policy', retainedBytes: reader.uint(), ...readHistoryPolicy(reader) }),
+  write: (writer, result) => {
+    writeHistoryPolicy(writer.uint(result.retainedBytes), result);
+    if (result.excluded !== undefined) writer.uint(result.heldForMs ?? 0);
+  },
+  read: (reader) => {
+    const result = { type: 'history-policy', retainedBytes: reader.uint(), ...readHistoryPolicy(reader) } as const;
+    return result.excluded === undefined ? result : { ...result, heldForMs: reader.uint() };
+  },
 };
 
 /** @internal */
-export function writeHistoryPolicy(writer: Writer, { isEnabled, ageMs, bytes, prefixes }: HistoryPolicy): void {
-  writePrefixes(writer.bool(isEnabled).uint(ageMs).uint(bytes), prefixes);
+export function writeHistoryPolicy(writer: Writer, policy: HistoryPolicy): void {
+  const { isEnabled, ageMs, bytes, prefixes, excluded } = policy;
+  writeExtendedBool(writer, isEnabled, excluded !== undefined);
+  writePrefixes(writer.uint(ageMs).uint(bytes), prefixes);
+  if (excluded !== undefined) writePrefixes(writer, excluded);
 }
 
 /** @internal */
 export function readHistoryPolicy(reader: Reader): HistoryPolicy {
-  return { isEnabled: reader.bool(), ageMs: reader.uint(), bytes: reader.uint(), prefixes: readPrefixes(reader) };
+  const [isEnabled, hasExcluded] = readExtendedBool(reader);
+  const policy = { isEnabled, ageMs: reader.uint(), bytes: reader.uint(), prefixes: readPrefixes(reader) };
+  return hasExcluded ? { ...policy, excluded: readPrefixes(reader) } : policy;
+}
+
+function readChangedPrefixes(reader: Reader): Pick<HistorySetCommand, 'prefixes' | 'isDetailed' | 'excluded'> {
+  const [hasPrefixes, isDetailed] = readExtendedBool(reader);
+  const prefixes = hasPrefixes ? readPrefixes(reader) : undefined;
+  if (!isDetailed) return { prefixes };
+  return { prefixes, isDetailed, excluded: reader.bool() ? readPrefixes(reader) : undefined };
 }
 
 function policyProblem({
   ageMs = HISTORY_AGE_MS_MIN,
   bytes = 1,
   prefixes = [],
+  excluded = [],
 }: HistorySetCommand): Problem | undefined {
-  const long = prefixes.find(({ length }) => length > HISTORY_PREFIX_BYTES_MAX);
+  const long = [...prefixes, ...excluded].find(({ length }) => length > HISTORY_PREFIX_BYTES_MAX);
   return (
     integerProblem('the age of the history in milliseconds', ageMs, HISTORY_AGE_MS_MIN, HISTORY_AGE_MS_MAX) ??
     integerProblem('the size of the history in bytes', bytes, 1, HISTORY_BYTES_MAX) ??
     countProblem('prefixes with previous values', prefixes.length, HISTORY_PREFIXES_MAX) ??
+    countProblem('prefixes without history', excluded.length, HISTORY_PREFIXES_MAX) ??
     (long && tooLarge('prefix', long.length, HISTORY_PREFIX_BYTES_MAX))
   );
 }
@@ -208,18 +286,19 @@ function writePrefixes(writer: Writer, prefixes: readonly Uint8Array[]): void {
   writer.list(prefixes, (w, prefix) => w.bytes(prefix));
 }
 
-/** Copies them, because a group keeps them. */
+/** Copies the prefixes out of the frame, because a group retains them. */
 function readPrefixes(reader: Reader): Uint8Array[] {
   return reader.list(PAGE_KEYS_MAX, (r) => new Uint8Array(r.bytes(anyBytes)));
 }
 
-function writeOptionalPosition(writer: Writer, position: HistoryPosition | undefined): void {
-  writer.bool(position !== undefined);
+function writeOptionalPosition(writer: Writer, position: HistoryPosition | undefined, isDetailed: boolean): void {
+  writeExtendedBool(writer, position !== undefined, isDetailed);
   if (position !== undefined) writer.uint(position.segment).uint(position.offset);
 }
 
-function readOptionalPosition(reader: Reader): HistoryPosition | undefined {
-  return reader.bool() ? readPosition(reader) : undefined;
+function readOptionalPosition(reader: Reader): [position: HistoryPosition | undefined, isDetailed: boolean] {
+  const [isPresent, isDetailed] = readExtendedBool(reader);
+  return [isPresent ? readPosition(reader) : undefined, isDetailed];
 }
 
 function readPosition(reader: Reader): HistoryPosition {

@@ -23,9 +23,9 @@ export const IDEMPOTENCY_DIGEST_BYTES = 16;
 
 /** Two digests of {@link IDEMPOTENCY_DIGEST_BYTES} bytes. @internal */
 export interface Idempotency {
-  /** Names the request among those of one principal in one group. */
+  /** Identifies the request among those of one principal in one group. */
   readonly key: Uint8Array;
-  /** Covers what the request asks for. It alone decides whether two commands with one key are the same request. */
+  /** The digest of the request's content. It alone decides whether two commands with one idempotency key are the same request. */
   readonly fingerprint: Uint8Array;
   /** The wall-clock time from which the client starts no further attempt. It is not encoded. */
   readonly expiresAtMs?: number | undefined;

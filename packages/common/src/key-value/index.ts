@@ -1,4 +1,4 @@
-/** What other packages may use of this folder. The tables and most codecs stay inside this package. */
+/** The names of this folder that other packages may use. The tables and most codecs stay inside this package. */
 export type { BasicCommand } from './basic-commands.ts';
 export { parseCounter } from './basic-commands.ts';
 export type { CommandBlock, NumberedCommand } from './command-block.ts';

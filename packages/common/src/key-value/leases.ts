@@ -16,7 +16,10 @@ import type { Version } from './records.ts';
 export type LeaseCommand = { readonly key: Uint8Array } & (
   | /** Creates the part with `remainingMs` to live, or raises the deadline of an existing part. Result: `lease`. */
     { readonly type: 'lease-grant'; readonly lease: LeaseId; readonly ttlMs: number; readonly remainingMs: number }
-    /** Lists a part at home, or only reads any part. Another `grantedAt` for a listed group ends the lease. Result: `lease`. */
+    /**
+     * Adds `part` to the home part's list; without `part`, only reads the group's own part. A different `grantedAt` for a group that is
+     * already listed ends the lease. Result: `lease`.
+     */
   | { readonly type: 'lease-link'; readonly lease: LeaseId; readonly part: LeasePart | undefined }
   /** Gives each part its full TTL again. Result: `renewed`. */
   | { readonly type: 'lease-renew'; readonly leases: readonly LeaseId[] }
@@ -68,7 +71,7 @@ const onLeases = {
   clusterVersion: 2,
   displayName: 'a lease',
   metricLabel: 'lease',
-  // The state machine confines a sender to its own leases, which have only keys and claims that the sender was allowed.
+  // The state machine confines a sender to its own leases, whose keys and claims were authorized when they were attached.
   scope: () => [],
   isGroupAddressed: true,
   payloadBytes: () => 0,

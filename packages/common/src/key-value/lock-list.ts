@@ -9,7 +9,7 @@ import { lockAdministration } from './leases.ts';
 import type { Version } from './records.ts';
 import { PAGE_KEYS_MAX } from './scan.ts';
 
-/** Asks for the locks with names from `key`, which may be empty, to before `end`. @internal */
+/** Asks for the locks whose names are in [key, end). `key` may be empty. @internal */
 export interface LockListQuery {
   readonly type: 'lock-list';
   readonly key: Uint8Array;

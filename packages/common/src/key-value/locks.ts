@@ -23,7 +23,7 @@ import type { Version } from './records.ts';
 export interface LockCommand {
   readonly type: 'lock';
   readonly key: Uint8Array;
-  /** Its home is the group of the name. */
+  /** The claim's lease. Its home is the group of the lock's name. */
   readonly lease: LeaseId;
   readonly ttlMs: number;
   readonly permits: number;

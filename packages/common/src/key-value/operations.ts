@@ -1,4 +1,4 @@
-/** What commands and queries have in common: a definition, and what follows from it. */
+/** The lookups and checks that work on commands and queries alike, through their definitions. */
 import { basicCommands } from './basic-commands.ts';
 import type { Command } from './commands.ts';
 import { commands } from './commands.ts';

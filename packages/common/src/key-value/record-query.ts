@@ -14,7 +14,7 @@ export interface RecordQuery {
 export interface RecordAnswer {
   readonly type: 'record';
   readonly found: Versioned | undefined;
-  /** Of the key's TTL or lease. Undefined if the key is absent or never expires. */
+  /** The remaining time of the key's TTL or lease. Undefined if the key is absent or never expires. */
   readonly expiresInMs: number | undefined;
 }
 

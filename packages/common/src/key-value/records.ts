@@ -1,18 +1,18 @@
 /** The keys and values of a group, as commands and queries see them. */
 
 /**
- * A key's version: the position its last write has in the order of all commands of its group. Grows with each write, so
- * that a key that was deleted and written again never repeats one. 0 stands for an absent key.
+ * A key's version: the revision of its last write. It grows with each write, so a key that is deleted and written again never repeats a
+ * version. 0 stands for an absent key.
  */
 export type Version = number;
 
-/** A key's value and version, or undefined for an absent key. */
+/** A key's value and version. */
 export interface Versioned {
   readonly version: Version;
   readonly value: Uint8Array;
 }
 
-/** The records of a group, as a command meets them. */
+/** The interface through which a command reads and writes a group's records. */
 export interface Records {
   get(key: Uint8Array): Versioned | undefined;
   set(key: Uint8Array, version: Version, value: Uint8Array): void;
@@ -29,28 +29,28 @@ export interface Records {
   remove(key: Uint8Array): void;
 }
 
-/** Keys in byte order: from `start` on, which is one of them, up to `end`, which is none; undefined: to the last one. */
+/** The keys from `start`, inclusive, to `end`, exclusive, in byte order. An undefined `end` means no upper bound. */
 export interface KeyRange {
   readonly start: Uint8Array;
   readonly end: Uint8Array | undefined;
 }
 
-/** A key with what it has; without the value where only keys were asked for. */
+/** One key of a page. `value` is undefined if the query asked only for keys. */
 export interface PageEntry {
   readonly key: Uint8Array;
   readonly version: Version;
   readonly value: Uint8Array | undefined;
-  /** Only in an export or a snapshot: the key's remaining TTL. 0 if the key is due, but has not been removed yet. */
+  /** Only in an export or a cluster snapshot: the key's remaining TTL. 0 if the key is due, but has not been removed yet. */
   readonly expiresInMs?: number | undefined;
-  /** Only in an export or a snapshot: the id of the key's lease. */
+  /** Only in an export or a cluster snapshot: the id of the key's lease. */
   readonly lease?: number | undefined;
 }
 
-/** The records of a group with their keys in order, as a query meets them. */
+/** The interface through which a query reads a group's records in key order. */
 export interface OrderedRecords extends Pick<Records, 'get'> {
   /**
-   * Those of the range, the last one first if it is `reverse`. An implementation that has skipped too many deleted keys may end early,
-   * after calling `onPause` with the {@link Page.next} from which to continue.
+   * Yields the records of the range in key order, descending if `reverse`. An implementation that has skipped too many deleted keys may end
+   * early, after calling `onPause` with the {@link Page.next} from which to continue.
    */
   inOrder(
     range: KeyRange,
@@ -59,11 +59,12 @@ export interface OrderedRecords extends Pick<Records, 'get'> {
   ): Iterable<{ readonly key: Uint8Array } & Versioned>;
 }
 
-/** The keys that begin with these bytes. */
+/** Returns the range of the keys that begin with `prefix`. */
 export function keysWith(prefix: Uint8Array): KeyRange {
   const last = prefix.findLastIndex((byte) => byte < 255);
   if (last === -1) return { start: prefix, end: undefined };
-  const end = prefix.slice(0, last + 1);
+  // The `slice` of a Buffer would share the prefix's memory.
+  const end = new Uint8Array(prefix.subarray(0, last + 1));
   end[last] = (end[last] as number) + 1;
   return { start: prefix, end };
 }

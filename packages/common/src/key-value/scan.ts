@@ -5,28 +5,28 @@ import { rangeProblem, rangeScope } from './definitions.ts';
 import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from './fields.ts';
 import type { OrderedRecords, PageEntry } from './records.ts';
 
-/** A page of the group's keys from `key` on, which may be empty, up to `end`; `reverse`: from there back to `key`. */
+/** Asks for a page of the group's keys in [key, end), in descending order if `reverse`. `key` may be empty. */
 export interface ScanQuery {
   readonly type: 'scan';
   readonly key: Uint8Array;
   readonly end: Uint8Array | undefined;
   readonly reverse: boolean;
   readonly detail: ScanDetail;
-  /** How many keys the page has at most; never more than {@link PAGE_KEYS_MAX}. */
+  /** The most keys that the page may have. It never has more than {@link PAGE_KEYS_MAX}. */
   readonly keysMax: number;
 }
 
-/** What a page tells of its keys: everything, their names and versions, or how many they are. */
+/** What a page returns: keys with versions and values, keys with versions, or only the number of keys. */
 const scanDetails = ['values', 'keys', 'count'] as const;
 export type ScanDetail = (typeof scanDetails)[number];
 
 export const PAGE_KEYS_MAX = 1000;
 /** A page ends with the entry that takes it to this size. */
 export const PAGE_BYTES_MAX = 64 * 1024;
-/** Values are read to be counted, too: a page ends where that would hold others up. */
+/** Even a count reads the values. A page ends after reading this many bytes, so that it does not delay other requests. */
 export const PAGE_BYTES_READ_MAX = 1024 * 1024;
 
-/** Asked only to hear how far a member has come. */
+/** A scan of at most one key, for requests that only need a member's revision, and as a template for other scans. */
 export const ANY_PAGE: ScanQuery = {
   type: 'scan',
   key: new Uint8Array(),
@@ -38,9 +38,9 @@ export const ANY_PAGE: ScanQuery = {
 
 export interface Page {
   readonly entries: readonly PageEntry[];
-  /** How many keys it is about: also where only that was asked for. */
+  /** The number of keys that the page covers. It is also set if the query asked only for the count. */
   readonly count: number;
-  /** Where the next page begins, or ends if it goes backwards; undefined: there is none. Even an empty page may have a next one. */
+  /** The start of the next page, or its end in a reverse scan. Undefined on the last page. Even an empty page may have a successor. */
   readonly next: Uint8Array | undefined;
 }
 
@@ -100,7 +100,7 @@ export function pageOf(records: OrderedRecords, { key: start, end, reverse, deta
   let last = start;
   let pausedAt: Uint8Array | undefined;
   for (const { key, version, value } of records.inOrder({ start, end }, reverse, (next) => (pausedAt = next))) {
-    // The last key of this page is where one before it ends; the first one that is left is where one behind it begins.
+    // A reverse scan continues below this page's last key. A forward scan continues at the first key that was left out.
     const isFull = count >= limit || bytes >= PAGE_BYTES_MAX || bytesRead >= PAGE_BYTES_READ_MAX;
     if (isFull) return { entries, count, next: reverse ? last : key };
     count += 1;

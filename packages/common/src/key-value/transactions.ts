@@ -8,19 +8,29 @@ import type { Layout } from '../layout/layout.ts';
 import { groupOfKey } from '../layout/partitions.ts';
 import {
   KEY_TTL_MS_MIN,
+  LARGE_TRANSACTION_BYTES_MAX,
+  LARGE_TRANSACTION_STEPS_MAX,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_CHECKS_MAX,
   TRANSACTION_OPERATIONS_MAX,
 } from '../limits.ts';
 import type { BasicResult } from './basic-commands.ts';
 import { basicResults } from './basic-commands.ts';
-import type { CommandDefinition, KeyLimits, Problem, ReplyDefinition, ResultDefinitions } from './definitions.ts';
+import type {
+  CommandDefinition,
+  Feature,
+  KeyLimits,
+  Problem,
+  ReplyDefinition,
+  ResultDefinitions,
+} from './definitions.ts';
 import { badRequest, countProblem, integerProblem, sizeProblem, tooLarge } from './definitions.ts';
 import type { Expiry } from './expiry.ts';
 import { expiryProblem, readExpiry, writeExpiry } from './expiry.ts';
 import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from './fields.ts';
 import type { ValueAnswer } from './get.ts';
 import { valueAnswer } from './get.ts';
+import { HIDDEN_KEYS_VERSION, isHidden } from './hidden-keys.ts';
 import type { Version } from './records.ts';
 
 /** @internal */
@@ -74,7 +84,7 @@ export interface FailedCheck {
   readonly index: number;
   /** The key's current version; 0 if it is absent. */
   readonly version: Version;
-  /** Undefined if the key is absent, or if the reply has no room for the value. */
+  /** Undefined if the key is absent, or if the value does not fit into the reply. */
   readonly value?: Uint8Array | undefined;
 }
 
@@ -122,12 +132,17 @@ export const atomicCommand: CommandDefinition<AtomicCommand> = {
     return { type: 'atomic', key, checks, operations };
   },
   skip: skipSteps,
-  newerOption: ({ operations }) => {
-    if (operations.some(hasShortTtl)) return { clusterVersion: 4, displayName: `a TTL under ${KEY_TTL_MS_MIN} ms` };
-    const displayName = newerUseOf(operations.find(newerUseOf));
-    return displayName === undefined ? undefined : { clusterVersion: 3, displayName };
-  },
+  newerOption: newerOptionOf,
 };
+
+export function newerOptionOf(command: Steps): Feature | undefined {
+  const { operations } = command;
+  if (operations.some(hasShortTtl)) return { clusterVersion: 4, displayName: `a TTL under ${KEY_TTL_MS_MIN} ms` };
+  if (ordinaryExcess(command) !== undefined && namesHiddenKey(command))
+    return { clusterVersion: HIDDEN_KEYS_VERSION, displayName: 'a large transaction', isNegotiated: true };
+  const displayName = newerUseOf(operations.find(newerUseOf));
+  return displayName === undefined ? undefined : { clusterVersion: 3, displayName };
+}
 
 const VERSION_2_TTL_MS_MAX = 365 * 24 * 60 * 60 * 1000;
 
@@ -135,7 +150,7 @@ function hasShortTtl(step: TransactionOperation): boolean {
   return 'expiry' in step && 'ttlMs' in step.expiry && step.expiry.ttlMs > 0 && step.expiry.ttlMs < KEY_TTL_MS_MIN;
 }
 
-/** Names what the step needs cluster version 3 for. */
+/** Returns the name of the feature for which the step needs cluster version 3, if any. */
 function newerUseOf(step: TransactionOperation | undefined): string | undefined {
   if (step === undefined || !('expiry' in step)) return undefined;
   if (step.type === 'expire') return 'a change of a TTL that raises the version';
@@ -145,14 +160,15 @@ function newerUseOf(step: TransactionOperation | undefined): string | undefined 
 
 export function readSteps(reader: Reader): Omit<Steps, 'key'> {
   return {
-    checks: reader.list(TRANSACTION_CHECKS_MAX, readCheck),
-    operations: reader.list(TRANSACTION_OPERATIONS_MAX, readOperation),
+    checks: reader.list(LARGE_TRANSACTION_STEPS_MAX, readCheck),
+    operations: reader.list(LARGE_TRANSACTION_STEPS_MAX, readOperation),
   };
 }
 
 export function skipSteps(reader: Reader): number {
   return (
-    skipList(reader, TRANSACTION_CHECKS_MAX, skipCheck) + skipList(reader, TRANSACTION_OPERATIONS_MAX, skipOperation)
+    skipList(reader, LARGE_TRANSACTION_STEPS_MAX, skipCheck) +
+    skipList(reader, LARGE_TRANSACTION_STEPS_MAX, skipOperation)
   );
 }
 
@@ -171,7 +187,7 @@ export const transactionResults: ResultDefinitions<Committed | Rejected> = {
     read: (reader) => ({
       type: 'committed',
       version: reader.uint(),
-      results: reader.list(TRANSACTION_OPERATIONS_MAX, (r) => stepResults[readKind(r, stepResultTypes)].read(r)),
+      results: reader.list(LARGE_TRANSACTION_STEPS_MAX, (r) => stepResults[readKind(r, stepResultTypes)].read(r)),
     }),
   },
   rejected: {
@@ -181,8 +197,8 @@ export const transactionResults: ResultDefinitions<Committed | Rejected> = {
         writeOptionalBytes(w.uint(index).uint(version), value),
       ),
     read: (reader) => {
-      const failed = reader.list(TRANSACTION_CHECKS_MAX, (r) => ({
-        index: r.uint(TRANSACTION_CHECKS_MAX - 1),
+      const failed = reader.list(LARGE_TRANSACTION_STEPS_MAX, (r) => ({
+        index: r.uint(LARGE_TRANSACTION_STEPS_MAX - 1),
         version: r.uint(),
         value: readOptionalBytes(r),
       }));
@@ -302,15 +318,55 @@ function dataBytes({ checks, operations }: Steps): number {
 }
 
 function transactionProblem(command: Steps, limits: KeyLimits): Problem | undefined {
-  const { key, checks, operations } = command;
-  let problem =
-    countProblem('checks in the transaction', checks.length, TRANSACTION_CHECKS_MAX) ??
-    countProblem('operations in the transaction', operations.length, TRANSACTION_OPERATIONS_MAX) ??
-    sizeProblem(key.length, 0, limits);
+  const excess = ordinaryExcess(command);
+  return excess === undefined || !namesHiddenKey(command)
+    ? (stepsProblem(command, limits) ?? excess)
+    : shareProblem(command, limits);
+}
+
+/** Applies the limits of a large transaction, because a group's share of one need not contain the hidden key that qualifies it. */
+export function shareProblem(command: Steps, limits: KeyLimits): Problem | undefined {
+  // An intent stores each key twice, and a decision weighs each step more.
+  const bytes = stepsDefinition
+    .scope(command)
+    .reduce((sum, { length }) => sum + length + STEP_BYTES + 32, dataBytes(command));
+  const stepsMax = LARGE_TRANSACTION_STEPS_MAX;
+  return stepsProblem(command, limits) ?? excessOf(command, bytes, stepsMax, stepsMax, LARGE_TRANSACTION_BYTES_MAX);
+}
+
+function ordinaryExcess(command: Steps): Problem | undefined {
+  return excessOf(
+    command,
+    dataBytes(command),
+    TRANSACTION_CHECKS_MAX,
+    TRANSACTION_OPERATIONS_MAX,
+    TRANSACTION_BYTES_MAX,
+  );
+}
+
+function excessOf(
+  { checks, operations }: Steps,
+  bytes: number,
+  checksMax: number,
+  operationsMax: number,
+  bytesMax: number,
+): Problem | undefined {
+  return (
+    countProblem('checks in the transaction', checks.length, checksMax) ??
+    countProblem('operations in the transaction', operations.length, operationsMax) ??
+    (bytes > bytesMax ? tooLarge('transaction', bytes, bytesMax) : undefined)
+  );
+}
+
+function namesHiddenKey(command: Steps): boolean {
+  return stepsDefinition.scope(command).some((key) => isHidden(key));
+}
+
+function stepsProblem({ key, checks, operations }: Steps, limits: KeyLimits): Problem | undefined {
+  let problem = sizeProblem(key.length, 0, limits);
   for (const check of checks) problem ??= checkProblem(check, limits);
   for (const operation of operations) problem ??= stepProblem(operation, limits);
-  const bytes = dataBytes(command);
-  return problem ?? (bytes > TRANSACTION_BYTES_MAX ? tooLarge('transaction', bytes, TRANSACTION_BYTES_MAX) : undefined);
+  return problem;
 }
 
 function checkProblem(check: TransactionCheck, limits: KeyLimits): Problem | undefined {

@@ -8,21 +8,28 @@ import type { GroupId } from '../ids.ts';
 import { METADATA_GROUP } from '../ids.ts';
 import {
   INTENTS_PER_GROUP_MAX,
+  LARGE_TRANSACTION_STEPS_MAX,
   PARTITIONS_MAX,
-  TRANSACTION_CHECKS_MAX,
-  TRANSACTION_OPERATIONS_MAX,
   TRANSACTION_PARTITIONS_MAX,
 } from '../limits.ts';
 import type { CommandDefinitions, ResultDefinition, ResultDefinitions } from './definitions.ts';
 import { badRequest, countProblem, keylessProblem } from './definitions.ts';
 import type { Failed } from './failure.ts';
 import { failedResult } from './failure.ts';
-import { readKind, readOptionalUint, writeOptionalUint } from './fields.ts';
+import { anyBytes, readOptionalUint, writeOptionalUint } from './fields.ts';
 import type { Version } from './records.ts';
 import type { Committed, Rejected, Steps } from './transactions.ts';
-import { groupsOfSteps, readSteps, skipSteps, stepsDefinition, transactionResults } from './transactions.ts';
+import {
+  groupsOfSteps,
+  newerOptionOf,
+  readSteps,
+  shareProblem,
+  skipSteps,
+  stepsDefinition,
+  transactionResults,
+} from './transactions.ts';
 
-/** What a transaction, or one group's share of it, comes to. @internal */
+/** The outcome of a transaction, or of one group's share of it. @internal */
 export type TransactionOutcome = Committed | Rejected | Failed;
 
 /** Names an intent: its group, and the revision of its `prepare`. @internal */
@@ -46,7 +53,7 @@ export interface DistributedCommand extends Steps {
 export interface PrepareCommand extends Steps {
   readonly type: 'prepare';
   readonly home: GroupId;
-  /** The revision that home had applied when the attempt began. */
+  /** The revision that the home group had applied when the attempt began. */
   readonly base: Version;
   /** The age of the transaction, which gives its place among those that wait for locks. Undefined if it must not wait. */
   readonly ageMs: number | undefined;
@@ -60,12 +67,23 @@ export interface DecideCommand extends Steps {
   readonly others: Verdict;
   /** 0 for home's share, 1 for the others. */
   readonly owners: Owners;
+  /** The keys of the other shares, if the result is stored for an idempotency key. Needs cluster version 4. */
+  readonly otherKeys?: readonly Uint8Array[] | undefined;
 }
 
-/** The revisions of intents of one group, by their fate. @internal */
+/** The revision and time at which the home group committed the intent `revision`. The history records them. @internal */
+export interface Decision {
+  readonly revision: Version;
+  readonly decidedAt: Version;
+  readonly timeMs: number;
+}
+
+/** The revisions of one group's intents, split by whether they commit or abort. @internal */
 export interface Fates {
   readonly commit: readonly Version[];
   readonly abort: readonly Version[];
+  /** The decisions of the committed intents. Needs cluster version 4. */
+  readonly decisions?: readonly Decision[] | undefined;
 }
 
 /** Applies or drops intents. It ignores those that the group does not have. @internal */
@@ -74,7 +92,7 @@ export interface FinishCommand extends Fates {
   readonly key: Uint8Array;
 }
 
-/** Asks home for the fate of intents of `group`. Those without a commit record can no longer commit afterwards. @internal */
+/** Asks the home group whether intents of `group` have committed. Those without a commit record can no longer commit afterwards. @internal */
 export interface ResolveCommand {
   readonly type: 'resolve';
   readonly key: Uint8Array;
@@ -99,10 +117,12 @@ export interface Verdict {
   readonly type: 'verdict';
   readonly outcome: TransactionOutcome;
   readonly intents: readonly IntentId[];
+  /** In a vote, from cluster version 4: the transaction's time in the history must not be earlier. No client gets it. */
+  readonly timeMs?: number | undefined;
   readonly version?: undefined;
 }
 
-/** The result of `resolve`. That of `finish` and `forget` lists nothing. @internal */
+/** The result of `resolve`. The result of `finish` and `forget` has the same type, with empty lists. @internal */
 export interface Settled extends Fates {
   readonly type: 'settled';
   readonly version?: undefined;
@@ -110,17 +130,22 @@ export interface Settled extends Fates {
 
 const feature = { clusterVersion: 3, displayName: 'a transaction across partitions', metricLabel: 'atomic' } as const;
 const internal = { ...feature, isInternal: true, isGroupAddressed: true, scope: 'group' } as const;
-/** These commands release locks and records, so nothing may keep them out. */
+/** These commands release locks and delete commit records, so neither overload nor a full disk may refuse them. */
 const cleanup = { ...internal, hasPriority: true, problem: keylessProblem, grows: () => false } as const;
 
 /** The largest encoding of a revision, with its group or base. */
 const ITEM_BYTES = 16;
+/** Takes the place of a list's length if a field of cluster version 4 precedes the list. No list is that long. */
+const EXTENDED = 2 ** 14 - 1;
+/** The latest time that a `Date` can hold. */
+const TIME_MS_MAX = 8.64e15;
 
 export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
   distributed: {
     ...stepsDefinition,
     ...feature,
     tag: 16,
+    newerOption: newerOptionOf,
     read: (reader, key) => {
       const { checks, operations } = readSteps(reader);
       return { type: 'distributed', key, checks, operations };
@@ -133,6 +158,7 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
     ...stepsDefinition,
     ...internal,
     tag: 17,
+    problem: shareProblem,
     write: (writer, command) => {
       writeOptionalUint(writer.uint(command.home).uint(command.base), command.ageMs);
       stepsDefinition.write(writer, command);
@@ -148,7 +174,7 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
       readOptionalUint(reader);
       return skipSteps(reader);
     },
-    // Nobody could resolve its intent.
+    // An intent whose home group does not exist could never be resolved.
     targetProblem: ({ home }, { layout }) =>
       home < layout.groups.length ? undefined : badRequest(`there is no group ${home}`),
   },
@@ -156,32 +182,34 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
     ...stepsDefinition,
     ...internal,
     tag: 18,
+    problem: shareProblem,
     write: (writer, command) => {
-      const { base, others, owners } = command;
+      const { base, others, owners, otherKeys } = command;
       twoPhaseResults.verdict.write(writer.uint(base), others);
+      if (otherKeys !== undefined) writer.uint(EXTENDED).list(otherKeys, (w, key) => w.bytes(key));
       stepsDefinition.write(writer.list(owners.checks, writeUint).list(owners.operations, writeUint), command);
     },
     read: (reader, key) => {
       const [base, others] = [reader.uint(), twoPhaseResults.verdict.read(reader)];
-      const owners = {
-        checks: reader.list(TRANSACTION_CHECKS_MAX, (r) => r.uint(1)),
-        operations: reader.list(TRANSACTION_OPERATIONS_MAX, (r) => r.uint(1)),
-      };
+      const [otherKeys, ofChecks] = readExtendedList(reader, readKeys, LARGE_TRANSACTION_STEPS_MAX, readOwner);
+      const owners = { checks: ofChecks, operations: reader.list(LARGE_TRANSACTION_STEPS_MAX, readOwner) };
       const { checks, operations } = readSteps(reader);
-      return { type: 'decide', key, base, others, owners, checks, operations };
+      return { type: 'decide', key, base, others, owners, otherKeys, checks, operations };
     },
     payloadBytes: (command) => {
-      const { others, owners } = command;
+      const { others, owners, otherKeys = [] } = command;
       const items = others.intents.length + 2 * (owners.checks.length + owners.operations.length);
-      return stepsDefinition.payloadBytes(command) + valueBytesOf(others.outcome) + ITEM_BYTES * items;
+      const keyBytes = otherKeys.reduce((sum, key) => sum + key.length, 0);
+      return stepsDefinition.payloadBytes(command) + valueBytesOf(others.outcome) + keyBytes + ITEM_BYTES * items;
     },
   },
   finish: {
     ...cleanup,
     tag: 19,
     write: writeFates,
-    read: (reader, key) => ({ type: 'finish', key, commit: readRevisions(reader), abort: readRevisions(reader) }),
-    payloadBytes: ({ commit, abort }) => ITEM_BYTES * (commit.length + abort.length),
+    read: (reader, key) => ({ type: 'finish', key, ...readFates(reader) }),
+    payloadBytes: ({ commit, abort, decisions = [] }) =>
+      ITEM_BYTES * (commit.length + abort.length + 2 * decisions.length),
   },
   resolve: {
     ...cleanup,
@@ -214,21 +242,25 @@ const outcomes: Readonly<Record<TransactionOutcome['type'], ResultDefinition<Tra
 export const twoPhaseResults: ResultDefinitions<Verdict | Settled> = {
   verdict: {
     tag: 15,
-    write: (writer, { outcome, intents }) => {
-      outcomes[outcome.type].write(writer.u8(outcomeTypes.indexOf(outcome.type)), outcome);
+    write: (writer, { outcome, intents, timeMs }) => {
+      const kind = outcomeTypes.indexOf(outcome.type) + (timeMs === undefined ? 0 : outcomeTypes.length);
+      outcomes[outcome.type].write(writer.u8(kind), outcome);
       writer.list(intents, (w, { group, revision }) => void w.uint(group).uint(revision));
+      if (timeMs !== undefined) writer.uint(timeMs);
     },
-    read: (reader) => ({
-      type: 'verdict',
-      outcome: outcomes[readKind(reader, outcomeTypes)].read(reader),
-      intents: reader.list(TRANSACTION_PARTITIONS_MAX, (r) => ({ group: readDataGroup(r), revision: r.uint() })),
-    }),
+    read: (reader) => {
+      const kind = reader.uint(2 * outcomeTypes.length - 1);
+      const outcome = outcomes[outcomeTypes[kind % outcomeTypes.length] as TransactionOutcome['type']].read(reader);
+      const intents = reader.list(TRANSACTION_PARTITIONS_MAX, (r) => ({ group: readDataGroup(r), revision: r.uint() }));
+      if (kind < outcomeTypes.length) return { type: 'verdict', outcome, intents };
+      return { type: 'verdict', outcome, intents, timeMs: reader.uint(TIME_MS_MAX) };
+    },
     outcome: ({ outcome }) => outcomes[outcome.type].outcome?.(outcome) ?? 'ok',
   },
   settled: {
     tag: 16,
     write: writeFates,
-    read: (reader) => ({ type: 'settled', commit: readRevisions(reader), abort: readRevisions(reader) }),
+    read: (reader) => ({ type: 'settled', ...readFates(reader) }),
   },
 };
 
@@ -245,8 +277,44 @@ function writeUint(writer: Writer, value: number): void {
   writer.uint(value);
 }
 
-function writeFates(writer: Writer, { commit, abort }: Fates): void {
+function writeFates(writer: Writer, { commit, abort, decisions }: Fates): void {
+  if (decisions !== undefined)
+    writer.uint(EXTENDED).list(decisions, (w, each) => w.uint(each.revision).uint(each.decidedAt).uint(each.timeMs));
   writer.list(commit, writeUint).list(abort, writeUint);
+}
+
+function readFates(reader: Reader): Fates {
+  const [decisions, commit] = readExtendedList(reader, readDecisions, INTENTS_PER_GROUP_MAX, (r) => r.uint());
+  return { commit, abort: readRevisions(reader), ...(decisions && { decisions }) };
+}
+
+/** Reads a list, and the field that precedes it if it is marked as `EXTENDED`. */
+function readExtendedList<Field>(
+  reader: Reader,
+  readField: (reader: Reader) => Field,
+  lengthMax: number,
+  readItem: (reader: Reader) => number,
+): [Field | undefined, number[]] {
+  const length = reader.uint();
+  if (length === EXTENDED) return [readField(reader), reader.list(lengthMax, readItem)];
+  if (length > lengthMax) throw new DecodeError(`a list of ${length} items is too long`);
+  return [undefined, Array.from({ length }, () => readItem(reader))];
+}
+
+function readDecisions(reader: Reader): Decision[] {
+  return reader.list(INTENTS_PER_GROUP_MAX, (r) => ({
+    revision: r.uint(),
+    decidedAt: r.uint(),
+    timeMs: r.uint(TIME_MS_MAX),
+  }));
+}
+
+function readKeys(reader: Reader): Uint8Array[] {
+  return reader.list(2 * LARGE_TRANSACTION_STEPS_MAX, (r) => r.bytes(anyBytes));
+}
+
+function readOwner(reader: Reader): number {
+  return reader.uint(1);
 }
 
 function readRevisions(reader: Reader): Version[] {

@@ -97,7 +97,7 @@ export function* assign(
   });
 }
 
-/** Takes one step for each group, with so much work for each of its candidates. */
+/** Maps the groups, and yields after each one. The yielded amount is `work` for each of the group's candidates. */
 function* mapInSteps<Group extends { readonly candidates: readonly unknown[] }, Result>(
   groups: readonly Group[],
   work: number,

@@ -1,7 +1,7 @@
 /** A long computation that can be interrupted. It yields the work that it has done since the last yield, in arcs or candidates visited. @internal */
 export type Computation<Result> = Generator<number, Result, void>;
 
-/** Runs it without a pause. */
+/** Runs a computation to its end, without pausing. */
 export function complete<Result>(computation: Computation<Result>): Result {
   for (;;) {
     const step = computation.next();

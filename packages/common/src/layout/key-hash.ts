@@ -1,13 +1,12 @@
 /**
- * The published hash that maps a key to its partition, and a node's ring points to places on the ring:
- * MurmurHash3_x86_32 (Austin Appleby, public domain). Part of the wire contract: clients and servers must agree on it,
- * so it never changes within a protocol version.
+ * The published hash function that maps a key to its partition, and a node to its points on the ring: MurmurHash3_x86_32 (Austin Appleby,
+ * public domain). Clients and servers must agree on it, so it never changes within a protocol version.
  */
 
 const C1 = 0xcc9e2d51;
 const C2 = 0x1b873593;
 
-/** The 32-bit hash of the bytes between these places, an unsigned integer. */
+/** Returns the hash of the bytes in [start, end), as an unsigned 32-bit integer. */
 export function murmur3(bytes: Uint8Array, seed = 0, start = 0, end = bytes.length): number {
   let hash = seed | 0;
   const blocksEnd = end - ((end - start) & 3);

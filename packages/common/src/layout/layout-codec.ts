@@ -64,7 +64,7 @@ function formatOf(layout: Layout): number {
   return hasExtension(layout) ? EXTENDED_FORMAT : VERSIONED_FORMAT;
 }
 
-/** Throws a DecodeError for what is no layout, or not one that a cluster can have. */
+/** Throws a DecodeError if the input is malformed or describes an invalid layout. */
 export function readLayout(reader: Reader): Layout {
   const format = reader.u8();
   if (format < UNVERSIONED_FORMAT || format > LAYOUT_FORMAT) throw new OtherFormat('a layout', format, LAYOUT_FORMAT);

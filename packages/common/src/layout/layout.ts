@@ -1,6 +1,6 @@
 /**
- * The layout: which nodes there are, which of them hold which partition, what protocol each group runs, and how a key finds
- * its group. A value of the metadata group; every node and client caches it by its epoch.
+ * The layout lists the nodes, the members and protocol of each group, and how keys are routed to groups. The metadata group replicates it,
+ * and every node and client caches it by its epoch.
  */
 import type { Address, GroupId, NodeId } from '../ids.ts';
 
@@ -8,7 +8,7 @@ export interface GroupLayout {
   readonly id: GroupId;
   /** In order of preference as leader: the first has the highest priority in an election. */
   readonly members: readonly NodeId[];
-  /** What the members run to agree, such as "sequence-paxos". */
+  /** The group's replication protocol, such as "sequence-paxos". */
   readonly protocol: string;
   /** The number of the latest established configuration, whose members these are. Absent for 0, the first one. */
   readonly configuration?: number | undefined;
@@ -37,7 +37,7 @@ export interface GroupRecovery {
 export interface NodeLayout {
   readonly id: NodeId;
   readonly address: Address;
-  /** Names the node's data directory, for good: how a node that comes back is recognised. */
+  /** The permanent id of the node's data directory, by which a returning node is recognised. */
   readonly instance: string;
   /** The node's failure domain (`--zone`). */
   readonly zone?: string | undefined;
@@ -60,14 +60,15 @@ export interface ChangeGoal {
 }
 
 /**
- * What of a key decides its group. `tag`: what stands between its first "{" and the next "}", if there is anything, else
- * the whole key; so keys with the same tag are in one group. `key`: always the whole key. Fixed when the cluster is formed.
+ * Which part of a key determines its group. With `tag`, it is the text between the first "{" and the next "}", or the whole key if that
+ * text is missing or empty, so keys with the same tag share a group. With `key`, it is always the whole key. The mode is fixed at
+ * bootstrap.
  */
 export type Routing = 'key' | 'tag';
 
 export interface Layout {
   readonly clusterId: string;
-  /** Grows with every change; who has the higher one is right. */
+  /** The layout's version. Every change raises it, and the layout with the higher epoch wins. */
   readonly epoch: number;
   /** Decides which log commands and disk formats the nodes may use, and only grows. Absent in version 1. */
   readonly clusterVersion?: number;
@@ -85,7 +86,7 @@ export interface Layout {
   readonly removed?: readonly RemovedNode[] | undefined;
 }
 
-/** Epochs up to here are read, and none above it is made. */
+/** The highest epoch that is accepted or created. */
 export const EPOCH_MAX = 2 ** 48;
 
 /** @internal */

@@ -1,5 +1,6 @@
 /** How keys are divided among the data groups: each group holds an equal range of the 32-bit hashes. */
 import type { GroupId } from '../ids.ts';
+import { isHidden } from '../key-value/hidden-keys.ts';
 import { murmur3 } from './key-hash.ts';
 import type { Layout } from './layout.ts';
 
@@ -16,7 +17,7 @@ export function routingTag(key: Uint8Array): Uint8Array {
   return close >= key.length || close === open + 1 ? key : key.subarray(open + 1, close);
 }
 
-/** The group that holds the key between these places: the hash scaled to the number of partitions, so that all of its bits count. */
+/** Returns the group of the key in [start, end). The hash is scaled to the number of partitions, so all of its bits count. */
 export function groupOfKey(
   layout: Pick<Layout, 'routing' | 'groups'>,
   key: Uint8Array,
@@ -26,15 +27,15 @@ export function groupOfKey(
   return groupOfHash(keyHash(layout, key, start, end), partitionCount(layout));
 }
 
-/** The hash of what decides the group of a key. */
+/** Returns the hash of the part of a key that determines its group. */
 export function keyHash({ routing }: Pick<Layout, 'routing'>, key: Uint8Array, start = 0, end = key.length): number {
-  if (routing === 'tag')
+  if (routing === 'tag' || isHidden(key, start, end))
     for (let at = start; at < end; at += 1)
       if (key[at] === BRACE_OPEN) return murmur3(routingTag(key.subarray(start, end)));
   return murmur3(key, 0, start, end);
 }
 
-/** As {@link groupOfKey}, from a 32-bit hash and the number of partitions. */
+/** Like {@link groupOfKey}, but takes a 32-bit hash and the number of partitions. */
 export function groupOfHash(hash: number, partitions: number): GroupId {
   return 1 + Math.floor((hash / 2 ** 32) * partitions);
 }

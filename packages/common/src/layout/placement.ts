@@ -14,15 +14,15 @@ const RING_RANGE = 1_000_003;
 const POINTS_PER_NODE = 320;
 
 export interface PlacementOptions {
-  /** Groups that hold keys, 1 or more. */
+  /** The number of data groups; at least 1. */
   readonly partitions: number;
-  /** Members of each group, at most the number of nodes. */
+  /** The number of members of each group; at most the number of nodes. */
   readonly replication: number;
-  /** What the groups that hold keys run. The metadata group always runs {@link METADATA_PROTOCOL}. */
+  /** The replication protocol of the data groups. The metadata group always runs {@link METADATA_PROTOCOL}. */
   readonly protocol?: string;
 }
 
-/** What the metadata group runs, and the others unless told otherwise. */
+/** The replication protocol of the metadata group, and the default for data groups. */
 export const METADATA_PROTOCOL = 'sequence-paxos';
 
 const leaderlessNames = [
@@ -37,20 +37,20 @@ const leaderlessNames = [
   'last-writer-wins',
 ] as const;
 
-/** What groups can run. The names stand in layouts and on disks, so they stay. */
+/** The available replication protocols. Layouts and disks store these names, so they must not change. */
 export const protocolNames = [METADATA_PROTOCOL, 'raft', 'multi-paxos', ...leaderlessNames] as const;
 
 export type ProtocolName = (typeof protocolNames)[number];
 
 const leaderless: ReadonlySet<string> = new Set(leaderlessNames);
 
-/** What a read promises that asks for no level, within its group. */
+/** Returns the consistency, within one group, of a read that specifies no level. */
 export function plainLevel(protocol: string): 'linearizable' | 'sequential' | 'eventual' {
   if (protocol === 'broadcast-local-reads') return 'sequential';
   return protocol === 'last-writer-wins' ? 'eventual' : 'linearizable';
 }
 
-/** Whether one member of a group takes all its requests; otherwise any does. */
+/** Whether the protocol sends all requests of a group to a leader. Otherwise any member accepts them. */
 export function hasLeader(protocol: string): boolean {
   return !leaderless.has(protocol);
 }
@@ -82,7 +82,7 @@ export function computeLayout(clusterId: string, nodes: readonly NodeLayout[], o
   return { clusterId, epoch: 1, routing: 'tag', nodes: sorted, groups };
 }
 
-/** Orders each group by how many of the groups before it its members lead, which also varies the second choice of leader. */
+/** Sorts the members of each group by how many earlier groups they lead. This also varies the second choice of leader. */
 function rotateLeaders(groups: readonly (readonly NodeId[])[]): NodeId[][] {
   const led = new Map<NodeId, number>();
   const ledBy = (node: NodeId): number => led.get(node) ?? 0;
@@ -94,8 +94,8 @@ function rotateLeaders(groups: readonly (readonly NodeId[])[]): NodeId[][] {
 }
 
 /**
- * The ring with points of our own: the package's default points come from Math.random, and its 'uniform' ones depend on
- * the insertion order. Colliding points would shadow each other, so a taken point moves on to the next free one.
+ * Builds the ring with deterministic points: the package's default points come from Math.random, and its 'uniform' ones depend on the
+ * insertion order. Colliding points would shadow each other, so a collision takes the next free point.
  */
 function buildRing(nodes: readonly NodeId[]): ConsistentHash {
   const ring = new ConsistentHash({ range: RING_RANGE });

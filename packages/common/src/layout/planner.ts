@@ -16,7 +16,7 @@ export function planPlacement(...input: Parameters<typeof computePlacement>): re
   return complete(computePlacement(...input));
 }
 
-/** The same in steps. @internal */
+/** Like `planPlacement`, but interruptible. @internal */
 export function* computePlacement(
   nodes: readonly Pick<NodeLayout, 'id' | 'zone' | 'leaving'>[],
   groups: readonly (readonly NodeId[])[],

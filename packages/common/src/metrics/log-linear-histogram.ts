@@ -1,9 +1,9 @@
 /**
- * A histogram in about 3 KB: every octave of 26 is cut into 16 equal steps, so that a quantile is never off by more than a
- * sixteenth. Durations go from 1 µs to 65 s, sizes from 1 byte to 64 MiB; what is beyond counts at the end.
+ * A histogram of about 3 KB. Each of its 26 octaves has 16 equal steps, so a quantile is off by at most a sixteenth. Durations range from 1
+ * µs to 65 s, and sizes from 1 byte to 64 MiB. Values outside the range count in the nearest step.
  *
- * What is exposed are the octaves from the ninth on, whose edges are steps as well: the same for every node, so that they can
- * be added up. For that the smallest duration is not 1 µs but a 1,024th of a millisecond, which puts an edge on 0.25 ms.
+ * The exposed buckets are the octaves from the ninth on. Their edges coincide with steps and are the same on every node, so histograms can
+ * be summed. The smallest duration is exactly 1/1,024 ms, which puts an edge on 0.25 ms.
  */
 import type { MetricFamily } from './metrics.ts';
 
@@ -12,13 +12,13 @@ const STEPS = 1 << STEP_BITS;
 const OCTAVES = 26;
 const FIRST_EXPOSED_OCTAVE = 8;
 const EXPOSED_BUCKETS = 17;
-/** Where the last step ends, in steps of the first octave; a 31-bit integer. */
+/** The upper edge of the last step, measured in steps of the first octave. It is a 31-bit integer. */
 const STEPS_MAX = STEPS << OCTAVES;
 
-/** The counts of a histogram that nothing was observed for: many of a node are never used. */
+/** The counts that all empty histograms share. Many of a node's histograms are never used. */
 const nothing = new Float64Array(OCTAVES * STEPS);
 
-/** What the first octave begins with, in the family's unit. */
+/** The lower edge of the first octave, in the family's unit. */
 function smallest(unit: MetricFamily['unit']): number {
   return unit === 'seconds' ? 1 / 1_024_000 : 1;
 }
@@ -26,7 +26,7 @@ function smallest(unit: MetricFamily['unit']): number {
 /** The upper edges of the buckets that are exposed: 0.25 ms, 0.5 ms, … 16.384 s, or 256 bytes, … 16 MiB. */
 export function exposedBounds(unit: MetricFamily['unit']): readonly number[] {
   return Array.from({ length: EXPOSED_BUCKETS }, (_, bucket) =>
-    // Divided, not multiplied: 0.25 ms is to read 0.00025.
+    // Dividing avoids a rounding error: 0.25 ms must print as 0.00025.
     unit === 'seconds' ? 2 ** (FIRST_EXPOSED_OCTAVE + bucket) / 1_024_000 : 2 ** (FIRST_EXPOSED_OCTAVE + bucket),
   );
 }
@@ -51,7 +51,7 @@ export class LogLinearHistogram {
     return this.#sum;
   }
 
-  /** A value on an edge counts below it, as `le` has it. What is no number of at least 0 is not counted. */
+  /** A value on an edge counts in the lower bucket, as Prometheus's `le` requires. Negative values and NaN are ignored. */
   observe(value: number, times = 1): void {
     if (!(value >= 0)) return;
     if (this.#count === 0) this.#counts = new Float64Array(OCTAVES * STEPS);
@@ -78,7 +78,7 @@ export class LogLinearHistogram {
     return 0;
   }
 
-  /** How many were at most as large as each of the exposed bounds. */
+  /** Returns, for each exposed bound, the number of observations at or below it. */
   cumulative(): readonly number[] {
     const counts: number[] = [];
     let seen = 0;
@@ -91,7 +91,7 @@ export class LogLinearHistogram {
     return counts;
   }
 
-  /** Where the step begins. */
+  /** Returns the lower edge of a step. */
   #edge(step: number): number {
     return ((STEPS + (step % STEPS)) / STEPS) * 2 ** Math.floor(step / STEPS) * this.#smallest;
   }

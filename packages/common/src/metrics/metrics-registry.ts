@@ -1,26 +1,26 @@
 /**
- * The Metrics port in memory: what production exposes and what the simulator asserts on.
+ * The in-memory implementation of the Metrics port, which production exposes and the simulator asserts on.
  *
- * State: the series of each family, which are their own handles. Invariant: no more series than the limit,
- * whatever is asked for. Label sets beyond it share the series of their family whose labels are all "other", and are counted;
- * a gauge there is the sum of what its handles were last set to.
+ * State: the series of each family. A series is also its own handle. Invariant: the number of series is bounded. Label sets beyond the
+ * limit are counted, and folded into the series of their family whose labels are all "other". A folded gauge is the sum of the last values
+ * of its handles.
  */
 import { LogLinearHistogram } from './log-linear-histogram.ts';
 import type { Counter, Gauge, Histogram, LabelArguments, MetricFamily, MetricName, Metrics } from './metrics.ts';
 import { metricFamilies } from './metrics.ts';
 
-/** Lines of a scrape, about: each bucket of a histogram is one. */
+/** The approximate limit on the lines of a scrape. Each bucket of a histogram counts as one. */
 export const SERIES_MAX = 5000;
 const SERIES_PER_HISTOGRAM = 20;
 const OTHER = 'other';
 
 type LabelSet = Readonly<Record<string, string>>;
 
-/** One series as it is now. */
+/** The current state of one series. */
 export interface SeriesView {
   /** As in the text format, without the braces: `peer="n2"`; empty without labels. */
   readonly labels: string;
-  /** Of a counter or gauge; 0 for a histogram. */
+  /** The value of a counter or gauge; 0 for a histogram. */
   readonly value: number;
   readonly histogram: LogLinearHistogram | undefined;
 }
@@ -28,7 +28,7 @@ export interface SeriesView {
 export interface FamilyView {
   readonly name: MetricName;
   readonly family: MetricFamily;
-  /** One at least, in the order in which they were bound. */
+  /** The family's series, in the order in which they were bound. There is at least one. */
   readonly series: readonly SeriesView[];
 }
 
@@ -53,7 +53,7 @@ class Series implements Counter, Gauge {
 
 interface Bound {
   readonly series: Series;
-  /** Whether it shares the series with others that found no place. */
+  /** Whether the label set exceeded the limit, and so shares the "other" series. */
   readonly folded: boolean;
 }
 
@@ -88,12 +88,12 @@ export class MetricsRegistry implements Metrics {
     if (ofFamily.size === 0) this.#families.delete(name);
   }
 
-  /** Of one counter or gauge; undefined when it was never bound. */
+  /** Returns the value of a counter or gauge; undefined if it was never bound. */
   value(name: MetricName<'counter' | 'gauge'>, labels: LabelSet = {}): number | undefined {
     return this.#find(name, labels)?.value;
   }
 
-  /** Of one histogram, in the family's unit; undefined when it was never bound. */
+  /** Returns a quantile of a histogram, in the family's unit; undefined if it was never bound. */
   quantile(name: MetricName<'histogram'>, quantile: number, labels: LabelSet = {}): number | undefined {
     return this.#find(name, labels)?.histogram?.quantile(quantile);
   }
@@ -104,7 +104,7 @@ export class MetricsRegistry implements Metrics {
     return histogram === undefined || histogram.count === 0 ? [] : [...histogram.cumulative(), histogram.count];
   }
 
-  /** Every family of which something was bound, in the order of the table. */
+  /** Returns every family that has a bound series, in the order of the metric table. */
   families(): readonly FamilyView[] {
     const names = Object.keys(metricFamilies) as MetricName[];
     return names.flatMap((name) => {
@@ -148,7 +148,7 @@ function sizeOf({ kind }: MetricFamily): number {
   return kind === 'histogram' ? SERIES_PER_HISTOGRAM : 1;
 }
 
-/** One of several gauges in one place: changes it by as much as itself changes. */
+/** A handle of a folded gauge. It adds the change of its own value to the shared series. */
 class SharedGauge implements Gauge {
   readonly #series: Series;
   #last = 0;
@@ -163,7 +163,7 @@ class SharedGauge implements Gauge {
   }
 }
 
-/** In the order of the family's table row, whatever order they were given in. */
+/** Formats the labels in the order in which the family declares them. */
 function labelText(name: MetricName, labels: LabelSet = {}): string {
   return Object.keys(metricFamilies[name].labels)
     .map((label) => `${label}="${escapeLabel(labels[label] ?? '')}"`)

@@ -1,12 +1,12 @@
 /**
- * The Metrics port, and the table of everything that is measured.
+ * The Metrics port, and the table of all metrics.
  *
- * A handle is bound once, to a family and its label values, and costs a few nanoseconds per call. Names and labels are part
- * of the contract with whoever runs a node: alerts and graphs are made of them. Rules for a row:
- * - `kvorum_` is put before the name when it is exposed; durations are in seconds, sizes in bytes; a counter ends in `_total`.
- * - A label's values are a list here, or bounded otherwise (`OPEN`: a peer, a group, a few tokens). Never a key, client or session.
- * - `group` is no label of histograms: one for each of a thousand groups is a scrape that nobody can afford.
- * - A row comes with the code that feeds it. A family of which no handle was bound is not exposed: no data is not zero.
+ * A handle is bound once, to a family and its label values, and then costs a few nanoseconds per call. Names and labels are a stable
+ * interface, because operators build alerts and graphs on them. Rules for a row of the table:
+ * - The exposed name gets the prefix `kvorum_`. Durations are in seconds, sizes are in bytes, and a counter ends in `_total`.
+ * - A label's values are listed here or otherwise bounded (`OPEN`: a peer, a group, a few tokens). They are never keys, clients or sessions.
+ * - Histograms have no `group` label, because a thousand groups would make a scrape too large.
+ * - A row is added together with the code that feeds it. A family without a bound handle is not exposed, because no data differs from zero.
  */
 
 import type { OperationType } from '../key-value/operations.ts';
@@ -23,7 +23,7 @@ export interface MetricFamily {
   readonly labels: Readonly<Record<string, typeof OPEN | readonly string[]>>;
 }
 
-/** What a group is asked: the metric labels of the operations. An idempotency wrapper counts as its command. */
+/** The values of the `operation` label. An idempotency wrapper counts as its command. */
 export type RequestOperation =
   | Exclude<
       OperationType,
@@ -466,8 +466,8 @@ export const metricFamilies = {
   redis_connections_closed_total: {
     kind: 'counter',
     unit: 'none',
-    help: 'Redis connections that the node closed: for malformed input, for unread replies, or to bound its memory.',
-    labels: { reason: ['protocol', 'stalled', 'memory'] },
+    help: 'Redis connections that the node closed: for malformed input, for unread replies or messages, to bound its memory, or because a subscriber would miss a message.',
+    labels: { reason: ['protocol', 'stalled', 'memory', 'missed'] },
   },
   redis_commands_total: {
     kind: 'counter',
@@ -619,7 +619,7 @@ export const metricFamilies = {
     help: 'Whether a write is waiting for free disk space: 1 or 0.',
     labels: {},
   },
-  // for those who develop Kvorum
+  // for Kvorum's developers
   marks_total: {
     kind: 'counter',
     unit: 'none',
@@ -638,17 +638,17 @@ export const metricFamilies = {
 type Families = typeof metricFamilies;
 type LabelValue<Values> = Values extends readonly (infer Value extends string)[] ? Value : string;
 
-/** The families of a kind. */
+/** The names of the metric families of a kind. */
 export type MetricName<Kind extends MetricFamily['kind'] = MetricFamily['kind']> = {
   [Name in keyof Families]: Families[Name]['kind'] extends Kind ? Name : never;
 }[keyof Families];
 
-/** The label values that a handle of the family is bound to: an argument only where the family has labels. */
+/** The arguments that bind a handle: the label values, or nothing if the family has no labels. */
 export type LabelArguments<Name extends MetricName> = keyof Families[Name]['labels'] extends never
   ? []
   : [labels: { readonly [Label in keyof Families[Name]['labels']]: LabelValue<Families[Name]['labels'][Label]> }];
 
-/** Only ever grows. */
+/** A metric that only increases. */
 export interface Counter {
   add(amount: number): void;
 }
@@ -658,7 +658,7 @@ export interface Gauge {
 }
 
 export interface Histogram {
-  /** In the unit of the family; once, or so many times. */
+  /** Records `value`, in the family's unit, `times` times. The default is once. */
   observe(value: number, times?: number): void;
 }
 
@@ -666,6 +666,6 @@ export interface Metrics {
   counter<Name extends MetricName<'counter'>>(name: Name, ...labels: LabelArguments<Name>): Counter;
   gauge<Name extends MetricName<'gauge'>>(name: Name, ...labels: LabelArguments<Name>): Gauge;
   histogram<Name extends MetricName<'histogram'>>(name: Name, ...labels: LabelArguments<Name>): Histogram;
-  /** The series is not exposed any more; what its handles are told is lost. */
+  /** Stops exposing the series. Later updates through its handles are discarded. */
   forget<Name extends MetricName>(name: Name, ...labels: LabelArguments<Name>): void;
 }

@@ -53,11 +53,11 @@ export interface WatchRequest {
 
 /** Why a member has no changes at or below its floor. A reason's index is its tag on the wire. @internal */
 export const floorReasons = [
-  /** The member's history is bounded, and has moved on. */
+  /** The member has trimmed its older changes to stay within its bounds. */
   'overtaken',
   /** The member was restarted, or is new to the group. */
   'restarted',
-  /** The member installed a snapshot. */
+  /** The member installed a replica snapshot. */
   'snapshot',
   /** A restore or a recovery fenced the group. No member has the earlier changes. */
   'fenced',

@@ -1,0 +1,105 @@
+/**
+ * The hidden key space, in which gateways keep their own data from cluster version 4 on. docs/internals/hidden-keys.md describes it.
+ *
+ * Invariants: only a range that starts in the hidden space contains hidden keys; the history records none; their tags always route them.
+ */
+import { bytesToMapKey, mapKeyToBytes } from '../codec.ts';
+import type { KeyRange } from './records.ts';
+import { keysWith } from './records.ts';
+
+/** @internal */
+export const HIDDEN_KEYS_VERSION = 4;
+
+/** The prefix of all hidden keys. No UTF-8 text begins with it. */
+const HIDDEN = '\xff\0kvorum:';
+
+/** The prefix of each kind of hidden key, with one character per byte. Backups carry the kinds before `temporary`. @internal */
+export const hiddenKinds = {
+  /** An id in braces follows. A value that begins with this prefix and the id links to all such keys. */
+  attachment: `${HIDDEN}a`,
+  /** An id in braces follows. The value is the key that links to the attachments. */
+  owner: `${HIDDEN}b`,
+  /** One byte selects a space, and a user's name follows. */
+  named: `${HIDDEN}n`,
+  temporary: `${HIDDEN}t`,
+  /** `EVENT_NONCE_BYTES` follow, and a user's name. A put reaches the watches, and is not stored. */
+  event: `${HIDDEN}v{e}`,
+} as const;
+
+/** The length of an attachment id with its braces. Only those who may read the linking value know the id. @internal */
+export const ATTACHMENT_ID_BYTES = 18;
+/** @internal */
+export const EVENT_NONCE_BYTES = 8;
+
+const PREFIX = mapKeyToBytes(HIDDEN);
+const ALL = keysWith(PREFIX) as { readonly start: Uint8Array; readonly end: Uint8Array };
+const KIND_BYTES = PREFIX.length + 1;
+const kindOf = (kind: keyof typeof hiddenKinds): number => hiddenKinds[kind].charCodeAt(PREFIX.length);
+const [ATTACHMENT, OWNER, NAMED, EVENT] = [kindOf('attachment'), kindOf('owner'), kindOf('named'), kindOf('event')];
+
+/** The hidden keys that backups carry. @internal */
+export const SAVED_HIDDEN_KEYS: KeyRange = { start: PREFIX, end: mapKeyToBytes(hiddenKinds.temporary) };
+
+/** Tests the key between these offsets. @internal */
+export function isHidden(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
+  if (bytes[start] !== PREFIX[0] || end - start < PREFIX.length) return false;
+  for (let at = 1; at < PREFIX.length; at += 1) if (bytes[start + at] !== PREFIX[at]) return false;
+  return true;
+}
+
+/** @internal */
+export function isEvent(bytes: Uint8Array, start: number, end: number): boolean {
+  return isHidden(bytes, start, end) && bytes[start + PREFIX.length] === EVENT && end - start >= KIND_BYTES;
+}
+
+/** @internal */
+export function isOfKind(key: Uint8Array, kind: keyof typeof hiddenKinds): boolean {
+  return isHidden(key) && key[PREFIX.length] === kindOf(kind);
+}
+
+/** Whether backups carry the key. @internal */
+export function isSaved(key: Uint8Array): boolean {
+  return !isHidden(key) || (key[PREFIX.length] ?? 0) < kindOf('temporary');
+}
+
+/** The prefix that the hidden key between these offsets shares with its kind. @internal */
+export function kindPrefixOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  return Uint8Array.from(bytes.subarray(start, Math.min(end, start + KIND_BYTES)));
+}
+
+/** Splits a range into parts that skip the hidden keys, in ascending order. A range that starts in the hidden space is returned whole. @internal */
+export function visibleParts(range: KeyRange): KeyRange[] {
+  const { start, end } = range;
+  if (end !== undefined && end[0] !== PREFIX[0]) return [range];
+  const last = end && bytesToMapKey(end);
+  if (bytesToMapKey(start) >= HIDDEN || (last !== undefined && last <= HIDDEN)) return [range];
+  const before = { start, end: PREFIX };
+  return last !== undefined && last <= bytesToMapKey(ALL.end) ? [before] : [before, { start: ALL.end, end }];
+}
+
+/** Translates a token's prefixes for a hidden key, or for a range that starts at one. @internal */
+export function hiddenPrefixes(prefixes: readonly Uint8Array[], key: Uint8Array): Uint8Array[] {
+  const kind = key[PREFIX.length];
+  const idEnd = KIND_BYTES + ATTACHMENT_ID_BYTES;
+  if (kind === ATTACHMENT || kind === OWNER) return key.length < idEnd ? [] : [key.subarray(0, idEnd)];
+  const nameStart = kind === NAMED ? KIND_BYTES + 1 : hiddenKinds.event.length + EVENT_NONCE_BYTES;
+  if ((kind !== NAMED && kind !== EVENT) || key.length < nameStart) return [];
+  return prefixes.map((prefix) => Uint8Array.of(...key.subarray(0, nameStart), ...prefix));
+}
+
+/** Returns an attachment id that begins with `random` and routes to the group of `key`. This is only an optimization: it saves two-phase commits. @internal */
+export function attachmentIdBeside(key: Uint8Array, random: string, groupOf: (key: Uint8Array) => number): string {
+  const [group, start] = [groupOf(key), random.slice(0, ATTACHMENT_ID_BYTES - 5)];
+  for (let tries = 0; ; tries += 1) {
+    const id = `{${start}${tries.toString(36).padStart(3, '0')}}`;
+    if (groupOf(mapKeyToBytes(hiddenKinds.attachment + id)) === group || tries === 36 ** 3 - 1) return id;
+  }
+}
+
+/** The id, with its braces, of the attachments that the value links to. @internal */
+export function linkOf(value: Uint8Array): string | undefined {
+  const end = KIND_BYTES + ATTACHMENT_ID_BYTES;
+  return isOfKind(value, 'attachment') && value.length >= end
+    ? bytesToMapKey(value.subarray(KIND_BYTES, end))
+    : undefined;
+}

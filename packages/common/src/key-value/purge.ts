@@ -1,0 +1,35 @@
+/** The command that purges the past values of a range of keys. `history-set` purges those of all keys. */
+import type { CommandDefinition } from './definitions.ts';
+import { rangeProblem } from './definitions.ts';
+import { readOptionalBytes, writeOptionalBytes } from './fields.ts';
+
+/**
+ * Purges the past values of the keys in [key, end). Every group must execute it, because a group stores replies with the values of other
+ * groups' keys. Needs the role admin. Result: `written`, with the revision of the purge.
+ *
+ * @internal
+ */
+export interface PurgeCommand {
+  readonly type: 'purge';
+  readonly key: Uint8Array;
+  readonly end: Uint8Array | undefined;
+}
+
+const feature = { clusterVersion: 4, displayName: 'a purge of a key or a prefix' } as const;
+
+export const purgeCommand: CommandDefinition<PurgeCommand> = {
+  ...feature,
+  tag: 25,
+  isGroupAddressed: true,
+  metricLabel: 'delete-range',
+  scope: 'group',
+  write: (writer, { end }) => writeOptionalBytes(writer, end),
+  read: (reader, key) => ({ type: 'purge', key, end: readOptionalBytes(reader) }),
+  payloadBytes: ({ end }) => end?.length ?? 0,
+  // `isNegotiated` makes the client retry the command if a node has not yet seen the finalize.
+  newerOption: () => ({ ...feature, isNegotiated: true }),
+  problem: rangeProblem,
+  grows: () => false,
+  needsAdmin: () => true,
+  auditText: () => 'purge of the history of a key or a prefix',
+};
