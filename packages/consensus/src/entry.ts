@@ -1,6 +1,4 @@
-/**
- * Log entries. Consensus orders them and never looks inside.
- */
+/** Log entries. Consensus orders them, and treats the payloads of commands as opaque. */
 import type { Reader, Writer } from '@kvorum/common';
 import { FRAME_BYTES_MAX, readKind } from '@kvorum/common';
 
@@ -15,7 +13,7 @@ export interface Entry {
 
 const kinds = ['command', 'stop-sign'] as const;
 
-/** What an entry counts against a limit in bytes: its payload and a flat charge for its bookkeeping. */
+/** The size that an entry counts against byte limits: its payload plus a fixed overhead. */
 export function entryBytes(entry: Entry): number {
   return entry.payload.length + 16;
 }
@@ -32,7 +30,7 @@ export function readEntries(reader: Reader): Entry[] {
   }));
 }
 
-/** The payloads are views, for bytes that are kept as long as the entries: many small copies cost more than one large one. */
+/** Reads entries whose payloads are views, for a buffer that lives as long as they do. Many small copies cost more than one large one. */
 export function viewEntries(reader: Reader): Entry[] {
   return reader.list(FRAME_BYTES_MAX, (r) => ({ kind: readKind(r, kinds), payload: r.bytes(FRAME_BYTES_MAX) }));
 }

@@ -1,34 +1,34 @@
 /**
- * The eventually perfect failure detector of a node: one heartbeat request and reply per peer and period, for all groups
- * together (Cachin, Guerraoui and Rodrigues, Introduction to Reliable and Secure Distributed Programming, 2nd edition,
- * section 2.6.4, "increasing timeout"). A round is as long as answers take, so that nodes far from each other, or short of processor
- * time, are not taken for dead. Of the distant peers, with which no group is shared, one is asked in a round, however many there are (Das, Gupta and
- * Motivala, "SWIM", DSN 2002, section 4.3).
+ * The eventually perfect failure detector of a node: one heartbeat request and reply per peer and period, for all groups together
+ * (Cachin, Guerraoui and Rodrigues, Introduction to Reliable and Secure Distributed Programming, 2nd edition, section 2.6.4,
+ * "increasing timeout"). The length of a round adapts to the round-trip time, so that nodes that are far away, or short of CPU time,
+ * are not suspected. A peer that shares no group with this node is called distant. Each round probes one distant peer, however many
+ * there are (Das, Gupta and Motivala, "SWIM", DSN 2002, section 4.3).
  *
- * Place in the data path: beside it; the node sends what `startRound` asks for and hands the replies of `endRound` to the
- * leader elections. Invariant: a peer is suspected exactly if it did not answer, and its link moved no bulk data,
- * within the last rounds, as many as are allowed, and not since.
+ * The node sends the requests that `startRound` returns, and passes the result of `endRound` to the leader elections. Invariant:
+ * unless its process is known to have ended, a peer is suspected exactly if it has not answered, and its link has moved no bulk data,
+ * for as many rounds as the timeout spans.
  */
 import type { NodeId } from '@kvorum/common';
 import { mark } from './marks.ts';
 import { RoundTrips } from './round-trips.ts';
 
 export interface FailureDetectorOptions {
-  /** The delay of a calm system whose nodes are near each other. */
+  /** The length of a round in a healthy cluster with short round trips. */
   readonly delayMs: number;
-  /** Added when a peer was suspected too early. */
+  /** How much a round is lengthened after a false suspicion. */
   readonly delayStepMs: number;
   readonly delayMsMax: number;
   /** Rounds without a false suspicion after which the delay shrinks by one step. */
   readonly calmRounds: number;
-  /** A peer that has not answered for so long, and for a round at least, is suspected. */
+  /** A peer is suspected once it has not answered for this long, and for at least one round. */
   readonly timeoutMs: number;
 }
 
 export interface RoundEnd {
-  /** Peers that have answered within the last rounds, as many as the timeout has. */
+  /** The peers that have answered within the timeout. */
   readonly alive: ReadonlySet<NodeId>;
-  /** Peers that had at the end of the round before, or were new, and have not now. */
+  /** The peers that became suspected in this round. */
   readonly suspected: readonly NodeId[];
 }
 
@@ -39,27 +39,27 @@ export class FailureDetector {
   readonly #options: FailureDetectorOptions;
   #peers: readonly NodeId[];
   #distant: readonly NodeId[] = [];
-  /** To be asked in the next round, whoever's turn it is. */
+  /** The distant peers to probe in the next round, out of turn. */
   readonly #needed = new Set<NodeId>();
-  /** In the current round. */
+  /** The peers that the current round probed. */
   #asked: readonly NodeId[] = [];
   #round = 0;
   readonly #roundTrips: RoundTrips;
-  /** What suspicions that came too early have added to the delay. */
+  /** How much false suspicions have added to the delay. */
   #extraMs = 0;
   #calm = 0;
-  /** Who answered the current round. */
+  /** The peers that answered in the current round. */
   readonly #alive = new Set<NodeId>();
-  /** Whose answer to an earlier round ended its suspicion in this one. */
+  /** The suspects that were cleared in this round by an answer to an earlier one. */
   readonly #late = new Set<NodeId>();
   readonly #suspects = new Set<NodeId>();
   /** For how many rounds each peer has not answered. */
   readonly #silentRounds = new Map<NodeId, number>();
   /** When each peer last answered, or its link made progress. */
   readonly #heardMs = new Map<NodeId, number>();
-  /** The long gaps in each link's progress since the peer last answered. */
+  /** For each peer, the number of consecutive long gaps in its link's progress since it last answered. */
   readonly #longGaps = new Map<NodeId, number>();
-  /** The least length of a round, for a link that delivers in bursts. */
+  /** The minimum length of a round while a link delivers in bursts. */
   #burst = { roundMs: 0, untilRound: 0 };
 
   constructor(peers: readonly NodeId[], options: FailureDetectorOptions) {
@@ -68,7 +68,7 @@ export class FailureDetector {
     this.#roundTrips = new RoundTrips(options.delayMs, options.delayMsMax);
   }
 
-  /** Asks these in every round from the next one on, and the distant peers in turn, as well as those that owe an answer. */
+  /** From the next round on, probes `peers` in every round, and the `distant` peers in turn or while they owe an answer. */
   setPeers(peers: readonly NodeId[], distant: readonly NodeId[] = []): void {
     for (const former of [...this.#peers, ...this.#distant]) {
       if (peers.includes(former) || distant.includes(former)) continue;
@@ -83,7 +83,7 @@ export class FailureDetector {
     this.#asked = this.#asked.filter((peer) => this.knows(peer));
   }
 
-  /** Something depends on the peer now: it is asked in the next round, also if it is distant. */
+  /** Probes the peer in the next round even if it is distant, because something depends on it now. */
   need(peer: NodeId): void {
     this.#needed.add(peer);
   }
@@ -108,7 +108,7 @@ export class FailureDetector {
     return this.#suspects;
   }
 
-  /** Begins a round: ask these peers with the returned number. */
+  /** Begins a round. Returns its number and the peers to send a heartbeat request to. */
   startRound(nowMs: number): { readonly round: number; readonly ask: readonly NodeId[] } {
     this.#round += 1;
     if (this.#round > this.#burst.untilRound) this.#burst.roundMs = 0;
@@ -156,7 +156,7 @@ export class FailureDetector {
     this.#burst = { roundMs, untilRound: this.#round + BURST_MEMORY * calmRounds };
   }
 
-  /** The process of the peer has ended: it is suspected at once. Returns whether it was not before. */
+  /** Suspects the peer at once, because its process has ended. Returns whether the suspicion is new. */
   onEnded(peer: NodeId): boolean {
     if (!this.knows(peer) || this.#suspects.has(peer)) return false;
     this.#suspects.add(peer);
@@ -177,7 +177,7 @@ export class FailureDetector {
     for (const peer of this.#asked) {
       const silentRounds = this.#alive.has(peer) ? 0 : (this.#silentRounds.get(peer) ?? 0) + 1;
       this.#silentRounds.set(peer, silentRounds);
-      // Who is gone for good must not keep the others waiting.
+      // The round-trip time of a peer that is long gone must not keep rounds long.
       if (silentRounds > calmRounds) this.#roundTrips.forget(peer);
       if (silentRounds < silentRoundsMax) alive.add(peer);
       else if (!this.#suspects.has(peer)) {
@@ -186,10 +186,10 @@ export class FailureDetector {
         suspected.push(peer);
       }
     }
-    // It may be this node that is cut off, which it should know soon.
+    // If no peer answered, this node may be the one that is cut off. Probing all peers finds that out quickly.
     if (this.#alive.size === 0) for (const peer of this.#distant) this.need(peer);
     this.#roundTrips.endRound();
-    // Who answered this round as well had stood still. The others prove that the delay was too short.
+    // A late peer that also answered this round was only paused. Any other late peer shows that the delay is too short.
     const isTooShort = [...this.#late].some((peer) => !this.#alive.has(peer));
     this.#late.clear();
     if (isTooShort) {

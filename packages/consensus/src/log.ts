@@ -1,14 +1,14 @@
 /**
  * The log in memory: every entry that is not compacted. The disk holds the same, as of the last persist.
  *
- * Positions are counted from 0 over the whole life of the group; `compactedIndex` entries were forgotten because the
- * applied state covers them, and `length` is the position the next entry gets.
+ * Positions are counted from 0 over the whole life of the group; `compactedIndex` entries were dropped because the applied state
+ * covers them, and `length` is the position the next entry gets.
  */
 import { fnv1a } from '@kvorum/common';
 import type { Entry } from './entry.ts';
 import { entryBytes } from './entry.ts';
 
-/** What tells a log from another one: so many entries, and so many bytes at the beginning of each, where it says whose commands it has. */
+/** A log's fingerprint covers this many entries, and this many bytes at the start of each, which identify the senders of its commands. */
 const COMPARED_ENTRIES = 16;
 const COMPARED_BYTES = 256;
 
@@ -31,7 +31,7 @@ export class Log {
     return this.#compactedIndex + this.#entries.length;
   }
 
-  /** Of the entries in memory. */
+  /** The size of the entries in memory. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -55,7 +55,7 @@ export class Log {
     return this.#entries.slice(from - this.#compactedIndex, to - this.#compactedIndex);
   }
 
-  /** As many entries from `from` on as fit into `maxBytes`, one at least. */
+  /** Returns as many entries from `from` on as fit into `maxBytes`, and at least one if there is any. */
   chunk(from: number, maxBytes: number): Entry[] {
     let to = from;
     let bytes = 0;
@@ -72,7 +72,7 @@ export class Log {
     return from >= this.#compactedIndex && from + this.chunk(from, maxBytes).length === this.length;
   }
 
-  /** Of the entries before `index`, to compare them with those of another log; undefined when they are not all in memory. */
+  /** Hashes the last entries before `index`, for comparison with another log. Returns undefined if they are not all in memory. */
   fingerprint(index: number): number | undefined {
     const from = Math.max(0, index - COMPARED_ENTRIES);
     if (from < this.#compactedIndex || index > this.length) return undefined;
@@ -88,12 +88,12 @@ export class Log {
     }
   }
 
-  /** Forgets every entry at `length` and above. */
+  /** Drops every entry at `length` and above. */
   truncate(length: number): void {
     this.#forget(this.#entries.splice(length - this.#compactedIndex));
   }
 
-  /** Forgets every entry below `index`; beyond the end the whole log, which then starts at `index`. */
+  /** Drops every entry below `index`. If `index` is beyond the end, the log becomes empty and starts there. */
   compact(index: number): void {
     this.#forget(this.#entries.splice(0, index - this.#compactedIndex));
     this.#compactedIndex = index;
@@ -104,7 +104,7 @@ export class Log {
   }
 }
 
-/** Of two fingerprints for the same place: whether the logs differ before it, as far as is known. */
+/** Whether two fingerprints of the same position prove that the logs diverge before it. */
 export function differs(one: number | undefined, other: number | undefined): boolean {
   return one !== undefined && other !== undefined && one !== other;
 }

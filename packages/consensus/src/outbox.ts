@@ -1,12 +1,9 @@
-/**
- * What a step has to say, collected while it runs: messages, outcomes and events. Whichever role the replica has writes into
- * it; `take` empties it at the end of the step.
- */
+/** Collects the messages, outcomes and events of a step, from whichever role the replica has. `take` empties it at the end of the step. */
 import type { NodeId } from '@kvorum/common';
 import type { Effects, LogEvent, LogTypes, Outgoing, ProposalOutcome, ReadOutcome } from './replicated-log.ts';
 
 export class Outbox<T extends LogTypes> {
-  // Undefined for none: most steps have nothing in most of them.
+  // Each list is undefined while it is empty, because most steps leave most lists empty.
   #send: Outgoing<T['message']>[] | undefined;
   #sendAfterPersist: Outgoing<T['message']>[] | undefined;
   #proposals: ProposalOutcome[] | undefined;
@@ -17,7 +14,7 @@ export class Outbox<T extends LogTypes> {
     this.#send = added(this.#send, { to, message });
   }
 
-  /** Leaves once everything that this step and the earlier ones persist is on disk. */
+  /** Queues a message that is sent once the writes of this step and all earlier ones are on disk. */
   sendAfterPersist(to: NodeId, message: T['message']): void {
     this.#sendAfterPersist = added(this.#sendAfterPersist, { to, message });
   }
@@ -55,7 +52,7 @@ export class Outbox<T extends LogTypes> {
 
 const nothing: readonly never[] = [];
 
-/** V8 makes room for 17 when one is pushed into an empty list. */
+/** Starts a list with a literal, because V8 allocates 17 slots on the first push to an empty array. */
 function added<T>(list: T[] | undefined, item: T): T[] {
   if (list === undefined) return [item];
   list.push(item);

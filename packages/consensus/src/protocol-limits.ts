@@ -1,6 +1,4 @@
-/**
- * What bounds the messages and the patience of protocols: of replicated logs, and of replicated registers.
- */
+/** The size limits and timeouts of the replicated logs and the replicated registers. */
 import type { Limits, Timings } from '@kvorum/common';
 import { defaultLimits, defaultTimings } from '@kvorum/common';
 

@@ -1,4 +1,4 @@
-/** How many of `members` a majority is. */
+/** Returns the size of a majority of `members`. */
 export function majorityOf(members: number): number {
   return Math.floor(members / 2) + 1;
 }

@@ -1,25 +1,26 @@
 /**
- * Linearizable reads without a log write: the leader notes what is decided, has a majority confirm that its ballot is
- * still the highest promised, and serves what was asked before (Ongaro, "Consensus: Bridging Theory and Practice", 2014,
- * section 6.4, carried over to ballots).
+ * Linearizable reads without a log write: the leader notes its decided index, has a majority confirm that its ballot is still the
+ * highest promised, and serves the reads that arrived before that round (ReadIndex: Ongaro, "Consensus: Bridging Theory and Practice",
+ * 2014, section 6.4, carried over to ballots).
  *
- * Who answers first after a heartbeat round is asked alone until the next one, as a question costs both ends more than the answer is
- * worth (the "thrifty" variant of Moraru, Andersen and Kaminsky, "There Is More Consensus in Egalitarian Parliaments", 2013,
- * section 6). The others are asked as soon as anything else happens before there is a majority.
+ * The first read round after a heartbeat round asks all members. Until the next heartbeat round, only the fastest of them that
+ * complete a majority are asked, because each message costs CPU time at both ends (the "thrifty" variant of Moraru, Andersen and
+ * Kaminsky, "There Is More Consensus in Egalitarian Parliaments", 2013, section 6). The others are asked too if another step runs
+ * before a majority has confirmed.
  *
- * Invariants: round numbers are unique within the ballot; a read that arrives during a round waits for the next one; no
- * round starts before every inherited entry is decided.
+ * Invariants: round numbers are unique within the ballot; a read that arrives during a round waits for the next one; no round starts
+ * before every inherited entry is decided.
  */
 import type { NodeId } from '@kvorum/common';
 import { majorityOf } from './quorum.ts';
 
 interface Round {
   readonly number: number;
-  /** Decided when the round began. */
+  /** The decided index when the round began. */
   readonly index: number;
   readonly tickets: readonly number[];
   readonly confirmed: Set<NodeId>;
-  /** How many of the others were asked, in their order. */
+  /** How many members of `#others` were asked, counted from its start. */
   asked: number;
 }
 
@@ -27,9 +28,9 @@ const nobody: readonly NodeId[] = [];
 
 export class ReadRounds {
   readonly #majority: number;
-  /** Who answered first comes first. */
+  /** The other members, the fastest to answer first. */
   #others: readonly NodeId[];
-  /** How many of them are asked at first. */
+  /** How many members a round asks at first. */
   #askedFirst: number;
   #lastRound = 0;
   #current: Round | undefined;
@@ -50,7 +51,7 @@ export class ReadRounds {
     this.#waiting.push(ticket);
   }
 
-  /** Starts a round if reads wait and none is under way. */
+  /** Starts a round if reads are waiting and no round is in flight. */
   start(decidedIndex: number): void {
     if (this.#current !== undefined || this.#waiting.length === 0) return;
     this.#lastRound += 1;
@@ -59,7 +60,7 @@ export class ReadRounds {
     this.#current = { number: this.#lastRound, index: decidedIndex, tickets, confirmed: new Set(), asked: 0 };
   }
 
-  /** Whom to ask to confirm the round under way, once a step. */
+  /** Returns the members to ask for confirmation of the current round. Called once per step. */
   ask(): { readonly round: number; readonly members: readonly NodeId[] } {
     const round = this.#current;
     if (round === undefined || round.asked === this.#others.length) return { round: 0, members: nobody };
@@ -72,7 +73,7 @@ export class ReadRounds {
     if (this.#current?.number === round) this.#current.confirmed.add(from);
   }
 
-  /** The reads of the round if a majority, the leader included, has confirmed it. */
+  /** Ends the round and returns its reads, if a majority including the leader has confirmed it. */
   finish(): { readonly index: number; readonly tickets: readonly number[] } | undefined {
     const round = this.#current;
     if (round === undefined || round.confirmed.size + 1 < this.#majority) return undefined;
@@ -86,14 +87,14 @@ export class ReadRounds {
     this.#askedFirst = this.#majority - 1;
   }
 
-  /** What was asked may be lost, and another member be the first to answer now. Returns whether a round is asked again. */
+  /** Asks all members again, since a request may be lost or another member may be fastest now. Returns whether a round is repeated. */
   onHeartbeatRound(): boolean {
     this.#askedFirst = this.#others.length;
     if (this.#current !== undefined) this.#current.asked = 0;
     return this.#current !== undefined;
   }
 
-  /** All reads that were not served. */
+  /** Removes and returns the tickets of all unserved reads. */
   drain(): number[] {
     const tickets = [...(this.#current?.tickets ?? []), ...this.#waiting];
     this.#current = undefined;

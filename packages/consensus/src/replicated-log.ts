@@ -1,40 +1,40 @@
 /**
- * The seam between a log that members agree on and the rest of a node: inputs go in, effects come out, nothing else happens.
- * Sequence Paxos is the first implementation. What a protocol has of its own (its messages, what it keeps on disk, what its
- * members say of themselves) is a type here and nothing more: only the protocol and its codec look inside.
+ * The interface between a consensus protocol and the rest of a node: a state machine that takes inputs and returns effects, without
+ * I/O. Sequence Paxos, Raft and Multi-Paxos implement it. A protocol's messages, hard state and heartbeats are opaque types here: only
+ * the protocol and its codec look inside.
  *
  * The caller's side of the contract:
  * - it carries out the effects of one step before the next step's, in order;
- * - `persist` is on disk before any message of `sendAfterPersist`, of this step or a later one, leaves; and the caller
- *   then gives back a `persisted` input;
+ * - `persist` is on disk before any message of `sendAfterPersist`, of this step or a later one, is sent, and the caller then passes in
+ *   a `persisted` input;
  * - after a crash it starts a new instance from what was on disk.
  */
 import type { NodeId, Reader, Writer } from '@kvorum/common';
 import type { Entry } from './entry.ts';
 
-/** What a protocol has of its own. */
+/** The types that each protocol defines for itself. */
 export interface LogTypes {
   readonly message: unknown;
   /** What is on disk besides the entries. */
   readonly hardState: unknown;
-  /** Says what a write that is on disk proves. */
+  /** Describes a write, so that the protocol knows what is durable when the write completes. */
   readonly receipt: unknown;
-  /** What one member says of itself in each heartbeat reply. */
+  /** The status that a member reports in each heartbeat reply. */
   readonly heartbeat: unknown;
-  /** What the sender of a snapshot says of it: lets the receiver's log take it over. */
+  /** The metadata that accompanies a replica snapshot, which the receiver's log needs to adopt it. */
   readonly proof: unknown;
 }
 
 /** The part that a message plays in replicating entries under a stable leader. @internal */
 export type MessagePurpose = 'entries' | 'acknowledgement' | 'decision' | 'other';
 
-/** How a protocol's own values stand in frames and records. Every `read` throws a DecodeError rather than return nonsense. */
+/** The wire and disk encoding of a protocol's types. Every `read` method throws a DecodeError on malformed input. */
 export interface LogCodec<T extends LogTypes> {
   writeMessage(writer: Writer, message: T['message']): void;
   readonly readMessage: (reader: Reader) => T['message'];
-  /** Those that it brings. */
+  /** Returns the log entries that the message carries. */
   readonly entriesIn: (message: T['message']) => readonly Entry[];
-  /** Whether two heartbeats differ in their progress at most. Default: false. @internal */
+  /** Whether two heartbeats are equal apart from their progress. Default: false. @internal */
   readonly isSameVote?: (one: T['heartbeat'], other: T['heartbeat']) => boolean;
   /** Reads only the head of a message. Default: `other`. @internal */
   readonly readPurpose?: (reader: Reader) => MessagePurpose;
@@ -46,12 +46,12 @@ export interface LogCodec<T extends LogTypes> {
   readProof(reader: Reader): T['proof'];
 }
 
-/** What a replica starts from. */
+/** The state that a replica recovers from disk. */
 export interface RecoveredLog<H> {
   readonly hardState: H;
-  /** Where the log begins. */
+  /** The position of the first entry in the log. */
   readonly compactedIndex: number;
-  /** From `compactedIndex` on. */
+  /** The entries from `compactedIndex` on. */
   readonly entries: readonly Entry[];
   /** Entries below it were applied from this log, so they were decided. */
   readonly appliedIndex?: number;
@@ -59,40 +59,40 @@ export interface RecoveredLog<H> {
 
 /** One atomic write. */
 export interface Persist<T extends LogTypes> {
-  /** Undefined: unchanged. */
+  /** Undefined if it is unchanged. */
   readonly hardState: T['hardState'] | undefined;
-  /** Entries below it are forgotten. Undefined: unchanged. */
+  /** Entries below this position are dropped. Undefined if it is unchanged. */
   readonly compactedIndex: number | undefined;
-  /** Cuts the log at `from`, then appends. Undefined: the log is unchanged. */
+  /** Truncates the log at `from`, then appends. Undefined if the log is unchanged. */
   readonly append: { readonly from: number; readonly entries: readonly Entry[] } | undefined;
-  /** To be given back in the `persisted` input. */
+  /** The caller returns this in the `persisted` input. */
   readonly receipt: T['receipt'];
 }
 
 export type Input<T extends LogTypes> =
   | { readonly type: 'message'; readonly from: NodeId; readonly message: T['message'] }
-  /** Order this entry. `ticket` comes back in the outcome of the same step. */
+  /** Proposes an entry. `ticket` identifies its outcome, which the same step returns. */
   | { readonly type: 'propose'; readonly ticket: number; readonly entry: Entry }
   /** Find a position in the log such that a state with all entries below it applied gives a linearizable read. */
   | { readonly type: 'read'; readonly ticket: number }
   | { readonly type: 'persisted'; readonly receipt: T['receipt'] }
-  /** A heartbeat round ended; `replies` are the members that answered in time, this one not among them. */
+  /** A heartbeat round ended. `replies` holds the heartbeats of the other members that answered in time. */
   | {
       readonly type: 'heartbeat-round';
       readonly replies: ReadonlyMap<NodeId, T['heartbeat']>;
-      /** This replica's disk does not finish its writes: another one should lead. */
+      /** This replica's disk is not completing writes, so another replica should lead. */
       readonly stalled?: boolean;
       /** The peers whose messages, in either direction, may still be queued on a slow link. Nothing is resent to them. @internal */
       readonly delayed?: ReadonlySet<NodeId> | undefined;
     }
   /**
-   * Ask this member to lead in this replica's place, if this replica leads and that member has all of the log but for what is on
-   * its way (Ongaro, "Consensus: Bridging Theory and Practice", 2014, section 3.10). A `leader-transferred` event says that it was asked.
+   * Transfers leadership to this member, if this replica leads and has sent the member its whole log (Ongaro, "Consensus: Bridging
+   * Theory and Practice", 2014, section 3.10). A `leader-transferred` event reports that the member was asked.
    */
   | { readonly type: 'transfer-leader'; readonly to: NodeId }
-  /** A member told between two heartbeat rounds that its heartbeat changed. */
+  /** A member announced a change of its heartbeat between two heartbeat rounds. */
   | { readonly type: 'heartbeat-news'; readonly from: NodeId; readonly heartbeat: T['heartbeat'] }
-  /** The state that entries below `index` lead to is on disk: they may be forgotten. */
+  /** The result of applying the entries below `index` is on disk, so they may be dropped. */
   | { readonly type: 'compact'; readonly index: number }
   /** A state with exactly the decided entries below `index` applied was installed and is on disk. */
   | { readonly type: 'snapshot-installed'; readonly index: number; readonly proof: T['proof'] };
@@ -102,13 +102,13 @@ export interface Outgoing<M> {
   readonly message: M;
 }
 
-/** A time in which one member may lead; a protocol may call it a ballot or a view. The number grows. */
+/** A period with at most one leader; a protocol may call it a ballot or a view. Its number only increases. */
 export interface Term {
   readonly number: number;
   readonly node: NodeId;
 }
 
-/** For people: "7.n2" is term 7, of node 2. */
+/** Formats a term for display: "7.n2" is term 7 of node 2. */
 export function formatTerm(term: Term): string {
   return `${term.number}.n${term.node}`;
 }
@@ -140,53 +140,53 @@ export interface Reconfigurable {
   force(members: readonly NodeId[], last: Entry): void;
 }
 
-/** Why a proposal or a read was not taken. Definite: it will not be ordered. */
+/** Why a proposal or a read was refused. A refusal is definite: the proposal will never be decided. */
 export type Refusal = 'not-leader' | 'no-quorum' | 'stopped';
 
 export type ProposalOutcome =
-  /** It has this position; decided if this replica leads without interruption until `decidedIndex` passes it. */
+  /** The entry was appended at `index`. It is decided if this replica leads without interruption until `decidedIndex` passes it. */
   { readonly ticket: number; readonly index: number } | { readonly ticket: number; readonly refusal: Refusal };
 
 export type ReadOutcome =
-  /** Serve it once the entries below `index` are applied; `index` may be above `applicableIndex` still. */
+  /** The read may be served once the entries below `index` are applied. `index` may still be above `applicableIndex`. */
   { readonly ticket: number; readonly index: number } | { readonly ticket: number; readonly refusal: Refusal };
 
 export type LogEvent =
-  /** This replica set out to lead: it asks the others. */
+  /** This replica started an election. */
   | { readonly type: 'standing'; readonly term: Term }
-  /** This replica can order proposals now. */
+  /** This replica has become the leader, and accepts proposals. */
   | { readonly type: 'leading'; readonly term: Term }
   /**
-   * This replica leads, and asked that member to take its place. What is proposed here from now on may be lost; should the member not
-   * come to lead, this replica goes on.
+   * This replica leads, and asked member `to` to take over. Proposals made here from now on may be lost. If the transfer fails, this
+   * replica continues to lead.
    */
   | { readonly type: 'leader-transferred'; readonly term: Term; readonly to: NodeId }
-  /** The leader asked this replica to take its place, and it sets out to. */
+  /** The leader asked this replica to take over, and it starts an election. */
   | { readonly type: 'asked-to-lead'; readonly from: NodeId }
-  /** This replica stopped leading: what it proposed and did not see decided has an unknown outcome. */
+  /** This replica stopped leading. Its undecided proposals have an unknown outcome. */
   | { readonly type: 'stepped-down'; readonly term: Term }
-  /** It leads and lost touch with the majority: what it proposed and did not see decided may not be decided soon. */
+  /** This replica leads, but has lost contact with the majority. Its undecided proposals may stay undecided for a long time. */
   | { readonly type: 'quorum-lost'; readonly term: Term }
-  /** What `heartbeat()` says of this replica changed: worth telling at once. */
+  /** The result of `heartbeat()` changed, and should be sent to the other members at once. */
   | { readonly type: 'heartbeat-changed' }
   | { readonly type: 'leader-changed'; readonly term: Term; readonly former: Term }
-  /** A member sent a number far above all that this replica knows: taken for damage, and ignored. */
+  /** A member sent a term far above any that this replica knows. The message was ignored as corrupt. */
   | { readonly type: 'implausible'; readonly from: NodeId; readonly term: Term }
   /**
-   * This replica may have forgotten something, and cannot catch up before these members answer; without any: most members have forgotten
-   * something, and it never can.
+   * This replica may have lost state, and cannot recover until the `missing` members answer. If the list is empty, too few members
+   * have kept their state, and it can never recover.
    */
   | { readonly type: 'learner-waits'; readonly missing: readonly NodeId[] }
-  /** This replica may have forgotten something, and has all of it again: it is a member like any other from now on. */
+  /** This replica has recovered any state that it may have lost, and is a full member again. */
   | { readonly type: 'learner-done' }
   /**
-   * That member has decided something else than this one: one of them, or a third one, took part with an older copy of its data. This replica
-   * cannot follow it (`follows`), or does not count its promise.
+   * The member's decided entries differ from this replica's, because some member took part with an outdated copy of its data. This
+   * replica cannot follow that member (`follows` is true), or does not count its promise.
    */
   | { readonly type: 'other-log'; readonly from: NodeId; readonly follows: boolean }
   /** This replica entered another configuration. What it proposed and has not applied has an unknown outcome. */
   | { readonly type: 'reconfigured'; readonly configuration: Configuration }
-  /** The log cannot catch up by entries alone: install a state of at least `atLeast` from this member. */
+  /** The log cannot catch up by entries alone. The caller must install a replica snapshot of at least `atLeast` entries from this member. */
   | { readonly type: 'snapshot-needed'; readonly from: NodeId; readonly atLeast: number };
 
 export interface Effects<T extends LogTypes> {
@@ -199,43 +199,45 @@ export interface Effects<T extends LogTypes> {
 }
 
 export interface ReplicatedLog<T extends LogTypes> {
-  /** Takes the inputs of one turn, in order, and returns what is to be done about all of them. */
+  /** Processes the inputs of one turn, in order, and returns their combined effects. */
   step(inputs: readonly Input<T>[]): Effects<T>;
-  /** What to answer a heartbeat request with. */
+  /** Returns this replica's answer to a heartbeat request. */
   heartbeat(): T['heartbeat'];
-  /** What the receiver of a snapshot of this replica's state must know of it. */
+  /** Returns the metadata to send with a replica snapshot of the current state. */
   snapshotProof(): T['proof'];
-  /** Whether what another member says of its state, which has `index` entries applied, can be true. */
+  /** Whether the proof of another member's replica snapshot, which covers `index` entries, is plausible. */
   isPlausible(proof: T['proof'], index?: number): boolean;
-  /** Entries below it are decided, in this order, for good. */
+  /** Entries below this position are decided: they and their order never change. */
   readonly decidedIndex: number;
   /**
-   * Entries below it are decided and on this replica's disk: to be applied. A state that is ahead of the log on disk would
-   * meet another log after a crash.
+   * Entries below this position are decided and on this replica's disk, and may be applied. If the applied state ran ahead of the
+   * durable log, the two could disagree after a crash.
    */
   readonly applicableIndex: number;
   readonly compactedIndex: number;
   readonly logLength: number;
   /** Bytes of the log that are in memory. */
   readonly logBytes: number;
-  /** Whom this replica follows, or that it leads itself; number 0 before the first. */
+  /** The term of the leader that this replica follows or is. Its number is 0 until there is one. */
   readonly term: Term;
-  /** Whether a leader of that term is at work, as far as this replica can tell. */
+  /** Whether the leader of that term is active, as far as this replica can tell. */
   readonly seesLeader: boolean;
-  /** Whether this replica leads and can order proposals. */
+  /** Whether this replica leads and accepts proposals. */
   readonly leading: boolean;
   /** Whether it leads and reaches a majority. */
   readonly hasQuorum: boolean;
-  /** Decided and other entries of [from, to), not compacted. */
+  /** Returns the entries in [from, to), decided or not. They must not be compacted. */
   entries(from: number, to: number): readonly Entry[];
   /** Whether a leader's input may wait for the next step, because it leads to no message and no outcome. Default: false. @internal */
   canDefer?(input: Input<T>): boolean;
   /** Whether it follows a live leader, so that decisions and its own writes only make entries applicable. Default: false. @internal */
   readonly isFollowing?: boolean;
-  /** Whether a heartbeat round with the votes of the last one has nothing to do but to time entries in flight. Default: false. @internal */
+  /** Whether a heartbeat round with the same votes as the last would do nothing except time the entries in flight. Default: false. @internal */
   readonly isSteady?: boolean;
   /** Whether it is steady, and no entry is in flight. Default: false. @internal */
   readonly isSettled?: boolean;
+  /** How much of a leader's log the follower is known to have on disk. Undefined on other replicas. @internal */
+  acceptedIndexOf?(node: NodeId): number | undefined;
   /** Undefined if the members are fixed. @internal */
   readonly reconfiguration?: Reconfigurable;
 }

@@ -1,6 +1,6 @@
 /**
- * The seam between registers that members keep together, each key by itself, and the rest of a node: what `ReplicatedLog` is
- * for protocols with one order of all commands. There is no log, no leader of all keys and nothing to apply.
+ * The interface between a protocol that replicates each key independently and the rest of a node. It is the counterpart of
+ * `ReplicatedLog`, which orders all commands. There is no log, no common leader and nothing to apply.
  *
  * The caller's side of the contract is that of `ReplicatedLog`: effects in order, `persist` on disk before any message of
  * `sendAfterPersist`, then a `persisted` input, and a new instance from the records on disk after a crash.
@@ -9,16 +9,16 @@ import type { NodeId, Reader, Versioned, Writer } from '@kvorum/common';
 import type { RegisterLimits } from './protocol-limits.ts';
 import type { Outgoing } from './replicated-log.ts';
 
-/** What a register protocol has of its own. */
+/** The types that each register protocol defines for itself. */
 export interface RegisterTypes {
   readonly message: unknown;
-  /** What is on disk for all keys together. */
+  /** The durable state that all keys share. */
   readonly hardState: unknown;
-  /** What is on disk for one key. */
+  /** The durable state of one key. */
   readonly cell: unknown;
 }
 
-/** Every `read` throws a DecodeError rather than return nonsense. */
+/** The wire and disk encoding of a protocol's types. Every `read` method throws a DecodeError on malformed input. */
 export interface RegisterCodec<T extends RegisterTypes> {
   writeMessage(writer: Writer, message: T['message']): void;
   readonly readMessage: (reader: Reader) => T['message'];
@@ -31,13 +31,13 @@ export interface RegisterCodec<T extends RegisterTypes> {
 export interface RegisterOperation {
   readonly key: Uint8Array;
   /**
-   * `read` changes nothing, `write` does not ask what was there, `change` does both: it takes consensus, which a protocol for
-   * atomic registers does not have (Herlihy, "Wait-free synchronization", 1991).
+   * `read` changes nothing, `write` overwrites without reading, and `change` is a read-modify-write. `change` needs consensus, which a
+   * protocol for atomic registers cannot provide (Herlihy, "Wait-free synchronization", 1991).
    */
   readonly kind: 'read' | 'write' | 'change';
   /**
-   * What it makes of the register, and what it answers then; `next` is `current` itself where nothing changes. `version` is
-   * that of the value it writes. Is called once for every attempt.
+   * Returns the register's next value and the operation's result. `next` is `current` itself if nothing changes. `version` is the
+   * version to give a new value. The protocol calls this once per attempt.
    */
   apply(
     current: Versioned | undefined,
@@ -49,19 +49,19 @@ export type RegisterInput<T extends RegisterTypes> =
   | { readonly type: 'operation'; readonly ticket: number; readonly operation: RegisterOperation }
   | { readonly type: 'message'; readonly from: NodeId; readonly message: T['message'] }
   | { readonly type: 'persisted'; readonly receipt: number }
-  /** Time passes: what was lost on its way is sent again. So many members answered, this one included. */
+  /** A heartbeat round ended, which triggers retransmissions. `reached` is the number of members that answered, this one included. */
   | { readonly type: 'heartbeat-round'; readonly reached: number };
 
 export type RegisterOutcome =
   | { readonly ticket: number; readonly result: unknown }
-  /** No majority answered: it had no effect and will have none. What may have had an effect goes on until it is known. */
+  /** No majority answered, and the operation will never take effect. An operation that may have taken effect is retried instead. */
   | { readonly ticket: number; readonly refusal: 'no-quorum' };
 
 export interface RegisterPersist<T extends RegisterTypes> {
-  /** Undefined: unchanged. */
+  /** Undefined if it is unchanged. */
   readonly hardState: T['hardState'] | undefined;
   readonly cells: readonly { readonly key: Uint8Array; readonly cell: T['cell'] }[];
-  /** Of this write; a `persisted` input with it stands for all earlier ones, too. */
+  /** Identifies this write. A `persisted` input with this receipt also confirms all earlier writes. */
   readonly receipt: number;
 }
 
@@ -75,7 +75,7 @@ export interface RegisterEffects<T extends RegisterTypes> {
 export interface RegisterOptions<T extends RegisterTypes> {
   readonly self: NodeId;
   readonly members: readonly NodeId[];
-  /** How often the node was started: operations of an earlier start have other numbers. */
+  /** The number of times that the node was started. It keeps operation numbers unique across restarts. */
   readonly incarnation: number;
   readonly limits: RegisterLimits;
   /** Undefined for a new replica. */
@@ -88,8 +88,8 @@ export interface RegisterOptions<T extends RegisterTypes> {
 }
 
 export interface ReplicatedRegisters<T extends RegisterTypes> {
-  /** Takes the inputs of one turn, in order, and returns what is to be done about all of them. */
+  /** Processes the inputs of one turn, in order, and returns their combined effects. */
   step(inputs: readonly RegisterInput<T>[]): RegisterEffects<T>;
-  /** Keys that this replica has a value of. */
+  /** The number of keys that this replica stores. */
   readonly keys: number;
 }

@@ -1,24 +1,24 @@
 /**
- * How long a node's peers take to answer its heartbeats.
+ * Measures how long a node's peers take to answer its heartbeats.
  *
- * Of what a peer answers during a round the fastest counts. A process that stood still answers all that it owes at once, the oldest
- * question first, which says how long it stood still and nothing of the way; where the way is long, answers come one by one.
+ * Only a peer's fastest answer in each round counts. A process that was paused answers all pending requests at once, and the older
+ * ones measure the pause, not the network. Over a slow network the answers arrive one by one, and all are slow.
  */
 import type { NodeId } from '@kvorum/common';
 import { SmoothedTime } from '@kvorum/common';
 
 interface RoundTrip {
   readonly usual: SmoothedTime;
-  /** Of the answers in this round. */
+  /** The fastest answer in the current round. */
   fastestMs: number;
 }
 
 export class RoundTrips {
-  /** What takes less does not matter. */
+  /** Differences below this time do not matter. */
   readonly #msMin: number;
-  /** What takes longer is no way there and back: the peer stood still, or was cut off. */
+  /** A longer sample is not a round trip: the peer was paused or cut off. */
   readonly #msMax: number;
-  /** When each heartbeat round began whose answers may still count. */
+  /** The start time of each heartbeat round whose answers may still count. */
   readonly #startedMs = new Map<number, number>();
   readonly #byPeer = new Map<NodeId, RoundTrip>();
 
@@ -35,7 +35,7 @@ export class RoundTrips {
     this.#startedMs.set(round, nowMs);
   }
 
-  /** Returns whether the answer may tell how long the way is. */
+  /** Returns whether the answer counts as a round-trip sample. */
   onAnswer(from: NodeId, round: number, nowMs: number): boolean {
     return this.note(from, nowMs - (this.#startedMs.get(round) ?? -Infinity));
   }
@@ -52,7 +52,7 @@ export class RoundTrips {
   endRound(): void {
     for (const peer of this.#byPeer.values()) {
       if (peer.fastestMs === Infinity) continue;
-      // One that was held up by chance is no reason to wait much longer for all others.
+      // Caps the sample, so that one outlier does not lengthen the rounds for all peers.
       peer.usual.note(Math.min(peer.fastestMs, 2 * Math.max(this.#msMin, peer.usual.longestMs)));
       peer.fastestMs = Infinity;
     }
@@ -62,7 +62,7 @@ export class RoundTrips {
     this.#byPeer.delete(peer);
   }
 
-  /** Hardly an answer takes longer, whoever gives it. */
+  /** The time within which nearly every answer of every peer arrives. */
   get longestMs(): number {
     let longestMs = 0;
     for (const { usual } of this.#byPeer.values()) longestMs = Math.max(longestMs, usual.longestMs);

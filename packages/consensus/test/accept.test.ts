@@ -416,3 +416,12 @@ describe('rule 15: the leader sends before its own write is done', () => {
     expect(alone.log).toBe('a |');
   });
 });
+
+it('only a leader knows how much its followers have accepted', () => {
+  const cluster = led();
+  const known = () => members.map((id) => cluster.replica(id).acceptedIndexOf(2));
+  cluster.propose(1, 'a');
+  expect(known()).toEqual([0, undefined, undefined]);
+  cluster.deliverAll();
+  expect(known()).toEqual([1, undefined, undefined]);
+});

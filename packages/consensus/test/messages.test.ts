@@ -1,5 +1,6 @@
 /** The encoding of messages: what is written is read back; whatever else comes in only ever throws a DecodeError. */
 import { decodeAll, DecodeError, Writer } from '@kvorum/common';
+import { survives } from '@kvorum/testing';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Ballot } from '../src/sequence-paxos/ballot.ts';
@@ -98,7 +99,7 @@ describe('messages', () => {
     let refused = 0;
     for (let i = 0; i < 300_000; i += 1) {
       const sample = random.pick(samples);
-      refused += decode(damage(random, sample, i % 3)) === undefined ? 1 : 0;
+      refused += survives((bytes) => decodeAll(bytes, readMessage), damage(random, sample, i % 3)) ? 0 : 1;
     }
     expect(refused).toBeGreaterThan(150_000);
   });

@@ -1,15 +1,15 @@
 /**
  * Atomic registers without a leader and without consensus: a multi-writer ABD register for each key.
  *
- * Any member serves. An operation asks a majority for its highest tag, then has a majority store: a write its value under a
- * higher tag, a read what it found, so that no later read finds something older. A read whose majority had one tag is done
- * after the first half, because that majority is the one that the second half would ask for.
+ * Any member can serve an operation, in two phases. The first asks a majority for its highest tag. The second stores a value on a
+ * majority: a write stores its value under a higher tag, and a read writes back what it found, so that no later read finds something
+ * older. A read skips the second phase if the whole majority reported the same tag, because the value is on a majority already.
  *
- * State: the cells, and the operations that this member serves. Invariants: a member's tag for a key never falls; one tag
- * stands for one value; nothing is told before it is on disk.
+ * State: the cells, and the operations that this member serves. Invariants: a member's tag for a key never decreases; a tag identifies
+ * one value; a member reports only what is on its disk.
  *
- * Papers: Attiya, Bar-Noy and Dolev, "Sharing Memory Robustly in Message-Passing Systems" (JACM 1995); for several writers,
- * Lynch and Shvartsman, "Robust emulation of shared memory using dynamic quorum-acknowledged broadcasts" (FTCS 1997).
+ * Papers: Attiya, Bar-Noy and Dolev, "Sharing Memory Robustly in Message-Passing Systems" (JACM 1995); for several writers, Lynch and
+ * Shvartsman, "Robust emulation of shared memory using dynamic quorum-acknowledged broadcasts" (FTCS 1997).
  */
 import type { NodeId } from '@kvorum/common';
 import { invariant } from '../invariant.ts';
@@ -50,13 +50,13 @@ interface Running {
   readonly operation: RegisterOperation;
   /** The members that answered in this phase. */
   readonly answered: Map<NodeId, Cell>;
-  /** What is stored in the second phase; undefined in the first. */
+  /** The cell that the second phase stores; undefined in the first phase. */
   store: Cell | undefined;
   result: unknown;
   roundsLeft: number;
 }
 
-/** So that the operations of one start of a node are not those of another. */
+/** Each incarnation of a node has its own range of operation numbers, so that none is reused after a restart. */
 const OPERATIONS_PER_INCARNATION = 2 ** 28;
 
 export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
@@ -132,14 +132,14 @@ export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
       store === undefined
         ? { type: 'query', operation: number, key, tagOnly: kind === 'write' }
         : { type: 'store', operation: number, key, cell: store };
-    // Nobody hears of a tag that this member could make again after a restart.
+    // A tag is sent only once its reservation is on disk. Otherwise this member could issue it again after a restart.
     const receipt = store === undefined ? 0 : this.#clock.receipt;
     for (const member of this.#options.members) {
       if (!answered.has(member)) this.#mailbox.send(member, message, receipt);
     }
   }
 
-  /** Messages are lost, and members are away: both are noticed once a round. */
+  /** Retransmits once per heartbeat round. The operation times out only if it cannot have taken effect. */
   #repeat(running: Running): void {
     running.roundsLeft -= 1;
     const mayHaveEffect = running.store !== undefined && running.operation.kind === 'write';
@@ -158,7 +158,7 @@ export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
     else this.#read(running, newest, cells);
   }
 
-  /** The clock has seen every tag that was found. */
+  /** The clock has seen every tag of the first phase, so the new tag is above them all. */
   #write(running: Running): void {
     const tag = this.#clock.next();
     const { next, result } = running.operation.apply(undefined, tag);
@@ -195,7 +195,7 @@ export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
     this.#outcomes.push(outcome);
   }
 
-  // ---- as a member that is asked ----
+  // ---- as a member that answers requests ----
 
   #onMessage(from: NodeId, message: Message): void {
     switch (message.type) {

@@ -5,7 +5,7 @@ import type { Reader, Writer } from '@kvorum/common';
 import { FRAME_BYTES_MAX, readKind } from '@kvorum/common';
 import type { Timestamp } from '../registers/timestamp.ts';
 
-/** What a member has of a register; no value: never written. The tag orders the writes, and is the version of the value. */
+/** A member's copy of a register; `value` is undefined if it was never written. The tag orders the writes, and is the value's version. */
 export interface Cell {
   readonly tag: Timestamp;
   readonly value: Uint8Array | undefined;
@@ -13,15 +13,15 @@ export interface Cell {
 
 export const emptyCell: Cell = { tag: 0, value: undefined };
 
-/** `operation` is a number that its member never uses again, so that no answer counts for another operation. */
+/** A member never reuses an `operation` number, so no answer can count for another operation. */
 export type Message =
-  /** What do you have? A write needs no more than the tag. */
+  /** Asks for the receiver's cell. A write needs only the tag. */
   | { readonly type: 'query'; readonly operation: number; readonly key: Uint8Array; readonly tagOnly: boolean }
-  /** Leaves after what it tells is on disk: a crash must not take back what somebody may have read. */
+  /** Sent once the cell is on disk: a crash must not undo what a client may have read. */
   | { readonly type: 'found'; readonly operation: number; readonly cell: Cell }
-  /** Keep this, unless you have a higher tag. */
+  /** Asks the receiver to store the cell, unless it has a higher tag. */
   | { readonly type: 'store'; readonly operation: number; readonly key: Uint8Array; readonly cell: Cell }
-  /** What this member has is on disk, and not below what it was to store. */
+  /** Confirms that the sender has that cell, or a newer one, on disk. */
   | { readonly type: 'stored'; readonly operation: number };
 
 const messageKinds = ['query', 'found', 'store', 'stored'] as const;

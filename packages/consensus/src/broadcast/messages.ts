@@ -5,36 +5,36 @@ import type { NodeId, Reader, Writer } from '@kvorum/common';
 import { FRAME_BYTES_MAX } from '@kvorum/common';
 import type { Reserved, Timestamp } from '../registers/timestamp.ts';
 
-/** A value and when it was written. */
+/** A value and its timestamp. */
 export interface Write {
   readonly tag: Timestamp;
   readonly value: Uint8Array | undefined;
 }
 
-/** A member has one message: what it has written, and how far its clock is. */
+/** The only message of the protocol: the sender's new writes and its clock. */
 export interface Message {
-  /** `writes` are all that the sender has made after this one, up to `clock`; what it makes later is later. */
+  /** `writes` holds all of the sender's writes after this timestamp, up to `clock`. Its future writes are after `clock`. */
   readonly after: Timestamp;
   readonly writes: readonly (Write & { readonly key: Uint8Array })[];
   readonly clock: Timestamp;
-  /** The receiver's own writes up to this one are on the sender's disk. */
+  /** The sender has the receiver's writes up to this timestamp on disk. */
   readonly stored: Timestamp;
   /** Whether the sender waits for the receiver's clock. */
   readonly asks: boolean;
 }
 
-/** What a member has of a key. */
+/** A member's copy of a key. */
 export interface Cell {
-  /** The last one that has its place in the order. */
+  /** The last write whose position in the total order is final. */
   readonly delivered: Write;
-  /** Those after it, in order: an earlier one of another member may still come. */
+  /** The later writes, in order. They wait because an earlier write of another member may still arrive. */
   readonly pending: readonly Write[];
 }
 
 export const emptyCell: Cell = { delivered: { tag: 0, value: undefined }, pending: [] };
 
 export interface HardState extends Reserved {
-  /** By member: all its writes up to this one are on disk here. */
+  /** For each member, the timestamp up to which all its writes are on this disk. */
   readonly stored: ReadonlyMap<NodeId, Timestamp>;
 }
 

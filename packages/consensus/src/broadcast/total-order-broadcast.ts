@@ -1,15 +1,15 @@
 /**
- * Registers whose writes all members make in one order, without a leader and without consensus: that of their Lamport timestamps.
- * A write has its place once every member has said that its clock is past it, so one silent member stops all of them.
+ * Registers whose writes all members apply in the order of their Lamport timestamps, without a leader and without consensus. A write
+ * is delivered once every member has reported a clock past it, so one silent member blocks all writes.
  *
- * A read answers from what has its place here; another member may be further, so all reads and writes have one order, which need
- * not be that of time (sequential consistency). With `asksForReads` a read waits for all clocks, too, and is linearizable.
+ * A read returns what this member has delivered, although another member may be ahead. So all reads and writes have one order, which
+ * need not match real time (sequential consistency). With `asksForReads` a read waits for all clocks, too, and is linearizable.
  *
- * State: a cell for each key, writes without a place, and how far each member is known. Invariants: a member makes no write at or
- * before a timestamp that it has told; no write has its place before it is on every disk; nothing is told before it is on disk.
+ * State: a cell for each key, the undelivered writes, and each member's progress. Invariants: a member makes no write at or before a
+ * timestamp that it has announced; no write is delivered before it is on every disk; a member reports only what is on its disk.
  *
- * Papers: Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System" (CACM 1978), where every request is
- * acknowledged by all; Attiya and Welch, "Sequential Consistency versus Linearizability" (TOCS 1994), for reads without messages.
+ * Papers: Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System" (CACM 1978), where every request is acknowledged
+ * by all; Attiya and Welch, "Sequential Consistency versus Linearizability" (TOCS 1994), for reads without messages.
  */
 import type { NodeId } from '@kvorum/common';
 import { invariant } from '../invariant.ts';
@@ -51,22 +51,22 @@ export const broadcastCodec: RegisterCodec<BroadcastTypes> = {
   readCell,
 };
 
-/** What is known of a member, this one included. */
+/** The known progress of a member, which may be this one. */
 interface Member {
-  /** All its writes up to this one are here, and it will make none before it. */
+  /** All of the member's writes up to this timestamp have arrived, and it will make no earlier one. */
   clock: Timestamp;
-  /** The same, as it is on this disk. */
+  /** The value of `clock` that is on the local disk. */
   stored: Timestamp;
-  /** This member's writes up to this one are on its disk. */
+  /** The member has the local writes up to this timestamp on its disk. */
   acknowledged: Timestamp;
-  /** This member's writes up to this one were sent to it. */
+  /** The local writes up to this timestamp were sent to the member. */
   sent: Timestamp;
 }
 
 type KeyedWrite = Message['writes'][number];
 
 interface Waiting {
-  /** Ends when everything up to it has its place. */
+  /** The operation completes once every write up to this timestamp is delivered. */
   readonly until: Timestamp;
   readonly ticket: number;
   readonly isRead: boolean;
@@ -81,18 +81,18 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
   readonly #mailbox: Mailbox<Message>;
   readonly #clock: ReservingClock;
   readonly #members: ReadonlyMap<NodeId, Member>;
-  /** Without a place, in order. */
+  /** The undelivered writes, in timestamp order. */
   #pending: KeyedWrite[] = [];
   #waiting: Waiting[] = [];
   readonly #outcomes: RegisterOutcome[] = [];
   #counter = 0;
-  /** Of the write with all that came from others. */
+  /** The receipt of the disk write that covers all writes received so far. */
   #receipt = 0;
-  /** What this member answered before its last start is not after it. */
+  /** An upper bound on the timestamps of everything that this member answered before its last restart. */
   readonly #started: Timestamp;
-  /** At the last heartbeat round. */
+  /** The clock at the last heartbeat round. */
   #clockAtRound = 0;
-  /** Of this step: whom to tell the clock, and whether all are to tell theirs. */
+  /** For the current step: the members that asked for this member's clock, and whether to ask all members for theirs. */
   readonly #askedBy = new Set<NodeId>();
   #asks = false;
 
@@ -170,11 +170,11 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
     this.#asks = true;
   }
 
-  /** Messages are lost, and members are away, or have had no reason to tell their clock: what waits from one round to the next asks. */
+  /** Messages get lost, and members may be down or idle. So whatever has waited for a whole round asks all members for their clocks. */
   #onHeartbeatRound(): void {
     for (const member of this.#members.values()) member.sent = member.acknowledged;
     for (const waiting of this.#waiting) waiting.roundsLeft -= 1;
-    // What was written may have its place at other members already.
+    // Only reads time out: other members may have delivered a write already.
     const refused = this.#waiting.filter(({ isRead, roundsLeft }) => isRead && roundsLeft <= 0);
     this.#waiting = this.#waiting.filter((waiting) => !refused.includes(waiting));
     this.#outcomes.push(...refused.map(({ ticket }) => ({ ticket, refusal: 'no-quorum' }) as const));
@@ -194,7 +194,7 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
 
   #onMessage(from: NodeId, { after, writes, clock, stored, asks }: Message): void {
     const member = this.#members.get(from);
-    // A write that is later than its sender's clock would never have its place in the order.
+    // A write that is later than its sender's clock could never be delivered in order.
     if (member === undefined || writes.some(({ tag }) => tag > clock) || !this.#clock.see(clock)) return;
     if (from === this.#options.self) {
       member.clock = Math.max(member.clock, clock);
@@ -202,7 +202,7 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
       return;
     }
     member.acknowledged = Math.max(member.acknowledged, stored);
-    // Else something before it was lost, and comes again.
+    // Otherwise an earlier message was lost, and the sender will retransmit it.
     if (after <= member.clock) {
       const fresh = writes.filter(({ tag }) => tag > member.clock);
       member.clock = Math.max(member.clock, clock);
@@ -233,7 +233,7 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
     this.#pending.sort(byTag);
   }
 
-  /** Everything up to it has its place: nobody will write before it, and what this member wrote is on every disk. */
+  /** The timestamp up to which writes can be delivered: no member will write before it, and this member's writes up to it are on every disk. */
   get #settled(): Timestamp {
     const members = [...this.#members.values()];
     const acknowledged = Math.min(...members.map((member) => member.acknowledged));

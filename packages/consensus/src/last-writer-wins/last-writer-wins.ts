@@ -1,14 +1,14 @@
 /**
- * Registers that converge and promise nothing more: a member answers from what it has, and tells the others of writes afterwards;
- * the highest timestamp wins. Nothing is waited for but the member's own disk, so it serves alone, too; and a write that was
- * acknowledged is gone when another member's clock was ahead.
+ * Eventually consistent registers: a member answers from its own copy and replicates writes asynchronously, and the highest timestamp
+ * wins. A member waits only for its own disk, so it also serves when it is isolated. An acknowledged write is lost if another member,
+ * whose clock is ahead, has written the key.
  *
- * Once a heartbeat round each member compares what it has with one other member, by hashes of parts of the keys, and sends what
- * differs: so the members become equal whatever was lost, and whoever is gone for good.
+ * Anti-entropy: in each heartbeat round, a member sends one other member a hash of each bucket of keys, and gets back the buckets that
+ * differ. So the members converge even if messages are lost or a member fails permanently.
  *
- * State: the cells. Invariant: a member's timestamp for a key never falls.
+ * State: the cells. Invariant: a member's timestamp for a key never decreases.
  *
- * Papers: Johnson and Thomas, "The Maintenance of Duplicate Databases" (RFC 677, 1975); comparing, Demers and others, "Epidemic
+ * Papers: Johnson and Thomas, "The Maintenance of Duplicate Databases" (RFC 677, 1975); for anti-entropy, Demers and others, "Epidemic
  * Algorithms for Replicated Database Maintenance" (PODC 1987), section 1.3.
  */
 import type { NodeId, Reader, Writer } from '@kvorum/common';
@@ -31,9 +31,9 @@ import type {
 } from '../replicated-registers.ts';
 
 export type LastWriterWinsMessage =
-  /** Keep this, unless you have something later. */
+  /** Asks the receiver to store the cell, unless it has a later one. */
   | { readonly type: 'store'; readonly key: Uint8Array; readonly cell: Cell }
-  /** Hashes of the parts of what I have: send me what you have of those that differ. */
+  /** The hashes of the sender's buckets. The receiver answers with its cells in the buckets that differ. */
   | { readonly type: 'compare'; readonly hashes: readonly number[] };
 
 export interface LastWriterWinsTypes {
@@ -43,7 +43,7 @@ export interface LastWriterWinsTypes {
 }
 
 const messageKinds = ['store', 'compare'] as const;
-/** Of the keys, by their hash. */
+/** The number of buckets that keys are hashed into. */
 const PARTS = 64;
 
 export const lastWriterWinsCodec: RegisterCodec<LastWriterWinsTypes> = {
@@ -62,7 +62,7 @@ export const lastWriterWinsCodec: RegisterCodec<LastWriterWinsTypes> = {
   readCell,
 };
 
-/** A write does not ask what was there. */
+/** A write does not read the previous value. */
 const UNSEEN = undefined;
 
 interface Written {
@@ -76,7 +76,7 @@ export class LastWriterWins implements ReplicatedRegisters<LastWriterWinsTypes> 
   readonly #cells: Cells<LastWriterWinsTypes>;
   readonly #mailbox: Mailbox<LastWriterWinsMessage>;
   readonly #clock: ReservingClock;
-  /** By part, the sum of what is in it: it does not depend on the order in which things came. */
+  /** For each bucket, the sum of the hashes of its keys and their tags. A sum does not depend on the order of arrival. */
   readonly #hashes = new Array<number>(PARTS).fill(0);
   /** Writes of clients that are not on disk yet. */
   #written: Written[] = [];
@@ -151,7 +151,7 @@ export class LastWriterWins implements ReplicatedRegisters<LastWriterWinsTypes> 
     }
   }
 
-  /** The other one does the same, when its turn comes to compare. */
+  /** Repairs one direction only. The other direction is repaired when this member sends its own hashes. */
   #sendWhatDiffers(to: NodeId, hashes: readonly number[]): void {
     let bytes = 0;
     if (this.#hashes.every((hash, part) => hash === hashes[part])) return;

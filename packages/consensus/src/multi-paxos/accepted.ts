@@ -1,6 +1,6 @@
 /**
- * In which ballot each entry of a log was accepted last. A new leader has a log accepted again from its beginning on, so along the log
- * these ballots fall, where the terms in which entries were made grow.
+ * Tracks the ballot in which each log entry was last accepted. A new leader has its log accepted again from the beginning, so these
+ * ballots decrease along the log, whereas the terms in which the entries were created increase.
  */
 import type { TermRun } from '../term-log/terms.ts';
 
@@ -9,7 +9,7 @@ export function acceptedAt(accepted: readonly TermRun[], index: number): number 
   return accepted.findLast(({ from }) => from <= index)?.term ?? 0;
 }
 
-/** After a log of `length` entries was accepted in `ballot` up to `end`. */
+/** Returns the runs after a log of `length` entries has been accepted in `ballot` up to `end`. */
 export function acceptBelow(
   accepted: readonly TermRun[],
   ballot: number,

@@ -1,8 +1,9 @@
 /**
  * The durable state of a member: what it has promised, and its log with the ballot in which each entry was accepted.
  *
- * Entries are accepted in order: whoever accepts one in a ballot has all before it as the ballot's leader has them. So an entry can only
- * be chosen if all before it are, and what follows an entry that has to give way to another one was never chosen and goes with it.
+ * Entries are accepted in order: a member that accepts one in a ballot has the same entries before it as that ballot's leader. So an
+ * entry can only be chosen if all earlier ones are. When an entry is replaced, the entries after it were never chosen, and are dropped
+ * with it.
  */
 import type { Entry } from '../entry.ts';
 import { TermState } from '../term-log/term-state.ts';
@@ -18,12 +19,12 @@ export class AcceptorState extends TermState<MultiPaxosHardState> {
     this.#accepted = recovered.hardState.accepted;
   }
 
-  /** As it is now: a later change makes another list. */
+  /** The ballots in which the entries were accepted. The list is immutable: a change replaces it. */
   get accepted(): readonly TermRun[] {
     return this.#accepted;
   }
 
-  /** Accepts them in the promised ballot, and with them all before. What follows keeps its ballots. */
+  /** Accepts the entries, and all earlier ones, in the promised ballot. Later entries keep their ballots. */
   override takeEntries(from: number, term: number, entries: readonly Entry[]): void {
     super.takeEntries(from, term, entries);
     const end = from + entries.length;

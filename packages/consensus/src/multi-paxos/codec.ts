@@ -1,6 +1,4 @@
-/**
- * How Multi-Paxos stands in frames and records.
- */
+/** The wire and disk encoding of Multi-Paxos. */
 import type { LogCodec } from '../replicated-log.ts';
 import { termLogCodec } from '../term-log/codec.ts';
 import { readTermRuns, TERM_MAX, writeTermRuns } from '../term-log/terms.ts';

@@ -1,7 +1,6 @@
 /**
- * The messages of Multi-Paxos between the members of one group: those of phase 1, here; those of phase 2 are the ones by which a log is
- * replicated in terms, where a term is a ballot, `append` asks to accept, `appended` says that it is done, and `outdated` that a higher
- * ballot is promised.
+ * The messages of Multi-Paxos between the members of one group. This file defines those of phase 1. Phase 2 uses the messages that it
+ * shares with Raft, with ballots as terms: `append` asks to accept, `appended` confirms that, and `outdated` reports a higher promise.
  */
 import type { Reader, Writer } from '@kvorum/common';
 import { DecodeError, readKind } from '@kvorum/common';
@@ -13,19 +12,19 @@ import type { TermRun } from '../term-log/terms.ts';
 import { readTermRuns, TERM_MAX, writeTermRuns } from '../term-log/terms.ts';
 
 export type PhaseOneMessage =
-  /** Phase 1a, for all positions at once, after the sender's own promise is on disk: what have you accepted from `from` on? */
+  /** Phase 1a for all positions at once, sent after the sender's own promise is on disk. Asks for the accepted entries from `from` on. */
   | { readonly type: 'prepare'; readonly term: number; readonly from: number }
-  /** Phase 1b, after the promise is on disk: it accepts nothing in a lower ballot any more, and this is what it has accepted. */
+  /** Phase 1b, sent after the promise is on disk. The sender accepts nothing in a lower ballot any more, and reports what it has accepted. */
   | {
       readonly type: 'promise';
       readonly term: number;
-      /** Entries begin here: later than asked where the log does. */
+      /** The position of the first entry. It is later than requested if the sender has compacted its log. */
       readonly from: number;
-      /** As many as fit; the rest is to be asked for. */
+      /** As many entries as fit into a message. The candidate must ask for the rest. */
       readonly entries: readonly Entry[];
       readonly compactedIndex: number;
       readonly logLength: number;
-      /** In which ballot each entry of the log was made, and in which it was accepted last. */
+      /** The ballot in which each entry was created, and the ballot in which it was last accepted. */
       readonly logTerms: readonly TermRun[];
       readonly accepted: readonly TermRun[];
     };

@@ -1,22 +1,23 @@
 /**
- * Multi-Paxos with a stable leader behind the ReplicatedLog seam: positions of a log are decided one by one in ballots; a new leader does
- * phase 1 for all open positions at once, and phase 2 for each batch.
+ * Multi-Paxos with a stable leader as a `ReplicatedLog`: positions of a log are decided one by one in ballots; a new leader does phase
+ * 1 for all open positions at once, and phase 2 for each batch.
  *
- * Place in the data path: stage 6, as Sequence Paxos. Papers: Lamport, "Paxos Made Simple" (2001), section 3; van Renesse and Altinbuken,
- * "Paxos Made Moderately Complex" (2015). The log and its replication are those of Raft (Howard and Mortier, "Paxos vs Raft", 2020).
+ * Papers: Lamport, "Paxos Made Simple" (2001), section 3; van Renesse and Altinbuken, "Paxos Made Moderately Complex" (2015). The log
+ * and its replication are those of Raft (Howard and Mortier, "Paxos vs Raft", 2020).
  *
- * Every entry keeps the ballot that it was accepted in, where Sequence Paxos has one for the log as a whole. What follows from it:
- * - a member may have accepted a part of a new leader's log, and behind it still has what it accepted before. So a leader needs not bring
- *   anybody its whole log at once, and what it did before it fell counts, entry by entry;
- * - the next leader cannot take the log of the highest ballot: behind the end of that, entries of lower ballots may be chosen. It looks for
- *   the highest ballot at each position.
+ * Every entry keeps the ballot that it was accepted in, where Sequence Paxos has one for the log as a whole. This has two
+ * consequences:
+ * - A member may have accepted a prefix of a new leader's log, followed by entries that it accepted earlier. So a leader need not
+ *   transfer its whole log at once, and its progress counts entry by entry even if it fails.
+ * - The next leader cannot simply adopt the log with the highest ballot, because entries of lower ballots may be chosen beyond its
+ *   end. It looks for the highest ballot at each position.
  *
- * The papers let positions be accepted in any order, and a leader fills the gaps that it finds with empty entries. Here each member accepts
- * them in order: there are no gaps, and no entry ever comes behind another one than its leader saw, on which the log time and the
- * stop-sign rely.
+ * The papers let positions be accepted in any order, and a leader fills the gaps that it finds with empty entries. Here each member
+ * accepts them in order: there are no gaps, and every entry has the predecessor that its leader saw. Log time and the stop-sign rely
+ * on that.
  *
- * Who leads is nobody's choice: whoever does not hear the leader for an election timeout takes a higher ballot, and whoever is asked
- * promises it. Nobody asks whether the leader is well with the others, nor whether the new one reaches a majority.
+ * There is no PreVote and no CheckQuorum. A member that does not hear from the leader for an election timeout takes a higher ballot,
+ * and every member that it asks promises that ballot.
  */
 import type { NodeId } from '@kvorum/common';
 import { invariant } from '../invariant.ts';
@@ -32,9 +33,9 @@ import type { MultiPaxosHardState, MultiPaxosParts, MultiPaxosTypes, RecoveredMu
 
 export interface MultiPaxosOptions {
   readonly self: NodeId;
-  /** All members, this one included, in order of preference as leader; the same for all of them, for good. */
+  /** All members, this one included, in order of preference as leader. The list is the same on every member, and never changes. */
   readonly members: readonly NodeId[];
-  /** What was on disk; undefined for a new member. */
+  /** The state recovered from disk; undefined for a new member. */
   readonly recovered?: RecoveredMultiPaxos | undefined;
   /** Default: {@link defaultProtocolLimits}. */
   readonly limits?: LogLimits;
@@ -68,7 +69,7 @@ export class MultiPaxos extends TermReplica<PhaseOneMessage, MultiPaxosHardState
     this.onSupport();
   }
 
-  /** The ballot is promised already: the highest that a member has heard of always is. */
+  /** The ballot is promised already, because a member always promises the highest ballot that it has seen. */
   #onPrepare(to: NodeId, { term, from: asked }: PhaseOneMessageOf<'prepare'>): void {
     const { limits, outbox, state } = this.#parts;
     const { accepted, log, logTerms } = state;
@@ -84,7 +85,7 @@ export class MultiPaxos extends TermReplica<PhaseOneMessage, MultiPaxosHardState
     if (this.role.kind === 'candidate' && this.role.finish()) this.lead(new PhaseTwo(this.#parts));
   }
 
-  /** Takes the next ballot that is its own; or goes on with it, while nobody has a higher one. */
+  /** Starts phase 1 with this member's next ballot, or continues it as long as no higher ballot has been seen. */
   protected override stand(): void {
     const { outbox, self, state } = this.#parts;
     if (this.role.kind !== 'candidate') {
@@ -102,12 +103,12 @@ export class MultiPaxos extends TermReplica<PhaseOneMessage, MultiPaxosHardState
     this.stand();
   }
 
-  /** Ballots go round among the members, so that each has its own (Lamport, 2001, section 2.5). */
+  /** Ballots are assigned to the members round-robin, so that no two use the same one (Lamport, 2001, section 2.5). */
   protected override hasTurn(ballot: number): boolean {
     return (this.#place + ballot - 1) % (this.#parts.others.length + 1) === 0;
   }
 
-  /** It leads until somebody takes a higher ballot. */
+  /** A leader without a quorum does not step down: it leads until another member takes a higher ballot. */
   protected override isCutOff(): boolean {
     return false;
   }

@@ -1,6 +1,6 @@
 /**
- * A member that wants to lead a ballot: collects promises for all positions that it does not know to be decided, with what was accepted
- * there (Lamport, "Paxos Made Simple", 2001, section 3; the scouts of van Renesse and Altinbuken, "Paxos Made Moderately Complex", 2015,
+ * The candidate for a ballot. It collects promises, with the accepted entries, for all positions that it does not know to be decided
+ * (Lamport, "Paxos Made Simple", 2001, section 3; the scouts of van Renesse and Altinbuken, "Paxos Made Moderately Complex", 2015,
  * section 2).
  */
 import type { NodeId } from '@kvorum/common';
@@ -17,7 +17,7 @@ type Promised = Omit<PhaseOneMessageOf<'promise'>, 'type' | 'term' | 'compactedI
 export class PhaseOne {
   readonly kind = 'candidate';
   readonly #parts: MultiPaxosParts;
-  /** What it asks for begins here: all before is decided. */
+  /** The first position that the candidate asks for. All earlier ones are decided. */
   #from = 0;
   readonly #promises = new Map<NodeId, Promised>();
 
@@ -25,7 +25,7 @@ export class PhaseOne {
     this.#parts = parts;
   }
 
-  /** Asks whoever has not said everything, for the first time or again. */
+  /** Sends or resends a prepare to each member whose promise is incomplete. */
   ask(): void {
     const { others, state } = this.#parts;
     // A snapshot may have been installed.
@@ -48,9 +48,9 @@ export class PhaseOne {
       this.#parts.outbox.emit({ type: 'snapshot-needed', from: member, atLeast: message.compactedIndex });
       return;
     }
-    // Another part was asked for.
+    // This is not the part that was requested.
     if (message.from !== next) return;
-    // What the first part says of the log stays: the member may have forgotten the beginning since.
+    // Keeps the first part's description of the log, because the member may have compacted its log since.
     const about = this.#promises.get(member) ?? message;
     this.#promises.set(member, { ...about, entries: [...entries, ...message.entries] });
     if (!this.#isComplete(member)) this.#prepare(member);
@@ -61,9 +61,7 @@ export class PhaseOne {
     return promised !== undefined && this.#from + promised.entries.length >= promised.logLength;
   }
 
-  /**
-   * Takes over what a majority has accepted, if one has promised; tells whether it has. Its own promise counts once it is on disk.
-   */
+  /** Adopts the accepted entries once a majority has promised, and returns whether it did. Its own promise counts once it is on disk. */
   finish(): boolean {
     const { others, state } = this.#parts;
     const complete = others.filter((member) => this.#isComplete(member));
@@ -74,8 +72,8 @@ export class PhaseOne {
   }
 
   /**
-   * Position by position the entry that was accepted in the highest ballot. Who has another one there has nothing behind it that could be
-   * chosen, so what is left in the end is one member's log.
+   * Picks, at each position, the entry that was accepted in the highest ballot. A log with a different entry there has nothing after
+   * it that could be chosen, and drops out. So the result is one member's log.
    */
   #highest(promises: readonly Promised[]): Promised {
     const { accepted, log, logTerms } = this.#parts.state;
@@ -113,7 +111,7 @@ export class PhaseOne {
   }
 }
 
-/** An entry's position and the ballot that it was made in tell all that is before it. */
+/** An entry's position and the ballot that created it determine the whole log before it. */
 function isSameLog(a: Promised, b: Promised): boolean {
   return a.logLength === b.logLength && a.logTerms.at(-1)?.term === b.logTerms.at(-1)?.term;
 }

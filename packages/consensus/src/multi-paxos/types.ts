@@ -1,6 +1,4 @@
-/**
- * What Multi-Paxos has of its own behind the ReplicatedLog seam.
- */
+/** The types with which Multi-Paxos implements `ReplicatedLog`. */
 import type { Outbox } from '../outbox.ts';
 import type { Effects, Input, RecoveredLog } from '../replicated-log.ts';
 import type { TermParts } from '../term-log/parts.ts';
@@ -11,7 +9,7 @@ import type { MultiPaxosMessage } from './messages.ts';
 
 /** What is on disk for a group, besides its entries. Its term is the ballot that the member has promised. */
 export interface MultiPaxosHardState extends TermHardState {
-  /** In which ballot each entry was accepted last; falls along the log. */
+  /** The ballot in which each entry was last accepted. The ballots decrease along the log. */
   readonly accepted: readonly TermRun[];
 }
 

@@ -1,10 +1,10 @@
 /**
- * Recovery from collisions: acceptors that voted for different states in a fast round tell their votes, and one rule picks from these
- * what the next round votes for. A vote also promises to vote for nothing else in its round, so nobody has to be asked first.
- * Coordinated, one member picks and tells the others; uncoordinated, each of them picks.
+ * Recovery from collisions: acceptors that voted for different states in a fast round report their votes, and a fixed rule picks the
+ * state for the next round from them. A vote is also a promise to vote for nothing else in its round, so no prepare phase is needed.
+ * In coordinated recovery one member picks and informs the others; in uncoordinated recovery every member picks.
  *
- * State: for each key the votes of the last round that had a collision. Invariant: what is voted for in a round was proposed there,
- * or picked from the votes of a majority in the round before.
+ * State: for each key the votes of the last round that had a collision. Invariant: what is voted for in a round was proposed there, or
+ * picked from the votes of a majority in the round before.
  *
  * Paper: Lamport, "Fast Paxos" (Distributed Computing 2006), section 3.2.
  */
@@ -19,8 +19,8 @@ import { compareRounds } from './messages.ts';
 import { fastQuorumOf, judge } from './quorums.ts';
 
 /**
- * Who picks one when several had states accepted in one round of anyone: the first member for all (`coordinated`), or each acceptor for itself
- * (`uncoordinated`). Whoever waits in vain for that has a ballot promised and finishes what it finds.
+ * Who resolves a collision in a fast round: the first member on behalf of all (`coordinated`), or each acceptor for itself
+ * (`uncoordinated`). If that takes too long, a proposer prepares a new ballot and completes the state that it finds.
  */
 export type Recovery = 'coordinated' | 'uncoordinated';
 
@@ -31,12 +31,12 @@ interface Collision {
 
 export class Collisions {
   readonly #members: readonly NodeId[];
-  /** Who pick. */
+  /** The members that resolve collisions. */
   readonly #pickers: readonly NodeId[];
   readonly #isPicker: boolean;
   readonly #cells: Cells<PaxosRegisterTypes>;
   readonly #mailbox: Mailbox<Message>;
-  /** By the name of their key. */
+  /** The last collision of each key. */
   readonly #last = new Map<string, Collision>();
 
   constructor(
@@ -52,12 +52,12 @@ export class Collisions {
     this.#mailbox = mailbox;
   }
 
-  /** `reached`: how many members answer, this one included; their votes are waited for. */
+  /** `reached` is the number of reachable members, this one included. A picker waits for all their votes. */
   onVoted(from: NodeId, { key, round, state }: Extract<Message, { type: 'voted' }>, reached: number): void {
     const { cell } = this.#cells.get(key);
     const order = compareRounds(round, cell.accepted);
     if (order < 0 || round.ballot < cell.promised) return;
-    // What somebody voted for can be voted for.
+    // A state that another acceptor voted for is safe to vote for.
     if (order > 0) this.#vote(key, { round, state });
     const { votes } = this.tellVote(key, order > 0);
     votes.set(from, { round, state });
@@ -75,8 +75,8 @@ export class Collisions {
   }
 
   /**
-   * Once: what this one voted for last. To those who pick, if somebody wants another state in that round; to all members, who learn what
-   * is chosen, if it was picked.
+   * Reports this acceptor's last vote, once per round. After a collision the vote goes to the pickers. A picked state goes to all
+   * members, so that they learn what is chosen.
    */
   tellVote(key: Uint8Array, isPicked = false): Collision {
     const name = bytesToMapKey(key);
@@ -86,7 +86,7 @@ export class Collisions {
     if (last !== undefined && compareRounds(last.round, round) === 0) return last;
     const collision = { round, votes: new Map<NodeId, Vote>() };
     this.#last.set(name, collision);
-    // Who picks needs the votes of all others.
+    // A picker needs all votes, and its own vote prompts the others to send theirs.
     for (const member of isPicked || this.#isPicker ? this.#members : this.#pickers) {
       this.#mailbox.send(member, { type: 'voted', phase: 0, key, round, state }, receipt);
     }

@@ -6,14 +6,14 @@ import { FRAME_BYTES_MAX, readKind } from '@kvorum/common';
 import type { Reserved, Timestamp } from '../registers/timestamp.ts';
 import { nodeOf } from '../registers/timestamp.ts';
 
-/** What a register holds: the value, and how it came to it. */
+/** The state of a register: its value, and the changes that led to it. */
 export interface State {
-  /** How often it was changed. Stays when the value is removed, so that no version comes twice. */
+  /** The number of changes. It survives the removal of the value, so that no version is reused. */
   readonly version: number;
   readonly value: Uint8Array | undefined;
   /**
-   * A timestamp of each member's last change: how a proposer learns that one was chosen which it had to give up. One for each
-   * member is enough, because a member has one change of a register under way at a time.
+   * The timestamp of each member's last change. From it a proposer learns that an attempt that it abandoned was chosen after all. One
+   * per member is enough, because a member has at most one change per register in flight.
    */
   readonly changes: readonly Timestamp[];
 }
@@ -24,12 +24,12 @@ export function versioned({ version, value }: State): Versioned | undefined {
   return value && { version, value };
 }
 
-/** The last change of that member. */
+/** Returns the timestamp of the member's last change, or 0. */
 export function changeOf(state: State, member: NodeId): Timestamp {
   return state.changes.find((change) => nodeOf(change) === member) ?? 0;
 }
 
-/** No two states have the same one. */
+/** The timestamp of the last change identifies a state. */
 function lastChangeOf({ changes }: State): Timestamp {
   return Math.max(0, ...changes);
 }
@@ -39,8 +39,8 @@ export function isSameState(a: State, b: State): boolean {
 }
 
 /**
- * Rounds in order: the first of a ballot, step 0, for which a majority has promised that ballot; then those in which whoever may
- * go on from what was chosen in the step before does.
+ * Rounds are ordered by ballot, then by step. Step 0 needs a majority's promise of the ballot. A later step builds on the state that
+ * the previous step chose, without another promise.
  */
 export interface Round {
   readonly ballot: Timestamp;
@@ -57,14 +57,14 @@ export function compareRounds(a: Round, b: Round): number {
   return a.ballot - b.ballot || a.step - b.step;
 }
 
-/** By round, then by the last change. */
+/** Orders votes by round, then by their last change. */
 export function compareVotes(a: Vote, b: Vote): number {
   return compareRounds(a.round, b.round) || lastChangeOf(a.state) - lastChangeOf(b.state);
 }
 
-/** What an acceptor has of a register. Before all rounds every member has accepted that there is nothing. */
+/** An acceptor's copy of a register. Initially, every member has accepted the empty state. */
 export interface Cell {
-  /** No round of a ballot below it is taken part in any more. */
+  /** The acceptor takes part in no round of a lower ballot. */
   readonly promised: Timestamp;
   readonly accepted: Round;
   readonly state: State;
@@ -72,13 +72,13 @@ export interface Cell {
 
 export const emptyCell: Cell = { promised: 0, accepted: { ballot: 0, step: 0 }, state: emptyState };
 
-/** `phase` is a number that its member never uses again. */
+/** A member never reuses a `phase` number. */
 export type Message =
-  /** Proposer: what have you accepted? Binds nobody. */
+  /** Proposer to acceptor: asks for the accepted state, without a promise. */
   | { readonly type: 'query'; readonly phase: number; readonly key: Uint8Array }
-  /** Proposer: promise this ballot, and tell what you have accepted. */
+  /** Proposer to acceptor: asks for a promise of this ballot, and for the accepted state. */
   | { readonly type: 'prepare'; readonly phase: number; readonly key: Uint8Array; readonly ballot: Timestamp }
-  /** Acceptor, to a query or a prepare: leaves after what it tells is on disk. */
+  /** The answer to a query or a prepare, sent once the state that it reports is on disk. */
   | { readonly type: 'found'; readonly phase: number; readonly accepted: Round; readonly state: State }
   | {
       readonly type: 'accept';
@@ -87,11 +87,11 @@ export type Message =
       readonly round: Round;
       readonly state: State;
     }
-  /** Acceptor: it is on disk. */
+  /** Acceptor to proposer: the vote is on disk. */
   | { readonly type: 'accepted'; readonly phase: number }
-  /** Acceptor: it has promised a higher ballot, or accepted another state in that round: a collision. */
+  /** Acceptor to proposer: it has promised a higher ballot, or accepted another state in that round (a collision). */
   | { readonly type: 'refused'; readonly phase: number; readonly promised: Timestamp }
-  /** Acceptor, after a collision to who picks, or to all about how one ended; it is on disk. `phase` is 0. */
+  /** An acceptor's vote, once it is on disk: sent to the pickers after a collision, or to all members after a pick. `phase` is 0. */
   | ({ readonly type: 'voted'; readonly phase: number; readonly key: Uint8Array } & Vote);
 
 export interface PaxosRegisterTypes {

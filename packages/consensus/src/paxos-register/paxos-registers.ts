@@ -1,16 +1,16 @@
 /**
- * A register for each key that can be compared and changed in one, without a log and without a leader of all keys: Paxos per
- * key, where what is agreed on is the state of the register, over and over.
+ * A compare-and-set register for each key, without a log and without a common leader. Each key runs Paxos repeatedly, to agree on the
+ * next state of its register.
  *
- * Any member proposes. It has a majority promise a ballot, takes the state of the highest round that was accepted, changes it, and
- * has a majority accept that. Who may go on from there without another promise makes the difference (`Successor`); changes
- * then take one round trip. A read takes one if a majority has accepted the same.
+ * Any member proposes. It has a majority promise a ballot, takes the state of the highest round that was accepted, changes it, and has
+ * a majority accept that. The variants differ in who may propose the next state without another promise (`Successor`); such a change
+ * takes one round trip. A read takes one round trip if a majority has accepted the same state.
  *
- * State: a cell for each key, and what this member proposes. Invariants: one state is accepted in a round, the first that comes;
- * nothing is accepted below a promise; both are on disk before they are told.
+ * State: a cell for each key, and this member's proposals. Invariants: an acceptor accepts only the first state that it receives in a
+ * round; nothing is accepted below a promise; votes and promises are on disk before they are reported.
  *
- * Papers: Lamport, "Paxos Made Simple" (2001), section 2; Rystsov, "CASPaxos: Replicated State Machines without logs"
- * (arXiv 1802.07000), sections 2.2 and 3; Lamport, "Fast Paxos" (Distributed Computing 2006), sections 2 and 3.
+ * Papers: Lamport, "Paxos Made Simple" (2001), section 2; Rystsov, "CASPaxos: Replicated State Machines without logs" (arXiv
+ * 1802.07000), sections 2.2 and 3; Lamport, "Fast Paxos" (Distributed Computing 2006), sections 2 and 3.
  */
 import type { NodeId } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
@@ -41,7 +41,7 @@ export const paxosRegisterCodec: RegisterCodec<PaxosRegisterTypes> = {
   readCell,
 };
 
-/** So that the phases of one start of a node are not those of another. */
+/** Each incarnation of a node has its own range of phase numbers, so that none is reused after a restart. */
 const PHASES_PER_INCARNATION = 2 ** 28;
 
 export class PaxosRegisters implements ReplicatedRegisters<PaxosRegisterTypes> {
@@ -52,7 +52,7 @@ export class PaxosRegisters implements ReplicatedRegisters<PaxosRegisterTypes> {
   readonly #collisions: Collisions;
   readonly #host: ProposerHost;
   readonly #proposers = new Map<string, Proposer>();
-  /** By the phase they are in. */
+  /** The active proposers, by the number of their current phase. */
   readonly #underWay = new Map<number, Proposer>();
   readonly #outcomes: RegisterOutcome[] = [];
   #reached = 0;
@@ -166,7 +166,7 @@ export class PaxosRegisters implements ReplicatedRegisters<PaxosRegisterTypes> {
       proposer.onFound(from, message);
   }
 
-  /** Whether it can be true: numbers far above all that is known here would leave none for those who come after. */
+  /** Whether the numbers are plausible, in which case the clock advances. Accepting numbers far above the known ones could exhaust the range. */
   #see(key: Uint8Array, { ballot, step }: Round, { version, changes }: State): boolean {
     const { accepted, state } = this.#cells.get(key).cell;
     return (
@@ -182,7 +182,7 @@ export class PaxosRegisters implements ReplicatedRegisters<PaxosRegisterTypes> {
     if (ballot < cell.promised) {
       this.#mailbox.send(from, { type: 'refused', phase, promised: cell.promised });
     } else {
-      // The same again: it was promised before, and its answer was lost.
+      // An equal ballot is a retransmission: it was promised before, and the answer was lost.
       const isNew = ballot > cell.promised;
       this.#tell(from, phase, cell, isNew ? this.#cells.set(key, { ...cell, promised: ballot }) : receipt);
     }

@@ -1,10 +1,9 @@
 /**
- * What a member proposes for one register: the operations that it serves, one after the other, each time with all that came in
- * meanwhile. Who knows what was chosen last, and may go on from it, has the next state accepted at once; everybody else has a
- * ballot promised first.
+ * A member's proposer for one register. It serves operations in batches, one batch at a time. A proposer that knows the last chosen
+ * state, and may build on it, sends the accept for the next state at once. Otherwise it prepares a ballot first.
  *
- * State: the phase, who answered in it, and what each attempt would have answered. Invariant: an operation changes the register
- * once, because each state names the last change of every member.
+ * State: the phase, the answers in it, and the results of each attempt. Invariant: an operation changes the register at most once,
+ * because each state records the last change of every member.
  */
 import type { NodeId, Versioned } from '@kvorum/common';
 import { majorityOf } from '../quorum.ts';
@@ -26,8 +25,8 @@ type Phase =
   | ({ readonly type: 'accept'; readonly results: readonly unknown[] } & Vote);
 
 /**
- * Who may have a state accepted in the round after one that has chosen, without a promise: nobody; the coordinator of the ballot,
- * who is alone in it, so that a majority is enough; or anyone, which takes the larger quorums of Fast Paxos.
+ * Who may skip the prepare phase in the round after one that chose a state: nobody; the ballot's coordinator, which has no competitor,
+ * so that a majority is enough; or anyone, which needs the larger quorums of Fast Paxos.
  */
 export type Successor = 'nobody' | 'coordinator' | 'anyone';
 
@@ -38,13 +37,13 @@ export interface ProposerHost {
   readonly clock: ReservingClock;
   /** How many members answered in the last heartbeat round, this one included. */
   reached(): number;
-  /** Whether enough members take part for a fast round. */
+  /** Whether enough members are reachable for a fast round. */
   mayBeFast(): boolean;
-  /** So many answered the heartbeats, but not the accept. */
+  /** Reports that a fast quorum answered the heartbeats, but did not answer the accept in time. */
   onFastRoundLate(): void;
   /** What this member has accepted itself. */
   cell(key: Uint8Array): Cell;
-  /** A number for a phase whose answers are for this proposer, instead of the one before it; 0: there was none. */
+  /** Returns a new phase number whose answers go to this proposer, and retires `before` (0 if there is none). */
   nextPhase(proposer: Proposer, before: number): number;
   onIdle(proposer: Proposer, before: number): void;
   send(to: NodeId, message: Message, receipt: number): void;
@@ -52,7 +51,7 @@ export interface ProposerHost {
   refuse(ticket: number): void;
 }
 
-/** More ballots than the members use up while one of them has a state accepted. */
+/** How far a proposer skips ahead per lost race. It exceeds the ballots that the members use up during one accept phase. */
 const LEAD_PER_RACE = 8;
 
 export class Proposer {
@@ -65,20 +64,20 @@ export class Proposer {
   #number = 0;
   readonly #found = new Map<NodeId, Vote>();
   readonly #refused = new Set<NodeId>();
-  /** What each acceptor said last of a collision. */
+  /** Each acceptor's last reported vote after a collision. */
   readonly #votes = new Map<NodeId, Vote>();
   #queue: Waiting[] = [];
   #waiting: readonly Waiting[] = [];
-  /** What the operations are answered if that change is chosen. */
+  /** For each attempted change, the results of the operations if it is chosen. */
   readonly #attempts = new Map<Timestamp, readonly unknown[]>();
-  /** Lost since these operations began. */
+  /** The races lost since the current batch began. */
   #races = 0;
-  /** What was there when this member looked last, and was not chosen yet. */
+  /** The state that the last query found without finding it chosen. */
   #lastSeen: State = emptyState;
   #roundsLeft = 0;
-  /** The last round that this proposer had a state accepted in, or tried to: no other state is proposed in it. */
+  /** The last round in which this proposer sent an accept. It proposes no other state in that round. */
   #proposed: Round = { ballot: 0, step: 0 };
-  /** The highest ballot that a member is known to have promised: there is no fast round below it any more. */
+  /** The highest ballot that any member is known to have promised. No fast round is possible below it. */
   #promised: Timestamp = 0;
   /** What was chosen last, as far as this member knows. */
   #chosen: Vote | undefined;
@@ -90,11 +89,11 @@ export class Proposer {
     this.#majority = majorityOf(host.members.length);
     this.#fastQuorum = fastQuorumOf(host.members.length);
     const { accepted, state } = host.cell(key);
-    // That there is nothing needs no majority.
+    // The initial empty state counts as chosen without a majority.
     if (accepted.ballot === 0 && accepted.step === 0) this.#chosen = { round: accepted, state };
   }
 
-  /** Whether it knows something that would save a round trip. */
+  /** Whether the proposer can skip the prepare phase of its next change, and so is worth keeping. */
   get mayGoOn(): boolean {
     return this.#chosen !== undefined && this.#mayFollow(this.#chosen.round);
   }
@@ -104,7 +103,7 @@ export class Proposer {
     if (this.#phase.type === 'idle') this.#begin();
   }
 
-  /** Messages are lost, and members are away: both are noticed once a heartbeat round. */
+  /** Handles lost messages and unreachable members: retransmits, falls back on a new ballot, or times out. */
   onHeartbeatRound(): void {
     this.#roundsLeft -= 1;
     if (this.#roundsLeft <= 0 && this.#attempts.size === 0) {
@@ -131,12 +130,12 @@ export class Proposer {
     const isBehind = chosen === undefined || compareRounds(accepted, chosen.round) > 0;
     if (readsOnly) this.#enter({ type: 'query' });
     else if (!isBehind && this.#mayFollow(chosen.round)) this.#proceed(chosen, false);
-    // It has only to learn what was chosen.
+    // No prepare is needed: the proposer only has to learn the chosen state.
     else if (this.#mayFollow(accepted)) this.#enter({ type: 'query' });
     else this.#prepare();
   }
 
-  /** Whether this member may propose in the round after that one, if that has chosen. */
+  /** Whether this member may propose in the round after `round` without a prepare, provided that `round` chose a state. */
   #mayFollow(round: Round): boolean {
     const host = this.#host;
     if (round.ballot < Math.max(this.#promised, host.cell(this.key).promised)) return false;
@@ -157,7 +156,7 @@ export class Proposer {
     this.#ask();
   }
 
-  /** Who has lost races takes a ballot so far ahead that those who come now lose the next one. */
+  /** A proposer that has lost races skips ahead, so that its ballot beats those of newly arriving proposers. */
   #prepare(): void {
     this.#enter({ type: 'prepare', ballot: this.#host.clock.next(LEAD_PER_RACE * this.#races) });
   }
@@ -201,7 +200,7 @@ export class Proposer {
     else this.#lookAgain(newest.state);
   }
 
-  /** While somebody is at work, who proposes gets in the way. What stands still is finished by whoever sees that. */
+  /** Queries again while another proposer makes progress, since a new ballot would disrupt it. Takes over if the state has not changed. */
   #lookAgain(seen: State): void {
     const standsStill = isSameState(seen, this.#lastSeen);
     this.#lastSeen = seen;
@@ -209,7 +208,7 @@ export class Proposer {
     else this.#enter({ type: 'query' });
   }
 
-  /** An acceptor tells all members how a collision ends. */
+  /** Handles the vote that an acceptor broadcasts when a collision is resolved. */
   onVoted(from: NodeId, vote: Vote): void {
     this.#votes.set(from, vote);
     const phase = this.#phase;
@@ -220,7 +219,7 @@ export class Proposer {
     if (votes.length >= this.#fastQuorum) this.#proceed(vote, false);
   }
 
-  /** Goes on from a chosen state. `isFresh`: it was the last one after these operations had begun. */
+  /** Continues from a chosen state. `isFresh` means that it was still the latest state at some time after the batch began. */
   #proceed(chosen: Vote, isFresh: boolean): void {
     this.#chosen = chosen;
     const earlier = this.#attempts.get(changeOf(chosen.state, this.#host.self));
@@ -237,7 +236,7 @@ export class Proposer {
     else this.#enter({ type: 'query' });
   }
 
-  /** A majority takes part in no round below this ballot any more. */
+  /** Continues after a majority has promised `ballot`. */
   #recover(ballot: Timestamp, { state: base }: Vote, isChosen: boolean): void {
     const earlier = this.#attempts.get(changeOf(base, this.#host.self));
     const { state, results } = earlier === undefined ? this.#apply(base) : { state: base, results: earlier };
@@ -271,8 +270,8 @@ export class Proposer {
   }
 
   /**
-   * Another proposer is ahead. Two that try again at once could go on for ever; so each looks how things stand first, which gives
-   * the one with the higher ballot the time that it needs.
+   * Another proposer is ahead. Two proposers that retry at once could livelock, so each queries first, which gives the one with the
+   * higher ballot time to finish.
    */
   onRefused(from: NodeId, { phase: number, promised }: Extract<Message, { type: 'refused' }>): void {
     if (number !== this.#number || this.#phase.type === 'idle' || !this.#host.clock.see(promised)) return;

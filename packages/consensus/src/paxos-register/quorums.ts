@@ -1,30 +1,30 @@
 /**
- * How many members a fast round takes, and what may have been chosen in one (Lamport, "Fast Paxos", Distributed Computing 2006,
+ * The size of a fast quorum, and the rule for what a fast round may have chosen (Lamport, "Fast Paxos", Distributed Computing 2006,
  * sections 2.2 and 2.3).
  */
 import type { Round, Vote } from './messages.ts';
 import { compareRounds, compareVotes, isSameState } from './messages.ts';
 
 /**
- * Any two fast quorums and any majority have a member in common, so that of several values one at most can be taken for
- * chosen. 3 of 3, 4 of 5, 6 of 7.
+ * Any two fast quorums and any majority have a member in common, so at most one value can appear to be chosen. A fast quorum is 3 of
+ * 3, 4 of 5, or 6 of 7.
  */
 export function fastQuorumOf(members: number): number {
   return Math.ceil((3 * members) / 4);
 }
 
 /**
- * Whether a value may have been chosen in a fast round, if `votes` of the `asked` members voted for it: all the others may have,
- * too. True for one value at most.
+ * Whether a fast round may have chosen a value that `votes` of the `asked` members voted for, assuming that all other members voted
+ * for it too. This is true for at most one value.
  */
 function mayBeChosen(votes: number, asked: number, members: number): boolean {
   return votes >= fastQuorumOf(members) + asked - members;
 }
 
 /**
- * What may have been chosen, if these members have voted last for that: the state of the highest round, and of several in a fast
- * one the one that enough have. If none has, then any of them will do, since each goes on from what was chosen before it; it is
- * the latest, so that all who judge the same votes agree. `votes`: one for each member that was asked, a majority.
+ * Returns the state that may have been chosen, given the last `votes` of a majority, one per member. That is the state of the highest
+ * round or, after a collision, the one with enough votes. If none has enough, any is safe, because each builds on the previously
+ * chosen state. The latest is picked then, so that all members that judge the same votes agree.
  */
 export function judge(
   votes: readonly Vote[],

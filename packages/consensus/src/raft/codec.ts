@@ -1,6 +1,4 @@
-/**
- * How Raft stands in frames and records.
- */
+/** The wire and disk encoding of Raft. */
 import type { LogCodec } from '../replicated-log.ts';
 import { readRaftMessage, writeRaftMessage } from './messages.ts';
 import { readTermRuns, TERM_MAX, writeTermRuns } from '../term-log/terms.ts';

@@ -1,7 +1,4 @@
-/**
- * The messages of Raft between the members of one group: those by which a leader is elected, here, and those by which it replicates
- * its log.
- */
+/** Raft's election messages between the members of one group. The replication messages are in term-log/messages.ts. */
 import type { Reader, Writer } from '@kvorum/common';
 import { readKind } from '@kvorum/common';
 import type { TermLogMessage } from '../term-log/messages.ts';
@@ -10,11 +7,11 @@ import { TERM_MAX } from '../term-log/terms.ts';
 
 export type RaftElectionMessage =
   /**
-   * Would you vote for me in this term, the one after mine? Changes nothing at its receiver (Ongaro, "Consensus: Bridging Theory and
-   * Practice", 2014, section 9.6).
+   * Asks whether the receiver would vote for the sender in `term`, the sender's next term. It changes no state at the receiver
+   * (Ongaro, "Consensus: Bridging Theory and Practice", 2014, section 9.6).
    */
   | { readonly type: 'ask-pre-vote'; readonly term: number; readonly lastTerm: number; readonly logLength: number }
-  /** Yes, in that term, which is nobody's yet. There is no other answer than yes and `outdated`. */
+  /** Grants a pre-vote for `term`, which has not begun yet. The only other answer is `outdated`. */
   | { readonly type: 'pre-vote'; readonly term: number }
   /** Candidate to member, after its own vote is on disk. */
   | { readonly type: 'ask-vote'; readonly term: number; readonly lastTerm: number; readonly logLength: number }

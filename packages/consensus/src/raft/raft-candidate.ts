@@ -1,6 +1,6 @@
 /**
- * A member that misses a leader: first it asks who would vote for it, which disturbs nobody, and only with a majority for it does it
- * begin a term and ask for votes (Ongaro, 2014, section 9.6: PreVote; Ongaro and Ousterhout, 2014, section 5.2).
+ * A Raft candidate. It first collects pre-votes, which disrupts no leader. Only with a majority of them does it begin a term and ask
+ * for votes (Ongaro, 2014, section 9.6: PreVote; Ongaro and Ousterhout, 2014, section 5.2).
  */
 import type { NodeId } from '@kvorum/common';
 import { majorityOf } from '../quorum.ts';
@@ -10,7 +10,7 @@ import type { RaftParts } from './types.ts';
 export class RaftCandidate {
   readonly kind = 'candidate';
   readonly #parts: RaftParts;
-  /** Members for it, itself included: in the term after its own at first, then in its own. */
+  /** The members that granted a pre-vote or, once the term has begun, a vote. The candidate itself is included. */
   #supporters: Set<NodeId>;
   #stands = false;
 
@@ -64,7 +64,7 @@ export class RaftCandidate {
     }
   }
 
-  /** Of its term. */
+  /** The caller has checked that the vote is for the current term. */
   onVote(from: NodeId): void {
     if (this.#stands) this.#supporters.add(from);
   }

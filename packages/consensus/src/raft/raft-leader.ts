@@ -1,6 +1,6 @@
 /**
- * A leader of Raft: commits by counting only what was made in its term, and with it all before (Ongaro and Ousterhout, 2014, section
- * 5.4.2, figure 8).
+ * A Raft leader. It commits by counting replicas only for entries of its own term, which commits all earlier entries too (Ongaro and
+ * Ousterhout, 2014, section 5.4.2, figure 8).
  */
 import type { Entry } from '../entry.ts';
 import type { TermParts } from '../term-log/parts.ts';
@@ -8,7 +8,7 @@ import { TermLeader } from '../term-log/term-leader.ts';
 import type { RaftState } from './raft-state.ts';
 
 export class RaftLeader extends TermLeader {
-  /** `first` changes nothing; it lets the leader commit what it inherited. */
+  /** `first` is a no-op entry, which lets the leader commit the entries that it inherited. */
   constructor(parts: TermParts & { readonly state: RaftState }, first: Entry) {
     const { state } = parts;
     const from = state.log.stopped ? state.log.length - 1 : state.log.length;

@@ -6,11 +6,10 @@ import type { NodeId } from '@kvorum/common';
 import { TermState } from '../term-log/term-state.ts';
 import type { RaftHardState, RecoveredRaft } from './types.ts';
 
-/** Nobody. */
 const NO_VOTE = 0;
 
 export class RaftState extends TermState<RaftHardState> {
-  /** Set once in a term. */
+  /** Set at most once per term. */
   #votedFor: NodeId;
 
   constructor(recovered: RecoveredRaft) {
@@ -18,18 +17,18 @@ export class RaftState extends TermState<RaftHardState> {
     this.#votedFor = recovered.hardState.votedFor;
   }
 
-  /** Whether a log that ends so holds all that this one does (section 5.4.1). */
+  /** Whether a log with this last term and length is at least as up to date as this one (section 5.4.1). */
   isUpToDate(lastTerm: number, logLength: number): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && logLength >= this.log.length);
   }
 
-  /** No vote is given in it yet. */
+  /** Begins a term, in which this member has not voted yet. */
   override enterTerm(term: number): void {
     super.enterTerm(term);
     this.#votedFor = NO_VOTE;
   }
 
-  /** Tells whether the member has this vote, now or before. */
+  /** Votes for the candidate, unless this member has voted in this term. Returns whether the candidate holds its vote. */
   voteFor(candidate: NodeId): boolean {
     if (this.#votedFor === NO_VOTE) {
       this.#votedFor = candidate;
@@ -39,8 +38,8 @@ export class RaftState extends TermState<RaftHardState> {
   }
 
   /**
-   * A stop-sign of an earlier term is made one of this term: nothing can follow it, and by itself an entry of an earlier term is
-   * never known to be committed (section 5.4.2).
+   * Rewrites a stop-sign of an earlier term as an entry of this term. No entry can follow a stop-sign, and an entry of an earlier term
+   * cannot be committed by counting replicas (section 5.4.2).
    */
   renewStopSign(): void {
     const last = this.log.length - 1;

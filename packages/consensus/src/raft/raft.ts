@@ -1,8 +1,8 @@
 /**
- * Raft behind the ReplicatedLog seam: gives votes, and stands for them.
+ * Raft as a `ReplicatedLog`. This file grants votes and starts elections; `TermReplica` replicates the log.
  *
- * Place in the data path: stage 6, as Sequence Paxos. Papers: Ongaro and Ousterhout, "In Search of an Understandable Consensus
- * Algorithm" (2014); Ongaro, "Consensus: Bridging Theory and Practice" (2014), for PreVote, CheckQuorum and reads.
+ * Papers: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014); Ongaro, "Consensus: Bridging Theory and
+ * Practice" (2014), for PreVote, CheckQuorum and reads.
  */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../entry.ts';
@@ -23,9 +23,9 @@ export interface RaftOptions {
   readonly self: NodeId;
   /** All members, this one included, in order of preference as leader. */
   readonly members: readonly NodeId[];
-  /** The payload of a command that changes nothing: each leader begins its term with one. */
+  /** The payload of the no-op command with which each leader begins its term. */
   readonly emptyPayload: Uint8Array;
-  /** What was on disk; undefined for a new member. */
+  /** The state recovered from disk; undefined for a new member. */
   readonly recovered?: RecoveredRaft | undefined;
   /** Default: {@link defaultProtocolLimits}. */
   readonly limits?: LogLimits;
@@ -54,7 +54,7 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
     this.#firstEntry = { kind: 'command', payload: emptyPayload };
   }
 
-  /** Words before a vote name a term that nobody has begun yet. */
+  /** Pre-vote messages name a term that has not begun, so they bypass the usual check of the term. */
   protected override onMessage(from: NodeId, message: RaftElectionMessage | TermLogMessage): void {
     if (message.type === 'ask-pre-vote') return this.#onAskPreVote(from, message);
     if (message.type !== 'pre-vote') return super.onMessage(from, message);
@@ -68,7 +68,7 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
     this.onSupport();
   }
 
-  /** Whoever heard from a leader lately supports nobody against it: a member that comes back must not depose it. */
+  /** A member that has heard from a leader recently grants no pre-vote, so that a rejoining member cannot depose the leader. */
   #onAskPreVote(from: NodeId, { term, lastTerm, logLength }: RaftMessageOf<'ask-pre-vote'>): void {
     const { outbox, state } = this.#parts;
     if (term <= state.term) return this.answerOutdated(from);
@@ -85,7 +85,7 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
 
   protected override onSupport(): void {
     if (this.role.kind !== 'candidate' || !this.role.stands) return;
-    // Who stands gives its term time.
+    // Starting an election resets the election timeout.
     this.silentRounds = 0;
     if (this.role.elected) this.lead(new RaftLeader(this.#parts, this.#firstEntry));
   }
@@ -97,7 +97,7 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
     this.onSupport();
   }
 
-  /** Whether others would leave the leader need not be asked: it makes room. */
+  /** A leadership transfer skips PreVote, because the leader itself asked for the election. */
   protected override takeOver(): void {
     const candidate = new RaftCandidate(this.#parts);
     this.role = candidate;

@@ -1,6 +1,4 @@
-/**
- * What Raft has of its own behind the ReplicatedLog seam.
- */
+/** The types with which Raft implements `ReplicatedLog`. */
 import type { NodeId } from '@kvorum/common';
 import type { Outbox } from '../outbox.ts';
 import type { Effects, Input, RecoveredLog } from '../replicated-log.ts';
@@ -11,7 +9,7 @@ import type { RaftState } from './raft-state.ts';
 
 /** What is on disk for a group, besides its entries (Ongaro and Ousterhout, 2014, figure 2: persistent state). */
 export interface RaftHardState extends TermHardState {
-  /** Whom it voted for in that term; 0 for nobody. */
+  /** The candidate that this member voted for in that term; 0 for none. */
   readonly votedFor: NodeId;
 }
 

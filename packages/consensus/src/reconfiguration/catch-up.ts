@@ -40,7 +40,7 @@ export class CatchUp {
     if (next !== undefined) this.onAhead(next);
   }
 
-  /** The node is in a later configuration. */
+  /** Asks a node that is in a later configuration, unless a request was sent in this heartbeat round. */
   onAhead(node: NodeId): void {
     if (this.#hasAsked) return;
     this.#hasAsked = true;
@@ -88,7 +88,7 @@ export class CatchUp {
     return undefined;
   }
 
-  /** The replica has entered a configuration, by whatever way. */
+  /** Called when the replica has entered a configuration, by any means. */
   reset(): void {
     this.#source = 0;
     this.#received = [];

@@ -173,7 +173,7 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
     return { ...this.#instance.snapshotProof(), ...(configuration && { configuration }) };
   }
 
-  /** A snapshot beyond the decided prefix is of this configuration or a later one, and covers that configuration's stop-sign. */
+  /** A replica snapshot beyond the decided prefix is from this configuration or a later one, and covers the stop-sign that started it. */
   isPlausible(proof: ChainTypes['proof'], index = Infinity): boolean {
     const { number, startIndex } = proof.configuration ?? this.#first;
     const coversStart = proof.configuration === undefined || (startIndex > 0 && startIndex <= index);
@@ -197,6 +197,11 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
 
   get isSettled(): boolean {
     return !this.#isChanging && this.#instance.isSettled;
+  }
+
+  /** @internal */
+  acceptedIndexOf(node: NodeId): number | undefined {
+    return this.#instance.acceptedIndexOf(node);
   }
 
   get #isChanging(): boolean {
@@ -267,7 +272,7 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
     return this.isSealed && this.decidedIndex === this.logLength;
   }
 
-  /** The decided prefix and `entries` end with a stop-sign. */
+  /** Enters the next configuration. The decided prefix, followed by `entries`, must end with a stop-sign. */
   #enterByEntries(entries: readonly Entry[]): void {
     const { number, members, leader, ballot } = decodeStopSign(
       entries.at(-1) ?? this.#state.log.at(this.logLength - 1),
@@ -317,7 +322,7 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
 
   // ---- Within a configuration ----
 
-  /** Undefined unless this configuration is the one that the goal is to end. */
+  /** The members to move to. Undefined if no move is planned, or if this replica is not in the established configuration. */
   get #goal(): readonly NodeId[] | undefined {
     return this.configuration.number === this.#established ? this.#next : undefined;
   }

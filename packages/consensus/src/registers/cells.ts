@@ -1,15 +1,15 @@
 /**
- * What a register replica keeps on disk: a cell for each key, and a record for all of them together.
+ * The durable state of a register replica: a cell for each key, and one hard state for all keys.
  *
- * State: the cells, and which of them the next write has. Invariant: a cell names the write that it is on disk with, so that
- * nobody is told of it before.
+ * State: the cells, and which of them have changed since the last write. Invariant: each cell carries the receipt of the write that
+ * persists it, so that messages about the cell can wait for that write.
  */
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import type { RegisterPersist, RegisterTypes } from '../replicated-registers.ts';
 
 interface Kept<C> {
   readonly cell: C;
-  /** Of the write that it is in; 0 for one that was there at the start. */
+  /** The receipt of the write that persists the cell; 0 for a cell that was recovered from disk. */
   readonly receipt: number;
 }
 
@@ -37,7 +37,7 @@ export class Cells<T extends RegisterTypes> {
     return this.#cells.get(bytesToMapKey(key)) ?? this.#absent;
   }
 
-  /** Returns the receipt of the write that has it. */
+  /** Returns the receipt of the write that will persist the cell. */
   set(key: Uint8Array, cell: T['cell']): number {
     const name = bytesToMapKey(key);
     const receipt = this.#writes + 1;
@@ -51,7 +51,7 @@ export class Cells<T extends RegisterTypes> {
     return this.#writes + 1;
   }
 
-  /** What has to be written for this step. */
+  /** Returns the write of this step, if anything has changed. */
   takePersist(): RegisterPersist<T> | undefined {
     const hardState = this.#hardState;
     if (hardState === undefined && this.#changed.size === 0) return undefined;

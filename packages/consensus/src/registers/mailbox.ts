@@ -1,9 +1,9 @@
 /**
- * Messages of a register replica, to others and to itself. A member takes part in its own operations like any other: what it
- * says to itself is a call, but for what has to be on disk first, which waits just as a message would.
+ * The outgoing messages of a register replica, including those to itself. A member takes part in its own operations like any other
+ * member. A message to itself is a direct call, unless it has to wait for a disk write.
  *
- * State: messages of this step; those to itself until their write is on disk. Invariant: what is to leave after a write is seen
- * by nobody before it.
+ * State: the messages of this step, and the messages to itself that wait for a write. Invariant: a message that depends on a write is
+ * delivered only after that write is on disk.
  */
 import type { NodeId } from '@kvorum/common';
 import type { Outgoing } from '../replicated-log.ts';
@@ -21,7 +21,7 @@ export class Mailbox<M> {
     this.#deliver = deliver;
   }
 
-  /** `receipt`: of the write that has to be on disk first, of this step or an earlier one. */
+  /** `receipt` identifies the write, of this step or an earlier one, that must be on disk before the message is sent. */
   send(to: NodeId, message: M, receipt = 0): void {
     const waits = receipt > this.#persisted;
     if (to !== this.#self) (waits ? this.#sendAfterPersist : this.#send).push({ to, message });

@@ -1,11 +1,11 @@
 /**
- * Timestamps that no two members make, and none makes twice: a counter, then who made it (Lamport, "Time, Clocks, and the
- * Ordering of Events in a Distributed System", 1978). ABD calls them tags, Paxos ballots.
+ * Unique timestamps: a counter, with the id of the issuing node as a tie-breaker (Lamport, "Time, Clocks, and the Ordering of Events
+ * in a Distributed System", 1978). ABD calls them tags, Paxos ballots.
  */
 import type { NodeId, Reader, Writer } from '@kvorum/common';
 import { invariant } from '../invariant.ts';
 
-/** The pair as one number that compares as the pair does. 0: before all of them. */
+/** The counter and the node id, packed into one number that sorts as the pair does. 0 precedes all timestamps. */
 export type Timestamp = number;
 
 const NODES = 1024;
@@ -14,7 +14,7 @@ function counterOf(timestamp: Timestamp): number {
   return Math.floor(timestamp / NODES);
 }
 
-/** Such as "28.n1". */
+/** Formats a timestamp, such as "28.n1" for counter 28 of node 1. */
 export function timestampText(timestamp: Timestamp): string {
   return `${counterOf(timestamp)}.n${nodeOf(timestamp)}`;
 }
@@ -23,7 +23,7 @@ export function nodeOf(timestamp: Timestamp): NodeId {
   return timestamp % NODES;
 }
 
-/** What is on disk of a clock: counters up to this one may have been used. */
+/** The durable state of a clock: counters up to this one may have been used. */
 export interface Reserved {
   readonly counter: number;
 }
@@ -33,15 +33,15 @@ export const reservedCodec = {
   readHardState: (reader: Reader): Reserved => ({ counter: reader.uint() }),
 };
 
-/** So seldom is a reservation written; and so much a counter leaps when its node is started again. */
+/** How many counters one disk write reserves. A restart skips the unused ones. */
 const RESERVED = 2 ** 20;
 /**
- * A counter this far above all that a member knows is damage, or comes from a program that is none of ours: it grows by one
- * for each write, and by a leap for each start. Without that bound one message would use all numbers up.
+ * A counter this far above the highest known one is corrupt or foreign: a counter grows only by one per write, and by one reservation
+ * per restart. Without this bound, a single message could exhaust the range.
  */
 const LEAP_MAX = 2 ** 32;
 
-/** The same for what else is counted. */
+/** Applies the same plausibility bound to other counters, such as steps and versions. */
 export function isNear(count: number, known: number): boolean {
   return count <= known + LEAP_MAX;
 }
@@ -51,21 +51,21 @@ export class ReservingClock {
   readonly #reserve: (reserved: Reserved) => number;
   #counter: number;
   #reserved: number;
-  /** Of the write with the last reservation: a timestamp leaves after it. */
+  /** The receipt of the write with the latest reservation. A timestamp may be sent only once that write is on disk. */
   receipt = 0;
 
-  /** `reserve` has it written and returns the receipt of that write. */
+  /** `reserve` persists a reservation, and returns the receipt of that write. */
   constructor(self: NodeId, recovered: Reserved | undefined, reserve: (reserved: Reserved) => number) {
     invariant(self < NODES, `a timestamp has no room for node ${self}`);
     this.#self = self;
     this.#reserve = reserve;
     this.#reserved = recovered?.counter ?? 0;
     this.#counter = this.#reserved;
-    // So that the disk says whose records these are.
+    // A new replica writes its hard state at once, so that the disk shows which protocol its records belong to.
     if (recovered === undefined) reserve({ counter: 0 });
   }
 
-  /** Above all that this member has made or seen, by `lead` more than it has to be. */
+  /** Returns a timestamp above all that this member has issued or seen, skipping `lead` counters. */
   next(lead = 0): Timestamp {
     this.#counter += 1 + lead;
     if (this.#counter > this.#reserved) {
@@ -75,7 +75,7 @@ export class ReservingClock {
     return this.#counter * NODES + this.#self;
   }
 
-  /** Whether it can be true; then the next one is above it. */
+  /** Advances the clock to a received timestamp. Returns false, and changes nothing, if the timestamp is implausible. */
   see(timestamp: Timestamp): boolean {
     const counter = counterOf(timestamp);
     if (counter > this.#counter + LEAP_MAX) return false;

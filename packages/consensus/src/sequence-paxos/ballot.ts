@@ -11,7 +11,7 @@ export interface Ballot {
   readonly node: NodeId;
 }
 
-/** Below every ballot that anyone leads with. */
+/** The ballot that is below every leader's. */
 export const ZERO_BALLOT: Ballot = { number: 0, priority: 0, node: 0 };
 
 /** Negative, zero or positive as `a` is below, equal to or above `b`. */
@@ -27,11 +27,11 @@ export function maxBallot(a: Ballot, b: Ballot): Ballot {
   return compareBallots(a, b) >= 0 ? a : b;
 }
 
-/** Numbers up to here are read from frames and records, and none above it is ever made: 8,900 years of a ballot each ms. */
+/** The highest ballot number that is ever issued or decoded. At one ballot per millisecond, it lasts 8,900 years. */
 export const BALLOT_NUMBER_MAX = 2 ** 48;
 /**
- * A ballot this far above all that a replica knows is damage, or comes from a program that is none of ours: each election
- * adds 1. Without that bound one message would use all numbers up.
+ * A ballot this far above the highest known one is corrupt or foreign, because each election adds only 1. Without this bound, a single
+ * message could exhaust the range.
  */
 const BALLOT_LEAP_MAX = 2 ** 32;
 

@@ -1,6 +1,4 @@
-/**
- * How Sequence Paxos stands in frames and records.
- */
+/** The wire and disk encoding of Sequence Paxos. */
 import type { LogCodec } from '../replicated-log.ts';
 import { readBallot, writeBallot } from './ballot.ts';
 import { readMessage, writeMessage } from './messages.ts';

@@ -1,8 +1,8 @@
 /**
- * A replica that does not lead: promises, and accepts what the leader of its promise sends.
+ * The follower role: it makes promises, and accepts entries from the leader of the promised ballot.
  *
- * State: the acceptor's, and whether it recovers. It recovers after a restart and after it noticed that it lacks
- * something: it asks the leader to prepare it again and accepts nothing before it is synchronized.
+ * State: the acceptor's state, and whether the follower is recovering. It recovers after a restart, and when it notices that it has
+ * missed a message: it asks the leader for a new prepare, and accepts nothing until it is synchronized.
  */
 import type { NodeId } from '@kvorum/common';
 import type { LogLimits } from '../protocol-limits.ts';
@@ -27,7 +27,7 @@ export class Follower {
   #recovering: boolean;
   /** Parts of an accept-sync that have arrived so far. */
   #parts: { readonly of: MessageOf<'accept-sync'>; readonly entries: Entry[] } | undefined;
-  /** The log's length at the last round that found the leader ahead of it; a standstill asks for help. */
+  /** The log's length at the last heartbeat round, if the leader was ahead then. If it has not grown a round later, the follower resyncs. */
   #behindAt: number | undefined;
 
   constructor({ state, outbox, others, limits }: RoleParts, recovering: boolean) {
@@ -38,7 +38,7 @@ export class Follower {
     this.#recovering = recovering;
   }
 
-  /** Whether it has nothing to ask for again. */
+  /** Whether the follower is neither recovering nor behind the leader. */
   get isSteady(): boolean {
     return !this.#recovering && this.#behindAt === undefined;
   }
@@ -64,7 +64,7 @@ export class Follower {
     });
   }
 
-  /** Where the part of this log begins that the leader may lack. */
+  /** Returns the position from which the leader may lack this log's entries. */
   #suffixStart(message: MessageOf<'prepare'>): number {
     const { acceptedBallot, log } = this.#state;
     const order = compareBallots(acceptedBallot, message.acceptedBallot);
@@ -83,7 +83,7 @@ export class Follower {
     const entries = this.#collect(message);
     if (entries === undefined) return;
     if (sameBallot(state.acceptedBallot, message.ballot)) {
-      // A late or repeated one: within a ballot the leader's log only grows, so what follows must stay.
+      // A late or duplicate accept-sync. Within a ballot the leader's log only grows, so later entries must be kept.
       mark('accept-sync-repeated');
       if (message.from > state.log.length) return this.#askAgain(from);
       state.append(entries.slice(state.log.length - message.from));
@@ -98,14 +98,14 @@ export class Follower {
     this.#answerAccepted(from);
   }
 
-  /** The whole range, once its last part is here. */
+  /** Collects the parts of an accept-sync. Returns all its entries once the last part has arrived. */
   #collect(message: MessageOf<'accept-sync'>): readonly Entry[] | undefined {
     if (message.at === message.from) this.#parts = { of: message, entries: [] };
     const parts = this.#parts;
     if (parts === undefined || !sameBallot(parts.of.ballot, message.ballot)) return undefined;
     if (parts.of.from !== message.from || parts.of.to !== message.to) return undefined;
     if (message.at !== message.from + parts.entries.length) return undefined;
-    // Not push(...): there may be more entries than a call takes arguments.
+    // A spread into push() could exceed the limit on the number of arguments.
     for (const entry of message.entries) parts.entries.push(entry);
     if (message.from + parts.entries.length < message.to) {
       mark('accept-sync-in-parts');
@@ -119,7 +119,7 @@ export class Follower {
     const state = this.#state;
     if (this.#recovering || !sameBallot(message.ballot, state.promisedBallot)) return;
     const { length } = state.log;
-    // Not synchronized in this ballot, or a gap: something before was lost.
+    // The follower is not synchronized in this ballot, or there is a gap. Either way, an earlier message was lost.
     if (!sameBallot(state.acceptedBallot, message.ballot) || message.from > length) {
       mark('accept-gap');
       return this.#askAgain(from);
@@ -145,13 +145,13 @@ export class Follower {
   }
 
   onSnapshotInstalled(): void {
-    // The promise may be this replica's own, of a time when it led.
+    // The promised ballot may be this replica's own, from a time when it led.
     const leader = this.#state.promisedBallot.node;
     if (this.#others.includes(leader)) this.#askAgain(leader);
     else this.#recovering = true;
   }
 
-  /** Repeats what may have been lost, and notices from the leader's heartbeat that the end of a burst was. */
+  /** Retransmits requests that may have been lost, and detects from the leader's heartbeat that the last accepts were lost. */
   onHeartbeatRound(replies: ReadonlyMap<NodeId, GroupHeartbeat>, delayed?: ReadonlySet<NodeId>): void {
     const state = this.#state;
     if (this.#recovering) {
@@ -171,7 +171,7 @@ export class Follower {
     this.#behindAt = behind ? state.log.length : undefined;
   }
 
-  /** Valid only for the leader's word in the ballot that this whole log was accepted in. */
+  /** A decided index counts only if it comes from the leader of the ballot in which this whole log was accepted. */
   #learnDecided(word: Pick<MessageOf<'decide'>, 'ballot' | 'decidedIndex'>): void {
     const state = this.#state;
     if (this.#recovering || !sameBallot(word.ballot, state.promisedBallot)) return;

@@ -23,11 +23,11 @@ export class LeaderElection {
   #leaderBallot: Ballot;
   #happy = false;
   #hasFollowers = false;
-  /** Rounds for which it leaves the first move after a start to the members that are preferred as leader. */
+  /** How many more rounds this node waits before its first election, so that the preferred members can go first. */
   #patience: number;
-  /** A new leader showed itself since the last round ended; its answer to this round may be older. */
+  /** Whether a new leader has appeared since the last round ended. Its answer in this round may predate its election. */
   #newLeaderSince = false;
-  /** The leader that the answers of the last round showed at work. */
+  /** The leader ballot at the end of the last round, unless that leader was too new for the round's answers to confirm it. */
   #confirmedBallot: Ballot | undefined;
 
   /**
@@ -38,7 +38,7 @@ export class LeaderElection {
     this.#members = members;
     this.#ownBallot = { number: 0, priority, node: self };
     this.#leaderBallot = promised;
-    // One round more: the preferred member may have started most of a round later, and its rounds end later than the others' do.
+    // The extra round allows for a preferred member that started almost a round later, so that its rounds end later.
     this.#patience = priority === members ? 0 : members - priority + 1;
   }
 
@@ -59,22 +59,22 @@ export class LeaderElection {
     return this.#confirmedBallot === this.#leaderBallot && this.#happy;
   }
 
-  /** Whether a majority, this node included, answered in the last round and knows no higher leader: it would follow. */
+  /** Whether a majority, this node included, answered in the last round and knows no higher leader, and so would follow this node. */
   get hasFollowers(): boolean {
     return this.#hasFollowers;
   }
 
-  /** This node won: it is to lead with its own ballot. */
+  /** Whether this node has won the election, and should lead with its own ballot. */
   get elected(): boolean {
     return this.#ownBallot.number > 0 && sameBallot(this.#leaderBallot, this.#ownBallot);
   }
 
-  /** A member says that it leads now: known before the round ends, so that fewer stand against it. */
+  /** Learns of a new leader before the round ends, so that fewer nodes start a competing election. */
   onNews(heartbeat: GroupHeartbeat): void {
     if (heartbeat.happy && sameBallot(heartbeat.leaderBallot, heartbeat.ballot)) this.#onLeaderAtWork(heartbeat.ballot);
   }
 
-  /** A promise shows a leader that is at work, though no heartbeat has told of it yet. */
+  /** A promise reveals an active leader that no heartbeat has announced yet. */
   onPromised(ballot: Ballot): void {
     this.#onLeaderAtWork(ballot);
   }
@@ -86,10 +86,10 @@ export class LeaderElection {
     this.#newLeaderSince = true;
   }
 
-  /** Takes the answers of one heartbeat round. A node with a stalled disk neither leads nor stands. */
+  /** Processes the answers of one heartbeat round. A node with a stalled disk neither leads nor starts an election. */
   onHeartbeatRound(replies: ReadonlyMap<NodeId, GroupHeartbeat>, stalled = false): void {
     const answers = [...replies.values()];
-    // Number 0: that member never tried to lead.
+    // A ballot with number 0 means that the member never tried to lead.
     for (const { ballot } of answers) if (ballot.number > 0) this.#leaderBallot = maxBallot(this.#leaderBallot, ballot);
     const followers = answers.filter((answer) => compareBallots(answer.leaderBallot, this.#ownBallot) <= 0);
     this.#hasFollowers = !stalled && this.#isMajority(followers.length);
@@ -99,11 +99,11 @@ export class LeaderElection {
     this.#newLeaderSince = false;
     if (stalled) {
       mark('stalled-disk');
-      // As a leader it would hold everyone up: it says that it is unhappy, so that another one stands.
+      // A stalled leader would block the group. It reports itself unhappy, so that another node starts an election.
       this.#happy &&= !this.elected;
       return;
     }
-    // Only the first election is a matter of preference.
+    // The preference applies only to the first election.
     if (this.#happy) this.#patience = 0;
     if (this.elected && this.#hasFollowers && answers.some((answer) => this.#isLeftBehind(answer))) {
       mark('left-behind-member');
@@ -116,13 +116,13 @@ export class LeaderElection {
   }
 
   #seesLeader(answers: readonly GroupHeartbeat[]): boolean {
-    // Who began to lead a moment ago may have answered before that.
+    // A leader that was just elected may have answered before its election.
     if (this.#newLeaderSince) return true;
     if (!this.elected) return answers.some((answer) => answer.happy && sameBallot(answer.ballot, this.#leaderBallot));
     return this.#hasFollowers;
   }
 
-  /** One that lost its followers to a higher leader, which a neighbour sees at work, leads no more, though it never meets that one. */
+  /** A leader that has lost its followers steps down if a neighbour sees an active higher leader, even one that it cannot reach itself. */
   #yield(answers: readonly GroupHeartbeat[]): void {
     for (const { happy, leaderBallot } of answers) {
       if (!happy || compareBallots(leaderBallot, this.#leaderBallot) <= 0) continue;
@@ -131,19 +131,19 @@ export class LeaderElection {
     }
   }
 
-  /** A member that promised a higher ballot than the one that leads, whose owner never came to lead, cannot follow. */
+  /** Whether the member cannot follow this leader, because it promised a higher ballot whose owner never became leader. */
   #isLeftBehind(answer: GroupHeartbeat): boolean {
     return !answer.happy && compareBallots(answer.leaderBallot, this.#ownBallot) > 0;
   }
 
-  /** The leader at work makes room for this node: nobody has to miss it first. */
+  /** Starts an election without waiting for a timeout, because the current leader is transferring leadership to this node. */
   onTimeoutNow(ballot: Ballot): void {
     if (sameBallot(ballot, this.#leaderBallot)) this.#takeOver([]);
   }
 
   #takeOver(answers: readonly GroupHeartbeat[]): void {
     const seen = answers.reduce((max, answer) => Math.max(max, answer.leaderBallot.number), this.#leaderBallot.number);
-    // There is no number left to stand with.
+    // The ballot numbers are exhausted.
     if (seen >= BALLOT_NUMBER_MAX) return;
     this.#ownBallot = { ...this.#ownBallot, number: seen + 1 };
     this.#leaderBallot = this.#ownBallot;
@@ -151,7 +151,7 @@ export class LeaderElection {
     this.#hasFollowers = true;
   }
 
-  /** `others` nodes and this one. */
+  /** Whether `others` nodes and this one form a majority. */
   #isMajority(others: number): boolean {
     return others + 1 >= majorityOf(this.#members);
   }

@@ -1,9 +1,9 @@
 /**
  * A replica that leads a ballot: collects promises, adopts the highest accepted log, then has its own log accepted.
  *
- * State: the phase with what belongs to it only; the acceptor's state is shared. Invariants: the promise is the ballot it
- * leads; in the accept phase the log was accepted in that ballot and only grows; what a member is known to have accepted
- * was reported by it in this ballot. Haridi, Kroll and Carbone (2020), section 4.
+ * State: the current phase and its data; the acceptor's state is shared. Invariants: the promised ballot is the one that it leads; in
+ * the accept phase the log was accepted in that ballot and only grows; what a member is known to have accepted was reported by it in
+ * this ballot. Haridi, Kroll and Carbone (2020), section 4.
  */
 import type { NodeId } from '@kvorum/common';
 import type { LogLimits } from '../protocol-limits.ts';
@@ -24,7 +24,7 @@ import type { PersistReceipt, SequencePaxosTypes } from './types.ts';
 
 type MessageOf<T extends Message['type']> = Extract<Message, { type: T }>;
 
-/** Sending more than this twice costs a slow link more time than waiting for a stall does. */
+/** For a sync above this size, sending it twice costs a slow link more time than waiting to detect a stall. */
 const LARGE_SYNC_BYTES = 64 * 1024;
 
 /** A member's promise, as far as its suffix has arrived. */
@@ -36,24 +36,24 @@ interface Promised {
   readonly suffix: readonly Entry[];
 }
 
-/** How far a member is in the accept phase. */
+/** A member's replication progress in the accept phase. */
 type Progress =
-  /** To be synchronized: a prepare is on its way to it. */
+  /** The member is not synchronized yet, and has been or will be sent a prepare. */
   | { readonly stage: 'preparing' }
   | {
       readonly stage: 'accepting';
-      /** It has everything below, on disk. */
+      /** The member has all entries below this position on disk. */
       acceptedIndex: number;
-      /** Entries below were sent. */
+      /** Entries below this position were sent. */
       sentIndex: number;
-      /** The decided index it was last told. */
+      /** The decided index that the member was last sent. */
       decidedSent: number;
-      /** Ends of the accepts that are not answered yet, oldest first. */
+      /** The end positions of the unanswered accepts, oldest first. */
       inFlight: number[];
-      /** acceptedIndex at the last round, and for how many rounds it has stood still with accepts unanswered. */
+      /** `acceptedIndex` at the last heartbeat round, and for how many rounds it has not advanced despite unanswered accepts. */
       acceptedAtRound: number;
       stalledRounds: number;
-      /** It lacked more than `LARGE_SYNC_BYTES`, and has not answered the accept-sync yet. */
+      /** Whether the member lacked more than `LARGE_SYNC_BYTES`, and has not answered the accept-sync yet. */
       isLargeSyncInFlight: boolean;
     };
 
@@ -65,7 +65,7 @@ type Phase =
       readonly adoptedBallot: Ballot;
       readonly adoptedLength: number;
       readonly progress: Map<NodeId, Progress>;
-      /** Its own log is on disk up to here. */
+      /** The leader's own log is on disk up to this position. */
       durableLength: number;
     };
 
@@ -78,7 +78,7 @@ export class Leader {
   readonly #limits: LogLimits;
   readonly #majority: number;
   readonly #reads: ReadRounds;
-  /** To be asked at the end of this step to take this leader's place. */
+  /** The member to transfer leadership to at the end of this step. */
   #successor: NodeId | undefined;
   #phase: Phase = { type: 'preparing', promises: new Map() };
 
@@ -96,7 +96,7 @@ export class Leader {
     return this.#phase.type === 'accepting';
   }
 
-  /** Whether every member is synchronized and was making progress at the last round, and no read may have to be asked again. */
+  /** Whether every member is synchronized and was making progress at the last round, and no read is waiting. */
   get isSteady(): boolean {
     if (this.#phase.type !== 'accepting' || this.#reads.waiting) return false;
     return [...this.#phase.progress.values()].every((each) => each.stage === 'accepting' && each.stalledRounds === 0);
@@ -164,8 +164,8 @@ export class Leader {
   }
 
   /**
-   * Whether the member has decided something else than this replica. A log that was accepted in no lower ballot has all that is known here as
-   * decided, unless somebody took part with an older copy of its data.
+   * Whether the member's decided entries differ from this replica's. A log that was accepted in the same or a higher ballot holds
+   * every entry that is decided here, unless some member took part with an outdated copy of its data.
    */
   #isOfOtherLog({ acceptedBallot, suffixFrom, before }: MessageOf<'promise'>): boolean {
     const state = this.#state;
@@ -173,12 +173,12 @@ export class Leader {
     return differs(before, state.log.fingerprint(suffixFrom));
   }
 
-  /** Joins the parts of a promise; undefined when this part is of no use. */
+  /** Joins the parts of a promise. Returns undefined if this part cannot be used. */
   #collect(from: NodeId, message: MessageOf<'promise'>, soFar: Promised | undefined): Promised | undefined {
     const known = soFar !== undefined && sameLog(soFar, message) ? soFar : undefined;
     const next = known === undefined ? this.#suffixStart(message) : endOf(known);
     if (message.suffixFrom > next) {
-      // What lies between was compacted there, so it is decided and a snapshot of it exists; or this part came too early.
+      // Either the member has compacted the gap, which is then decided and available as a snapshot, or this part came too early.
       if (message.suffixFrom <= message.decidedIndex) {
         mark('snapshot-needed-by-leader');
         this.#outbox.emit({ type: 'snapshot-needed', from, atLeast: message.suffixFrom });
@@ -189,7 +189,7 @@ export class Leader {
     return known === undefined ? message : { ...known, suffix: [...known.suffix, ...message.suffix] };
   }
 
-  /** Where the suffix must start that this log lacks of the promised one. */
+  /** Returns the position from which this log lacks the entries of the promised log. */
   #suffixStart(promised: { readonly acceptedBallot: Ballot; readonly logLength: number }): number {
     const { acceptedBallot, decidedIndex, log } = this.#state;
     const order = compareBallots(promised.acceptedBallot, acceptedBallot);
@@ -244,13 +244,13 @@ export class Leader {
     this.#outbox.emit({ type: 'leading', term: this.ballot });
   }
 
-  /** Brings a member that promised to the adopted log. */
+  /** Sends the adopted log to a member that has promised. */
   #synchronize(member: NodeId, promised: Omit<Promised, 'suffix' | 'suffixFrom'>): void {
-    // A member that is being synchronized already answered an earlier copy of the prepare.
+    // If the member is past the preparing stage, this promise answers a duplicate prepare.
     if (this.#phase.type !== 'accepting' || this.#member(member)?.stage !== 'preparing') return;
     const { log, decidedIndex } = this.#state;
     const from = this.#syncFrom(promised, this.#phase.adoptedBallot, this.#phase.adoptedLength);
-    // A member that has more decided than this leader ever had: the leader has been superseded and will hear of it.
+    // The member has decided more than this leader's log holds, so this leader has been superseded and will soon learn that.
     if (from > log.length) return;
     if (from < log.compactedIndex) {
       mark('snapshot-offered');
@@ -278,15 +278,15 @@ export class Leader {
     });
   }
 
-  /** Up to where the member's log is known to equal this one. */
+  /** Returns the position up to which the member's log is known to equal this one. */
   #syncFrom(promised: Omit<Promised, 'suffix' | 'suffixFrom'>, adoptedBallot: Ballot, adoptedLength: number): number {
     if (sameBallot(promised.acceptedBallot, this.ballot)) return promised.logLength;
     if (!sameBallot(promised.acceptedBallot, adoptedBallot)) return promised.decidedIndex;
-    // Not the length of the log now: what was appended since the adoption is not what that member has there.
+    // Uses the adopted length, not the current one: entries appended since the adoption differ from the member's.
     return Math.max(promised.decidedIndex, Math.min(promised.logLength, adoptedLength));
   }
 
-  /** Takes an entry into the log; returns its position. */
+  /** Appends an entry to the log, and returns its position. */
   append(entry: Entry): number {
     const index = this.#state.log.length;
     this.#state.append([entry]);
@@ -308,6 +308,11 @@ export class Leader {
     for (const node of progress.keys())
       if (!this.#others.includes(node) && !newcomers.includes(node)) progress.delete(node);
     for (const node of newcomers) if (!progress.has(node)) progress.set(node, { stage: 'preparing' });
+  }
+
+  acceptedIndexOf(node: NodeId): number | undefined {
+    const progress = this.#member(node);
+    return progress && (progress.stage === 'accepting' ? progress.acceptedIndex : 0);
   }
 
   /** Whether the node has acknowledged the log of this ballot, except for what fits into one message. */
@@ -364,7 +369,7 @@ export class Leader {
     if (sameBallot(message.ballot, this.ballot)) this.#reads.confirm(from, message.round);
   }
 
-  /** The logs that were promised may be of no use any more: collect them again. */
+  /** Collects the promises again, because the suffixes received so far may no longer fit the log. */
   onSnapshotInstalled(): void {
     if (this.#phase.type !== 'preparing') return;
     this.#phase.promises.clear();
@@ -391,7 +396,7 @@ export class Leader {
     if (this.#reads.onHeartbeatRound()) mark('read-round-repeated');
   }
 
-  /** Ends the step: sends each member what it lacks, and gets reads on their way. */
+  /** Ends the step: sends each member the entries that it lacks, and starts a read round. */
   flush(): void {
     if (this.#phase.type !== 'accepting') return;
     for (const [member, progress] of this.#phase.progress) {
@@ -401,7 +406,7 @@ export class Leader {
     this.#askSuccessor();
   }
 
-  /** After everything that it lacks, so that it has all that this leader ever proposed when it stands. */
+  /** Runs after replication, so that the successor has every entry of this leader when it starts its election. */
   #askSuccessor(): void {
     const to = this.#successor;
     this.#successor = undefined;
@@ -436,7 +441,7 @@ export class Leader {
   #serveReads(adoptedLength: number): void {
     const { decidedIndex } = this.#state;
     this.#finishReads();
-    // Before that, an entry that an earlier leader acknowledged may not be known here as decided.
+    // Until the adopted log is decided, an entry that an earlier leader acknowledged may not be known here as decided.
     if (decidedIndex < adoptedLength) {
       if (this.#reads.waiting) mark('reads-wait-for-inherited');
       return;
@@ -444,7 +449,7 @@ export class Leader {
     this.#reads.start(decidedIndex);
     const { round, members } = this.#reads.ask();
     for (const member of members) this.#outbox.send(member, { type: 'read-check', ballot: this.ballot, round });
-    // A lone member need not ask anybody.
+    // In a group of one, the round is confirmed at once.
     this.#finishReads();
   }
 
@@ -453,7 +458,7 @@ export class Leader {
     for (const ticket of served?.tickets ?? []) this.#outbox.readOutcome({ ticket, index: served?.index ?? 0 });
   }
 
-  /** Still leads, but cannot confirm reads for now. */
+  /** The replica still leads, but cannot confirm reads for now. */
   onQuorumLost(): void {
     this.#refuseReads('no-quorum');
     if (this.accepting) this.#outbox.emit({ type: 'quorum-lost', term: this.ballot });
@@ -464,7 +469,7 @@ export class Leader {
     for (const ticket of this.#reads.drain()) this.#outbox.readOutcome({ ticket, refusal });
   }
 
-  /** Gives up: every read that was not served is refused. */
+  /** Stops leading, and refuses every unserved read. */
   stepDown(): void {
     this.#refuseReads('not-leader');
     if (this.accepting) this.#outbox.emit({ type: 'stepped-down', term: this.ballot });
@@ -475,7 +480,7 @@ export class Leader {
   }
 }
 
-/** Up to where the promised log has arrived. */
+/** Returns the position up to which the promised log has arrived. */
 function endOf(promise: Promised): number {
   return promise.suffixFrom + promise.suffix.length;
 }
@@ -488,7 +493,7 @@ function sameLog(a: Promised, b: Promised): boolean {
   return sameBallot(a.acceptedBallot, b.acceptedBallot) && a.logLength === b.logLength;
 }
 
-/** Counts a round, and tells whether nothing was answered for so long that something must have been lost. */
+/** Counts a heartbeat round. Returns whether accepts have gone unanswered for so long that a message must have been lost. */
 function isStalled(progress: Extract<Progress, { stage: 'accepting' }>, roundsMax: number): boolean {
   const standstill = progress.inFlight.length > 0 && progress.acceptedAtRound === progress.acceptedIndex;
   progress.acceptedAtRound = progress.acceptedIndex;

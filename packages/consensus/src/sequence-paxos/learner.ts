@@ -1,14 +1,15 @@
 /**
- * A member that may have forgotten some of what it promised and accepted, since its disk was damaged or has an older copy of its data. Others count
- * on that, so until it cannot do harm it votes for nobody and does not stand: it follows leaders that were elected without it.
+ * A learner is a member that may have lost promises or accepted entries, because its disk was corrupted or holds an outdated copy of
+ * its data. Safety depends on that state. So until it has recovered, a learner neither votes nor starts elections: it follows leaders
+ * that were elected without it.
  *
- * It asks all other members which ballots they have promised. A leader promises its ballot before it asks anybody to, so no promise that this
- * member ever gave, nor one that is still on its way, was for a ballot above the highest of these. In that ballot it may have accepted what
- * its leader has sent by now; in a higher one it never accepted anything. Once it has the log of a leader so far, it is a member like any other.
- * That it may not trust what it has, but must hear of all the others, is what earlier ways of recovery lacked (Michael, Ports, Sharma and
- * Szekeres, "Recovering Shared Objects Without Stable Storage", DISC 2017).
+ * The learner asks all other members for their promised ballots. A leader promises its own ballot before it sends a prepare, so no
+ * promise that this member ever made, even one still in flight, is above the highest answer. In that ballot, it can have accepted at
+ * most what the leader has sent so far; in a higher ballot, nothing. Once it holds a leader's log up to that point, it is a full
+ * member again. Unlike earlier recovery protocols, it must distrust its own state and hear from all other members (Michael, Ports,
+ * Sharma and Szekeres, "Recovering Shared Objects Without Stable Storage", DISC 2017).
  *
- * At least a majority must remember everything: what was chosen is in one of their logs. So of more there is no way back.
+ * A majority must have kept its state, so that every chosen entry is in one of their logs. Otherwise the learner cannot recover.
  *
  * A newcomer has never voted in this configuration. It only has to rule out that it voted in the next one, so it needs no more than a
  * majority: that intersects the quorum of any decided stop-sign. The member that it replaces may be dead.
@@ -22,7 +23,7 @@ import type { ReplicaState } from './replica-state.ts';
 
 type Recalled = Extract<Message, { type: 'recalled' }>;
 
-/** So long the others may take to start, too. */
+/** The rounds to wait before reporting missing answers, since the other members may still be starting. */
 const PATIENCE_ROUNDS = 30;
 
 export class Learner {
@@ -31,12 +32,12 @@ export class Learner {
   readonly #answersMin: number;
   readonly #run: number;
   readonly #answers = new Map<NodeId, Recalled>();
-  /** Of the leader that it follows. */
+  /** The ballot of the leader that the learner follows. */
   #ballot: Ballot | undefined;
-  /** Heartbeat rounds in which it could follow nobody. */
+  /** The number of heartbeat rounds in which the learner had too few answers to follow a leader. */
   #rounds = 0;
 
-  /** `run`: a number that this member never had before, so that no answer to an earlier question counts. */
+  /** `run` is a number that this member has never used, so that no answer to an earlier recall counts. */
   constructor(others: readonly NodeId[], members: number, run: number) {
     this.#majority = majorityOf(members);
     const isNewcomer = others.length === members;
@@ -54,8 +55,8 @@ export class Learner {
   }
 
   /**
-   * Whom it has waited for since it started, to be told once; nobody: all have answered, and most have forgotten something, too. Undefined
-   * while there is nothing to tell.
+   * After `PATIENCE_ROUNDS` rounds of waiting, returns the members that have not answered, once; otherwise undefined. An empty list
+   * means that all have answered, but too few of them have kept their state.
    */
   onHeartbeatRound(): readonly NodeId[] | undefined {
     if (this.#highest() !== undefined) return undefined;
@@ -63,7 +64,7 @@ export class Learner {
     return this.#rounds === PATIENCE_ROUNDS ? this.#others.filter((other) => !this.#answers.has(other)) : undefined;
   }
 
-  /** Whether a message may be taken as a member would: only what comes from a leader that it follows. */
+  /** Whether the replica may process the message. A learner takes messages only from a leader that it follows. */
   admits(message: Message): boolean {
     switch (message.type) {
       case 'prepare':
@@ -81,13 +82,16 @@ export class Learner {
     }
   }
 
-  /** One that accepts in its own ballot already, and so needs no promise of this member, nor any word of what it has. */
+  /** A learner follows only a leader in the accept phase, which needs neither its promise nor its log. */
   #mayFollow({ ballot, acceptedBallot }: Extract<Message, { type: 'prepare' }>): boolean {
     const highest = this.#highest();
     return highest !== undefined && sameBallot(ballot, acceptedBallot) && compareBallots(ballot, highest.ballot) >= 0;
   }
 
-  /** Whether it has all that it can have accepted before. Behind a stop-sign it may have voted in the next configuration, too. */
+  /**
+   * Whether the log holds everything that this member can have accepted before. After a stop-sign, it may have voted in the next
+   * configuration too.
+   */
   isDone({ acceptedBallot, log, isSealed }: ReplicaState): boolean {
     const highest = this.#highest();
     if (highest === undefined || isSealed) return false;
@@ -95,12 +99,12 @@ export class Learner {
     return order > 0 || (order === 0 && log.length >= highest.sentLength);
   }
 
-  /** The highest ballot that anybody has promised, and how much its leader has sent at the most; undefined while that is not known. */
+  /** Returns the highest promised ballot and an upper bound on the log length that its leader has sent; undefined while answers are missing. */
   #highest(): { readonly ballot: Ballot; readonly sentLength: number } | undefined {
     const whole = [...this.#answers.values()].filter((answer) => answer.isWhole);
     if (this.#answers.size < this.#answersMin || whole.length < this.#majority) return undefined;
     const { ballot } = whole.reduce((a, b) => (compareBallots(b.ballot, a.ballot) > 0 ? b : a));
-    // Of one that does not lead any more nobody can tell what it has sent.
+    // If the ballot's owner no longer leads, there is no bound on what it has sent.
     const { sentLength = Infinity } =
       whole.find((answer) => answer.sentLength !== undefined && sameBallot(answer.ballot, ballot)) ?? {};
     return { ballot, sentLength };

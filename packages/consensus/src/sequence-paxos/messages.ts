@@ -20,7 +20,7 @@ export type Message =
   | {
       readonly type: 'prepare';
       readonly ballot: Ballot;
-      /** The leader's own, so that the member can tell which suffix the leader lacks. */
+      /** The leader's accepted ballot and log length, from which the member can tell which suffix the leader lacks. */
       readonly acceptedBallot: Ballot;
       readonly logLength: number;
       /** Where the suffix of a member with a higher accepted ballot is to start. */
@@ -36,19 +36,18 @@ export type Message =
       readonly acceptedBallot: Ballot;
       readonly logLength: number;
       readonly decidedIndex: number;
-      /** The position of the first suffix entry. Above what was asked for: the member has compacted that part. */
+      /** The position of the first suffix entry. It is later than requested if the member has compacted that part. */
       readonly suffixFrom: number;
       readonly suffix: readonly Entry[];
-      /** The fingerprint of what stands before it; undefined when the member does not have that any more. */
+      /** The fingerprint of the log before `suffixFrom`; undefined if the member has compacted that part. */
       readonly before?: number | undefined;
     }
-  /** Member to leader: "I lack something of your round, prepare me again". Proves nothing. */
+  /** Member to leader: asks for a new prepare, because the member has missed a message of this ballot. Proves nothing. */
   | { readonly type: 'prepare-request' }
   /**
-   * Leader to a member that promised: entries [from, to) of the leader's log take the place of all that the member has
-   * from `from` on; what stands before is the same in both. A long range comes in parts, each with the position `at` of
-   * its first entry; the member takes the whole range at once or nothing, because a log that is accepted in this ballot
-   * must hold all that may have been chosen before it.
+   * Leader to a member that promised: entries [from, to) of the leader's log replace the member's log from `from` on; the two logs are
+   * equal before that. A long range comes in parts, each with the position `at` of its first entry; the member takes the whole range
+   * at once or nothing, because a log that is accepted in this ballot must hold all that may have been chosen before it.
    */
   | {
       readonly type: 'accept-sync';
@@ -58,7 +57,7 @@ export type Message =
       readonly at: number;
       readonly entries: readonly Entry[];
       readonly decidedIndex: number;
-      /** The fingerprint of what stands before `from`; undefined when the leader does not have that any more. */
+      /** The fingerprint of the log before `from`; undefined if the leader has compacted that part. */
       readonly before?: number | undefined;
     }
   /** Leader to a synchronized member: the entries that follow position `from` in the leader's log. */
@@ -73,25 +72,25 @@ export type Message =
   | { readonly type: 'accepted'; readonly ballot: Ballot; readonly acceptedIndex: number }
   /** Leader to member: a majority has accepted up to `decidedIndex`. */
   | { readonly type: 'decide'; readonly ballot: Ballot; readonly decidedIndex: number }
-  /** Leader to a member whose log ends before the leader's begins: fetch a snapshot of at least `index` from me. */
+  /** Leader to a member whose log ends before the leader's begins: offers a replica snapshot of at least `index` entries. */
   | { readonly type: 'snapshot-offer'; readonly ballot: Ballot; readonly index: number }
-  /** Leader to member: am I still the leader? `round` is unique within the ballot. */
+  /** Leader to member: asks it to confirm that the sender still leads. `round` is unique within the ballot. */
   | { readonly type: 'read-check'; readonly ballot: Ballot; readonly round: number }
-  /** Member to leader: when I answered, I had promised nothing above the ballot. */
+  /** Member to leader: when it answered, it had promised nothing above the ballot. */
   | { readonly type: 'read-checked'; readonly ballot: Ballot; readonly round: number }
-  /** Leader to the member that is to take its place: stand now. Proves nothing. */
+  /** Leader to its successor: asks it to start an election now. Proves nothing. */
   | { readonly type: 'timeout-now'; readonly ballot: Ballot }
-  /** A member that may have forgotten something to the others: what have you promised? `run` tells its starts apart. */
+  /** Learner to the other members: asks for their promised ballots. `run` distinguishes the learner's restarts. */
   | { readonly type: 'recall'; readonly run: number }
-  /** The answer, after what it says is on disk. */
+  /** The answer to a recall, sent once the state that it reports is on disk. */
   | {
       readonly type: 'recalled';
       readonly run: number;
-      /** The sender remembers everything itself. */
+      /** Whether the sender has kept all its state, and so is not a learner itself. */
       readonly isWhole: boolean;
-      /** Its promise. */
+      /** The sender's promised ballot. */
       readonly ballot: Ballot;
-      /** If it leads that ballot: where its log ends, behind all that it can have sent. */
+      /** The sender's log length, if it leads that ballot. It cannot have sent any entry beyond that. */
       readonly sentLength: number | undefined;
     };
 

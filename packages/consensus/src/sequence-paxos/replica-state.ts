@@ -23,11 +23,11 @@ const newReplica: Recovered = {
 
 export class ReplicaState {
   readonly log: Log;
-  /** Nothing below it is accepted any more. Only grows. */
+  /** The replica accepts nothing in a lower ballot. Only grows. */
   #promisedBallot: Ballot;
-  /** The whole log was accepted in it; at most the promise. Only grows. */
+  /** The ballot in which the whole log was accepted. It is at most the promised ballot, and only grows. */
   #acceptedBallot: Ballot;
-  /** Entries below it are chosen; within the log. Only grows. */
+  /** Entries below this position are chosen. It is within the log, and only grows. */
   #decidedIndex: number;
   /** Undefined in the first configuration. The ballots only grow within a configuration. */
   #configuration: Configuration | undefined;
@@ -36,7 +36,7 @@ export class ReplicaState {
   #durableLength: number;
 
   #hardStateChanged = false;
-  /** The log begins later since this step. */
+  /** Whether the log was compacted in this step. */
   #compacted = false;
   /** The lowest position whose entry changed in this step. */
   #changedFrom: number | undefined;
@@ -74,12 +74,12 @@ export class ReplicaState {
     return this.log.stopped && this.log.length > (this.#configuration?.startIndex ?? 0);
   }
 
-  /** Decided, and on this replica's disk. */
+  /** Entries below this position are decided and on this replica's disk. */
   get applicableIndex(): number {
     return Math.min(this.#decidedIndex, this.#durableLength);
   }
 
-  /** A persist is on disk. One of an earlier round says nothing about this round's log; a later one will. */
+  /** Notes a completed write. A write of an earlier ballot proves nothing about this ballot's log, and is ignored. */
   onPersisted(receipt: PersistReceipt): void {
     if (!this.isCurrent(receipt)) {
       mark('persist-of-earlier-round');
@@ -99,7 +99,7 @@ export class ReplicaState {
     this.#hardStateChanged = true;
   }
 
-  /** Makes the log the round's: [0, from) as it is, then `entries`. */
+  /** Accepts a log in `ballot`: keeps the entries in [0, from), and replaces the rest with `entries`. */
   acceptRound(ballot: Ballot, from: number, entries: readonly Entry[]): void {
     invariant(from >= this.#decidedIndex, `the decided prefix is never cut: ${from} < ${this.#decidedIndex}`);
     invariant(from <= this.log.length, `no gap in the log: ${from} > ${this.log.length}`);
@@ -134,7 +134,7 @@ export class ReplicaState {
     this.#hardStateChanged = true;
   }
 
-  /** Accepts more entries of the round. */
+  /** Accepts more entries in the current ballot. */
   append(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     this.#noteChange(this.log.length);
@@ -146,7 +146,7 @@ export class ReplicaState {
     this.#decidedIndex = Math.max(this.#decidedIndex, Math.min(index, this.log.length));
   }
 
-  /** Forgets entries below `index` that are decided. */
+  /** Drops the decided entries below `index`. */
   compact(index: number): void {
     // The stop-sign stays: without it the log would take entries again.
     const upTo = Math.min(index, this.#decidedIndex, this.isSealed ? this.log.length - 1 : Infinity);
@@ -158,8 +158,8 @@ export class ReplicaState {
   }
 
   /**
-   * Takes `index` entries as decided and forgotten. An accepted suffix beyond stays: others may count on it. A shorter
-   * log becomes the decided prefix, which every higher accepted log has too.
+   * Treats the first `index` entries as decided and compacted. An accepted suffix beyond them is kept, because a quorum may depend on
+   * it. A shorter log becomes the decided prefix, which every log of a higher ballot has too.
    */
   installSnapshot(index: number): void {
     this.log.compact(index);
@@ -169,7 +169,7 @@ export class ReplicaState {
     this.#changedFrom = index;
   }
 
-  /** Ends the step: what is to be written of it; undefined for nothing. */
+  /** Ends the step. Returns its write, or undefined if nothing has changed. */
   takePersist(): Persist<SequencePaxosTypes> | undefined {
     this.#check();
     const from = this.#changedFrom;
@@ -205,7 +205,7 @@ export class ReplicaState {
   #check(): void {
     const { compactedIndex, length } = this.log;
     const decided = this.#decidedIndex;
-    // Looked at twice in each step: words are made only for what is wrong.
+    // This runs twice per step, so the messages are built only on failure.
     if (compactedIndex > decided || decided > length)
       throw new InvariantViolation(`compacted ${compactedIndex} <= decided ${decided} <= length ${length}`);
     if (compareBallots(this.#acceptedBallot, this.#promisedBallot) > 0)

@@ -1,6 +1,4 @@
-/**
- * What both roles of a replica work with.
- */
+/** The dependencies that the leader and follower roles share. */
 import type { NodeId } from '@kvorum/common';
 import type { LogLimits } from '../protocol-limits.ts';
 import type { Outbox } from '../outbox.ts';
@@ -10,7 +8,7 @@ import type { SequencePaxosTypes } from './types.ts';
 export interface RoleParts {
   readonly state: ReplicaState;
   readonly outbox: Outbox<SequencePaxosTypes>;
-  /** The members but for this one. */
+  /** The other members. */
   readonly others: readonly NodeId[];
   readonly limits: LogLimits;
 }

@@ -1,9 +1,9 @@
 /**
- * Sequence Paxos with ballot leader election behind the ReplicatedLog seam: dispatches inputs to the role the replica
- * has, and changes the role.
+ * Sequence Paxos with ballot leader election as a `ReplicatedLog`. It dispatches inputs to the replica's current role, and switches
+ * roles.
  *
- * Place in the data path: stage 6, between the group replica and the node loop. Papers: Haridi, Kroll and Carbone,
- * "Lecture Notes on Leader-based Sequence Paxos" (2020); Ng, Haridi and Carbone, "Omni-Paxos" (EuroSys 2023).
+ * The group replica feeds it inputs, and the node loop carries out its effects. Papers: Haridi, Kroll and Carbone, "Lecture Notes on
+ * Leader-based Sequence Paxos" (2020); Ng, Haridi and Carbone, "Omni-Paxos" (EuroSys 2023).
  */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../entry.ts';
@@ -34,11 +34,11 @@ export interface SequencePaxosOptions {
   readonly self: NodeId;
   /** All members, this one included, in order of preference as leader. */
   readonly members: readonly NodeId[];
-  /** What was on disk; undefined for a new replica. */
+  /** The state recovered from disk; undefined for a new replica. */
   readonly recovered?: Recovered | undefined;
   /**
-   * What was on disk may lack something that this member promised or accepted: it is a learner until it can do no harm. A number that it never
-   * had before; undefined for a member that remembers everything.
+   * Set if the disk may have lost a promise or an accepted entry. The replica is then a learner until it has recovered. The value must
+   * be a number that this member has never used.
    */
   readonly learnerRun?: number | undefined;
   /** Default: {@link defaultProtocolLimits}. */
@@ -53,7 +53,7 @@ export interface SequencePaxosOptions {
 
 type FollowerOrLeaderMessage = Exclude<Message, { type: 'recall' | 'recalled' }>;
 
-/** The messages by which a newcomer follows the leader. It has no say in anything else. */
+/** The messages that a newcomer sends to follow the leader. Any other message from it is ignored. */
 const fromNewcomers: ReadonlySet<Message['type']> = new Set(['promise', 'accepted', 'prepare-request', 'recall']);
 
 export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
@@ -65,10 +65,10 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   readonly #parts: RoleParts;
   readonly #election: LeaderElection;
   #role: Follower | Leader;
-  /** While it may have forgotten something; it does not lead then. */
+  /** Defined while the replica recovers lost state. It does not lead then. */
   #learner: Learner | undefined;
   #knownLeaderBallot: Ballot;
-  /** What the last step left of the heartbeat. */
+  /** The heartbeat at the end of the last step. */
   #lastHeartbeat: GroupHeartbeat | undefined;
 
   constructor(options: SequencePaxosOptions) {
@@ -176,6 +176,11 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     this.#newcomers = newcomers;
   }
 
+  /** @internal */
+  acceptedIndexOf(node: NodeId): number | undefined {
+    return this.#role.kind === 'leader' ? this.#role.acceptedIndexOf(node) : undefined;
+  }
+
   /** Whether this replica leads and the node has nearly all of its log. @internal */
   isInSync(node: NodeId): boolean {
     return this.#role.kind === 'leader' && this.#role.isInSync(node);
@@ -185,7 +190,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   begin(first: Ballot, sealer: NodeId): void {
     if (this.#others.includes(first.node)) {
       this.#election.onPromised(first);
-      // Its prepare may have arrived too early.
+      // The new leader's prepare may have arrived before this replica entered the configuration.
       this.#outbox.send(first.node, { type: 'prepare-request' });
     } else if (this.#isVoter && this.#learner === undefined) {
       this.#onTimeoutNow(sealer, this.#state.promisedBallot);
@@ -317,7 +322,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
       case 'snapshot-offer':
       case 'read-check':
       case 'timeout-now':
-        // Of a ballot below the one this replica leads.
+        // These belong to a ballot below the one that this replica leads.
         return;
     }
   }
@@ -342,7 +347,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
       case 'accepted':
       case 'prepare-request':
       case 'read-checked':
-        // For a leader, which this replica no longer is.
+        // These are meant for a leader, which this replica no longer is.
         return;
     }
   }
@@ -355,8 +360,8 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   }
 
   /**
-   * What the state covers was decided in `ballot` at the highest, which this replica may never have heard of; its own log
-   * may hold something else there. So it promises that ballot: nobody may count its log for a lower one any more.
+   * The snapshot's entries were decided in `ballot` or a lower one. This replica may never have seen that ballot, and its log may hold
+   * other entries there. So it promises the ballot, after which no leader of a lower ballot can count its log.
    */
   #onSnapshotInstalled(index: number, ballot: Ballot): void {
     if (index <= this.decidedIndex) return;
@@ -392,7 +397,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     }
   }
 
-  /** Whether a member's heartbeat can be true; what cannot would be stored as a promise, or stood against. */
+  /** An implausible ballot must be ignored: this replica would persist it as a promise, or start an election above it. */
   #isHeartbeatPlausible(from: NodeId, { ballot, leaderBallot }: GroupHeartbeat): boolean {
     return this.#isKnownOrNear(from, maxBallot(ballot, leaderBallot));
   }

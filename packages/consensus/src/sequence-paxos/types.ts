@@ -1,7 +1,4 @@
-/**
- * What Sequence Paxos has of its own behind the ReplicatedLog seam: what it keeps on disk, what members say of themselves in
- * heartbeats, what a write proves.
- */
+/** The types with which Sequence Paxos implements `ReplicatedLog`: its hard state, its heartbeats and the receipts of its writes. */
 import type { Configuration, Effects, Input, RecoveredLog } from '../replicated-log.ts';
 import type { Ballot } from './ballot.ts';
 import type { Message } from './messages.ts';
@@ -11,7 +8,7 @@ export interface HardState {
   readonly promisedBallot: Ballot;
   /** The ballot in which the whole log was accepted. */
   readonly acceptedBallot: Ballot;
-  /** May lag behind; never ahead of the log that was written with it. */
+  /** May lag behind the real decided index, and is never beyond the log that was written with it. */
   readonly decidedIndex: number;
   /** The configuration that the ballots belong to. Absent for the first one. */
   readonly configuration?: Configuration;
@@ -19,10 +16,10 @@ export interface HardState {
   readonly compactedIndex?: number;
 }
 
-/** What a replica starts from. */
+/** The state that a replica recovers from disk. */
 export type Recovered = RecoveredLog<HardState>;
 
-/** Up to where the log is on disk, and for which ballot. */
+/** Describes a write: the length of the log that it makes durable, and the ballot that the log was accepted in. */
 export interface PersistReceipt {
   readonly acceptedBallot: Ballot;
   readonly logLength: number;
@@ -30,9 +27,9 @@ export interface PersistReceipt {
   readonly configuration?: number | undefined;
 }
 
-/** What one member says of itself about one group in each heartbeat reply. */
+/** The status that a member reports for one group in each heartbeat reply. */
 export interface GroupHeartbeat {
-  /** The ballot it leads with or last tried to. */
+  /** The ballot with which the member leads, or last tried to lead. */
   readonly ballot: Ballot;
   /** The ballot of the leader it knows. */
   readonly leaderBallot: Ballot;
@@ -40,7 +37,7 @@ export interface GroupHeartbeat {
   readonly leader?: Ballot;
   /** Whether it sees a quorum-connected leader, itself included. */
   readonly happy: boolean;
-  /** While it leads and has a majority's logs: what it knows to be decided. Otherwise 0. */
+  /** The member's decided index while it leads in the accept phase; otherwise 0. */
   readonly leadingDecidedIndex: number;
 }
 

@@ -1,6 +1,4 @@
-/**
- * How heartbeats and proofs of a log of terms stand in frames and records.
- */
+/** The encoding of heartbeats and snapshot proofs, which Raft and Multi-Paxos share. */
 import type { LogCodec } from '../replicated-log.ts';
 import { readTermRuns, TERM_MAX, writeTermRuns } from './terms.ts';
 import type { TermHardState, TermLogTypes } from './types.ts';

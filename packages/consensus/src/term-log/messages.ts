@@ -1,7 +1,6 @@
 /**
- * The messages by which the leader of a term makes the others' logs its own: who sends each, and what its receipt proves. Every one
- * carries a term; whoever gets one of an earlier term than its own answers with `outdated`, so that nobody waits for ever with an old
- * term.
+ * The messages by which the leader of a term replicates its log: who sends each, and what its receipt proves. Every one carries a
+ * term; a member answers a request of an earlier term with `outdated`, so that no member is stuck in an old term.
  *
  * Positions count entries from 0: `from` is where entries begin, and the term before it is what Raft's paper calls prevLogTerm.
  */
@@ -12,7 +11,7 @@ import { readEntries, writeEntries } from '../entry.ts';
 import { TERM_MAX } from './terms.ts';
 
 export type TermLogMessage =
-  /** To a sender of an earlier term: there is this one. */
+  /** Tells the sender of a message of an earlier term that this term exists. */
   | { readonly type: 'outdated'; readonly term: number }
   /** Leader to member: the entries that follow position `from` in the leader's log, all made in one term. */
   | {
@@ -24,9 +23,9 @@ export type TermLogMessage =
       readonly entries: readonly Entry[];
       readonly decidedIndex: number;
     }
-  /** Member to leader, after the entries are on disk: its log is the leader's up to `matchedIndex`. */
+  /** Member to leader, after the entries are on disk: its log matches the leader's up to `matchedIndex`. */
   | { readonly type: 'appended'; readonly term: number; readonly matchedIndex: number }
-  /** Member to leader: its log is another one before `from`, or ends there; it may agree with the leader's up to the hint. */
+  /** Member to leader: its log differs from the leader's before `from`, or is too short. The logs may match up to the hint. */
   | {
       readonly type: 'unmatched';
       readonly term: number;
@@ -34,15 +33,15 @@ export type TermLogMessage =
       readonly hintIndex: number;
       readonly hintTerm: number;
     }
-  /** Leader to member: of what you said that you have, this much is decided. */
+  /** Leader to member: the entries below `decidedIndex`, which the member has acknowledged, are decided. */
   | { readonly type: 'commit'; readonly term: number; readonly decidedIndex: number }
-  /** Leader to a member whose log ends before the leader's begins: fetch a snapshot of at least `index` from me. */
+  /** Leader to a member whose log ends before the leader's begins: offers a replica snapshot of at least `index` entries. */
   | { readonly type: 'offer-snapshot'; readonly term: number; readonly index: number }
-  /** Leader to member: am I still the leader? `round` is unique within the term. */
+  /** Leader to member: asks it to confirm that the sender still leads. `round` is unique within the term. */
   | { readonly type: 'check-leader'; readonly term: number; readonly round: number }
-  /** Member to leader: when I answered, I knew no later term. */
+  /** Member to leader: when it answered, it knew no later term. */
   | { readonly type: 'leader-checked'; readonly term: number; readonly round: number }
-  /** Leader to the member that is to take its place: stand now (Ongaro, 2014, section 3.10: TimeoutNow). Proves nothing. */
+  /** Leader to its successor: asks it to start an election now (Ongaro, 2014, section 3.10: TimeoutNow). Proves nothing. */
   | { readonly type: 'timeout-now'; readonly term: number };
 
 export type TermMessageOf<T extends TermLogMessage['type']> = Extract<TermLogMessage, { type: T }>;
@@ -59,7 +58,7 @@ export const termLogKinds = [
   'timeout-now',
 ] as const satisfies readonly TermLogMessage['type'][];
 
-/** What follows its kind and its term. */
+/** Writes the fields that follow the message's kind and term. */
 export function writeTermLogMessage(writer: Writer, message: TermLogMessage): void {
   switch (message.type) {
     case 'outdated':

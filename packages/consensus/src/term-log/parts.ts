@@ -1,6 +1,4 @@
-/**
- * What every role of a member works with.
- */
+/** The dependencies that all roles of a member share. */
 import type { NodeId } from '@kvorum/common';
 import type { LogLimits } from '../protocol-limits.ts';
 import type { Outbox } from '../outbox.ts';
@@ -17,7 +15,7 @@ export interface TermParts {
   readonly self: NodeId;
   readonly state: TermState<TermHardState>;
   readonly outbox: TermOutbox;
-  /** The members but for this one. */
+  /** The other members. */
   readonly others: readonly NodeId[];
   readonly limits: LogLimits;
 }

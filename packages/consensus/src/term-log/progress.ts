@@ -1,27 +1,27 @@
 /**
- * How far one member's log is known to be the leader's, and what is on its way to it.
+ * The leader's record of one member: how far its log is known to match, and which appends are in flight.
  *
- * State: it is probed, one append at a time, until the place is found up to which the logs agree; then appends follow each other
- * without waiting. Invariant: `matchedIndex` only grows, and `nextIndex` is never below it.
+ * State: the leader probes with one append at a time until it finds where the logs match, and then pipelines appends. Invariant:
+ * `matchedIndex` only grows, and `nextIndex` is never below it.
  */
 import type { LogTerms } from './terms.ts';
 import type { TermMessageOf } from './messages.ts';
 
 export class Progress {
-  /** It has everything below, on disk. */
+  /** The member has all entries below this position on disk. */
   matchedIndex = 0;
   /** Where the next append begins. */
   nextIndex: number;
   probing = true;
-  /** A probe or an offer is on its way; repeated with the next heartbeat round. */
+  /** Whether a probe or a snapshot offer is in flight. It is repeated after the next heartbeat round. */
   awaiting = false;
-  /** The last probe was not answered in its round: the member may be gone for long, and the next one brings no entries. */
+  /** Whether the last probe went unanswered for a round. The member may be down for long, so the next probe carries no entries. */
   isUnanswered = false;
-  /** It was told that entries below are decided. */
+  /** The decided index that the member was last sent. */
   decidedSent = 0;
-  /** Ends of the appends that are not answered yet, oldest first. */
+  /** The end positions of the unanswered appends, oldest first. */
   #inFlight: number[] = [];
-  /** matchedIndex at the last round, and for how many rounds it has stood still with appends unanswered. */
+  /** `matchedIndex` at the last heartbeat round, and for how many rounds it has not advanced despite unanswered appends. */
   #matchedAtRound = 0;
   #stalledRounds = 0;
 
@@ -50,13 +50,13 @@ export class Progress {
     this.probing = false;
   }
 
-  /** A late answer, to an append that something was heard of since, moves nothing back. */
+  /** Probes further back, unless the rejection is stale because a later answer has arrived. */
   onUnmatched({ from, hintIndex, hintTerm }: TermMessageOf<'unmatched'>, terms: LogTerms, logLength: number): void {
     if (from <= this.matchedIndex || (this.probing && from !== this.nextIndex)) return;
     this.#probe(terms.mayAgree(Math.min(hintIndex, logLength), hintTerm));
   }
 
-  /** A heartbeat round ended: what was not answered for so many may be lost. */
+  /** Ends a heartbeat round. Appends that go unanswered for `stalledRoundsMax` rounds count as lost. */
   onRound(stalledRoundsMax: number): void {
     this.isUnanswered = this.awaiting;
     this.awaiting = false;

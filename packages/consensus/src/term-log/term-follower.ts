@@ -1,6 +1,4 @@
-/**
- * A member that follows: makes its log the leader's. Everything here is of the member's own term; the replica has checked that.
- */
+/** The follower role: it makes its log match the leader's. The replica has checked that each message is of the current term. */
 import type { NodeId } from '@kvorum/common';
 import type { TermMessageOf } from './messages.ts';
 import type { TermParts } from './parts.ts';
@@ -17,13 +15,13 @@ export class TermFollower {
     const { state } = this.#parts;
     if (!state.matches(message.from, message.termBefore)) return this.#answerUnmatched(from, message);
     state.takeEntries(message.from, message.entriesTerm, message.entries);
-    // What stands after them here may be another leader's.
+    // Local entries beyond the appended ones may come from another leader, so they do not count as matched.
     const matchedIndex = message.from + message.entries.length;
     state.decide(Math.min(message.decidedIndex, matchedIndex));
     this.#answerAppended(from, matchedIndex);
   }
 
-  /** The hint spares a question for each entry; what is decided is never asked for again. */
+  /** The hint saves the leader one probe per entry, and never points below the decided prefix. */
   #answerUnmatched(to: NodeId, { from, termBefore }: TermMessageOf<'append'>): void {
     const { outbox, state } = this.#parts;
     const agreed = state.logTerms.mayAgree(Math.min(from, state.log.length), termBefore);
@@ -42,7 +40,7 @@ export class TermFollower {
     else this.answerDecided(from);
   }
 
-  /** What is decided here is in the log of every later leader. */
+  /** Acknowledges the decided prefix, which every later leader's log contains. */
   answerDecided(leader: NodeId): void {
     this.#answerAppended(leader, this.#parts.state.decidedIndex);
   }
@@ -52,7 +50,7 @@ export class TermFollower {
     outbox.sendAfterPersist(to, { type: 'appended', term: state.term, matchedIndex });
   }
 
-  /** Needs no disk: a vote in a later term, which would make this a lie, is on disk before it counts. */
+  /** The answer needs no disk write: a vote in a later term, which would invalidate it, is on disk before it counts. */
   onCheckLeader(from: NodeId, { term, round }: TermMessageOf<'check-leader'>): void {
     this.#parts.outbox.send(from, { type: 'leader-checked', term, round });
   }

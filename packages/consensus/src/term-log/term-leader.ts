@@ -1,9 +1,9 @@
 /**
- * A member that leads its term: orders entries, makes the others' logs its own, and decides what a majority has on disk (Ongaro and
- * Ousterhout, 2014, section 5.3).
+ * The leader role: it orders entries, replicates its log, and decides the entries that a majority has on disk (Ongaro and Ousterhout,
+ * 2014, section 5.3).
  *
- * Invariants: its log only grows; it counts itself only with what is on its disk, though it sends earlier (Ongaro, 2014, section
- * 10.2.1).
+ * Invariants: its log only grows; it counts towards a quorum only with entries that are on its disk, although it sends them earlier
+ * (Ongaro, 2014, section 10.2.1).
  */
 import type { NodeId } from '@kvorum/common';
 import { majorityOf } from '../quorum.ts';
@@ -21,13 +21,13 @@ export abstract class TermLeader {
   readonly #majority: number;
   readonly #reads: ReadRounds;
   readonly #progress: ReadonlyMap<NodeId, Progress>;
-  /** Once this much is decided, all is known to be that an earlier leader committed. */
+  /** Once this position is decided, every entry that an earlier leader committed is known to be decided. */
   readonly #inheritedIndex: number;
   #roundsWithoutQuorum = 0;
-  /** To be asked at the end of this step to take this leader's place. */
+  /** The member to transfer leadership to at the end of this step. */
   #successor: NodeId | undefined;
 
-  /** Its log is as it is to be inherited; the others' are first compared with it at `from`. */
+  /** The log must already hold all inherited entries. The first probe of each member is at `from`. */
   constructor(parts: TermParts, from: number) {
     const { others, outbox, self, state } = parts;
     this.parts = parts;
@@ -43,12 +43,12 @@ export abstract class TermLeader {
     return this.#roundsWithoutQuorum === 0;
   }
 
-  /** Heartbeat rounds that ended without a majority, one after the other. */
+  /** The number of consecutive heartbeat rounds that ended without a majority. */
   get roundsWithoutQuorum(): number {
     return this.#roundsWithoutQuorum;
   }
 
-  /** Asks the one of them that is known to have most of this log to take this leader's place. */
+  /** Transfers leadership to the one of `members` that has matched the most of this log. */
   askMostMatched(members: Iterable<NodeId>): void {
     const matched = (member: NodeId): number => this.#progress.get(member)?.matchedIndex ?? 0;
     const successor = [...members].sort((a, b) => matched(b) - matched(a))[0];
@@ -81,7 +81,7 @@ export abstract class TermLeader {
     this.#reads.confirm(from, round);
   }
 
-  /** Also when its own disk has more. */
+  /** Decides what a majority has on disk. Called after an acknowledgement, and after the leader's own write completes. */
   decideMatched(): void {
     const { state } = this.parts;
     const matched = [state.durableLength, ...[...this.#progress.values()].map((progress) => progress.matchedIndex)];
@@ -93,7 +93,7 @@ export abstract class TermLeader {
   /** Whether entries below `index` are decided because a majority has them. */
   protected abstract mayDecide(index: number): boolean;
 
-  /** Looks for a majority, and repeats what may have been lost. */
+  /** Checks for a quorum, and retransmits what may have been lost. */
   onHeartbeatRound(replies: ReadonlyMap<NodeId, TermHeartbeat>, delayed?: ReadonlySet<NodeId>): void {
     const hadQuorum = this.hasQuorum;
     this.#roundsWithoutQuorum = replies.size + 1 >= this.#majority ? 0 : this.#roundsWithoutQuorum + 1;
@@ -107,18 +107,18 @@ export abstract class TermLeader {
       const known = replies.get(member)?.decidedIndex;
       if (known !== undefined && progress.inFlight === 0) progress.decidedSent = known;
     }
-    // Asked again under a new number: an answer to an earlier attempt says nothing of this one.
+    // The reads are retried in a new round, so that answers to the earlier one do not count.
     if (this.#reads.onHeartbeatRound()) for (const ticket of this.#reads.drain()) this.#reads.add(ticket);
   }
 
-  /** Ends the step: sends each member what it lacks, and gets reads on their way. */
+  /** Ends the step: sends each member the entries that it lacks, and starts a read round. */
   flush(): void {
     for (const [member, progress] of this.#progress) this.#replicate(member, progress);
     this.#serveReads();
     this.#askSuccessor();
   }
 
-  /** After everything that it lacks, so that it has all that this leader ever proposed when it stands. */
+  /** Runs after replication, so that the successor has every entry of this leader when it starts its election. */
   #askSuccessor(): void {
     const to = this.#successor;
     this.#successor = undefined;
@@ -169,13 +169,13 @@ export abstract class TermLeader {
 
   #serveReads(): void {
     const { outbox, state } = this.parts;
-    // Before that, an entry that an earlier leader acknowledged may not be known here as decided (Ongaro, 2014, section 6.4).
+    // Until then, an entry that an earlier leader acknowledged may not be known here as decided (Ongaro, 2014, section 6.4).
     if (state.decidedIndex < this.#inheritedIndex) return;
     this.#finishReads();
     this.#reads.start(state.decidedIndex);
     const { round, members } = this.#reads.ask();
     for (const member of members) outbox.send(member, { type: 'check-leader', term: state.term, round });
-    // A lone member need not ask anybody.
+    // In a group of one, the round is confirmed at once.
     this.#finishReads();
   }
 
@@ -188,7 +188,7 @@ export abstract class TermLeader {
     for (const ticket of this.#reads.drain()) this.parts.outbox.readOutcome({ ticket, refusal });
   }
 
-  /** Gives up: every read that was not served is refused. */
+  /** Stops leading, and refuses every unserved read. */
   stepDown(): void {
     this.#refuseReads('not-leader');
     this.parts.outbox.emit({ type: 'stepped-down', term: this.term });

@@ -1,9 +1,9 @@
 /**
- * A member of a group whose leaders replicate a log term by term: keeps to terms, and dispatches to the role that the member has. How a
- * leader comes about is the protocol's.
+ * The base class of Raft and Multi-Paxos. It tracks the term, and dispatches inputs to the member's current role. Subclasses implement
+ * the election.
  *
- * Time is counted in heartbeat rounds, and nothing is drawn at random: how long a member without a leader waits before it stands
- * follows from its place among the members and from the term.
+ * Time is counted in heartbeat rounds, and nothing is random: a member's election timeout follows from its position in the member list
+ * and from the term.
  */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../entry.ts';
@@ -20,7 +20,7 @@ import type { TermRun } from './terms.ts';
 import { isPlausibleTerm, LogTerms } from './terms.ts';
 import type { TermHardState, TermHeartbeat, TermLogTypes } from './types.ts';
 
-/** Nobody waits for a word about these when they come too late. */
+/** The messages that are replies. A stale reply is dropped without an `outdated` answer. */
 const answers: ReadonlySet<string> = new Set([
   'outdated',
   'appended',
@@ -35,7 +35,7 @@ interface ReplicaParts<M, H extends TermHardState> extends TermParts {
   readonly outbox: Outbox<TermLogTypes<M | TermLogMessage, H>>;
 }
 
-/** `M`: the messages by which a leader comes about; `H`: what is on disk; `C`: a member that wants to lead. */
+/** `M` is the type of the election messages, `H` that of the hard state, and `C` that of the candidate role. */
 export abstract class TermReplica<
   M extends { readonly type: string; readonly term: number },
   H extends TermHardState,
@@ -46,11 +46,11 @@ export abstract class TermReplica<
   readonly #outbox: Outbox<TermLogTypes<M | TermLogMessage, H>>;
   readonly #follower: TermFollower;
   protected role: TermFollower | C | TermLeader;
-  /** The last leader that it heard of, itself included. */
+  /** The last known leader, which may be this member. */
   #leader: Term = { number: 0, node: 0 };
-  /** What it was when the last step ended. */
+  /** The value of `#leader` at the end of the last step. */
   #knownLeader = this.#leader;
-  /** Whether the leader of this term showed itself since the last round ended, and how many rounds ended without that. */
+  /** Whether this term's leader was heard since the last round ended, and for how many consecutive rounds it was not. */
   #heardLeader = false;
   protected silentRounds = 0;
   #lastHeartbeat: TermHeartbeat | undefined;
@@ -183,7 +183,7 @@ export abstract class TermReplica<
     else this.onElectionMessage(from, message);
   }
 
-  /** It would go on for ever otherwise. */
+  /** Without this answer, the sender would retry in its old term forever. */
   protected answerOutdated(to: NodeId): void {
     this.#outbox.sendAfterPersist(to, { type: 'outdated', term: this.#state.term });
   }
@@ -212,19 +212,19 @@ export abstract class TermReplica<
     }
   }
 
-  /** Of this member's term. */
+  /** Handles an election message of the current term. */
   protected abstract onElectionMessage(from: NodeId, message: M): void;
 
-  /** Somebody may have supported it, or its own word is on disk: it leads if that is enough. */
+  /** Called when a vote or promise may have arrived, or the candidate's own has reached the disk. Becomes leader if there is a majority. */
   protected abstract onSupport(): void;
 
-  /** It misses a leader for long enough to want to lead; called each round until there is one. */
+  /** Starts or continues an election. Called in each round after the election timeout, until there is a leader. */
   protected abstract stand(): void;
 
-  /** Whether this leader must make room. */
+  /** Whether the leader must step down for lack of a quorum. */
   protected abstract isCutOff(leader: TermLeader): boolean;
 
-  /** The leader of its term asks it to take its place: nobody has to miss that one first. */
+  /** Starts an election without waiting for a timeout, because the leader is transferring leadership to this member. */
   protected abstract takeOver(): void;
 
   #enterTerm(term: number): void {
@@ -232,7 +232,7 @@ export abstract class TermReplica<
     this.#state.enterTerm(term);
   }
 
-  /** The sender leads this member's term. */
+  /** Records that `leader` leads the current term, and becomes its follower. */
   #followerOf(leader: NodeId): TermFollower {
     invariant(this.role.kind !== 'leader', `node ${leader} leads term ${this.#state.term} as well`);
     this.#leader = { number: this.#state.term, node: leader };
@@ -261,7 +261,7 @@ export abstract class TermReplica<
     for (const [from, heartbeat] of replies) this.#onHeartbeat(from, heartbeat);
     if (this.role.kind === 'leader') {
       this.role.onHeartbeatRound(replies, delayed);
-      // With a stalled disk it would hold everyone up.
+      // A leader with a stalled disk would block the group.
       if (stalled) this.role.askMostMatched(replies.keys());
       if (this.isCutOff(this.role) || stalled) this.#follow();
       return;
@@ -272,27 +272,28 @@ export abstract class TermReplica<
   }
 
   /**
-   * Papers draw it at random, so that two seldom stand at the same time. Here one member goes first, another one in each term, and the
-   * others a round later, each when its own round ends; two rounds later in a new group, whose members do not start at the same time.
+   * The election timeout, in rounds. The papers randomize it to avoid split votes. Here one member goes first, a different one in each
+   * term, and the others follow a round later, each when its own round ends. In a new group, whose members do not start at the same
+   * time, they follow two rounds later.
    */
   get #roundsToWait(): number {
     if (this.hasTurn(this.#state.term + 1)) return 1;
     return this.#state.term === 0 ? 3 : 2;
   }
 
-  /** Whether this member is the one of them that goes first for this term. */
+  /** Whether this member is the first to start an election for this term. */
   protected abstract hasTurn(term: number): boolean;
 
   /**
-   * A heartbeat counts for what an empty append and its answer would say: that a leader is there, or that one's term is over. What
-   * a member says of others is not asked.
+   * A heartbeat replaces an empty append and its answer: it shows that a leader is alive, or that this leader's term is over. Only
+   * what a member reports about itself counts.
    */
   #onHeartbeat(from: NodeId, { term, leading }: TermHeartbeat): void {
     if (term > this.#state.term && (leading || this.leading)) this.#enterTerm(term);
     if (term === this.#state.term && leading) this.#followerOf(from);
   }
 
-  /** What the state covers may have been decided in a later term than this member has heard of. */
+  /** The snapshot's entries may have been decided in a later term than this member has seen. */
   #onSnapshotInstalled(index: number, terms: LogTerms): void {
     if (index <= this.decidedIndex) return;
     const lastTerm = terms.runs.at(-1)?.term ?? 0;

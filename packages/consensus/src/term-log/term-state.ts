@@ -19,7 +19,7 @@ export abstract class TermState<H extends TermHardState> {
   readonly logTerms: LogTerms;
   /** Only grows. */
   #term: number;
-  /** Entries below it are committed; within the log. Only grows. */
+  /** Entries below this position are committed. It is within the log, and only grows. */
   #decidedIndex: number;
   /** Entries below it are on disk. */
   #durableLength: number;
@@ -28,7 +28,7 @@ export abstract class TermState<H extends TermHardState> {
   #cuts = 0;
 
   protected hardStateChanged = false;
-  /** The log begins later since this step. */
+  /** Whether the log was compacted in this step. */
   #compacted = false;
   /** The lowest position whose entry changed in this step. */
   #changedFrom: number | undefined;
@@ -55,17 +55,17 @@ export abstract class TermState<H extends TermHardState> {
     return this.#durableLength;
   }
 
-  /** Decided, and on this member's disk. */
+  /** Entries below this position are decided and on this member's disk. */
   get applicableIndex(): number {
     return Math.min(this.#decidedIndex, this.#durableLength);
   }
 
-  /** Of the last entry. */
+  /** The term of the last entry. */
   get lastTerm(): number {
     return this.logTerms.before(this.log.length);
   }
 
-  /** Whether its term is on disk, and so is the vote that a candidate gave itself with it. */
+  /** Whether the current term is on disk, and with it a candidate's vote for itself. */
   get isTermDurable(): boolean {
     return this.#durableTerm === this.#term;
   }
@@ -87,16 +87,13 @@ export abstract class TermState<H extends TermHardState> {
     this.#extend([entry], this.#term);
   }
 
-  /**
-   * Whether the leader's log, whose entry before `from` is of `term`, is this one up to there. What is decided is the same in
-   * both.
-   */
+  /** Whether this log matches the leader's up to `from`, given the `term` of the leader's entry before `from`. Decided entries always match. */
   matches(from: number, term: number): boolean {
     if (from <= this.#decidedIndex) return true;
     return from <= this.log.length && this.logTerms.before(from) === term;
   }
 
-  /** Takes the leader's entries from `from` on. Only what differs is cut: a late append must not take back what came after it. */
+  /** Stores the leader's entries from `from` on. It truncates only at a conflict, so that a late append cannot remove newer entries. */
   takeEntries(from: number, term: number, entries: readonly Entry[]): void {
     const end = from + entries.length;
     let same = Math.max(from, this.#decidedIndex);
@@ -123,7 +120,7 @@ export abstract class TermState<H extends TermHardState> {
     this.hardStateChanged = true;
   }
 
-  /** What is on disk of undecided entries, or will be by writes until now, does not count any more. */
+  /** Stops counting undecided entries as durable, even when writes that are already in flight complete. */
   protected distrustWrites(): void {
     this.#cuts += 1;
     this.#durableLength = Math.min(this.#durableLength, this.#decidedIndex);
@@ -134,7 +131,7 @@ export abstract class TermState<H extends TermHardState> {
     this.#decidedIndex = Math.max(this.#decidedIndex, Math.min(index, this.log.length));
   }
 
-  /** Forgets entries below `index` that are decided. */
+  /** Drops the decided entries below `index`. */
   compact(index: number): void {
     // The stop-sign stays: without it the log would take entries again.
     const upTo = Math.min(index, this.#decidedIndex, this.log.stopped ? this.log.length - 1 : Infinity);
@@ -144,8 +141,8 @@ export abstract class TermState<H extends TermHardState> {
   }
 
   /**
-   * Takes `index` entries as decided and forgotten; `terms` are those of the log that they come from. What follows them in this
-   * log stays if the last of them is in it, too; otherwise the log is another one and goes (section 7).
+   * Treats the first `index` entries as decided and compacted; `terms` are those of the sender's log. Later entries are kept if this
+   * log contains the snapshot's last entry. Otherwise the log has diverged, and is discarded (section 7).
    */
   installSnapshot(index: number, terms: LogTerms): void {
     const lastTerm = terms.before(index);
@@ -165,13 +162,13 @@ export abstract class TermState<H extends TermHardState> {
     this.#compacted = true;
   }
 
-  /** What the receiver of a snapshot must know: the terms of this log, and, where an entry would follow it, this member's own. */
+  /** The metadata of a replica snapshot: the terms of this log, followed by this member's current term if that is later. */
   get proof(): readonly TermRun[] {
     const { runs } = this.logTerms;
     return this.#term > this.lastTerm ? [...runs, { from: this.log.length, term: this.#term }] : runs;
   }
 
-  /** Ends the step: what is to be written of it; undefined for nothing. */
+  /** Ends the step. Returns its write, or undefined if nothing has changed. */
   takePersist(): Persist<TermLogTypes<never, H>> | undefined {
     this.#check();
     const from = this.#changedFrom;
@@ -188,7 +185,7 @@ export abstract class TermState<H extends TermHardState> {
     return persist;
   }
 
-  /** What is to be on disk now, besides the entries. */
+  /** Returns the hard state to persist. */
   protected abstract hardState(): H;
 
   protected termHardState(): TermHardState {

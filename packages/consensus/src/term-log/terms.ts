@@ -1,15 +1,14 @@
 /**
- * Terms: the rounds of Raft, one leader each at most; and in which term each entry of a log was made.
+ * Terms, each of which has at most one leader, and the term in which each log entry was created.
  *
- * An entry has no room for its term, and needs none: along a log terms only grow, so that it is enough to know where each
- * one begins.
+ * An entry does not store its term. Terms only increase along a log, so it is enough to record where each one begins.
  */
 import type { Reader, Writer } from '@kvorum/common';
 import { DecodeError } from '@kvorum/common';
 
-/** Terms up to here are read from frames and records, and none above it is ever made. */
+/** The highest term that is ever decoded or issued. */
 export const TERM_MAX = 2 ** 48;
-/** A term this far above all that a replica knows is damage: each election adds 1. */
+/** A term this far above the highest known one is corrupt, because each election adds only 1. */
 const TERM_LEAP_MAX = 2 ** 32;
 
 export function isPlausibleTerm(term: number, known: number): boolean {
@@ -29,7 +28,7 @@ export class LogTerms {
     this.#runs = runs;
   }
 
-  /** As they are now: a later change makes another list. */
+  /** The list is immutable: a change replaces it. */
   get runs(): readonly TermRun[] {
     return this.#runs;
   }
@@ -39,15 +38,15 @@ export class LogTerms {
     return this.#runBefore(index)?.term ?? 0;
   }
 
-  /** Up to where the entries from `index` on are of one term: at most `length`. */
+  /** Returns the end of the run that contains `index`, capped at `length`. */
   endOfRun(index: number, length: number): number {
     const next = this.#runs.find(({ from }) => from > index);
     return Math.min(next?.from ?? length, length);
   }
 
   /**
-   * The highest position up to `index` before which the entry is of no later term than `term`: a log whose entry there is of
-   * that term cannot agree with this one above it (Ongaro and Ousterhout, 2014, section 5.3, the optimization).
+   * Returns the highest position up to `index` whose preceding entry has a term of at most `term`. A log whose entry before `index`
+   * has that term cannot match this one above that position (Ongaro and Ousterhout, 2014, section 5.3, the optimization).
    */
   mayAgree(index: number, term: number): number {
     let run = this.#runBefore(index);
@@ -59,7 +58,7 @@ export class LogTerms {
     return position;
   }
 
-  /** The entries from `from` on, where the log ends, are of `term`. */
+  /** Records that the entries appended at `from` have this term. Returns whether that starts a new run. */
   extend(from: number, term: number): boolean {
     if (this.#runs.at(-1)?.term === term) return false;
     this.#runs = [...this.#runs, { from, term }];
@@ -70,7 +69,7 @@ export class LogTerms {
     this.#runs = this.#runs.filter(({ from }) => from < length);
   }
 
-  /** Forgets what is below `index`, but for the term of the entry right before it. */
+  /** Drops the runs below `index`, but keeps the term of the entry right before it. */
   compact(index: number): void {
     const first = this.#runBefore(index);
     this.#runs = this.#runs.filter((run) => run === first || run.from >= index);

@@ -1,32 +1,32 @@
 /**
- * What protocols have in common whose leaders replicate a log term by term: Raft and Multi-Paxos. They differ in who may lead,
- * and in when an entry is decided (Howard and Mortier, "Paxos vs Raft: Have we reached consensus on distributed consensus?", 2020).
+ * The types that Raft and Multi-Paxos share. Both replicate a log term by term. They differ in who may lead, and in when an entry is
+ * decided (Howard and Mortier, "Paxos vs Raft: Have we reached consensus on distributed consensus?", 2020).
  */
 import type { LogTypes } from '../replicated-log.ts';
 import type { TermRun } from './terms.ts';
 
 /** What is on disk for a group, besides its entries. */
 export interface TermHardState {
-  /** The latest that this member has heard of. */
+  /** The latest term that this member has seen. */
   readonly term: number;
   /** Where each term begins in the log. */
   readonly logTerms: readonly TermRun[];
-  /** May lag behind; never ahead of the log that was written with it. */
+  /** May lag behind the real decided index, and is never beyond the log that was written with it. */
   readonly decidedIndex: number;
 }
 
-/** What is on disk. */
+/** Describes the state that a write makes durable. */
 export interface TermReceipt {
-  /** With the vote in it, if there is one. */
+  /** The term on disk. A vote in that term is written with it. */
   readonly term: number;
-  /** How often the log had been cut: a write from before a cut says nothing of what took the place. */
+  /** The number of truncations before the write. A write from before a truncation proves nothing about the replacing entries. */
   readonly cuts: number;
   readonly logLength: number;
 }
 
 /**
- * What one member says of itself about one group in each heartbeat reply. That of a leader stands for the empty append by which
- * leaders show that they are there: one frame for all groups of two nodes, not one for each.
+ * The status that a member reports for one group in each heartbeat reply. A leader's heartbeat replaces Raft's empty append, so that
+ * two nodes exchange one frame for all their groups.
  */
 export interface TermHeartbeat {
   readonly term: number;
@@ -40,6 +40,6 @@ export interface TermLogTypes<M, H extends TermHardState> extends LogTypes {
   readonly hardState: H;
   readonly receipt: TermReceipt;
   readonly heartbeat: TermHeartbeat;
-  /** The terms of the sender's log, so that of the last entry that the snapshot covers is among them; and its own. */
+  /** The terms of the sender's log, which include that of the snapshot's last entry, and the sender's current term. */
   readonly proof: readonly TermRun[];
 }
