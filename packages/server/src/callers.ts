@@ -1,4 +1,5 @@
 /** The clients through which the HTTP API and the Redis gateway act for their callers. */
+import type { Client } from '@kvorum/client';
 import { createClientOver } from '@kvorum/client';
 import type { Caller } from '@kvorum/client/internal';
 import type { Credential } from '@kvorum/common';
@@ -20,6 +21,14 @@ export function callerOf(
   return {
     id: credentialIdOf(credential),
     account,
+    sharedAccount: () => node.registry.localAccount(credential),
     connect: () => createClientOver(callerDialer(node, credential, authorization), [node.address], {}, WATCH_BUFFERS),
   };
+}
+
+/** The client for a gateway's own data. It has the node's rights, so it must never act for a caller without a check of theirs. */
+export function ownClientOf(node: DialingNode): Client {
+  const credential: Credential =
+    node.tls === undefined ? { type: 'anonymous' } : { type: 'node', mayClaim: () => false };
+  return createClientOver(callerDialer(node, credential), [node.address], {}, WATCH_BUFFERS);
 }

@@ -27,7 +27,7 @@ export type { SecurityFlags };
 export interface ServerFlags {
   readonly port: number;
   readonly join: Address | undefined;
-  /** The nodes that form the cluster, the first one leading the way; the same for every node. */
+  /** The initial nodes of the cluster, the first of which is the bootstrap node. The list is the same on every node. */
   readonly seeds?: readonly Address[];
   /** Present if the only seed is a name that may stand for several servers. @internal */
   readonly seedName?: {
@@ -35,7 +35,7 @@ export interface ServerFlags {
     /** Whether the flags also fit a cluster of this node alone, which advertises the name. */
     readonly mayBeSole: boolean;
   };
-  /** A node whose data are lost, and whose place this one takes if it has none. */
+  /** A node that has lost its data. This node replaces it, unless this node already has data. */
   readonly replace?: NodeId;
   /** The failure domain of this node. */
   readonly zone?: string;
@@ -44,23 +44,23 @@ export interface ServerFlags {
   /** How long the server keeps serving after a stop signal, while its probes fail. */
   readonly shutdownDelayMs?: number;
   readonly host: string;
-  /** Where others reach this server; without a port, at the one it listens on. */
+  /** The address at which others reach this server. Its port defaults to the one that the server listens on. */
   readonly advertise: Advertised | undefined;
-  /** Further names by which requests may call this server. */
+  /** Additional host names to accept in requests. */
   readonly allowedHosts: readonly string[];
   readonly dataDir: string;
   readonly clusterSize: number;
   readonly replication: number;
   readonly partitions: number;
-  /** What the groups that hold keys run; undefined: as the cluster was formed, or the default. */
+  /** The replication protocol of the groups that hold keys; undefined for the cluster's own, or the default. */
   readonly protocol?: string;
-  /** How often nodes ask each other whether they are there. */
+  /** The interval between heartbeats. */
   readonly heartbeatRoundMs: number;
-  /** How long a leader may be silent before another is elected; a heartbeat round at least. */
+  /** How long a leader may be silent before another is elected; at least one heartbeat round. */
   readonly electionTimeoutMs: number;
-  /** What waits before it is sent to other nodes, for experiments. */
+  /** Artificial delays of the frames to other nodes, for experiments. */
   readonly peerDelays: readonly PeerDelay[];
-  /** Of clients, at a time. */
+  /** The maximum number of concurrent client connections. */
   readonly connectionsMax: number;
   /** @internal */
   readonly memory: MemoryBudget;
@@ -70,13 +70,13 @@ export interface ServerFlags {
   readonly httpApi?: boolean;
   /** The port of the Redis protocol; undefined if it is off. */
   readonly redisPort?: number;
-  /** `/metrics` has the coverage marks, too. */
+  /** Whether `/metrics` also reports the coverage marks. */
   readonly metricsDebug?: boolean;
   readonly logLevel: LogLevel;
   readonly logFormat: LogFormat | 'auto';
   /** Absent: the node is open, without TLS or authentication. */
   readonly security?: SecurityFlags;
-  /** Whether any option says something about how the cluster is to be formed. */
+  /** Whether --cluster-size, --replication or --partitions was given. */
   readonly formationGiven: boolean;
 }
 
@@ -113,7 +113,7 @@ interface RawFlags extends Omit<ServerFlags, Derived>, SecurityOptions {
 
 const REPLICATION_DEFAULT = 3;
 
-/** Ends the process with status 1 and a sentence when the options are wrong. */
+/** Prints an error and ends the process with status 1 if the options are invalid. */
 export function parseFlags(argv: readonly string[], env: NodeJS.ProcessEnv = process.env): ServerFlags {
   const command = createCommand().parse(argv);
   let settings: readonly Setting[] = [];
@@ -131,7 +131,7 @@ function warn(message: string): void {
   logOutput().stream.write(`warning: ${message}\n`);
 }
 
-/** A message names flags, though the operator may have set them elsewhere. */
+/** An error message names flags, although the operator may have used a variable or the file. These lines name the real source. */
 function origins(message: string, settings: readonly Setting[]): string[] {
   const words = message.split(/[^\w-]+/);
   return settings
@@ -244,7 +244,7 @@ function mayBeShared(seedHost: string, ownHost: string): boolean {
   return isIP(seedHost) === 0 && !['localhost', hostname(), ownHost].includes(seedHost);
 }
 
-/** What the operator should know about where this server listens; undefined on loopback. */
+/** Returns a warning that the unsecured server is exposed to the network; undefined on loopback. */
 export function exposureWarning(host: string): string | undefined {
   const loopback = host === 'localhost' || host === '::1' || (isIPv4(host) && host.startsWith('127.'));
   return loopback
@@ -298,7 +298,7 @@ kvorum server repair DIR makes a node with corrupt data recover from its peers.
 http://HOST:PORT/livez, /readyz, /servingz, /healthz and /status report health; /metrics serves Prometheus metrics.
 `;
 
-/** Of this package; the file stands beside dist and src. */
+/** Reads this package's version from its package.json, which is next to both dist and src. */
 export function packageVersion(): string {
   const file = readFileSync(new URL('../package.json', import.meta.url), 'utf8');
   return (JSON.parse(file) as { version: string }).version;

@@ -1,5 +1,5 @@
 /// <reference types="node" preserve="true" />
-/** What others may use of the server besides its core: the adapters, for whoever composes a node in-process. */
+/** The adapters that the server exports besides its core, for programs that compose a node in-process. */
 export { refusalByOrigin } from './adapters/http/origin-check.ts';
 export { unblockTerminal } from './adapters/logs/unblock-terminal.ts';
 export type { DataDirectory } from './adapters/storage/data-directory.ts';

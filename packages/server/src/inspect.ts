@@ -1,6 +1,4 @@
-/**
- * `kvorum server inspect DIR`: prints what a data directory has. Status 1 when something in it is damaged.
- */
+/** `kvorum server inspect DIR`: prints a summary of a data directory. Exits with status 1 if it finds corruption. */
 import path from 'node:path';
 import { Command } from 'commander';
 import { formatAddress, nodeName } from '@kvorum/common';
@@ -62,7 +60,7 @@ function describe(found: Inspection): string {
   ].join('\n');
 }
 
-/** Keys with one tag cannot be spread over several groups: whoever has a large one should know. */
+/** Lists the largest routing tags, because the keys of one tag cannot be spread over several groups. */
 function tagLines(groups: readonly GroupInspection[]): string[] {
   const tags = groups.flatMap(({ group, largestTags }) => largestTags.map((tag) => ({ group, ...tag })));
   const largest = tags.sort((a, b) => b.bytes - a.bytes).slice(0, TAGS_SHOWN_MAX);

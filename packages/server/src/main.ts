@@ -1,6 +1,4 @@
-/**
- * The server's program. The flags come first: whoever asks for help, or gave a wrong one, need not wait for the rest to load.
- */
+/** The server's entry point. It parses the flags before it loads the rest, so that --help and errors in flags are fast. */
 import { startStorageThreadEarly } from './adapters/process/storage-thread.ts';
 import { catchSignals } from './signals.ts';
 

@@ -1,9 +1,9 @@
-/** Connects the watch of the memory budget to the process, and to the node's limits, log, metrics and status. */
+/** Connects the memory watch to the process, and to the node's limits, log, metrics and status. */
 import { PerformanceObserver } from 'node:perf_hooks';
 import type { Limits, Logger, Metrics } from '@kvorum/common';
 import { showSize } from '@kvorum/common/internal';
 import type { ClientRegistry } from './adapters/clients/client-registry.ts';
-import { collectGarbage, heapUse } from './adapters/process/heap.ts';
+import { collectGarbage, heapUse, setOptimizing } from './adapters/process/heap.ts';
 import type { MemoryHost, Pressure } from './adapters/process/memory-watch.ts';
 import { MemoryWatch } from './adapters/process/memory-watch.ts';
 import { systemClock } from './adapters/process/system-clock.ts';
@@ -16,17 +16,22 @@ interface MemoryParts {
   readonly limits: Limits;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly storages: Pick<Storages, 'dropCaches'>;
+  readonly storages: Pick<Storages, 'dropCaches' | 'suspendReaders'>;
   readonly registry: Pick<ClientRegistry, 'disconnectLargest'>;
 }
 
 export interface NodeMemory {
   readonly isFull: boolean;
   readonly warning: string | undefined;
+  /** Checks the memory after every `CHECK_BYTES`, without waiting for the turn of the event loop to end. */
+  onAllocated(bytes: number): void;
 }
 
 /** A connection that buffers less is never disconnected for memory. */
 const LARGE_CONSUMER_BYTES = 128 * 1024;
+/** The allocator keeps a thread's freed buffers apart from those of the main thread, so their peaks add up. */
+const READER_HEADROOM_BYTES = 96 * 1024 * 1024;
+const CHECK_BYTES = 1024 * 1024;
 const PRESSURES: readonly Pressure[] = ['none', 'short', 'full'];
 
 export function watchMemory(
@@ -35,11 +40,15 @@ export function watchMemory(
 ): NodeMemory {
   const gauge = metrics.gauge('memory_pressure');
   const describe = (pressure: Pressure): string => {
-    const effect = pressure === 'full' ? 'refuses new leases and locks' : 'slows or disconnects its largest clients';
+    const effect =
+      pressure === 'full'
+        ? 'refuses more of the leases, locks or replies that fill it'
+        : 'slows or disconnects its largest clients';
     return `memory is ${pressure} within the budget of ${showSize(budget.bytes)}, so this node ${effect}; reduce its load or raise --memory`;
   };
   const onPressure = (pressure: Pressure): void => {
     Object.assign(limits, limitsWithin(budget.bytes, pressure !== 'none'));
+    setOptimizing(pressure === 'none');
     gauge.set(PRESSURES.indexOf(pressure));
     if (pressure !== 'none') logger.warn(describe(pressure), { event: `memory.${pressure}` });
   };
@@ -53,10 +62,21 @@ export function watchMemory(
     onPressure,
   };
   const watch = new MemoryWatch(host, budget.bytes, ceilingOf(budget.bytes));
-  new PerformanceObserver(() => watch.check()).observe({ entryTypes: ['gc'] });
+  const check = (): void => {
+    watch.check();
+    if (budget.bytes - watch.residentBytes < READER_HEADROOM_BYTES) storages.suspendReaders();
+  };
+  new PerformanceObserver(check).observe({ entryTypes: ['gc'] });
   metrics.gauge('memory_budget_bytes').set(budget.bytes);
   if (budget.warning !== undefined) logger.warn(budget.warning);
+  let uncheckedBytes = 0;
   return {
+    onAllocated: (bytes) => {
+      uncheckedBytes += bytes;
+      if (uncheckedBytes < CHECK_BYTES) return;
+      uncheckedBytes = 0;
+      check();
+    },
     get isFull() {
       return watch.pressure === 'full';
     },

@@ -1,6 +1,4 @@
-/**
- * What the node says about itself as gauges, taken down when somebody asks. What the core measures it measures itself.
- */
+/** The gauges of the node's state, which are sampled when the metrics are read. The core records its own metrics. */
 import type { Gauge, Metrics, NodeId } from '@kvorum/common';
 import { marksPassed, nodeName } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
@@ -14,7 +12,7 @@ export class NodeMetrics {
   readonly #clients: Gauge;
   readonly #states: ReadonlyMap<State, Gauge>;
   readonly #tellsMarks: boolean;
-  /** As they were told last. */
+  /** The counts of the coverage marks at the last collection. */
   #marks: Readonly<Record<string, number>> = {};
   #buildInfo: { readonly node: NodeId; readonly gauge: Gauge } | undefined;
 

@@ -6,9 +6,9 @@ import { once } from 'node:events';
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { Address, Credential, Logger, Metrics, Settings } from '@kvorum/common';
+import type { Address, Credential, Layout, Logger, Metrics, Settings } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { CLIENT_NAME_LENGTH_MAX } from '@kvorum/common/internal';
+import { toClientName } from '@kvorum/common/internal';
 import type { Peer } from '@kvorum/redis';
 import { RedisGateway } from '@kvorum/redis';
 import type { ClientRegistry } from './adapters/clients/client-registry.ts';
@@ -19,7 +19,7 @@ import { tokenCredential } from './adapters/http/request-guard.ts';
 import type { SocketBudget } from './adapters/http/socket-budget.ts';
 import { startThread } from './adapters/process/start-thread.ts';
 import { TlsAcceptor } from './adapters/tls/tls-acceptor.ts';
-import { callerOf } from './callers.ts';
+import { callerOf, ownClientOf } from './callers.ts';
 import { packageVersion } from './flags.ts';
 import { RedisPortUnusable } from './start-failure.ts';
 
@@ -29,8 +29,9 @@ export interface RedisPortParts {
   readonly metrics: Metrics;
   readonly budget: SocketBudget;
   readonly registry: ClientRegistry;
-  /** Undefined on an open node. */
+  /** Undefined on a node without certificates. */
   readonly guard: RequestGuard | undefined;
+  readonly layout: () => Layout | undefined;
   /** Undefined while the node is starting. */
   readonly dialingNode: () => DialingNode | undefined;
 }
@@ -47,6 +48,7 @@ const BACKLOG = 4096;
 export async function openRedisPort(at: Address, parts: RedisPortParts): Promise<RedisPort> {
   const { settings, logger, metrics, budget, guard } = parts;
   const gateway = new RedisGateway({
+    node: { layout: parts.layout, connect: () => ownClientOf(parts.dialingNode() as DialingNode) },
     settings,
     metrics,
     release: packageVersion(),
@@ -99,8 +101,7 @@ function peerOf(node: DialingNode, registry: ClientRegistry, sockets: Sockets): 
       return callerOf(node, credential, `Bearer ${password}`, connection);
     },
     onNamed: (name) => {
-      if (connection !== undefined)
-        registry.admit(sockets, { ...connection.claim, name: name.slice(0, CLIENT_NAME_LENGTH_MAX) });
+      if (connection !== undefined) registry.admit(sockets, { ...connection.claim, name: toClientName(name) });
     },
   };
 }

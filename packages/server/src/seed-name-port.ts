@@ -1,6 +1,6 @@
 /**
  * Connects a node whose only seed is a name to DNS, and chooses the address that it advertises there. The name itself leads to any
- * server, and a container's hostname is usually unknown to its peers, so both give way to an IP address of this machine.
+ * server, and a container's hostname is usually unknown to its peers, so the node advertises an IP address of this machine instead.
  */
 import { BlockList, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';

@@ -19,9 +19,11 @@ import { ClientRegistry } from './adapters/clients/client-registry.ts';
 import { claimDirectory } from './adapters/storage/data-directory.ts';
 import { watchDirectory } from './adapters/storage/directory-watch.ts';
 import { checkDataFormat, raiseDataFormat } from './adapters/storage/format-file.ts';
+import { purgedFiles } from './adapters/storage/purged-files.ts';
 import { fileDisposal } from './adapters/storage/removed-data.ts';
 import type { Storages } from './adapters/storage/storages.ts';
 import { openStorages } from './adapters/storage/storages.ts';
+import { restoreDuringStart } from './adapters/process/start-thread.ts';
 import { systemClock } from './adapters/process/system-clock.ts';
 import { descriptorLimit } from './adapters/process/descriptor-limit.ts';
 import type { ProcessMetrics } from './adapters/process/process-metrics.ts';
@@ -54,6 +56,7 @@ import { exposureWarning, packageVersion } from './flags.ts';
 import { flags } from './command-line.ts';
 import { NodeActivity } from './node-activity.ts';
 import type { NodeApiParts } from './node-api.ts';
+import type { NodeMemory } from './node-memory.ts';
 import { watchMemory } from './node-memory.ts';
 import { NodeMetrics } from './node-metrics.ts';
 import { nodeProbes } from './node-probes.ts';
@@ -84,12 +87,13 @@ const writer = createLogger({
   droppedLines: metrics.counter('log_lines_dropped_total'),
 });
 const logger = throttledLogger(writer, systemClock, settings.timings.logThrottleMs, settings.limits.loggedSubjectsMax);
-/** Until they are there, a connection is told that the node is just starting. */
+/** The parts that have started so far. Until they are set, a connection is told that the node is just starting. */
 const running: {
   security?: NodeSecurity;
   node?: Node;
-  /** The advertised one. */
+  /** The advertised address. */
   address?: Address;
+  memory?: NodeMemory;
   redis?: RedisPort;
   transport?: WsPeerTransport;
   storages?: Storages;
@@ -99,7 +103,10 @@ const shutdown = new Shutdown(logger, writer, settings.timings);
 
 useNativeCrc32(crc32);
 
-/** After a change of flags V8 rejects the code cache of Node.js itself, and a thread takes three times as long to start. */
+/**
+ * Must run after the storage thread has started: once flags change, V8 rejects the code cache of Node.js itself, and a thread takes
+ * three times as long to start.
+ */
 function tuneV8(): void {
   // Buffers outside the small heap come and go fast, and would cause several full collections a second.
   setFlagsFromString('--heap-growing-percent=200');
@@ -108,14 +115,14 @@ function tuneV8(): void {
   const factor = flags.memory.bytes < MEMORY_BYTES_DEFAULT / 2 ? 1 : 16;
   const setGrowth = (): void => setFlagsFromString(`--semi-space-growth-factor=${factor}`);
   setGrowth();
-  process.on('worker', (thread) => thread.once('online', setGrowth));
+  if (factor === 1) process.on('worker', (thread) => restoreDuringStart(thread, setGrowth));
   setFlagsFromString('--no-parallel-scavenge');
   // Node.js 20 has no mid-tier compiler, and a request passes hundreds of short functions, which would stay slow for 10,000 requests.
   // With a still smaller budget, bursts of compilation delay requests. Later versions have that compiler, and reject the flag.
   if (process.versions.node.startsWith('20.')) setFlagsFromString('--interrupt-budget=24000');
 }
 
-/** Ends the process once the reason is written; the node does nothing more from here on. */
+/** Stops the node at once, and ends the process once the reason is logged. */
 function fail(failure: Failure): void {
   running.node?.stop();
   shutdown.fail(failure);
@@ -132,7 +139,7 @@ startServer(flags, logger).catch((error: unknown) => fail(describeFailure(error,
 async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise<void> {
   const security = flags.security && (await loadSecurity(flags.security, advertisedHost(flags), { logger, metrics }));
   if (security !== undefined) running.security = security;
-  // Before a data directory is made for nothing.
+  // The port is checked first, so that a start that cannot listen creates no data directory.
   await checkIsFree(flags);
   const directory = claimDirectory(path.resolve(flags.dataDir));
   process.on('exit', () => directory.release());
@@ -165,8 +172,16 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   if (security === undefined) checkMayRunOpen(storages.records);
   const processMetrics = watchProcess(metrics, systemClock, settings.timings, directory.path);
   const budget = socketBudget(flags);
-  const registry = new ClientRegistry({ budget, clock: systemClock, logger, metrics, tokens: () => running.node });
+  const registry = new ClientRegistry({
+    budget,
+    clock: systemClock,
+    logger,
+    metrics,
+    onTraffic: (bytes) => running.memory?.onAllocated(bytes),
+    tokens: () => running.node,
+  });
   const memory = watchMemory(flags.memory, { limits: settings.limits, logger, metrics, storages, registry });
+  running.memory = memory;
   const guard = security && new RequestGuard(security.tls, { logger, metrics, node: () => running.node });
   const redis = await startRedis(flags, budget, registry, guard);
   const web = await startWeb(flags, security, processMetrics, budget, registry, guard);
@@ -177,6 +192,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   if (exposed !== undefined) logger.warn(exposed);
   const seedName = openSeedName(flags, address, storages.records, security);
   const transport = new WsPeerTransport(logger, address, metrics, settings, security?.tls);
+  transport.onTraffic = (bytes) => memory.onAllocated(bytes);
   const node = new Node(
     {
       clock: systemClock,
@@ -190,6 +206,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       stateStorage: storages.state,
       nodeRecords: storages.records,
       disposal: fileDisposal(directory.path, storages, logger, onStorageFailure),
+      purgedFiles: purgedFiles(directory.path, storages, onStorageFailure),
       rebuildStorage: storages.rebuild,
       memory,
       metrics,
@@ -273,12 +290,12 @@ async function startRedis(
   if (port === undefined) return undefined;
   const { openRedisPort } = await import('./redis-port.ts');
   const dialingNode = () => {
-    const { node, address } = running;
-    return node && address && { node, address, tls: guard?.tls, registry };
+    const { node, address, memory } = running;
+    return node && address && { node, address, tls: guard?.tls, registry, memory };
   };
   return (running.redis = await openRedisPort(
     { host, port },
-    { settings, logger, metrics, budget, registry, guard, dialingNode },
+    { settings, logger, metrics, budget, registry, guard, dialingNode, layout: () => dialingNode()?.node.knownLayout },
   ));
 }
 
@@ -333,7 +350,7 @@ async function startWeb(
     // The node is created in the turn in which the port opens.
     const node = running.node as Node;
     const address = running.address as Address;
-    return { node, address, tls: security?.tls, registry, settings, logger, metrics };
+    return { node, address, tls: security?.tls, registry, memory: running.memory, settings, logger, metrics };
   }
 }
 
@@ -374,7 +391,7 @@ function warnOfIgnoredFlags(flags: ServerFlags, { formed }: Node): void {
   );
 }
 
-/** Where others reach this node: a wildcard address is no use to them. */
+/** The host at which others reach this node. A wildcard address is useless to them, so the machine's name replaces it. */
 function advertisedHost({ host, advertise }: ServerFlags): string {
   return advertise?.host ?? (isWildcard(host) ? hostname() : host);
 }

@@ -29,7 +29,7 @@ interface LogWriter {
   end(done: () => void): void;
 }
 
-/** A wrapper such as npx forwards a signal that its process group has received too. The copy is no second request. */
+/** A wrapper such as npx forwards a signal that its process group has received too. A repeat within this time is ignored. */
 const SIGNAL_ECHO_MS = 200;
 
 export class Shutdown {

@@ -1,6 +1,6 @@
 /**
- * Why the server cannot start or go on, in a sentence that says what to do. Only a fault of our own brings a stack, and that
- * in a field of its own.
+ * Explains why the server cannot start or continue, in a message that includes the remedy. Only an unexpected error has a stack, in a
+ * separate field.
  */
 import type { Address, LogFields } from '@kvorum/common';
 import { formatAddress, InvalidSettings } from '@kvorum/common';
@@ -51,7 +51,7 @@ export function describeFailure(error: unknown, where: Where): Failure {
         'If records/ is corrupt, start the node with an empty --data-dir and --replace NODE instead, and keep the old directory until it has caught up',
     };
   }
-  // Before there is a node nothing waits for room.
+  // During startup, a write does not wait for disk space.
   if (error instanceof NoRoom) return describeFailure(error.cause, where);
   if (!isSystemError(error)) return describeOwnFault(error);
   const sentence = describeSystemError(error, where);
@@ -86,7 +86,7 @@ function roomIn(directory: string): string {
   }
 }
 
-/** A fault of ours: what an operator can do is to tell us. */
+/** Describes a bug in Kvorum, which the operator can only report. */
 function describeOwnFault(error: unknown): Failure {
   const { message, stack } = error instanceof Error ? error : new Error(describeThrown(error));
   const line = message.replaceAll(/\s*\n\s*/g, ' ') || 'an error without a message';
@@ -100,7 +100,7 @@ function describeThrown(thrown: unknown): string {
   return typeof thrown === 'string' ? thrown : `a value that is not an Error was thrown (${typeof thrown})`;
 }
 
-/** Node's own complaints about how it is used have codes too, such as ERR_INVALID_ARG_TYPE. */
+/** The usage errors of Node.js, such as ERR_INVALID_ARG_TYPE, have codes too, but are not system errors. */
 function isSystemError(error: unknown): error is NodeJS.ErrnoException {
   return error instanceof Error && ('syscall' in error || /^E(?!RR_)[A-Z0-9_]+$/.test(systemErrorOf(error).code ?? ''));
 }
@@ -151,7 +151,7 @@ function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir
   }
 }
 
-/** The system's own words, with its code even where it has no words. */
+/** Returns the system's message together with its error code, or the code alone if there is no message. */
 function systemSays(error: NodeJS.ErrnoException): string {
   const { message, code = '' } = systemErrorOf(error);
   if (message === '') return code;

@@ -45,7 +45,7 @@ function parseToml(text: string, file: string): Record<string, unknown> {
   }
 }
 
-/** The parser names only the symptom. */
+/** Guesses the cause of a syntax error, since the parser names only the symptom. */
 function syntaxHint(line: string): string {
   const syntax = line.replaceAll(/"[^"]*"|'[^']*'|#.*/g, '');
   const foreign = /[^\t -~]/u.exec(syntax)?.[0].codePointAt(0);
@@ -74,7 +74,7 @@ function toSetting(option: ServerOption, value: unknown, file: string): Setting 
   return parseSetting(option, items, origin);
 }
 
-/** Undefined if the value has the wrong type. */
+/** Returns undefined if the value has the wrong type. */
 function itemsOf(option: ServerOption, value: unknown, directory: string): readonly string[] | undefined {
   switch (option.kind) {
     case 'switch':

@@ -11,7 +11,7 @@ const MIB = 1024 * 1024;
 export const MEMORY_BYTES_MIN = 256 * MIB;
 export const MEMORY_BYTES_DEFAULT = 1024 * MIB;
 
-/** In MiB, of the smallest budget and of the default one. Other budgets continue the line through the two. */
+/** Each share in MiB, at the smallest budget and at the default one. Other budgets are interpolated or extrapolated linearly. */
 const SHARES = {
   /** Node.js, the program, and the threads with their heaps. */
   runtime: [120, 160],
@@ -19,7 +19,7 @@ const SHARES = {
   reserve: [50, 176],
   /** The main thread's objects, besides those below. */
   heap: [14, 32],
-  /** Blocks, index pages and records, as 4 : 2 : 1. */
+  /** Blocks, index pages and records, in the ratio 4 : 2 : 1. */
   caches: [7, 112],
   watchHistory: [4, 32],
   logTails: [4, 52],
@@ -45,19 +45,19 @@ const OVERDRAFT = 2;
 /** Beyond this, memory serves better as the system's page cache. */
 const CACHE_BYTES_MAX = 1792 * MIB;
 
-/** 0 at the smallest budget, and 1 at the default. */
+/** Returns 0 at the smallest budget, and 1 at the default. */
 function extraOf(budgetBytes: number): number {
   return Math.max(0, budgetBytes - MEMORY_BYTES_MIN) / (MEMORY_BYTES_DEFAULT - MEMORY_BYTES_MIN);
 }
 
-/** In bytes. A budget below the smallest gets the shares of the smallest. */
+/** Returns the shares in bytes. A budget below the smallest gets the shares of the smallest. */
 export function sharesOf(budgetBytes: number): Shares {
   const extra = extraOf(budgetBytes);
   const entries = Object.entries(SHARES).map(([name, [low, high]]) => [name, (low + extra * (high - low)) * MIB]);
   return Object.fromEntries(entries) as Shares;
 }
 
-/** What the main thread may hold in its heap and buffers, dead or alive. */
+/** Returns how much the main thread may hold in its heap and buffers, garbage included. */
 export function ceilingOf(budgetBytes: number): number {
   const { runtime, reserve } = sharesOf(budgetBytes);
   return Math.max(budgetBytes, MEMORY_BYTES_MIN) - runtime - reserve;
@@ -72,6 +72,7 @@ export function limitsWithin(budgetBytes: number, isShort = false): Partial<Limi
     watchHistoryBytesPerNodeMax: shares.watchHistory,
     retainedBytesPerNodeMax: shares.logTails,
     retainedForSnapshotBytesMax: isShort ? shares.logTails : budgetBytes / 4,
+    keptReplyBytesPerNodeMax: budgetBytes / 16,
     unwrittenBytesPerNodeMax: shares.unwritten,
     // Flushes begin well before writes are refused.
     flushBytesPerNode: (shares.unwritten * 3) / 16,

@@ -5,7 +5,7 @@ import { ConfigError } from './setting.ts';
 
 const FILE_BYTES_MAX = 256 * 1024;
 
-/** Lines end with LF. */
+/** Returns the text with its line endings converted to LF. */
 export function readText(file: string): string {
   const bytes = readUpTo(file, FILE_BYTES_MAX + 1);
   if (bytes.length > FILE_BYTES_MAX) {

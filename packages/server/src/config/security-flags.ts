@@ -28,7 +28,7 @@ export interface SecurityOptions {
   readonly securityTransition?: boolean;
 }
 
-/** Undefined for an open node. */
+/** Returns undefined if no security option is given. */
 export function securityFlags(options: SecurityOptions): SecurityFlags | undefined {
   const { securityDir, tlsPeerNames: peerNames, securityTransition: isTransitional = false } = options;
   const inDirectory = (name: string): string | undefined => securityDir && path.join(securityDir, name);

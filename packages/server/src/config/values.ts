@@ -52,7 +52,7 @@ export function zone(text: string): string {
   );
 }
 
-/** In milliseconds; 0 for `off`. */
+/** Returns milliseconds, or 0 for `off`. */
 export function deadAfter(text: string): number {
   if (text === 'off') return 0;
   const ms = durationMs(text);
@@ -62,21 +62,21 @@ export function deadAfter(text: string): number {
   );
 }
 
-/** In milliseconds. */
+/** Returns milliseconds. */
 export function shutdownDelay(text: string): number {
   const ms = durationMs(text);
   if (ms <= SHUTDOWN_DELAY_MS_MAX) return ms;
   throw new InvalidArgumentError('It must be a duration from 0s to 1h with its unit, for example 500ms or 5s.');
 }
 
-/** In milliseconds. */
+/** Returns milliseconds. */
 export function keepAlive(text: string): number {
   const ms = durationMs(text);
   if (ms >= KEEP_ALIVE_MS_MIN && ms <= KEEP_ALIVE_MS_MAX) return ms;
   throw new InvalidArgumentError('It must be a duration from 1s to 1d with its unit, for example 90s or 11m.');
 }
 
-/** In bytes. Kubernetes writes 512MiB as 512Mi. */
+/** Returns bytes. Also accepts the notation of Kubernetes, which writes 512MiB as 512Mi. */
 export function memory(text: string): number {
   const bytes = readSize(text.replace(/i$/, 'iB')) ?? 0;
   if (bytes >= MEMORY_BYTES_MIN && Number.isSafeInteger(bytes)) return bytes;
@@ -119,7 +119,7 @@ export function addresses(text: string): readonly Address[] {
   });
 }
 
-/** Nothing would silently be everywhere, or here. */
+/** An empty value would silently mean all interfaces for a host, or the working directory for a path. */
 export function notEmpty(text: string): string {
   if (text === '') throw new InvalidArgumentError('It must not be empty.');
   return text;

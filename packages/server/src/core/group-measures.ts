@@ -1,9 +1,9 @@
 /**
- * What is measured of each group that a node hosts. Beyond a number of groups only the hottest quarter of that many have series of
- * their own, and the others one together: a scrape stays short, however many groups there are.
+ * The metrics of the groups that a node hosts. With more than `groupsMax` groups, only the `groupsMax / 4` busiest have their own series
+ * and the rest share one, so a scrape stays small.
  *
- * State: how much was asked of each group lately, and the series there are. A counter that begins anew counts from 0, as it would after a
- * restart, so that what is added up over time is right whoever was among the hottest when.
+ * State: each group's recent operation count, and the current series. A series that is created again counts from 0, as after a restart, so
+ * sums over time stay correct when the set of busiest groups changes.
  */
 import type { Counter, Gauge, GroupId, LogFields, Metrics, NodeId } from '@kvorum/common';
 import type { ReplicaFigures } from '@kvorum/common/internal';
@@ -11,7 +11,7 @@ import type { GroupReplica } from './replication/group-replica.ts';
 
 const sum = (one: number, other: number): number => one + other;
 
-/** The gauges of a group, and what several groups together have: where one of them may be in trouble, what the worst has. */
+/** The gauges of a group, and how each is combined in the shared series. Health gauges take the value of the worst group. */
 const gaugesTogether = {
   group_leader: sum,
   group_has_leader: Math.min,
@@ -38,7 +38,7 @@ const totals = [
 
 interface Figures {
   readonly gauges: Readonly<Record<GaugeName, number>>;
-  /** Since the last time. */
+  /** The number of operations since the last collection. */
   readonly operations: number;
 }
 
@@ -51,20 +51,20 @@ export class GroupMeasures {
   readonly #metrics: Metrics;
   readonly #groupsMax: number;
   readonly #totals: readonly { readonly gauge: Gauge; readonly field: string }[];
-  /** Operations; those of earlier times count half as much each time. */
+  /** The operation count of each group, halved at every collection. */
   #heats = new Map<GroupId, number>();
-  /** By the label `group`. */
+  /** The current series, keyed by the value of the label `group`. */
   readonly #series = new Map<string, GroupSeries>();
   #oldestIntentLabels = { group: 'none', home: 'none' };
 
-  /** So many groups have series of their own; of more, the hottest quarter of that many. */
+  /** Up to `groupsMax` groups all have their own series. Beyond that, only the `groupsMax / 4` busiest do. */
   constructor(metrics: Metrics, groupsMax: number) {
     this.#metrics = metrics;
     this.#groupsMax = groupsMax;
     this.#totals = totals.map(([name, field]) => ({ gauge: metrics.gauge(name), field }));
   }
 
-  /** Takes down how the groups are now. */
+  /** Updates the series from the current state of the replicas. */
   collect(replicas: Iterable<GroupReplica>, self: NodeId, suspects: (node: NodeId) => boolean): void {
     const hosted = [...replicas].map((replica) => {
       const said = replica.describe() as ReplicaFigures & LogFields;

@@ -1,18 +1,18 @@
 /**
- * What happened to groups, for the log: one line for all groups to which the same happened in one turn for the same reason,
- * rather than a line for each. A node that dies changes the leader of many groups at once.
+ * Logs group events. The same event in several groups during one turn becomes a single line, because a node that dies changes the leader of
+ * many groups at once.
  *
- * State: the lines of this turn, and of each group who leads it and why this node last set out to; how long the disk has hung.
+ * State: the lines of this turn; each group's leader and why this node last started an election in it; how long the disk has been stalled.
  */
 import type { GroupId, Logger, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import { formatTerm } from '@kvorum/consensus';
 import type { ReplicaEvent } from './replication/replication-protocol.ts';
 
-/** Words a line for several groups. `groups` and `ballots` are phrases, such as "groups 1, 2"; `terms` is the bare list of ballots. */
+/** Formats a line for several groups. `groups` and `ballots` are phrases, such as "groups 1, 2"; `terms` is the bare list of ballots. */
 type Wording = (groups: string, ballots: string, terms: string) => string;
 
-/** The news of one turn that differs only in the group and its ballot. */
+/** The events of one turn that differ only in the group and its ballot. */
 interface Line {
   readonly kind: string;
   readonly level: 'info' | 'warn' | 'error';
@@ -22,14 +22,14 @@ interface Line {
 }
 
 /**
- * Why a node sets out to lead a group: it knows of no leader since it started; the leader does not answer it; the leader answers and
- * does not lead, since its disk stalls or no majority follows it; or the leader asked it to.
+ * Why a node starts an election. `no-leader`: it has known no leader since it started. `silent`: the leader does not answer. `unable`: the
+ * leader answers, but its disk is stalled or it has no majority. `asked`: the leader is transferring leadership to this node.
  */
 export type ElectionCause = 'no-leader' | 'silent' | 'unable' | 'asked';
 
 export interface GroupNewsHost {
   readonly self: NodeId;
-  /** Full or hanging. */
+  /** Whether the disk is full or unresponsive. */
   readonly isDiskStalled: boolean;
   suspects(node: NodeId): boolean;
 }
@@ -37,15 +37,15 @@ export interface GroupNewsHost {
 export class GroupNews {
   readonly #logger: Logger;
   readonly #host: GroupNewsHost;
-  /** By their wording. */
+  /** The lines of this turn, keyed by their text without groups and ballots. */
   readonly #lines = new Map<string, Line>();
-  /** The last that was known to lead. */
+  /** The last known leader of each group. */
   readonly #leaders = new Map<GroupId, NodeId>();
-  /** As people are told it. */
+  /** The reason for this node's last election in each group, as worded in the log. */
   readonly #reasonsToLead = new Map<GroupId, string>();
-  /** Who asked this node to lead the group in its place. */
+  /** The leader that asked this node to take over, by group. */
   readonly #askedBy = new Map<GroupId, NodeId>();
-  /** As of the last heartbeat round; undefined while the disk responds. */
+  /** How long the disk had been stalled at the last heartbeat round; undefined while it responds. */
   #hungMs: number | undefined;
 
   constructor(logger: Logger, host: GroupNewsHost) {
@@ -53,7 +53,7 @@ export class GroupNews {
     this.#host = host;
   }
 
-  /** Tells what people should know of; of `snapshot-needed`, once the snapshot is being fetched. */
+  /** Logs an event that matters to operators. The caller reports `snapshot-needed` only once the transfer has started. */
   tell(group: GroupId, event: ReplicaEvent): void {
     const term = 'term' in event ? formatTerm(event.term) : '';
     const peer = 'from' in event ? nodeName(event.from) : '';
@@ -77,7 +77,7 @@ export class GroupNews {
             (groups, ballots) => `stops leading ${groups} with ${ballots}: its disk is stalled or full`,
             'disk-stalled',
           );
-        // Comes again and again where a link flaps.
+        // This line repeats while a link flaps.
         return add('warn', (groups, ballots) => `leads ${groups} with ${ballots}, but reaches no majority`);
       case 'stepped-down':
         return add('info', (groups, _, terms) => `no longer leads ${groups}: a higher ballot than ${terms} was seen`);
@@ -153,9 +153,9 @@ export class GroupNews {
     }
   }
 
-  /** This node sets out to lead the group. */
+  /** Records that this node starts an election in the group, and returns the cause. */
   onStanding(group: GroupId): ElectionCause {
-    // Who asked led it, which this node may not have heard of since it started.
+    // The node that asked was the leader, even if this node has seen no leader since it started.
     const leader = this.#askedBy.get(group) ?? this.#leaders.get(group) ?? 0;
     const cause = this.#causeOf(group, leader);
     this.#askedBy.delete(group);
@@ -174,7 +174,7 @@ export class GroupNews {
     return this.#host.suspects(leader) ? 'silent' : 'unable';
   }
 
-  /** The group is not hosted any more. */
+  /** Drops the state of a group that this node no longer hosts. */
   forget(group: GroupId): void {
     this.#leaders.delete(group);
     this.#reasonsToLead.delete(group);

@@ -18,9 +18,9 @@ import type { ControlMessage } from './peer-protocol.ts';
 import type { PeerCommits } from './peers/peer-commits.ts';
 import type { ProtocolTable } from './replication/replication-protocol.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
-import type { Disposal } from './storage/disposal.ts';
+import type { Disposal, PurgedFiles } from './storage/disposal.ts';
 import type { RebuildStorage } from './storage/rebuild-storage.ts';
-import type { AppliedStateStorage, ReplicatedLogStorage } from './storage/storage-ports.ts';
+import type { AppliedStateStorage, NodeRecords, ReplicatedLogStorage } from './storage/storage-ports.ts';
 
 export interface HostPorts {
   readonly clock: Clock;
@@ -31,6 +31,10 @@ export interface HostPorts {
   readonly stateStorage: AppliedStateStorage;
   /** Without it, a removed node keeps the data that it would set aside. @internal */
   readonly disposal?: Disposal;
+  /** Without it, the storages are assumed to keep no copy of deleted data. @internal */
+  readonly purgedFiles?: PurgedFiles;
+  /** @internal */
+  readonly nodeRecords?: NodeRecords;
   /** Without it, a node with a full disk waits for space. @internal */
   readonly rebuildStorage?: RebuildStorage;
   /** Whether the process has used up its memory budget. @internal */
@@ -70,7 +74,7 @@ export interface HostOptions {
   readonly onLearnt: (groups: readonly GroupId[]) => void;
   /** A peer knows another process with this node's id. */
   readonly onDuplicate: (evidence: string) => void;
-  /** In this heartbeat round, requests have waited for a slow link to a peer. */
+  /** Called if requests have waited for a slow peer link in this heartbeat round. */
   readonly onDelayed?: () => void;
   /** No peer answers heartbeats. The cluster may have replaced this node. */
   readonly onAlone: () => void;

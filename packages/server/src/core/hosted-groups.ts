@@ -1,9 +1,10 @@
 /**
- * A member: opens its replicas, and passes heartbeat rounds, layouts and the replicas' events to the parts that they share
- * (member-parts.ts). The parts own their state. docs/internals/architecture.md describes the data path.
+ * A running member: opens its replicas, and delivers heartbeat rounds, layouts and replica events to the shared parts (member-parts.ts).
+ * The parts own their state. docs/internals/architecture.md describes the data path.
  */
 import type { Address, CheckInState, GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP, nodeName } from '@kvorum/common';
+import type { ErasureStatus } from '@kvorum/common/internal';
 import { GroupNews } from './group-news.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import { reconcile } from './layout/reconcile.ts';
@@ -22,6 +23,8 @@ import type { ReplicaHost } from './replication/group-replica.ts';
 import { GroupReplica } from './replication/group-replica.ts';
 import type { NodeServices } from './replication/node-services.ts';
 import { noServices } from './replication/node-services.ts';
+import type { QueuedCommands } from './replication/put-load.ts';
+import { PutLoad } from './replication/put-load.ts';
 import type { ReplicaEvent } from './replication/replication-protocol.ts';
 import { UnknownProtocol } from './replication/replication-protocol.ts';
 import type { Exports } from './requests/exports.ts';
@@ -100,6 +103,11 @@ export class HostedGroups implements Member {
     return this.#parts.set.hasLeftovers;
   }
 
+  /** @internal */
+  get erasure(): ErasureStatus | undefined {
+    return this.#parts.eraser.status;
+  }
+
   get heartbeats(): Pick<Heartbeats, 'need' | 'silentForMs' | 'answerOf'> {
     return this.#parts.heartbeats;
   }
@@ -128,7 +136,7 @@ export class HostedGroups implements Member {
     );
   }
 
-  /** Whether the disk is full, or a WAL write has been pending so long that this node gives up leadership. */
+  /** Whether the disk is full, or a WAL write has been pending so long that this node steps down as leader. */
   get isDiskStalled(): boolean {
     return this.#isDiskStalled;
   }
@@ -170,6 +178,7 @@ export class HostedGroups implements Member {
     this.#parts.heartbeats.stop();
     this.#parts.flusher.stop();
     this.#parts.rebuildGuard.stop();
+    this.#parts.eraser.stop();
     this.#parts.sender.close();
     this.#parts.receiver.close();
     this.exports.close();
@@ -264,12 +273,18 @@ export class HostedGroups implements Member {
       ...noServices,
       workBudget: this.#parts.workBudget,
       isDiskBehind: () => this.#parts.memoryGuard.shouldWait(group),
+      mayApply: () => this.#parts.memoryGuard.mayApply(group),
       hostedGroups: () => this.replicas.size,
       limitsExpiry: () => supports(this.layout, 'expiryLimits'),
       overdueGroups: () => [...this.replicas.values()].filter(({ logState }) => logState?.hasOverdue === true).length,
     };
     const open = (services: NodeServices): GroupReplica =>
       new GroupReplica(protocol, { ...context, ...services }, host);
+    const load = new PutLoad({
+      storage: stateStorage,
+      history: () => replica.logState?.coordination?.history,
+      pendingRequests: () => this.#pendingRequests,
+    });
     const openDataGroup = (changes: NodeServices['changes']): GroupReplica =>
       open({
         ...budgets,
@@ -277,20 +292,35 @@ export class HostedGroups implements Member {
         isObserved: () => this.watches.isWatched(group),
         shouldPaceExpiry: () => this.#parts.diskGuard.shouldPaceDeletes(group),
         spareForHistory: () => this.#parts.diskGuard.spareForHistory(group),
-        stamp: () => this.#stampOf(group),
+        historyShares: () => this.#historyShares,
+        stamp: (queued) => this.#stampOf(group, load, queued),
       });
-    const replica = group === METADATA_GROUP ? open(budgets) : this.watches.openGroup(group, openDataGroup);
+    const replica: GroupReplica =
+      group === METADATA_GROUP ? open(budgets) : this.watches.openGroup(group, openDataGroup);
     this.#parts.balancer.onOpened(replica);
     return replica;
   }
 
-  #stampOf(group: GroupId): Stamp | undefined {
+  get #pendingRequests(): number {
+    let count = 0;
+    for (const replica of this.replicas.values()) count += replica.pendingRequests;
+    return count;
+  }
+
+  get #historyShares(): number {
+    return supports(this.layout, 'history') ? this.layout.groups.length - 1 : 0;
+  }
+
+  #stampOf(group: GroupId, load: PutLoad, queued: QueuedCommands): Stamp | undefined {
     const { layout } = this;
-    if (!supports(layout, 'history')) return undefined;
+    const shares = this.#historyShares;
+    if (shares === 0) return undefined;
     const wallMs = Math.max(0, Math.floor(this.#ports.clock.wallMs()));
     const spareBytes = this.#parts.diskGuard.spareForHistory(group);
     const clusterVersion = supports(layout, 'overdueAbsent') ? clusterVersionOf(layout) : undefined;
-    return { wallMs, shares: layout.groups.length - 1, spareBytes, clusterVersion };
+    const keptReplyBytesMax = clusterVersion && this.#parts.memoryGuard.keptReplyShare(shares);
+    const isBusy = clusterVersion !== undefined && load.isBusyWith(queued, shares, this.#ports.clock.monotonicMs());
+    return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, isBusy };
   }
 
   #onClosed(group: GroupId): void {
@@ -345,7 +375,9 @@ export class HostedGroups implements Member {
         this.#hasDelayedRequests ||= leader === this.self && !slowLinks.hasPromptMajority(members, answers);
         answers = slowLinks.withoutFloodedLeader(term.node, members, answers);
       }
-      replica.onHeartbeatRound(answers, stalled && !this.#leadsReadOnly(replica), nowMs, delayed);
+      // An elected replica that needs a snapshot would block its group until it has one, so it lets another member start an election.
+      const isUnfit = (stalled && !this.#leadsReadOnly(replica)) || this.#parts.receiver.isAwaited(group);
+      replica.onHeartbeatRound(answers, isUnfit, nowMs, delayed);
     }
     this.#parts.balancer.onHeartbeatRound();
     this.router.onHeartbeatRound();
@@ -356,6 +388,7 @@ export class HostedGroups implements Member {
     this.exports.onHeartbeatRound();
     this.snapshots.onHeartbeatRound();
     this.#parts.learning.onHeartbeatRound();
+    this.#parts.eraser.onHeartbeatRound();
     this.#establish();
     this.#options.control?.onHeartbeatRound();
     this.#options.access?.onHeartbeatRound();
@@ -366,14 +399,14 @@ export class HostedGroups implements Member {
     return this.#walWaitsForSpace && replica.hosts.length === 1 && replica.leader === this.self;
   }
 
-  /** A read that hangs stops no heartbeat, so it must make the node unfit to lead as a WAL write does. */
+  /** A stalled read does not stop the heartbeats, so it must make the node unfit to lead, as a stalled WAL write does. */
   get #hungReadMs(): number | undefined {
     const { stalledCommitRoundsMax, heartbeatRoundMs } = this.#options.settings.timings;
     const { longestLoadMs = 0 } = this.#ports.stateStorage;
     return longestLoadMs > stalledCommitRoundsMax * heartbeatRoundMs ? longestLoadMs : undefined;
   }
 
-  /** With a flush that hangs a node can serve for a while, so it leads until another can. A wait for space is the disk guard's concern. */
+  /** A node whose flush is stalled can still serve for a while, so it leads until another can. The disk guard handles waits for space. */
   get #hungFlushMs(): number | undefined {
     return this.#ports.logStorage.isFull || this.#parts.diskGuard.isLow ? undefined : this.#parts.flusher.hungMs;
   }

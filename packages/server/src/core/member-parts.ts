@@ -15,6 +15,7 @@ import { ClockWatch } from './peers/clock-watch.ts';
 import { Heartbeats } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
 import { PeerLiveness } from './peers/liveness.ts';
+import { Eraser } from './replication/eraser.ts';
 import type { FlusherHost } from './replication/flusher.ts';
 import { Flusher } from './replication/flusher.ts';
 import type { GroupReplica, Waiter } from './replication/group-replica.ts';
@@ -37,7 +38,7 @@ import { WatchHub } from './watch/watch-hub.ts';
 
 /** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
 const TRANSFERS_PER_INCARNATION = 2 ** 20;
-/** And its barriers, pins and cluster snapshots within one of this size. */
+/** Each incarnation numbers its barriers, pins and cluster snapshots within its own range of this size. */
 const SNAPSHOT_IDS_PER_INCARNATION = 2 ** 28;
 
 interface MembershipParts {
@@ -56,6 +57,7 @@ interface ReplicationParts {
   readonly flusher: Flusher;
   readonly workBudget: WorkBudget;
   readonly rebuildGuard: RebuildGuard;
+  readonly eraser: Eraser;
 }
 
 interface RequestParts {
@@ -76,7 +78,7 @@ export interface MemberParts extends MembershipParts, ReplicationParts, RequestP
   readonly dispatcher: PeerDispatcher;
 }
 
-/** What the parts ask of their member. */
+/** What the parts need from the member that owns them. */
 export interface MemberHost {
   readonly ports: HostPorts;
   readonly options: HostOptions;
@@ -148,7 +150,7 @@ function wireMembership(host: MemberHost): MembershipParts {
   return { set, learning, clocks, heartbeats, liveness, balancer, layouts };
 }
 
-/** What the hosts of most parts have in common. */
+/** The callbacks and values that most parts need in their host interface. */
 function sharedOf({ ports, options, loop, parts }: MemberHost, membership: MembershipParts) {
   const { set, layouts, heartbeats, liveness } = membership;
   const { replicas } = set;
@@ -173,9 +175,9 @@ function sharedOf({ ports, options, loop, parts }: MemberHost, membership: Membe
 type Shared = ReturnType<typeof sharedOf>;
 
 function wireReplication(
-  { ports, options, loop }: MemberHost,
+  { ports, options, loop, parts }: MemberHost,
   shared: Shared,
-  { learning }: MembershipParts,
+  { learning, set }: MembershipParts,
 ): ReplicationParts {
   const { self, clock, settings, replicas, layout } = shared;
   const { metrics, checkpointDuration } = options.measures;
@@ -199,7 +201,15 @@ function wireReplication(
   const workBudget = new WorkBudget(clock, settings.limits, (group) => loop.wake(group));
   const rebuildHost = { ...shared, flusher, isLearner: () => !learning.isEmpty, rebuild: () => options.onRebuild?.() };
   const rebuildGuard = new RebuildGuard(ports, rebuildHost, firstTransfer);
-  return { sender, receiver, flusher, workBudget, rebuildGuard };
+  const eraser = new Eraser(ports, {
+    ...shared,
+    flusher,
+    leftovers: () => set.leftovers,
+    isFetching: () => receiver.isFetching,
+    whenCommitted: (done) => loop.whenCommitted(done),
+    readers: () => [...parts().snapshots.pins.names, ...parts().exports.names, ...sender.names],
+  });
+  return { sender, receiver, flusher, workBudget, rebuildGuard, eraser };
 }
 
 function wireRequests(
@@ -218,7 +228,14 @@ function wireRequests(
     missedForMs: (peer) => heartbeats.missedForMs(peer),
   });
   const { limits } = options.settings;
-  const memoryGuard = new MemoryGuard({ limits, memory: ports.memory, flusher, loop: host.loop });
+  const memoryGuard = new MemoryGuard({
+    limits,
+    memory: ports.memory,
+    disk: ports.logStorage,
+    replicas: shared.replicas,
+    flusher,
+    loop: host.loop,
+  });
   const admit: RouterHost['admit'] = (replica, request, waiter, type) =>
     admitRequest(stages, replica, request, waiter, type);
   const transactions = new Coordinator({ ...shared, admit }, measures.metrics);

@@ -1,6 +1,6 @@
 /**
- * What the probes ask of a member: whether it reaches a quorum, and which of its replicas are caught up. Heartbeat rounds supply the
- * evidence, so a probe sends no message. Nothing in the node depends on the answers.
+ * Computes what the health probes report: whether the member reaches a quorum, and which of its replicas are caught up. Heartbeat rounds
+ * supply the evidence, so a probe sends no message. Nothing in the node depends on the answers.
  *
  * State: the catch-up of each replica, when a quorum last answered, and whether the node has caught up since it started. Invariant:
  * evidence expires, so a node that was paused or cut off must prove both again.

@@ -1,11 +1,11 @@
 /**
- * The node's loop. At the end of a turn of the event loop it collects the effects of every group
- * that has something to do into one storage commit and one frame per peer, and one reply frame per client connection.
+ * The node's main loop. At the end of a turn of the event loop it steps every group that has input, and batches their effects into one
+ * storage commit, one frame per peer and one reply frame per client connection.
  *
- * State: the batch that is being written and the one that forms meanwhile; outgoing messages by peer. Invariant: a message
- * that depends on a write leaves after the commit that holds the write, and so after every earlier one. Heartbeats go first: they
- * wait neither for the end of the turn nor behind queued frames, and a long turn leaves its remaining groups to the next one. A frame
- * that has only decisions may wait for the commit in flight.
+ * State: the batch being written, the next batch, and the outgoing messages by peer. Invariant: a message that depends on a write is sent
+ * after the commit that holds the write, and so after every earlier one. Heartbeats have priority: they wait neither for the end of the
+ * turn nor behind queued frames, and a long turn leaves its remaining groups to the next one. A frame that holds only decisions may wait
+ * for the commit in flight.
  */
 import type { Clock, Counter, GroupId, Histogram, NodeId, PeerTransport } from '@kvorum/common';
 import { Arena, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
@@ -17,7 +17,7 @@ import type { Outgoing, ReplicaEffects } from './replication/replication-protoco
 import type { LogWrite, ReplicatedLogStorage } from './storage/storage-ports.ts';
 import { WakeUps } from './wake-ups.ts';
 
-/** What one commit writes, in the order it was asked for, and what waits for it. */
+/** The writes of one commit, in request order, and the messages and callbacks that wait for it. */
 class CommitBatch {
   readonly writes: LogWrite[] = [];
   /** The last receipt of each replica covers the earlier ones. */
@@ -26,7 +26,7 @@ class CommitBatch {
   readonly callbacks: (() => void)[] = [];
   /** The groups that have more to write once this is on disk. */
   readonly waiting = new Set<GroupId>();
-  /** When its first write was added, then when it was given to the storage. */
+  /** When the batch got its first write; once it is being committed, when the commit started. */
   sinceMs = 0;
   /** The size of its log entries. */
   bytes = 0;
@@ -47,7 +47,7 @@ class CommitBatch {
 /** The next frame to a peer. */
 interface Frame {
   readonly writer: Writer;
-  /** It has only decisions, and they have not waited for a commit yet. */
+  /** Whether the frame holds only decisions that have not yet waited for a commit. */
   mayWait: boolean;
 }
 
@@ -57,16 +57,16 @@ export interface LoopPorts {
   readonly storage: ReplicatedLogStorage;
   readonly replica: (group: GroupId) => GroupReplica | undefined;
   readonly peerCommits: PeerCommits;
-  /** A turn ends: sends the replies that it produced. */
+  /** Called at the end of a turn, to send the replies that it produced. */
   readonly endTurn: () => void;
-  /** A commit that takes more heartbeat rounds makes the node unfit to lead. */
+  /** A commit that takes more heartbeat rounds than this makes the node unfit to lead. */
   readonly stalledCommitRoundsMax: number;
   /** No further group is stepped in a turn that has taken this long. */
   readonly turnSliceMs: number;
   readonly measures: {
     readonly turnsCut: Counter;
     readonly turnDuration: Histogram;
-    /** How long what is to be written waits for the commit before. */
+    /** How long a batch waits for the previous commit to finish. */
     readonly queueing: Histogram;
     readonly syncing: Histogram;
   };
@@ -77,14 +77,14 @@ export class NodeLoop {
   readonly #wakeUps: WakeUps;
   #awake = new Set<GroupId>();
   #outbox = new Map<NodeId, Frame>();
-  /** Of the frames that leave. */
+  /** The memory of outgoing frames. */
   readonly #arena = new Arena();
   #scheduled = false;
   #running = false;
   #stopped = false;
   #committing: CommitBatch | undefined;
   #next = new CommitBatch();
-  /** Heartbeat rounds that the commit under way has taken so far. */
+  /** The number of heartbeat rounds that the commit in flight has taken. */
   #commitRounds = 0;
 
   constructor(ports: LoopPorts) {
@@ -92,15 +92,15 @@ export class NodeLoop {
     this.#wakeUps = new WakeUps(ports.clock, (group) => this.wake(group));
   }
 
-  /** Has the group's turn taken at the end of this turn of the event loop. */
+  /** Schedules a step of the group for the end of this turn of the event loop. */
   wake(group: GroupId): void {
     this.#awake.add(group);
     this.schedule();
   }
 
   /**
-   * The same for a step that only leads to a WAL write. That cannot start before the commit in flight ends, so inputs gather until then.
-   * @internal
+   * Like `wake`, for a step that only leads to a WAL write. The write cannot start before the commit in flight ends, so inputs accumulate
+   * until then. @internal
    */
   wakeToWrite(group: GroupId): void {
     if (this.#committing === undefined) this.wake(group);
@@ -108,7 +108,7 @@ export class NodeLoop {
   }
 
   schedule(): void {
-    // A run takes what is added while it runs with it.
+    // A run in progress also handles what is added during it.
     if (this.#scheduled || this.#running || this.#stopped) return;
     this.#scheduled = true;
     this.#ports.clock.defer(this.#runScheduled);
@@ -164,7 +164,7 @@ export class NodeLoop {
 
   #frameTo(to: NodeId): Frame {
     let frame = this.#outbox.get(to);
-    // A message is far below the limit of a frame, so a frame that is half full has room for any.
+    // Every message is far smaller than the frame limit, so any message fits a frame that is at most half full.
     if (frame !== undefined && frame.writer.length > FRAME_BYTES_MAX / 2) {
       this.#sendFrame(to, frame.writer);
       frame = undefined;
@@ -174,7 +174,7 @@ export class NodeLoop {
     return frame;
   }
 
-  /** Calls back once everything that the replicas asked to be written so far is on disk. */
+  /** Calls back once all writes that the replicas have requested so far are durable. */
   whenCommitted(done: () => void): void {
     const last = this.#next.isEmpty ? this.#committing : this.#next;
     if (last === undefined) done();
@@ -187,7 +187,7 @@ export class NodeLoop {
     const startedMs = this.#ports.clock.monotonicMs();
     if (this.#awake.size > 0) this.#turnAwake(startedMs);
     this.#releaseIfNothingToWrite();
-    // The disk takes longest. Clients come before peers, who are often only told what those wait for.
+    // Start the disk write first, because it takes longest. Serve clients before peers, whose frames often only announce decisions.
     this.#startCommit();
     this.#ports.endTurn();
     this.#flushOutbox();
@@ -197,7 +197,7 @@ export class NodeLoop {
   }
 
   #turnAwake(nowMs: number): void {
-    // Who is woken meanwhile has its turn in the next one, after what has come in by then.
+    // A group that is woken during this loop is stepped in the next turn, with the input that has arrived by then.
     const awake = this.#awake;
     this.#awake = new Set();
     const replicas: GroupReplica[] = [];
@@ -229,7 +229,7 @@ export class NodeLoop {
     for (const outgoing of effects.sendAfterPersist) this.#next.messages.push({ replica, outgoing });
   }
 
-  /** Without a write ahead of them, messages that wait for one can go. */
+  /** If the next batch has no writes, its messages wait only for the commit in flight, if there is one. */
   #releaseIfNothingToWrite(): void {
     if (!this.#next.isEmpty || this.#next.messages.length === 0) return;
     const holder = this.#committing;
@@ -253,14 +253,14 @@ export class NodeLoop {
     if (this.#stopped) return;
     this.#committing = undefined;
     this.#ports.measures.syncing.observe(this.#secondsSince(batch.sinceMs));
-    // Unless it was closed meanwhile, or another one took its place.
+    // A replica may have been closed or replaced during the commit.
     const isOpen = (replica: GroupReplica): boolean => this.#ports.replica(replica.group) === replica;
     for (const { replica, outgoing } of batch.messages) if (isOpen(replica)) this.#sendOf(replica, outgoing);
     for (const [replica, receipt] of batch.receipts) if (isOpen(replica)) replica.input({ type: 'persisted', receipt });
     for (const frame of this.#outbox.values()) frame.mayWait = false;
     for (const group of batch.waiting) this.#awake.add(group);
     for (const callback of batch.callbacks) callback();
-    // One turn for this and for all else that has come meanwhile.
+    // One turn handles the finished commit and all input that arrived during it.
     this.schedule();
   }
 
@@ -303,7 +303,10 @@ function isHeartbeat(message: PeerMessage): boolean {
   return message.type === 'heartbeat-request' || (message.type === 'heartbeat-reply' && message.round !== 0);
 }
 
-/** Clients wait until a leader has applied what is decided, after a restart all of its log. The others apply one entry a turn meanwhile. */
+/**
+ * Clients wait until a leader has applied all decided entries, which after a restart is its whole log. Meanwhile the other replicas apply
+ * one entry per turn.
+ */
 function isUrgent(replica: GroupReplica): boolean {
   return replica.applied?.isBehind === true && replica.serves;
 }

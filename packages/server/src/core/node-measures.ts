@@ -1,6 +1,6 @@
 /**
- * What the core counts while it runs, and what it says of its groups and peers when somebody asks. All through the Metrics port,
- * in production and in simulation.
+ * The metrics of the core: counters and histograms that are updated as it runs, and gauges of groups and peers that are set on demand. All
+ * go through the `Metrics` port, in production and in simulation.
  */
 import type { Counter, Gauge, GroupId, Histogram, Layout, Limits, Metrics, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -74,7 +74,7 @@ export class NodeMeasures {
     this.#groups = new GroupMeasures(metrics, limits.measuredGroupsMax);
   }
 
-  /** Takes the gauges of what is hosted down as it is now. */
+  /** Sets the gauges of the hosted groups and the peers to their current values. */
   collect(groups: MeasuredMember): void {
     this.#groups.collect(groups.replicas.values(), groups.self, (node) => groups.suspects(node));
     for (const peer of this.#peers) {

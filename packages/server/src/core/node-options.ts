@@ -10,7 +10,7 @@ import type { StateMachineFactory } from './state/state-machine.ts';
 import type { NodeRecords } from './storage/storage-ports.ts';
 import type { ClusterVersion } from './versions/cluster-version.ts';
 
-/** The surroundings of a node whose only seed is a name that may stand for several servers. @internal */
+/** The port of a node whose only seed is a DNS name that may resolve to several servers. @internal */
 export interface SeedNamePort {
   /** Dials the addresses of the name. */
   readonly dialer: Dialer;
@@ -76,7 +76,7 @@ export interface NodeOptions extends FormationOptions {
   readonly observer?: NodeObserver;
   /** @internal */
   readonly clients?: ClientDirectory;
-  /** The faults that the adapters foresee, for the status. @internal */
+  /** Returns the adapters' warnings, for the status report. @internal */
   readonly warnings?: () => readonly string[];
   /** Default: `defaultSettings`. */
   readonly settings?: Settings;

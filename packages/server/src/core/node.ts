@@ -242,7 +242,7 @@ export class NodeCore {
     return this.report();
   }
 
-  /** The same as `status`, whose released type has no fields. @internal */
+  /** The same report as `status`, with its precise type. The released signature of `status` is an untyped record. @internal */
   report(): NodeStatus {
     const { transport, logStorage } = this.#ports;
     const resources = {
@@ -342,7 +342,7 @@ export class NodeCore {
     this.#gateway.onClose(link);
   }
 
-  /** The node that listens at `address` treats this node as a member of its cluster, which is `clusterId` if the caller knows. */
+  /** Called when the node at `address` treats this node as a member of its cluster. `clusterId` names that cluster, if the caller knows it. */
   onStranger(address: Address, clusterId = this.clusterId): void {
     this.#bootstrap.onForeignNode(address);
     this.#seedName?.onPeerCall(address);

@@ -1,6 +1,6 @@
 /**
- * The protocol between the nodes of a cluster: a frame is a list of messages for any number of groups. What the members of a
- * group say to each other is opaque here: the protocol that the group runs has its own encoding.
+ * The protocol between the nodes of a cluster. A frame is a list of messages for any number of groups. Messages between the replicas of a
+ * group are opaque here, because the group's replication protocol encodes them.
  */
 import type { GroupId, GroupReply, GroupRequest, Layout, NodeId, NodeLayout, Writer } from '@kvorum/common';
 import {
@@ -28,7 +28,7 @@ import type { PinMessage } from './pin-protocol.ts';
 import { readPinMessage, writePinMessage } from './pin-protocol.ts';
 import type { StateRecord } from './storage/storage-ports.ts';
 
-/** What a member says of itself about one group, in the encoding of the group's protocol. */
+/** A member's heartbeat state for one group, encoded by the group's protocol. */
 export interface GroupHeartbeat {
   readonly group: GroupId;
   readonly body: Uint8Array;
@@ -48,9 +48,9 @@ export interface Silence {
 
 /** The messages of the control plane. They need cluster version 2, and those about silence need 3. */
 export type ControlMessage =
-  /** This spare has just sent me its join request. */
+  /** The sender has just received a join request from this spare. */
   | { readonly type: 'spare'; readonly spare: Pick<NodeLayout, 'instance' | 'address' | 'zone'> }
-  /** My disk is full. To the members of the metadata group, each round. */
+  /** The sender's disk is full. It tells the members of the metadata group in every round. */
   | { readonly type: 'disk-full' }
   /** The coordinator suspects these nodes, and asks when the receiver last reached them. */
   | { readonly type: 'silence-request'; readonly nodes: readonly NodeId[] }
@@ -60,14 +60,14 @@ export type PeerMessage =
   | ControlMessage
   /** A step of a cluster snapshot. It needs cluster version 3. */
   | { readonly type: 'pin'; readonly body: PinMessage }
-  /** How much more the sender's disk can take. To the peers of its groups, each round while that is little. It needs cluster version 3. */
+  /** The sender's remaining disk space, sent to its groups' peers in every round while it is short. It needs cluster version 3. */
   | {
       readonly type: 'disk-space';
       readonly isLow: boolean;
       readonly isBacklogged: boolean;
       readonly spareBytes: number;
     }
-  /** From a node with a full disk: how large are the groups? Both need cluster version 3. See rebuild-guard.ts. */
+  /** A node with a full disk asks for the sizes of the groups. Request and reply need cluster version 3. See rebuild-guard.ts. */
   | { readonly type: 'size-request'; readonly shortage: number }
   | {
       readonly type: 'size-reply';
@@ -78,32 +78,35 @@ export type PeerMessage =
   /** Asks for the receiver's wall clock; the reply repeats `probe`. Both need cluster version 4. See clock-watch.ts. */
   | { readonly type: 'clock-request'; readonly probe: number }
   | { readonly type: 'clock-reply'; readonly probe: number; readonly wallMs: number }
-  /** Are you there? To every peer, each round. */
+  /** Sent to every peer in every round. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
-   * I am, and this is how the groups are doing that we share. Round 0: not an answer, but news about some groups, sent
-   * when they change rather than when the next round asks.
+   * Answers a heartbeat request with the state of the groups that both nodes share. Round 0 marks an unsolicited update, which is sent as
+   * soon as a group's state changes.
    */
   | {
       readonly type: 'heartbeat-reply';
       readonly round: number;
-      /** How often the sender was started. */
+      /** The number of times that the sender has been started. */
       readonly incarnation: number;
-      /** Grows with every reply of that incarnation: a copy that comes late says what was. */
+      /** Increases with every reply of the incarnation, so that the receiver can recognize a stale one. */
       readonly number: number;
-      /** Of the sender's layout. */
+      /** The epoch of the sender's layout. */
       readonly epoch: number;
-      /** Whom the sender would reach if it led: itself, and who of its groups answered in its last round; nobody while its disk does not finish its writes. */
+      /**
+       * The nodes that the sender would reach as a leader: itself, and the members of its groups that answered in its last round. Empty
+       * while its disk is stalled.
+       */
       readonly reaches: readonly NodeId[];
       readonly groups: readonly GroupHeartbeat[];
     }
-  /** In every frame: commits that the sender has on disk, and what it knows of the receiver's. */
+  /** Part of every frame: the number of the sender's durable WAL commits, and the highest number that it has seen from the receiver. */
   | { readonly type: 'commits'; readonly own: CommitCount; readonly yours: CommitCount }
-  /** Between the members of a group, in the encoding of its protocol. */
+  /** A message between the replicas of a group, encoded by the group's protocol. */
   | { readonly type: 'replica'; readonly group: GroupId; readonly body: Uint8Array }
   /**
-   * Serve this request of a client of mine, or pass it on if `hops` is below the limit. Once: a repetition is ignored, also
-   * by a later incarnation of the receiver than the one it was sent to, because the first copy may have been refused for good.
+   * A client request for the receiver to serve, or to forward again if `hops` is below the limit. The receiver ignores a duplicate, and a
+   * message addressed to an earlier incarnation, because the first copy may have been refused as not applied.
    */
   | {
       readonly type: 'forward';
@@ -115,47 +118,47 @@ export type PeerMessage =
   | { readonly type: 'forwarded'; readonly id: number; readonly reply: GroupReply }
   | { readonly type: 'layout-request' }
   | { readonly type: 'layout'; readonly layout: Layout }
-  /** Send me this part of your state of the group; part 0 opens a transfer of the requester's choosing. */
+  /** Requests one part of a replica snapshot. Part 0 opens a transfer, whose number the requester chooses. */
   | {
       readonly type: 'snapshot-request';
       readonly group: GroupId;
       readonly transfer: number;
       readonly part: number;
-      /** Log entries whose effects the state must have. */
+      /** The state must reflect at least this many log entries. */
       readonly atLeast: number;
-      /** What I have of an earlier transfer: leave it out if your state is of the same position. */
+      /** What the requester kept of an earlier transfer. The sender skips those records if its state has the same log position. */
       readonly resume: SnapshotProgress | undefined;
     }
-  /** An empty part is the last, unless it `isChanges`. */
+  /** One part of a replica snapshot. An empty part is the last, unless `isChanges` is set. */
   | {
       readonly type: 'snapshot-part';
       readonly group: GroupId;
       readonly transfer: number;
       readonly part: number;
-      /** Log entries whose effects the state has. */
+      /** The number of log entries that the state reflects. */
       readonly index: number;
-      /** What the sender's log says of the state, in the encoding of the group's protocol. */
+      /** The log metadata that belongs to the state, encoded by the group's protocol. */
       readonly proof: Uint8Array;
-      /** Of all records of the transfer up to the end of this part. */
+      /** The checksum of all records of the transfer up to the end of this part. */
       readonly checksum: number;
       readonly records: readonly StateRecord[];
       /** The records replace or delete those of earlier parts, and lead to a later `index`. It needs cluster version 3. @internal */
       readonly isChanges?: true;
     }
-  /** That transfer cannot be served here, or no longer: begin another one. */
+  /** The sender cannot serve this transfer, or no longer can. The requester must start a new one. */
   | { readonly type: 'snapshot-lost'; readonly group: GroupId; readonly transfer: number }
-  /** I am fetching a state: keep your log from this position on. To every member, each round. */
+  /** Asks the receiver to keep its log from `index` on. A node that fetches a replica snapshot sends it to every member in every round. */
   | { readonly type: 'snapshot-retain'; readonly group: GroupId; readonly index: number };
 
 export type PeerMessageOf<Type extends PeerMessage['type']> = Extract<PeerMessage, { type: Type }>;
 
-/** The records of the state at this log position, up to and with this key. */
+/** The received part of a replica snapshot: the records of the state at log position `index`, up to and including `lastKey`. */
 export interface SnapshotProgress {
   readonly index: number;
   readonly lastKey: Uint8Array;
 }
 
-/** Parts of a snapshot that are asked for at a time. */
+/** The number of parts of a replica snapshot that are requested at a time. */
 export const SNAPSHOT_WINDOW = 4;
 
 const kinds = [
@@ -181,7 +184,7 @@ const kinds = [
   'size-request',
   'size-reply',
   'pin',
-  // A `snapshot-part` that `isChanges`.
+  // A `snapshot-part` with `isChanges` set.
   'snapshot-changes',
   // A `forward-as` whose request also has an author. It needs cluster version 3.
   'forward-by',
@@ -189,17 +192,14 @@ const kinds = [
   'clock-reply',
 ] as const;
 
-/** How often a node can be started, far beyond any that is. */
+/** The most times that a node can be started, far more than any real node is. */
 export const INCARNATION_MAX = 2 ** 24;
-/** The longest that a storage takes. */
+/** The longest key that a storage accepts. */
 const RECORD_KEY_BYTES_MAX = 2 ** 15;
 const PROOF_BYTES_MAX = 1024;
 const HEARTBEAT_BYTES_MAX = 1024;
 
-/**
- * Begins a message between the members of a group, which its protocol writes right into the frame; `writer.endSized` takes what
- * this returns and ends it.
- */
+/** Begins a replica message, whose body the group's protocol writes directly into the frame. Pass the result to `writer.endSized` to end the message. */
 export function beginReplicaMessage(writer: Writer, group: GroupId): number {
   return writer.u8(kinds.indexOf('replica')).uint(group).beginSized();
 }
@@ -293,8 +293,8 @@ function readCommitCount(reader: Reader): CommitCount {
 }
 
 /**
- * Throws a DecodeError when the frame is not a list of messages. What the sender says of a group in a heartbeat is mostly what it said
- * `before`: then it is that very object, so that whoever has read it knows.
+ * Throws a DecodeError if the frame is not a list of messages. A group heartbeat that equals its counterpart in `before`, as most do, is
+ * returned as that same object, so callers can detect changes by identity.
  */
 export function decodePeerFrame(frame: Uint8Array, before: readonly GroupHeartbeat[] = []): PeerMessage[] {
   const reader = new Reader(frame);
@@ -425,6 +425,6 @@ function writeGroupHeartbeat(writer: Writer, { group, body }: GroupHeartbeat): v
 function readGroupHeartbeat(reader: Reader, before: GroupHeartbeat | undefined): GroupHeartbeat {
   const group = reader.uint(PARTITIONS_MAX);
   const body = reader.bytesOr(before?.body, HEARTBEAT_BYTES_MAX);
-  // Kept for as long as it is said again: a view would keep its whole frame.
+  // Copy the body: it is kept for as long as the sender repeats it, and a view would retain the whole frame.
   return group === before?.group && body === before.body ? before : { group, body: copyBytes(body) };
 }

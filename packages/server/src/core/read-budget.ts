@@ -7,15 +7,15 @@ import { definitionOfAnswer } from '@kvorum/common/internal';
 import { refusal } from './replies.ts';
 
 export interface ReadBudget {
-  /** Whether to read at all. */
+  /** Whether the budget allows another read. */
   hasRoom(): boolean;
   /** Charges a reply of this size. Returns false if the reply must be discarded instead. */
   take(bytes: number): boolean;
-  /** The read has gone to a peer. */
+  /** Called when the read has been forwarded to a peer. */
   onForwarded?(): void;
 }
 
-/** The reply to a read that has no budget. The node of the client's connection retries such a read when there is room. */
+/** The reply to a read that has no budget. The node of the client's connection retries such a read once its budget allows. */
 export const OVER_BUDGET = refusal('busy', 'too many bytes of read replies are in flight; retry later');
 
 /** Also recognizes the refusal after it has come from a peer. Its message is therefore part of the peer protocol: do not reword it. */

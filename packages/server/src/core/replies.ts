@@ -1,6 +1,4 @@
-/**
- * The refusals that a node answers with, in one place: what they say and what they leave the client to do.
- */
+/** Builds the replies and refusals of a node. A refusal's code tells the client what it may do next. */
 import type { GroupId, GroupReply, Layout, NodeId, Served } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import type { AppliedReply } from './state/group-state.ts';
@@ -18,7 +16,7 @@ export function refusal(code: Refused['code'], message: string): Refused {
   return { type: 'refused', code, message, leader: 0, epoch: 0 };
 }
 
-/** What became of a command, as its client is told. */
+/** Converts the outcome of an applied command into the reply for its client. */
 export function groupReply(reply: AppliedReply, served: Served): GroupReply {
   switch (reply.type) {
     case 'session':
@@ -30,7 +28,7 @@ export function groupReply(reply: AppliedReply, served: Served): GroupReply {
   }
 }
 
-/** There will be no answer: a read can be asked elsewhere, a command may have been executed. */
+/** The refusal for a request whose answer will not come. A read can be retried elsewhere; a command may have been executed. */
 export function noAnswer(isRead: boolean, message: string): Refused {
   return refusal(isRead ? 'unavailable' : 'outcome-unknown', message);
 }

@@ -27,13 +27,13 @@ export interface RequestHandlers extends AdmissionHost {
 const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster yet');
 /** Sent as `wrong-group`, which makes clients of every release refresh their layout and retry. */
 const REMOVED = 'this node has been removed from the cluster';
-/** A list of clients visits every connection, so one frame of such requests could stall the node. */
+/** Listing the clients visits every connection, so one frame of such requests could stall the node. */
 const CLIENT_LISTS_PER_TURN_MAX = 4;
 
 export class RequestDispatcher {
   readonly #handlers: RequestHandlers;
   #statusJson: string | undefined;
-  /** The lists of clients that were made in this turn, by principal. */
+  /** The number of client listings in this turn, by principal. */
   #clientLists: Map<number, number> | undefined;
 
   constructor(handlers: RequestHandlers) {
@@ -70,7 +70,7 @@ export class RequestDispatcher {
         if (groups === undefined) responder.reply(NOT_A_MEMBER);
         else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
         else if (body.type === 'snapshot') groups.snapshots.open(responder, link);
-        else groups.exports.start(body.group, responder);
+        else groups.exports.start(body.group, responder, link.usage);
         return;
       case 'watch':
         if (groups === undefined) responder.reply(NOT_A_MEMBER);

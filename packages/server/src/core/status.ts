@@ -62,6 +62,7 @@ export function nodeStatus(
     reachesQuorum: groups?.fitness.reachesQuorum,
     caughtUpSinceStart: groups?.fitness.hasCaughtUp,
     newcomer: groups?.fitness.isNewcomer || undefined,
+    erasure: groups?.erasure,
     security,
     clients: gateway.connections,
     badFrames: gateway.badFrames + (groups?.badFrames ?? 0),

@@ -25,7 +25,14 @@ function rig(clientConnectionsMax: number) {
       ? ({ name: credential.hash, role: credential.hash === 'admin' ? 'admin' : 'writer' } as const)
       : undefined;
   const logger = { debug: log, info: log, warn: log, error: log };
-  const registry = new ClientRegistry({ budget, clock, logger, metrics, tokens: () => ({ tokenOf }) });
+  const registry = new ClientRegistry({
+    budget,
+    clock,
+    logger,
+    metrics,
+    onTraffic: () => undefined,
+    tokens: () => ({ tokenOf }),
+  });
   const accept = (remoteAddress = '::ffff:10.0.0.1') => {
     const socket = Object.assign(new PassThrough(), { bytesRead: 0, bytesWritten: 0, remoteAddress });
     budget.onAccepted(socket);

@@ -79,5 +79,7 @@ test("V8's heap limit and a resident size that rises near the budget count too",
   expect(rig({ live: 10, limitShare: 0.85 }).step()).toContain('short');
   const { state, step } = rig({ live: 30, garbage: 30 });
   state.resident = 190;
+  expect(step()).toEqual(['young', 'all']);
+  Object.assign(state, { garbage: 30, resident: 191 });
   expect(step()).toEqual(['young']);
 });

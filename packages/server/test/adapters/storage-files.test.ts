@@ -3,7 +3,10 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { setImmediate } from 'node:timers/promises';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import type { FileCalls } from '../../src/adapters/storage/file-calls.ts';
+import { pooledCalls } from '../../src/adapters/storage/file-calls.ts';
 import { openFiles } from '../../src/adapters/storage/storage-files.ts';
 import type { KnownLog } from '../../src/adapters/storage/write-ahead-log/recovery.ts';
 import { WriteAheadLog } from '../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
@@ -61,4 +64,25 @@ it('what the disk cannot read is named with its place', async () => {
     segmentBytes: SEGMENT_BYTES,
   });
   await expect(opened).rejects.toThrow(/segment-0+1 cannot be read at offset 0: EISDIR/);
+});
+
+it.each([
+  { turnMs: 1, batchesKib: [512, 512, 512, 512] },
+  { turnMs: 300, batchesKib: [512, 1536] },
+])('a new file is filled in batches of $batchesKib KiB if a turn takes $turnMs ms', async ({ turnMs, batchesKib }) => {
+  const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-log-'));
+  const kibByTurn: number[] = [];
+  let turn = 0;
+  const now = vi.spyOn(performance, 'now').mockImplementation(() => turn * turnMs);
+  onTestFinished(() => {
+    now.mockRestore();
+    rmSync(directory, { recursive: true });
+  });
+  const write: FileCalls['write'] = async (_, { length }) => {
+    kibByTurn[turn] = (kibByTurn[turn] ?? 0) + length / 1024;
+    turn = await setImmediate(turn + 1);
+    return length;
+  };
+  await openFiles(directory, { ...pooledCalls, write }).create('fresh', 2048 * 1024);
+  expect(kibByTurn).toEqual(batchesKib);
 });

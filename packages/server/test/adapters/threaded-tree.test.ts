@@ -133,9 +133,11 @@ describe('a reader', () => {
     // Time enough for the next step of the compaction.
     for (const key of KEYS.slice(0, 20)) await write(tree, [key], 1);
     expect(tree.isCompacting).toBe(true);
+    await vi.waitFor(() => expect(tree.awaitsReaders).toBe(true), 60_000);
     expect(fillsIn(pinned)).toEqual(KEYS.map(() => 1));
     pinned.close();
     await compaction;
+    expect(tree.awaitsReaders).toBe(false);
     expect(tree.bytes).toBeLessThan(0.6 * size);
     expect(fillsIn(tree)).toEqual(KEYS.map((key) => (key < 1000 ? 1 : undefined)));
   });

@@ -4,7 +4,7 @@ import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSy
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startThread } from '../../src/adapters/process/start-thread.ts';
+import { restoreDuringStart, startThread } from '../../src/adapters/process/start-thread.ts';
 import type * as StorageThread from '../../src/adapters/process/storage-thread.ts';
 import { ReaderThreads } from '../../src/adapters/storage/reader-threads.ts';
 import type { StorageView } from '../../src/adapters/storage/storage-files.ts';
@@ -16,6 +16,21 @@ function temporaryDirectory(): string {
   return directory;
 }
 
+it('restores a flag at once and repeatedly while a thread starts, and no longer', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  // The thread must not end by itself: its exit restores the flag too, and can be reported in the same turn as its start.
+  const [thread, restore] = [startThread('test', 'setInterval(() => {}, 3_600_000)', 1), vi.fn()];
+  onTestFinished(async () => void (await thread.terminate()));
+  restoreDuringStart(thread, restore);
+  expect(restore).toHaveBeenCalledOnce();
+  vi.advanceTimersToNextTimer();
+  expect(restore).toHaveBeenCalledTimes(2);
+  await once(thread, 'online');
+  expect(restore).toHaveBeenCalledTimes(3);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
 describe('reader threads', () => {
   function setUp(start: typeof startThread, descriptorsMax?: number) {
     const file = path.join(temporaryDirectory(), 'file');
@@ -26,7 +41,7 @@ describe('reader threads', () => {
     onTestFinished(() => threads.close().then(() => closeSync(descriptor)));
     const read = () =>
       new Promise((resolve) => threads.read({ descriptor } as StorageView, 0, 1, ({ bytes }) => resolve(bytes?.[0])));
-    return { read, warn };
+    return { threads, read, warn };
   }
 
   /** Every read of such a thread seems slow, which calls for more threads. */
@@ -36,6 +51,13 @@ describe('reader threads', () => {
   const refuse = (): never => {
     throw Object.assign(new Error('EAGAIN'), { code: 'ERR_WORKER_INIT_FAILED' });
   };
+
+  it('leave their reads to the event loop while they are suspended', async () => {
+    const { threads, read, warn } = setUp(startThread);
+    expect(await read()).toBe(97);
+    threads.suspend();
+    expect([await read(), warn.mock.calls]).toEqual([undefined, []]);
+  });
 
   it.for<[string, typeof startThread]>([
     ['is refused', refuse],

@@ -28,7 +28,10 @@ export function admission(settings: Settings, descriptors = Infinity): Pick<WebH
   const metrics = new MetricsRegistry();
   const budget = new SocketBudget(descriptors, systemClock, metrics, settings);
   const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
-  return { budget, registry: new ClientRegistry({ budget, clock: systemClock, logger, metrics, tokens: ignore }) };
+  return {
+    budget,
+    registry: new ClientRegistry({ budget, clock: systemClock, logger, metrics, onTraffic: ignore, tokens: ignore }),
+  };
 }
 
 function ignore(): undefined {}

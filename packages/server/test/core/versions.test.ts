@@ -1,4 +1,6 @@
 import type { Layout } from '@kvorum/common';
+import { mapKeyToBytes } from '@kvorum/common';
+import { hiddenKinds } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import { UnknownFormat } from '../../src/core/index.ts';
 import { NEWEST_VERSION, versionOf } from '../../src/core/versions/cluster-version.ts';
@@ -52,17 +54,37 @@ it('refuses an operation that is newer than the cluster version, and names the n
   });
 });
 
-it('takes a TTL under 100 ms from cluster version 4', () => {
+it.each(['atomic', 'distributed'] as const)('takes a TTL under 100 ms from cluster version 4: %s', (type) => {
   const key = Uint8Array.of(1);
   const touch = (ttlMs: number) =>
     ({
-      type: 'atomic',
+      type,
       key,
       checks: [],
       operations: [{ type: 'touch', key, expiry: { type: 'ttl', ttlMs } }],
     }) as const;
   expect(gateOperation(touch(99), 3)).toMatchObject({ code: 'unsupported-version' });
   expect([gateOperation(touch(100), 3), gateOperation(touch(1), 4)]).toEqual([undefined, undefined]);
+});
+
+it.each(['atomic', 'distributed'] as const)('takes a large transaction from cluster version 4: %s', (type) => {
+  const key = mapKeyToBytes(hiddenKinds.named);
+  const gated = (checks: number, version: number) =>
+    gateOperation({ type, key, checks: Array(checks).fill({ type: 'exists', key }), operations: [] }, version);
+  expect([gated(1000, 3), gated(1001, 3), gated(1001, 4)]).toMatchObject([
+    undefined,
+    { code: 'unavailable' },
+    undefined,
+  ]);
+});
+
+it.each([
+  { type: 'history-hold', key: Uint8Array.of(1), end: undefined, id: 1, isHeld: true },
+  { type: 'purge', key: Uint8Array.of(1), end: undefined },
+] as const)('has a $type retried at a node that has not seen the finalize, whatever its version', (command) => {
+  const replies = [1, 2, 3, 4].map((version) => gateOperation(command, version));
+  const retried = { code: 'unavailable' };
+  expect(replies).toMatchObject([retried, retried, retried, undefined]);
 });
 
 it('refuses a cluster version that is newer than the binary', () => {

@@ -62,7 +62,9 @@ it('lists and disconnects named clients of every protocol', async () => {
 
   const invalid = await fetch(`http://${node.endpoint}/v1/kv/k`, { headers: { 'kvorum-client-name': 'a%1Bb' } });
   expect(invalid.status).toBe(400);
-  await expect(connect({ name: 'a\nb' })).rejects.toMatchObject({ code: 'bad-request' });
+  await using untidy = await connect(node.endpoint, { name: `a\n${'b'.repeat(125)}\u{1f600}` });
+  const [listed] = await clientsOf(untidy, {}, {});
+  expect(listed?.groups.map(({ name }) => name)).toContain(`a ${'b'.repeat(125)} `);
 });
 
 it('admits an admin and another token to a node that one token has filled, and names that token', async () => {

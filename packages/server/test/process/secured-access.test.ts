@@ -136,6 +136,28 @@ it('refuses plaintext on every route, and names the cause', async () => {
   }
 });
 
+it('lets a token neither preview nor revert keys outside its prefixes', async () => {
+  const connectAs = async (role: 'reader' | 'writer') =>
+    cluster.connectWith((await admin.tokens.create({ name: `app-${role}`, role, prefixes: ['app/'] })).token);
+  const [reader, writer] = [await connectAs('reader'), await connectAs('writer')];
+  await admin.cluster.setHistory({ exclude: ['hidden/'] });
+  const keys = ['app/k', 'app', 'other/k'];
+  await Promise.all(keys.map((key) => admin.put(key, 'old')));
+  const to = new Date();
+  await until('a later millisecond', WAIT_MS_MAX, () => Date.now() > to.getTime());
+  await Promise.all(keys.map((key) => admin.put(key, 'new')));
+  const forbidden = { code: 'forbidden', outcome: 'not-applied' };
+  for (const prefix of ['', 'app', 'other/']) {
+    const { plan } = await admin.revertPrefix(prefix, { to, all: true, dryRun: true });
+    for (const options of [{ to }, { to, dryRun: true }, { plan }])
+      await expect(writer.revertPrefix(prefix, { ...options, all: true })).rejects.toMatchObject(forbidden);
+  }
+  const { plan } = await reader.revertPrefix('app/', { to, dryRun: true });
+  await expect(reader.revertPrefix('app/', { plan })).rejects.toMatchObject(forbidden);
+  expect(await writer.revertPrefix('app/', { plan })).toMatchObject({ restored: 1, excluded: [] });
+  expect((await admin.getMany(keys)).map((found) => found?.text)).toEqual(['old', 'new', 'new']);
+});
+
 it('ends the access of an open connection when its token is revoked', async () => {
   const { token } = await admin.tokens.create({ name: 'leaked', role: 'writer' });
   tokens.set('leaked', token);

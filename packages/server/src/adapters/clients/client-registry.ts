@@ -2,10 +2,12 @@
  * The client connections of a node, of all protocols. The registry admits them, lists them and disconnects them.
  *
  * A node that is full makes room for a new connection in this order:
- * 1. It closes a connection that has sent nothing, or an idle HTTP connection. A Redis connection, or one that was used lately, is spared
- *    if step 2 would take another holder's, or if the newcomer holds more than its owner. So no newcomer displaces a modest client.
+ * 1. It closes a connection that has sent nothing, or an idle HTTP connection. A Redis connection, or one that was used lately, is
+ *    spared if step 2 would take another holder's, or if the newcomer holds more than its owner. So no newcomer displaces a client
+ *    that holds fewer connections.
  * 2. It closes the least used connection of the largest holder, if the newcomer is below its share. Admins have an allowance.
  * 3. For an admin, it closes an unused connection of the largest holder, even if that is the admin's own group.
+ *
  * Otherwise it refuses the newcomer. So no client, whatever its role, takes the node beyond its limit.
  *
  * State: the connections, their groups and their shares. Invariants: each connection is in one group, and in the shares under that
@@ -27,22 +29,23 @@ export interface RegistryPorts {
   readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  readonly onTraffic: ClientAccount['onTraffic'];
   /** Undefined while the node is starting. */
   tokens(): TokenDirectory | undefined;
 }
 
-/** The connections that do not count against an admin. The operator's tools get twice as many, for a relay to each node. */
+/** How many of an admin's connections do not count against its share. The operator's tools get twice as many, for a relay to each node. */
 const ALLOWANCE = { share: 1 / 8, min: 2, max: 64 };
 const UNUSED_AFTER_MS = 3000;
 const LISTED_GROUPS_MAX = 1000;
-/** Groups without connections that are kept for their rates. */
+/** How many groups without connections are kept, so that their rates can still be listed. */
 const EMPTY_GROUPS_MAX = 1000;
 const DISPLACED = 'this server is full, and this client held more than its share of connections';
 
 export class ClientRegistry {
   readonly #ports: RegistryPorts;
   readonly #log: ClientLog;
-  /** By accepted socket. */
+  /** The connections, by their accepted socket. */
   readonly #connections = new Map<Duplex, ClientConnection>();
   readonly #groups = new Map<string, ConnectionGroup>();
   readonly #shares: Shares<ClientConnection>;
@@ -61,7 +64,7 @@ export class ClientRegistry {
     let connection = this.#connections.get(accepted);
     if (connection !== undefined && isSameClaim(connection.claim, claim)) return connection;
     if (accepted.destroyed) return undefined;
-    const { budget, clock } = this.#ports;
+    const { budget, clock, onTraffic } = this.#ports;
     const origin = originOf(claim, stream.remoteAddress ?? '?', this.#ports.tokens());
     if (connection === undefined && !this.#makeRoom(origin)) return void this.#log.onRefused(origin, 'connections');
     const descriptors = claim.protocol === 'relay' ? 2 : 1;
@@ -70,7 +73,7 @@ export class ClientRegistry {
       else budget.onUpgraded(accepted, descriptors);
     }
     if (connection === undefined) {
-      connection = new ClientConnection(sockets, claim, this.#groupOf(origin), clock.monotonicMs());
+      connection = new ClientConnection(sockets, claim, this.#groupOf(origin), clock.monotonicMs(), onTraffic);
       accepted.once('close', () => this.#remove(accepted));
     } else {
       this.#remove(accepted);
@@ -93,7 +96,7 @@ export class ClientRegistry {
     const { isAdmin, credentialId } = this.#originOfCredential(viewer);
     const matching = [...this.#groups.values()].filter(({ origin, members }) => {
       if (!matches(origin, filter) || !(isAdmin || origin.credentialId === credentialId)) return false;
-      // The command that disconnects must live to get its replies.
+      // The admin command's own connections stay open, so that it gets its replies.
       const isCommand = origin.name === ownClientNames.admin && origin.holder[0]?.[0] === priorities.operator;
       return !disconnect || (members.size > 0 && !isCommand);
     });

@@ -9,7 +9,7 @@ import type { Duplex } from 'node:stream';
 import type { ClientAccount, ClientGroup, Holder, SharedResource } from '@kvorum/common/internal';
 import type { Claim, Origin } from './origin.ts';
 
-/** Rates are averages over so many samples. */
+/** The number of samples that rates are averaged over. */
 const SAMPLES_MAX = 5;
 export const SAMPLE_MS = 1000;
 
@@ -41,7 +41,16 @@ export class ClientConnection implements ClientAccount {
   /** Tells the client why it is about to be disconnected, if its protocol allows that. */
   explain: ((reason: string) => void) | undefined;
 
-  constructor(sockets: Sockets, claim: Claim, group: ConnectionGroup, nowMs: number) {
+  readonly onTraffic: ClientAccount['onTraffic'];
+
+  constructor(
+    sockets: Sockets,
+    claim: Claim,
+    group: ConnectionGroup,
+    nowMs: number,
+    onTraffic: ClientAccount['onTraffic'],
+  ) {
+    this.onTraffic = onTraffic;
     this.sockets = sockets;
     this.claim = claim;
     this.group = group;
@@ -124,7 +133,7 @@ export class ConnectionGroup {
     const { bytesRead: received, bytesWritten } = sockets.stream;
     // A socket that is destroyed forgets the bytes that it had queued.
     const sent = Math.max(bytesWritten, counted.sent);
-    // A relay does not look into the frames that it passes on.
+    // A relay does not parse the frames that it forwards, so its use is measured in bytes.
     if (this.origin.protocol === 'relay' ? received > counted.received : requests > counted.requests)
       member.usedMs = nowMs;
     this.#total.requests += requests - counted.requests;

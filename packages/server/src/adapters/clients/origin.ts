@@ -15,11 +15,11 @@ export interface TokenDirectory {
   tokenOf(credential: Credential): { readonly name: string; readonly role: Role } | undefined;
 }
 
-/** What a connection presents. */
+/** The credential and the self-description that a connection presents. */
 export interface Claim {
   readonly credential: Credential;
   readonly protocol: Exclude<ClientGroup['protocol'], 'gateway'>;
-  /** Empty for none, like `forwardedFor`. */
+  /** Empty if the client gave none, like `forwardedFor`. */
   readonly name: string;
   readonly forwardedFor: string;
 }

@@ -4,7 +4,7 @@
  * Invariants: every node sees the caller's own credential; this node's certificate is presented only for a caller who presented a
  * node certificate; a token is never sent in plaintext.
  */
-import type { Address, Credential, Dialer } from '@kvorum/common';
+import type { Address, ConnectionHandlers, Credential, Dialer } from '@kvorum/common';
 import { isSameAddress } from '@kvorum/common';
 import { CLIENT_NAME_HEADER, ownClientNames } from '@kvorum/common/internal';
 import type { ClientRegistry } from '../clients/client-registry.ts';
@@ -17,14 +17,16 @@ export interface DialingNode {
   readonly node: LocalEndpoint & { readonly heartbeatRoundMs: number };
   /** The advertised address. */
   readonly address: Address;
-  /** Undefined on an open node. */
+  /** Undefined on a node without certificates. */
   readonly tls: NodeTls | undefined;
   readonly registry: Pick<ClientRegistry, 'localAccount'>;
+  /** One turn of the event loop can deliver many large replies, and a gateway copies each several times. */
+  readonly memory?: { onAllocated(bytes: number): void } | undefined;
 }
 
 /** `authorization` is the header that a token came in. */
 export function callerDialer(
-  { node, address, tls, registry }: DialingNode,
+  { node, address, tls, registry, memory }: DialingNode,
   credential: Credential,
   authorization = '',
 ): Dialer {
@@ -33,11 +35,18 @@ export function callerDialer(
     ...(credential.type === 'token' && { authorization }),
   };
   const remote = createWsDialer(tls && { dial: (to, attempt) => tls.dial(to, attempt, credential.type) }, headers);
+  const watched = (handlers: ConnectionHandlers): ConnectionHandlers => ({
+    ...handlers,
+    onFrame: (frame) => {
+      handlers.onFrame(frame);
+      memory?.onAllocated(frame.length);
+    },
+  });
   return {
     dial: (to, handlers) =>
       isSameAddress(to, address)
-        ? connectLocally(node, credential, handlers, registry.localAccount(credential))
-        : remote.dial(to, handlers),
+        ? connectLocally(node, credential, watched(handlers), registry.localAccount(credential))
+        : remote.dial(to, watched(handlers)),
     // The TCP and WebSocket handshakes take a round trip each. The client allows twice as long, which covers TLS.
     expectedConnectMs: () => 2 * node.heartbeatRoundMs,
   };

@@ -53,7 +53,7 @@ export function connectLocally(
   const close = (reason: string, code?: ErrorCode): void => {
     if (isClosed) return;
     isClosed = true;
-    // After the frames that were sent before.
+    // The close is delivered after the frames that were sent before it.
     setImmediate(() => {
       if (link !== undefined) node.onClientClose(link);
       link = undefined;

@@ -1,20 +1,19 @@
 /**
- * Who may speak to this server through somebody's browser. Listening on loopback protects nobody who has one: any page may
- * open a websocket to any address, and a name of its own that leads here (DNS rebinding) makes the page's origin this server's.
+ * Protects the server from requests that a foreign web page makes through a user's browser. Listening on loopback is no protection:
+ * any page may open a WebSocket to any address, and DNS rebinding can make the page's origin point to this server.
  *
- * So every request says by `Host` whom it wants, and only a name that this server goes by is taken: an IP literal, which
- * nobody can rebind, `localhost`, and the names it was given. A request that acts (an upgrade, or another method than GET and
- * HEAD) and comes from a page, which the browser tells by `Origin`, must come from a page of this server, at its own address or
- * behind a proxy. Programs send no `Origin`.
+ * So the `Host` header must name this server: an IP literal, which cannot be rebound, `localhost`, or a configured name. A request
+ * with side effects (an upgrade, or any method but GET and HEAD) that has an `Origin` header must come from a page of this server,
+ * served directly or through a proxy. Clients other than browsers send no `Origin`.
  */
 import { isIP, isIPv4, isIPv6 } from 'node:net';
 
-/** What the check looks at, of a request. */
+/** The parts of a request that the check uses. */
 export interface Asked {
   readonly method: string;
   /** The request target, as it was sent. */
   readonly target: string;
-  /** Every `Host` and every `Origin` header there is. */
+  /** The values of all `Host` headers and all `Origin` headers. */
   readonly hosts: readonly string[];
   readonly origins: readonly string[];
   readonly upgrade: boolean;
@@ -32,7 +31,7 @@ export interface Refusal {
   readonly code?: 'busy';
 }
 
-/** Is asked for names in lower case. */
+/** The accepted host names. Lookups are in lower case. */
 export type HostNames = Pick<ReadonlySet<string>, 'has'>;
 
 interface Host {
@@ -41,10 +40,10 @@ interface Host {
   readonly port: string | undefined;
 }
 
-/** A name or an address in brackets, and perhaps a port; no user, no path, nothing around it. */
+/** Matches a name or a bracketed IPv6 address, with an optional port and nothing else. */
 const HOST = /^(\[[0-9A-Fa-f:.]{2,45}\]|[0-9A-Za-z._-]{1,253}\.?)(?::(\d{1,5}))?$/;
 
-/** Why the request is refused; undefined: it is welcome. @internal */
+/** Returns why the request is refused, or undefined if it is allowed. @internal */
 export function refusalByOrigin(asked: Asked, names: HostNames): Refusal | undefined {
   // A target with a host of its own would overrule the header that is checked here (RFC 9112, 3.2.2).
   if (!asked.target.startsWith('/'))
@@ -95,7 +94,7 @@ function parseHost(text: string): Host | undefined {
   return name === undefined || Number(port) > 65535 ? undefined : { name: canonical(name), port };
 }
 
-/** In lower case, and without the final dot of a fully qualified name. An address takes no such dot. */
+/** Converts to lower case, and removes the final dot of a fully qualified name. An IP address keeps the dot, which makes it invalid. */
 function canonical(name: string): string {
   return (name.endsWith('.') && !isIPv4(name.slice(0, -1)) ? name.slice(0, -1) : name).toLowerCase();
 }
@@ -105,7 +104,7 @@ function isAccepted({ name }: Host, names: HostNames): boolean {
   return isAddress || name === 'localhost' || names.has(name);
 }
 
-/** The names of a server in the form that the check compares: those that are no addresses, in canonical form. */
+/** Returns the server's names in the canonical form that the check compares. IP addresses are left out. */
 export function hostNames(names: readonly string[]): ReadonlySet<string> {
   return new Set(names.filter((name) => isIP(name) === 0).map(canonical));
 }

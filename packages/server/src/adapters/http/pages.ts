@@ -1,21 +1,18 @@
-/**
- * What a plain http request is answered: how the node is, for tools and for those who run it. Nothing here acts.
- */
+/** The read-only HTTP pages for operators and monitoring: the probes, /status and /metrics. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Refusal } from './origin-check.ts';
 import type { Check, ProbeSources } from './probes.ts';
 import { answerProbe } from './probes.ts';
 
-/** Where the pages get what they say from. */
 export interface PageSources extends ProbeSources {
   status(): Record<string, unknown>;
-  /** In the text format of Prometheus. */
+  /** Returns the metrics in the text format of Prometheus. */
   metrics(): string;
 }
 
 const JSON_TYPE = 'application/json';
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
-/** Open to everyone. Every other page is for monitors. */
+/** The probes need no credentials. Every other page needs the right to monitor. */
 const probes = ['/livez', '/readyz', '/servingz', '/healthz'];
 const paths = [...probes, '/status', '/metrics'];
 
@@ -25,7 +22,7 @@ interface Page {
   readonly body: string;
 }
 
-/** `checkMonitor` tells why the caller may not monitor this node. */
+/** `checkMonitor` returns a refusal if the caller may not monitor this node. */
 export function answerHttp(
   request: IncomingMessage,
   response: ServerResponse,

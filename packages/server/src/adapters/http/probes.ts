@@ -9,7 +9,7 @@ import type { GroupStatus, NodeStatus } from '@kvorum/common/internal';
 
 export interface Check {
   readonly name: string;
-  /** What is wrong; undefined: nothing. */
+  /** The reason for failure; undefined if the check passes. */
   readonly trouble: string | undefined;
 }
 
@@ -26,9 +26,9 @@ export interface ProbeAnswer {
 }
 
 export interface Liveness {
-  /** Since the event loop last turned. */
+  /** The time since the last turn of the event loop. */
   readonly sinceTurnMs: number;
-  /** Longer than any turn takes. */
+  /** The time after which the event loop counts as blocked. */
   readonly turnMsMax: number;
   readonly storageFailure: string | undefined;
 }
@@ -91,7 +91,7 @@ export function servingChecks({ reachesQuorum, caughtUpSinceStart, diskFull, joi
   ];
 }
 
-/** Only a new node fails. If every member that receives a replica did, a drain would empty the load balancer. */
+/** Only a new node fails this check. If every member that receives a replica failed it, a drain would empty the load balancer. */
 export function newcomerCheck(node: Service | undefined): Check {
   const trouble =
     'the node is new, and its replicas are still moving to it; "kvorum cluster status" shows the progress';
@@ -143,7 +143,7 @@ export function healthChecks(
   return [{ name: 'leaders', trouble: healthy ? undefined : trouble }];
 }
 
-/** `name` is what a node for which all is well is called: live, ready, serving, healthy. */
+/** `name` is the response's boolean field: live, ready, serving or healthy. */
 export function answerProbe(name: string, checks: readonly Check[], verbose: boolean): ProbeAnswer {
   const troubles = checks.flatMap(({ trouble }) => trouble ?? []);
   const well = troubles.length === 0;

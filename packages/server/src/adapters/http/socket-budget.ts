@@ -13,7 +13,7 @@ import type { Duplex } from 'node:stream';
 import type { CancelTimer, Clock, Counter, Gauge, Metrics, Settings } from '@kvorum/common';
 import { Shares } from '@kvorum/common/internal';
 
-/** Not accepted at all: tables, journals, log segments, outgoing peer links and Node.js itself. */
+/** The descriptors that accepted sockets never get: they are for tables, journals, log segments, outgoing peer links and Node.js itself. */
 const RESERVED = { min: 64, share: 1 / 4, max: 1024 };
 const NOT_FOR_CLIENTS = { share: 1 / 4, max: 256 };
 /** The alert KvorumConnectionsNearLimit has the same threshold. */
@@ -36,12 +36,12 @@ export type EvictionReason = (typeof evictionReasons)[number];
 export class SocketBudget {
   /** How many descriptors clients may hold. A relayed client holds two. */
   readonly clientsMax: number;
-  /** The lower of that and `--connections-max`. */
+  /** The lower of `clientsMax` and `--connections-max`. */
   readonly slots: number;
   readonly #socketsMax: number;
   readonly #clock: Pick<Clock, 'setTimer'>;
   readonly #settings: Settings;
-  /** With their deadlines. */
+  /** The pending connections, with the timers of their deadlines. */
   readonly #pending = new Map<Duplex, CancelTimer>();
   readonly #pendingByAddress = new Shares<Duplex>();
   readonly #peers = new Set<Duplex>();
@@ -85,7 +85,7 @@ export class SocketBudget {
     return this.#held;
   }
 
-  /** Present while most of the room for clients is taken. */
+  /** A warning while most of the connection slots for clients are taken. */
   get warning(): string | undefined {
     if (this.#held <= WARNING_SHARE * this.slots) return undefined;
     const limit = this.slots === this.clientsMax ? 'the limit on open files (ulimit -n)' : '--connections-max';

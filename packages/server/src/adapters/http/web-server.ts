@@ -1,7 +1,7 @@
 /**
- * One port for everything: HTTP for tools and the API, websockets for clients and peers. A connection says by path and subprotocol what
- * it is and which version it speaks; whatever does not fit is refused with a reason. On a node with certificates the port
- * takes TLS, and every request passes the guard first.
+ * The node's single port: HTTP for tools and the API, and WebSockets for clients and peers. The path and the subprotocol identify a
+ * connection's kind and version, and anything else is refused with a reason. On a node with certificates the port takes TLS, and every
+ * request passes the guard first.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer, STATUS_CODES } from 'node:http';
@@ -42,9 +42,9 @@ import { pathOf, WebRequest } from './web-request.ts';
 
 export interface WebHandlers {
   readonly settings: Settings;
-  /** The names, besides addresses and localhost, by which this server may be called. */
+  /** The host names that this server accepts, besides IP addresses and localhost. */
   readonly hostNames: HostNames;
-  /** Undefined on an open node. */
+  /** Undefined on a node without certificates. */
   readonly guard?: RequestGuard | undefined;
   readonly pages: PageSources;
   readonly budget: SocketBudget;
@@ -53,13 +53,13 @@ export interface WebHandlers {
   readonly createApi?: ((admit: Admit) => Api) | undefined;
   /** Undefined while the node is starting. */
   identity(): NodeIdentity | undefined;
-  /** Where the layout has a member that is not suspected. */
+  /** Returns a member's address from the layout, unless the member is suspected. */
   addressOf(node: NodeId): Address | undefined;
-  /** A client connected. `stream` is what the websocket runs on. */
+  /** Called when a client has connected. `stream` is the socket under the WebSocket. */
   onClient(socket: WebSocket, stream: Socket, credential: Credential, account: ClientAccount): void;
   /** The peer protocols that the cluster version allows now. */
   peerProtocols(): ProtocolRange;
-  /** Why a peer's request is refused; undefined: it is welcome. */
+  /** Returns why a peer's request is refused, or undefined if it is allowed. */
   checkPeer(request: IncomingMessage): string | undefined;
   /** Headers for the answer to a peer. */
   peerHeaders(): readonly string[];
@@ -68,7 +68,7 @@ export interface WebHandlers {
 
 export interface WebServer {
   readonly address: Address;
-  /** Websockets of clients that are open. */
+  /** The number of open client WebSockets. */
   readonly clientConnections: number;
   /** Closes the websockets and relays that are not encrypted. */
   closePlaintext(): void;
@@ -81,7 +81,7 @@ export interface WebServer {
 
 const ANONYMOUS: Credential = { type: 'anonymous' };
 const API_IS_OFF = 'this node serves no HTTP API and no dashboard; start it without --no-http-api';
-/** Not 426, which released clients take for another protocol version. */
+/** The status is not 426, which released clients interpret as a mismatch of protocol versions. */
 const NO_UPGRADE: Refusal = {
   status: 400,
   reason:
@@ -110,7 +110,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     // `refusalByOrigin` looks at the Host of upgrades too, and says what is wrong.
     requireHostHeader: false,
     connectionsCheckingInterval: headersTimeoutMs / 5,
-    // A peer or client whose machine is gone says nothing: the kernel asks.
+    // TCP keepalive detects a peer or client whose machine has vanished.
     keepAlive: true,
     keepAliveInitialDelay: keepAliveMs,
   };
@@ -144,7 +144,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     if (!keepsAlive) response.shouldKeepAlive = false;
     if (createApi !== undefined && isApiRequest(request))
       return (api ??= createApi(admit)).serve(request, response, refusal);
-    // No page takes a body, so none may hold the connection.
+    // No page reads a request body, so a request that has one must not keep the connection open.
     if (request.headers['content-length'] ?? request.headers['transfer-encoding']) response.shouldKeepAlive = false;
     if ([CLIENT_PATH, PEER_PATH].includes(pathOf(request))) return refuseInText(response, refusal ?? NO_UPGRADE);
     if (refusal !== undefined) return sendError(response, refusal.status, refusal.reason);
@@ -178,7 +178,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
   const plaintext = new Set<Duplex>();
   server.prependListener('connection', (socket) => budget.onAccepted(socket));
   server.on('upgrade', (request, socket, head) => {
-    // Until it is a websocket, an error is nobody else's.
+    // Until the upgrade completes, the socket has no other error handler.
     socket.on('error', () => socket.destroy());
     const caller = callerOf(request, handlers);
     if ('status' in caller) return refuse(socket, caller);
@@ -272,7 +272,7 @@ function relayTargetOf(request: IncomingMessage, handlers: WebHandlers): Address
   );
 }
 
-/** Who asks for a websocket. It comes first, so that a stranger learns nothing about the cluster. A peer needs no credential afterwards. */
+/** Authenticates a WebSocket request. This runs first, so that a stranger learns nothing about the cluster. A peer needs no credential afterwards. */
 function callerOf(request: WebRequest, { guard, hostNames }: WebHandlers): Credential | Refusal {
   const path = pathOf(request);
   const unwelcome = guard?.checkTransport(request) ?? refusalByOrigin(askedBy(request, true), hostNames);
@@ -344,7 +344,7 @@ function refuse(socket: Duplex, { status, reason, code }: Refusal): void {
     ...(code === undefined ? [] : [`${REFUSAL_HEADER}: ${code}`]),
     `Content-Length: ${Buffer.byteLength(body)}`,
   ];
-  // Who keeps their half open would hold the connection for ever: http no longer has its timeouts on it.
+  // A client that keeps its half open would hold the connection forever, because the HTTP server's timeouts no longer apply.
   socket.once('finish', () => socket.destroy());
   socket.end(`${head.join('\r\n')}\r\n\r\n${body}`);
 }

@@ -1,4 +1,4 @@
-/** What can be asked of the log. */
+/** The levels and formats of the server's log. */
 export const logLevels = ['error', 'warn', 'info', 'debug'] as const;
 export type LogLevel = (typeof logLevels)[number];
 

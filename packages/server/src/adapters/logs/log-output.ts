@@ -1,5 +1,5 @@
 /**
- * The server's standard error, as a stream that never waits for a terminal and whose errors end nothing.
+ * The server's standard error, as a stream that never blocks on a terminal, and whose errors do not end the process.
  *
  * State: the stream, once it has been asked for.
  */

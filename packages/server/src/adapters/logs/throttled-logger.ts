@@ -1,16 +1,16 @@
 /**
- * A Logger that does not repeat itself: of events of the same kind about the same subject one line per interval is written,
- * and at its end one more with the number of the rest. A link that flaps must not fill a disk, nor hide what else happens.
+ * A Logger that suppresses repeats, so that a flapping link can neither fill a disk nor hide other events. For each event and subject
+ * it writes the first line at once, and then at most one summary per interval, with the number of suppressed lines.
  *
- * Only lines with a field `event` are throttled; `peer`, `group`, `epoch` and `token`, where there are any, are the subject. Who leaves
- * them out has one line for all of them. State: the subjects of which something was written in the last interval.
+ * Only lines with an `event` field are throttled. The fields `peer`, `group`, `epoch` and `token` form the subject; lines without them
+ * share one. State: the subjects that were logged in the last interval.
  */
 import type { Clock, LogFields, Logger } from '@kvorum/common';
 
 type Level = 'debug' | 'info' | 'warn' | 'error';
 
 interface Repeated {
-  /** Since the last line. */
+  /** The number of lines suppressed since the last written one. */
   count: number;
   level: Level;
   message: string;
@@ -18,11 +18,11 @@ interface Repeated {
 }
 
 export interface ThrottledLogger extends Logger {
-  /** Writes now what is counted: the process ends. */
+  /** Writes the pending summaries now, because the process is ending. */
   flush(): void;
 }
 
-/** `subjectsMax`: nodes and groups, times kinds of events, watched at once. Beyond it a kind of event is one subject. */
+/** `subjectsMax` bounds the pairs of event and subject that are tracked at once. Beyond it, further subjects of an event share one count. */
 export function throttledLogger(
   logger: Logger,
   clock: Clock,

@@ -1,5 +1,5 @@
 /**
- * The Logger port on winston: readable lines for people, one JSON object per line for programs; always on stderr.
+ * Implements the Logger port with winston: readable lines for people, one JSON object per line for programs; always on stderr.
  *
  * State: the number of lines dropped since the last report. Invariant: a reader that has stopped costs a bounded amount of memory.
  */
@@ -9,7 +9,7 @@ import { escapeControls } from './escape-controls.ts';
 import type { LogFormat, LogLevel } from './log-options.ts';
 import { logOutput } from './log-output.ts';
 
-/** Once this much waits for the reader, lines are dropped until it has read all of it. */
+/** Once this many bytes wait for the reader, lines are dropped until it has caught up. */
 const BACKLOG_BYTES_MAX = 1024 * 1024;
 
 export interface ProcessLogger extends Logger {
@@ -35,7 +35,7 @@ export function createLogger({ level, format, color, droppedLines }: LoggerOptio
   });
   let hasEnded = false;
   let dropped = 0;
-  // winston formats even what it then drops, and throws at what comes after its end.
+  // winston formats even the lines that it then drops, and throws on a write after `end`.
   const write = (name: LogLevel) => (message: string, fields?: LogFields) => {
     if (hasEnded || !logger.isLevelEnabled(name)) return;
     if (dropped > 0 || stream.writableLength > BACKLOG_BYTES_MAX) {
@@ -72,7 +72,7 @@ function jsonFormat(): winston.Logform.Format {
   return combine(timestamp(), json(), escaped);
 }
 
-/** The message says it all; fields are for programs, and a stack for whoever asks for everything. */
+/** Prints only the message, since the fields are for programs. A stack is added at debug level. */
 function textFormat(level: LogLevel, color: boolean): winston.Logform.Format {
   const { combine, timestamp, printf, colorize } = winston.format;
   const line = printf(({ level: name, message, timestamp: time, stack }) => {

@@ -2,9 +2,11 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
+const OPTIMIZED_BYTES_DEFAULT = 60 * 1024;
+
 let collect: ((options?: { type: 'minor' }) => void) | undefined;
 
-/** Both include garbage. `limitShare` is the used part of V8's heap limit, at which V8 ends the process. */
+/** Both figures include garbage. `limitShare` is the used fraction of V8's heap limit, at which V8 ends the process. */
 export function heapUse(): { readonly bytes: number; readonly limitShare: number } {
   const heap = getHeapStatistics();
   return {
@@ -13,7 +15,7 @@ export function heapUse(): { readonly bytes: number; readonly limitShare: number
   };
 }
 
-/** V8 knows no budget for buffers, and lets up to 100 MiB of dead ones pile up in each thread. */
+/** Forces a collection. V8 has no budget for buffers, and lets up to 100 MiB of dead ones pile up in each thread. */
 export function collectGarbage(generation: 'young' | 'all'): void {
   if (collect === undefined) {
     setFlagsFromString('--expose-gc');
@@ -23,6 +25,11 @@ export function collectGarbage(generation: 'young' | 'all'): void {
   }
   if (generation === 'young') collect({ type: 'minor' });
   else collect();
+}
+
+/** Each full collection discards optimized code. While they are frequent, compiling it again costs more than the collections. */
+export function setOptimizing(isOn: boolean): void {
+  setFlagsFromString(`--max-optimized-bytecode-size=${isOn ? OPTIMIZED_BYTES_DEFAULT : 0}`);
 }
 
 /** Returns a function that keeps the thread's garbage near `bytesMax`, mostly by cheap collections of the young generation. */

@@ -1,6 +1,4 @@
-/**
- * Whether this process's event loop turns, how busy it is, and for how long it stood still: a timer that says when it came.
- */
+/** Measures how busy the event loop is and how long it was blocked, from the lateness of a periodic timer. */
 import type { Clock } from '@kvorum/common';
 
 /** Fraction of the time since the last call in which the loop was not idle. */
@@ -13,7 +11,7 @@ export class LoopWatch {
   readonly #utilization: Utilization;
   #turnedMs: number;
 
-  /** `onPeriod` is told of the period that ended: how busy the loop was, and for how long it stood still. */
+  /** `onPeriod` is called after each period, with the loop's utilization and the time for which it was blocked. */
   constructor(
     clock: Clock,
     periodMs: number,
@@ -36,7 +34,7 @@ export class LoopWatch {
     this.#clock.setTimer(this.#periodMs, () => {
       const lateMs = this.sinceTurnMs - this.#periodMs;
       this.#turnedMs = this.#clock.monotonicMs();
-      // One that is only a little late was merely waiting for its turn.
+      // A timer that is less than a period late was merely queued, which does not count as a stall.
       this.#onPeriod(this.#utilization(), lateMs > this.#periodMs ? lateMs : 0);
       this.#wait();
     });

@@ -1,13 +1,15 @@
 /**
  * Keeps the process within its memory budget. The allocator keeps freed memory, so the resident size rarely falls, and says only that
- * the budget is near. From there on, the watch bounds what the main thread holds: its heap and its buffers.
+ * the budget is near. From there on, the watch bounds the main thread's heap and buffers by a ceiling.
  *
- * 1. Garbage is collected before that reaches the ceiling.
- * 2. If too little room is left afterwards, memory is _short_: caches are dropped, and client queues lose their overdraft.
- * 3. If none is left, the largest consumers are disconnected.
- * 4. If there are none, memory is _full_: leaders refuse the commands that would take more (core/requests/memory-guard.ts).
+ * 1. Garbage is collected before they reach the ceiling. Close to the budget it is collected sooner.
+ * 2. If too little memory is free afterwards, memory is _short_: caches are dropped, and client queues lose their overdraft.
+ * 3. If none is free, the largest consumers are disconnected.
+ * 4. If there are no such consumers, memory is _full_: leaders refuse the commands that would take more
+ *    (core/requests/memory-guard.ts).
  *
- * State: the pressure, and the last samples. Invariant: the watch has a timer only while memory is short, or is being allocated near the budget.
+ * State: the pressure, and the last samples. Invariant: the watch has a timer only while memory is short, or is being allocated near
+ * the budget.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
 import type { heapUse } from './heap.ts';
@@ -20,37 +22,38 @@ export interface MemoryHost {
   readonly heapUse: typeof heapUse;
   collectGarbage(generation: 'young' | 'all'): void;
   dropCaches(): void;
-  /** Returns the bytes that the connection held; 0 if none holds much. */
+  /** Returns the bytes that the disconnected client held; 0 if no client holds much. */
   disconnectLargest(): number;
   onPressure(pressure: Pressure): void;
 }
 
-/** Shares of the budget. */
+/** Thresholds of the resident size, as shares of the budget. */
 const NEAR_SHARE = 0.6;
 const CRITICAL_SHARE = 0.88;
 /** The share of V8's heap limit that counts as the ceiling. */
 const HEAP_CEILING_SHARE = 0.7;
-/** A load is a share of the ceiling. */
+/** The load is the memory in use as a share of the ceiling. Above this load, memory is short. */
 const SHORT_LOAD = 0.85;
-/** Between two collections, the load grows by at least so much. */
+/** The minimum growth of the load between two collections. */
 const STEP_LOAD = 0.06;
-/** A full collection waits for so many times the duration of the last one, unless the ceiling is exceeded by so much. */
+/** A full collection waits for `REST_FACTOR` times the duration of the last one, unless the ceiling is exceeded by `URGENT_BYTES`. */
 const REST_FACTOR = 3;
-const URGENT_BYTES = 16 * 1024 * 1024;
+const URGENT_BYTES = 8 * 1024 * 1024;
 const SAMPLE_MS = 5;
-/** Pressure lasts at least so long, and is measured again at this interval. */
+/** Pressure lasts at least this long, and is measured again at this interval. */
 const PRESSURE_MS = 2000;
 
 export class MemoryWatch {
   pressure: Pressure = 'none';
+  /** The resident size at the last check. */
+  residentBytes = 0;
   readonly #host: MemoryHost;
   readonly #budgetBytes: number;
   readonly #ceilingBytes: number;
   #load = 0;
-  /** The least load since the last collection, and since the last full one. */
+  /** The lowest load since the last collection, and since the last full one. */
   #leastLoad = 0;
   #liveLoad = 0;
-  #residentBytes = 0;
   #pressedAtMs = 0;
   #restedAtMs = 0;
   #cancelTimer: CancelTimer | undefined;
@@ -65,12 +68,12 @@ export class MemoryWatch {
   /** To be called whenever much may have been allocated, as after each of V8's own collections. */
   check(): void {
     const { clock } = this.#host;
-    const [loadBefore, residentBefore] = [this.#load, this.#residentBytes];
+    const [loadBefore, residentBefore] = [this.#load, this.residentBytes];
     const load = this.#measure();
-    this.#residentBytes = this.#host.residentBytes();
-    const residentShare = this.#residentBytes / this.#budgetBytes;
+    this.residentBytes = this.#host.residentBytes();
+    const residentShare = this.residentBytes / this.#budgetBytes;
     // Threads and native code can take more than their shares, which only the resident size shows.
-    const isCritical = residentShare > CRITICAL_SHARE && this.#residentBytes > residentBefore;
+    const isCritical = residentShare > CRITICAL_SHARE && this.residentBytes > residentBefore;
     if (this.pressure !== 'none' && clock.monotonicMs() - this.#pressedAtMs >= PRESSURE_MS) this.#relieve();
     else if (load > this.#leastLoad + STEP_LOAD && (load > 1 || isCritical)) this.#collect(isCritical);
 
@@ -92,7 +95,8 @@ export class MemoryWatch {
   #collect(isCritical: boolean): void {
     this.#host.collectGarbage('young');
     const load = (this.#leastLoad = this.#measure());
-    if (load <= Math.max(SHORT_LOAD, this.#liveLoad + STEP_LOAD)) return;
+    // Freed buffers stay resident, so the heap's garbage can exceed the budget while the load is low.
+    if (load <= Math.max(isCritical ? 0 : SHORT_LOAD, this.#liveLoad + STEP_LOAD)) return;
     const isUrgent = isCritical || (load - 1) * this.#ceilingBytes > URGENT_BYTES;
     if (isUrgent || this.#host.clock.monotonicMs() >= this.#restedAtMs) this.#relieve();
   }
@@ -113,7 +117,7 @@ export class MemoryWatch {
     } else if (nowMs - this.#pressedAtMs >= PRESSURE_MS) this.#setPressure('none');
   }
 
-  /** Returns false if there is nobody to disconnect. */
+  /** Returns false if there is no client to disconnect. */
   #disconnect(): boolean {
     const excessBytes = (this.#load - SHORT_LOAD) * this.#ceilingBytes;
     let freedBytes = 0;

@@ -1,6 +1,4 @@
-/**
- * What the process itself says: memory, processor time, its event loop, room on its disk.
- */
+/** The metrics of the process: memory, CPU time, event loop and disk space. */
 import path from 'node:path';
 import { performance, PerformanceObserver } from 'node:perf_hooks';
 import type { Clock, Metrics, Timings } from '@kvorum/common';
@@ -17,7 +15,7 @@ export interface DiskSpace {
 export interface ProcessMetrics {
   readonly loop: LoopWatch;
   readonly disk: Readonly<DiskSpace>;
-  /** Takes down what is only worth looking at when somebody asks. */
+  /** Updates the metrics that are sampled only when they are read. */
   collect(): void;
 }
 

@@ -1,9 +1,7 @@
-/**
- * The Digest port on SHA-256.
- */
+/** Implements the Digest port with SHA-256. */
 import { hash } from 'node:crypto';
 
-/** Six bytes. */
+/** A digest is the first six bytes of the hash. */
 const HEX_DIGITS = 12;
 
 export function sha256Digest(text: string): number {

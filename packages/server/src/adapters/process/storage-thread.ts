@@ -11,7 +11,7 @@ import { hasWorkingDirectory, startThread } from './start-thread.ts';
 
 /** The same path from `src` and from `dist`. */
 const PROGRAM = '../../../dist/bundle/tree-thread.cjs';
-/** Half of V8's default. Much less promotes the garbage of a flush, and costs a fifth more CPU time. */
+/** Half of V8's default. A much smaller size would promote the garbage of a flush, and cost a fifth more CPU time. */
 const YOUNG_GENERATION_MIB = 24;
 
 let early: Worker | undefined;
@@ -20,7 +20,7 @@ let program: string | undefined;
 export function startStorageThreadEarly(): void {
   // A relative --data-dir has not been resolved yet, so the directory must not change.
   if (!hasWorkingDirectory()) return;
-  // If it fails before it is taken, the tree starts another one, and reports the failure of that.
+  // If this thread fails before it is taken, the tree starts another one, and reports that one's failure.
   try {
     early = start();
   } catch {

@@ -1,6 +1,4 @@
-/**
- * The Clock port on the process's own clocks.
- */
+/** Implements the Clock port with the clocks and timers of the process. */
 import { performance } from 'node:perf_hooks';
 import type { Clock } from '@kvorum/common';
 
@@ -11,6 +9,6 @@ export const systemClock: Clock = {
     const timer = setTimeout(callback, delayMs);
     return () => clearTimeout(timer);
   },
-  // After the poll phase: everything that the sockets had to say in this turn has been taken in.
+  // Runs after the poll phase, when all socket input of this turn has been processed.
   defer: (callback) => void setImmediate(callback),
 };

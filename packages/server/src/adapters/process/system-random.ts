@@ -1,6 +1,4 @@
-/**
- * The Random port on the operating system's source.
- */
+/** Implements the Random port with the operating system's generator. */
 import { randomBytes } from 'node:crypto';
 import type { Random } from '@kvorum/common';
 

@@ -8,11 +8,11 @@ import { appendFile, stat, truncate } from 'node:fs/promises';
 import path from 'node:path';
 import { Serial } from './lsm-tree/serial.ts';
 
-/** What a start writes: the lock file and a journal of the node records. A running node gives this part up only to erase its replicas. */
+/** The space that a start needs, for the lock file and a journal of the node records. A running node releases it only to erase its replicas. */
 export const START_BYTES = 256 * 1024;
 const PIECE_BYTES = 1024 * 1024;
 
-/** The name is hidden, so every release takes the file for one of the system's. */
+/** The file is hidden, so every release ignores it as a system file. */
 export function ballastPath(directory: string): string {
   return path.join(directory, 'state', '.reserve');
 }

@@ -1,6 +1,6 @@
 /**
- * Writes to a tree, one commit after the other in the order they were asked for; what is asked for while one is under way is the next one. One for
- * which there is no room waits until there is some.
+ * Commits writes to a tree one at a time, in the order of submission. Writes that arrive while a commit is in flight form the next
+ * commit. A commit that finds the disk full waits for space.
  */
 import type { StateRecord } from '../../core/index.ts';
 import type { DiskRoom } from './disk-room.ts';
@@ -8,7 +8,7 @@ import type { LsmTree } from './lsm-tree/lsm-tree.ts';
 
 interface Write {
   readonly records: readonly StateRecord[];
-  /** Takes the place of the records, and is joined with no other write. */
+  /** If present, this runs instead of committing `records`, and is not batched with other writes. */
   readonly commit?: () => Promise<void>;
   readonly done: () => void;
 }
@@ -27,7 +27,7 @@ export class CommitQueue {
   readonly #onFailure: (error: Error) => void;
   readonly #hooks: CommitHooks | undefined;
   #waiting: Write[] = [];
-  /** Also after a failure: nothing is written any more then. */
+  /** Stays true after a failure, so that nothing more is written. */
   #isBusy = false;
   #isAbandoned = false;
   #work: Promise<void> = Promise.resolve();
@@ -43,7 +43,7 @@ export class CommitQueue {
     this.#add({ records, done });
   }
 
-  /** Gives `commit` a turn of its own, and calls it again if it rejects with NoRoom. */
+  /** Runs `commit` as a batch of its own, and calls it again if it rejects with NoRoom. */
   addAlone(commit: () => Promise<void>, done: () => void): void {
     this.#add({ records: [], commit, done });
   }
@@ -55,19 +55,19 @@ export class CommitQueue {
     this.#work = this.#writeAll();
   }
 
-  /** From now on commits complete without being written, also one that waits for space. */
+  /** From now on commits complete without being written, including one that waits for space. */
   abandon(): void {
     this.#isAbandoned = true;
   }
 
-  /** Closes the tree once everything that was asked for is written. */
+  /** Closes the tree once all submitted writes are done. */
   async close(): Promise<void> {
     await this.#work;
     await this.#tree.close();
   }
 
   async #writeAll(): Promise<void> {
-    // What is asked for in the same turn goes with it.
+    // Lets the other writes of this turn join the batch.
     await Promise.resolve();
     while (this.#waiting.length > 0) {
       const writes = this.#takeNext();
@@ -85,7 +85,7 @@ export class CommitQueue {
     this.#isBusy = false;
   }
 
-  /** One by itself, or all that come before the next such. */
+  /** Takes either one write that must run alone, or all writes before the next such write. */
   #takeNext(): Write[] {
     const place = this.#waiting.findIndex(({ commit }) => commit !== undefined);
     return this.#waiting.splice(0, place < 0 ? this.#waiting.length : Math.max(1, place));

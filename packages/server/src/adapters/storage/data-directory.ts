@@ -1,6 +1,6 @@
 /**
- * A node's data directory, owned by one process at a time: a lock file names the owner. A lock whose owner is gone, after a
- * crash for instance, is taken over. Where the owner's process cannot be seen, as in another container, the system keeps others out.
+ * A node's data directory, owned by one process at a time: a lock file names the owner. A lock whose owner is gone, after a crash for
+ * instance, is taken over. An owner whose process is not visible, as in another container, is protected by a `flock` on the directory.
  */
 import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -28,20 +28,20 @@ import { isOutOfSpace, systemErrorOf } from './system-error.ts';
 
 export { DirectoryUnusable };
 
-/** Another process works in the directory. */
+/** Another process is using the directory. */
 export class DirectoryInUse extends Error {
   override readonly name = 'DirectoryInUse';
 }
 
 interface Owner {
   readonly pid: number;
-  /** Tells a process from a later one with the same pid; empty where the system does not say. */
+  /** Distinguishes the process from a later one with the same pid. Empty where the system does not report a start time. */
   readonly startedAt: string;
 }
 
 export interface DataDirectory {
   readonly path: string;
-  /** Once is enough. */
+  /** Releases the lock. Further calls do nothing. */
   release(): void;
 }
 
@@ -50,7 +50,7 @@ export function claimDirectory(directory: string): DataDirectory {
   try {
     checkPath(directory);
     makeDirectory(directory);
-    // Before the lock: a directory of another version stays untouched.
+    // This check precedes the lock, so that a directory of another version stays untouched.
     refuseOtherFormats(directory);
     const unlockInSystem = lockInSystem(directory);
     try {
@@ -76,7 +76,7 @@ export function claimDirectory(directory: string): DataDirectory {
   }
 }
 
-/** File systems of the kernel's own: some take directories, none keeps files. Memory at /dev/shm does, until the machine stops. */
+/** The kernel's pseudo file systems, which cannot store files even if they allow directories. /dev/shm can, until the machine stops. */
 const SYSTEM_DIRECTORIES = /^\/(?:proc|sys|dev(?!\/shm\/))(?:\/|$)/;
 
 /** Throws {@link DirectoryUnusable} for a path that cannot become a data directory. */
@@ -101,7 +101,7 @@ function isThere(file: string): boolean {
   return statSync(file, { throwIfNoEntry: false }) !== undefined;
 }
 
-/** A start begins new files before it can say that there is no room for them. */
+/** A start creates new files before it can report a full disk, so this much space must be free beforehand. */
 const FREE_BYTES_MIN = 1024 * 1024;
 
 function checkRoom(directory: string): void {
@@ -118,7 +118,7 @@ function freeBytesIn(directory: string): number {
   return new SpaceMeter(directory).measureBlocking()?.freeBytes ?? Infinity;
 }
 
-/** What an operator can do about it; undefined when that is not known. */
+/** Returns a message with the cause and the remedy, or undefined for an unknown error. */
 function describeFault(directory: string, error: NodeJS.ErrnoException): string | undefined {
   switch (systemErrorOf(error).code) {
     case 'EACCES':
@@ -151,7 +151,7 @@ function unusable(directory: string, reason: string, remedy?: string): string {
   return `the data directory ${directory} cannot be used: ${reason}; ${advice}`;
 }
 
-/** What the program says when another process has the lock. */
+/** The exit status of `flock` when another process holds the lock. */
 const LOCKED = 1;
 
 /**
@@ -161,7 +161,7 @@ const LOCKED = 1;
 function lockInSystem(directory: string): () => void {
   if (process.platform !== 'linux') return () => undefined;
   const descriptor = openSync(directory, 'r');
-  // The lock is one of what was opened here, and so outlives the program that takes it.
+  // The lock belongs to the descriptor that was opened here, so it outlives the `flock` program.
   const { status, error } = spawnSync('flock', ['-x', '-n', '3'], {
     stdio: ['ignore', 'ignore', 'ignore', descriptor],
   });
@@ -173,7 +173,7 @@ function lockInSystem(directory: string): () => void {
   throw inUse(directory, isRunning(owner) ? `process ${owner.pid}` : 'a process in another container');
 }
 
-/** Returns what releases it. */
+/** Returns a function that releases the lock. */
 function lockDirectory(directory: string): () => void {
   const lock = path.join(directory, 'LOCK');
   const own = path.join(directory, `LOCK.${process.pid}.${randomUUID()}`);
@@ -210,7 +210,7 @@ function beingClaimed(directory: string): string {
 
 const ATTEMPTS_MAX = 10;
 
-/** Creates the lock whole, with its content, or not at all; false when there is one. */
+/** Creates the lock file atomically, with its content. Returns false if it exists. */
 function link(own: string, lock: string): boolean {
   try {
     linkSync(own, lock);
@@ -221,13 +221,13 @@ function link(own: string, lock: string): boolean {
   }
 }
 
-/** Takes a stale lock away, and puts it back if somebody replaced it by a live one in between. */
+/** Removes a stale lock file, and restores it if another process replaced it with a live one meanwhile. */
 function removeStale(lock: string, stale: Owner): void {
   const aside = `${lock}.${process.pid}.${randomUUID()}`;
   try {
     renameSync(lock, aside);
   } catch {
-    // Somebody else took it away.
+    // Another process has removed it.
     return;
   }
   const moved = readLock(aside);
@@ -235,7 +235,7 @@ function removeStale(lock: string, stale: Owner): void {
   removeIfThere(aside);
 }
 
-/** Only if it is still this process's. */
+/** Removes the lock file, if it still belongs to this process. */
 function releaseLock(lock: string, content: string): void {
   try {
     if (readFileSync(lock, 'utf8') === content) unlinkSync(lock);
@@ -244,7 +244,7 @@ function releaseLock(lock: string, content: string): void {
   }
 }
 
-/** What `rmSync` does with `force`, which takes longer to load than most of a start. */
+/** Equivalent to `rmSync` with `force`, whose implementation is slow to load at startup. */
 function removeIfThere(file: string): void {
   try {
     unlinkSync(file);
@@ -267,7 +267,7 @@ function ifPidWasReused(lock: string, { pid, startedAt }: Owner): string {
   return startedAt === '' ? `. If process ${pid} is not a Kvorum server, delete ${lock}` : '';
 }
 
-/** Undefined when there is none. One that cannot be read has no owner that runs. */
+/** Returns undefined if the lock file cannot be read. A malformed file yields pid 0, which never counts as running. */
 function readLock(lock: string): Owner | undefined {
   let content: string;
   try {
@@ -284,7 +284,7 @@ function readLock(lock: string): Owner | undefined {
   }
 }
 
-/** The process that works in the directory, as far as it can be seen from here. */
+/** Returns the pid of the process that holds the directory's lock, if that process is visible from here. */
 export function runningOwner(directory: string): number | undefined {
   const owner = readLock(path.join(directory, 'LOCK'));
   return owner !== undefined && isRunning(owner) ? owner.pid : undefined;
@@ -295,16 +295,16 @@ function isRunning(owner: Owner): boolean {
   try {
     process.kill(owner.pid, 0);
   } catch (error) {
-    // Without permission to signal it there is one.
+    // EPERM means that the process exists, but may not be signalled.
     if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false;
   }
   return owner.startedAt === startOf(owner.pid);
 }
 
-/** What it reads of a process that was killed and that nobody has waited for. */
+/** The state of a process that has ended, but has not been reaped. */
 const ZOMBIE = 'Z';
 
-/** When the process started, in clock ticks since boot (Linux, proc(5) fields 3 and 22); of a dead one, that it is dead. */
+/** Returns the process's start time in clock ticks since boot, or 'dead' for a zombie (Linux, proc(5) fields 22 and 3). */
 function startOf(pid: number): string {
   if (process.platform !== 'linux') return '';
   try {

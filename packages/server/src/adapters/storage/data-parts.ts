@@ -10,7 +10,7 @@ export const DATA_PARTS = ['records', 'log', 'state'];
 /** What file systems and operating systems put on an empty volume. No release of Kvorum has written a hidden file. */
 const SYSTEM_NAME = /^(?:\..*|lost\+found|System Volume Information|\$RECYCLE\.BIN)$/;
 
-/** Omits the names that an empty volume has. Empty for a missing directory. */
+/** Lists a directory, without the names that an empty volume has. A missing directory counts as empty. */
 export function namesIn(directory: string): string[] {
   return existsSync(directory) ? readdirSync(directory).filter((name) => !SYSTEM_NAME.test(name)) : [];
 }
@@ -53,7 +53,7 @@ export function mountAdvice(directory: string): string {
   return `${subject} empty: if a volume belongs there, mount it and start again. `;
 }
 
-/** False for one that is missing or cannot be read. */
+/** Returns false for a directory that is missing or cannot be read. */
 export function isEmptyDirectory(directory: string): boolean {
   try {
     return existsSync(directory) && namesIn(directory).length === 0;

@@ -1,6 +1,6 @@
 /**
- * What is kept by key, in two trees of the data directory: `records`, which has what the node knows of itself and the records of register
- * protocols, and `state`, the applied state. What is reported as committed is on disk.
+ * Opens the two LSM trees of a data directory. `records` holds the node's own records and those of the register protocols, and `state`
+ * holds the applied state. A commit is on disk when it is reported as done.
  */
 import { randomInt } from 'node:crypto';
 import path from 'node:path';
@@ -32,9 +32,9 @@ import { openFiles, viewFiles } from './storage-files.ts';
 import type { Tree } from './tree-thread/threaded-tree.ts';
 import { ThreadedTree } from './tree-thread/threaded-tree.ts';
 
-/** What register protocols must not forget: a hard state for each group, and a record for each key. */
+/** The durable state of the register protocols: a hard state for each group, and a record for each key. */
 export interface RegisterStorage {
-  /** Those that are on disk, since the storage was made. */
+  /** The number of commits on disk, since the storage was created. */
   readonly commitCount: number;
   readHardState(group: GroupId): Uint8Array | undefined;
   readRecords(group: GroupId): readonly StateRecord[];
@@ -42,13 +42,12 @@ export interface RegisterStorage {
   commit(writes: readonly LogWrite[], done: () => void): void;
 }
 
-/** What a tree needs. */
 export interface DatabaseOptions {
   readonly limits: Pick<Limits, 'memoryTableBytes' | 'blockCacheBytes' | 'threadGarbageBytesMax'>;
   readonly room: DiskRoom;
-  /** A write failed: the process must stop. Where there is no room for one it waits. */
+  /** Called when a write has failed, after which the process must stop. A write that finds the disk full waits instead. */
   readonly onFailure: (error: Error) => void;
-  /** Nothing is written, and another process may work in the directory. */
+  /** If true, nothing is written, and another process may be using the directory. */
   readonly readOnly?: boolean;
   /** Default: the tree does not look at the free space. */
   readonly host?: ReclaimerHost;
@@ -58,7 +57,7 @@ export interface DatabaseOptions {
   readonly hasValueFiles?: () => boolean;
 }
 
-/** A smaller value costs more in a read of its own than in the compactions that rewrite it. */
+/** The smallest value that goes to a value file. For a smaller one, the extra read costs more than rewriting it in compactions. */
 const SEPARATED_BYTES_MIN = 2 * 1024;
 
 export interface OwnRecords {
@@ -78,11 +77,11 @@ export async function openRecords(directory: string, options: DatabaseOptions): 
 }
 
 export interface OwnState extends AppliedStateStorage {
-  /** A random number that tells it from those of other nodes; undefined before it has one. */
+  /** A random number that distinguishes this state from those of other nodes; undefined until it is set. */
   readonly id: number | undefined;
   setId(id: number, done: () => void): void;
   dropCaches(): void;
-  /** Removes the records of deleted replicas from the files, however few they are. May reject with NoRoom. */
+  /** Removes all garbage from the files, however little it is. May reject with NoRoom. */
   purge(): Promise<void>;
   close(): Promise<void>;
 }
@@ -94,16 +93,17 @@ export async function openState(directory: string, options: DatabaseOptions): Pr
   return new TreeStateStorage(await open(), generations, open, options.reads);
 }
 
-/** What the watch of the disk needs of the state. */
+/** The operations with which disk space management inspects and maintains the state tree. */
 export interface StateUpkeep {
   readonly bytes: number;
   readonly isCompacting: boolean;
+  readonly awaitsReaders: boolean;
   readonly isBacklogged: boolean;
   /** Drops garbage if the volume is filling up. */
   relieve(): Promise<void>;
-  /** The live data of each group, from a sample. Rejects with CorruptRecord. */
+  /** Estimates the live data of each group from a sample. Rejects with CorruptRecord. */
   estimateSizes(): Promise<ReadonlyMap<GroupId, number>>;
-  /** Closes the tree. Until `reopen`, commits complete without being written, also one that waits for space. */
+  /** Closes the tree. Until `reopen`, commits complete without being written, including one that waits for space. */
   abandon(): Promise<void>;
   /** Begins an empty tree, once the files of the abandoned one are removed. May reject with NoRoom. */
   reopen(): Promise<void>;
@@ -117,7 +117,7 @@ interface Database {
   readonly close: () => Promise<void>;
 }
 
-/** `generations`: only the state has them, and only the state is large enough for a thread of its own. */
+/** Only the state tree has `generations`, and only that tree is large enough for a thread of its own. */
 function openTree(directory: string, options: DatabaseOptions, generations?: Generations): Promise<Tree> {
   const { limits, onFailure, readOnly = false, host, reads, hasValueFiles } = options;
   const treeOptions = {
@@ -207,7 +207,7 @@ class TreeRegisterStorage implements RegisterStorage {
     const prefix = groupRecordKey(group, empty);
     const snapshot = this.#tree.snapshot(keysWith(prefix), false);
     const records = snapshot.next(Infinity).map(({ key, value = empty }) => ({
-      // A copy, so that not all that was read with it stays in memory until the last one is replaced.
+      // Copies, so that a long-lived record does not keep the whole read buffer in memory.
       key: copyBytes(key.subarray(prefix.length)),
       value: copyBytes(unseal(value, `a record of group ${group}`, GROUP_RECORD_FORMAT)),
     }));
@@ -216,7 +216,7 @@ class TreeRegisterStorage implements RegisterStorage {
   }
 
   commit(writes: readonly LogWrite[], done: () => void): void {
-    // One commit at a time: the next one is asked for when this one is done.
+    // The caller submits the next commit only when this one is done.
     const commitCount = this.#commitCount + 1;
     const count = { key: commitCountKey, value: seal(COMMIT_COUNT_FORMAT, (writer) => writer.uint(commitCount)) };
     const finished = (): void => {
@@ -295,6 +295,10 @@ class TreeStateStorage implements OwnState, StateUpkeep {
     return this.#reads?.longestLoadMs ?? 0;
   }
 
+  get awaitsReaders(): boolean {
+    return this.#database.tree.awaitsReaders;
+  }
+
   get isCompacting(): boolean {
     return this.#database.tree.isCompacting || this.#database.reclaimer.isWorking;
   }
@@ -345,8 +349,10 @@ class TreeStateStorage implements OwnState, StateUpkeep {
     this.#database.commits.add([{ key: idKey, value: seal(ID_FORMAT, (writer) => writer.u32(id)) }], done);
   }
 
-  purge(): Promise<void> {
-    return this.#database.tree.compact(0);
+  async purge(): Promise<void> {
+    const { tree } = this.#database;
+    const garbage = await tree.estimateGarbage();
+    await tree.compact(tree.bytes - garbage.bytes, 0, true);
   }
 
   get(group: GroupId, key: Uint8Array): Uint8Array | undefined {

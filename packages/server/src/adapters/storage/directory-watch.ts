@@ -17,7 +17,7 @@ const GONE_CODES = ['ENOENT', 'ENOTDIR', 'ESTALE'];
 /** Each part has one of these files at all times, and appends to it. */
 const APPENDED_NAME = /^(?:segment|journal)-/;
 
-/** To be called once the storage is open. Calls `onGone` at most once. `isErasing`: the server itself is emptying the parts. */
+/** Call this once the storage is open. It calls `onGone` at most once. `isErasing` tells whether the server itself is emptying the parts. */
 export function watchDirectory(
   directory: string,
   intervalMs: number,

@@ -2,8 +2,8 @@
  * The reads of table files by the event loop. While reads are fast they are synchronous. While they are slow, a read within
  * `Prefetch.attempt` is handed to a thread and throws `COLD`; the next attempt finds its bytes.
  *
- * State: the prefetches with loads that wait for a thread, the urgent ones first and then by age. So few prefetches hold memory at a time.
- * Invariant: a file stays open while a thread reads it.
+ * State: the prefetches with loads that wait for a thread, the urgent ones first and then by age. That order lets only a few
+ * prefetches hold memory at a time. Invariant: a file stays open while a thread reads it.
  */
 import type { Counter } from '@kvorum/common';
 import { COLD } from '../../core/storage/cold-read.ts';
@@ -12,14 +12,14 @@ import { ReadSpeed } from './read-speed.ts';
 import type { Readers } from './reader-threads.ts';
 import type { StorageFiles, StorageView } from './storage-files.ts';
 
-/** What a prefetch asks for before its read is attempted again. By then the read may have found all that it wants. */
+/** The most that a prefetch loads before its read is attempted again. By then the read may have all that it needs. */
 const ROUND_BYTES_MAX = 4 * 1024 * 1024;
-/** A prefetch that holds so much loads nothing more. */
+/** A prefetch that holds this many bytes loads nothing more. */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
 
 interface OpenFile {
   readonly view: StorageView;
-  /** The reads of threads in flight. */
+  /** The number of reads that threads have in flight. */
   reads: number;
   isClosed: boolean;
 }
@@ -36,11 +36,11 @@ class Loads {
   readonly rank: number;
   readonly onLoaded: () => void;
   readonly #byFile = new Map<OpenFile, Map<number, Load>>();
-  /** Not yet given to a thread. */
+  /** The loads that no thread has been given yet. */
   readonly waiting: Load[] = [];
-  /** Of the loads that wait or are in flight. */
+  /** The size of the loads that are waiting or in flight. */
   pendingBytes = 0;
-  /** What it may still load. */
+  /** How many more bytes the prefetch may load. */
   roomBytes = HELD_BYTES_MAX;
 
   constructor(rank: number, onLoaded: () => void) {
@@ -69,7 +69,7 @@ export class DiskReads {
   readonly #speed: Pick<ReadSpeed, 'isSlow' | 'onRead'>;
   readonly #queue: Loads[] = [];
   #prefetches = 0;
-  /** Of the read that is running. */
+  /** The loads of the prefetch whose read is running. */
   #loads: Loads | undefined;
   #mayWait = true;
   #isClosed = false;
@@ -88,7 +88,7 @@ export class DiskReads {
     return this.#readers.longestMs;
   }
 
-  /** The same files, whose views read by these rules. */
+  /** Wraps the files, so that their views read through this class. */
   over(files: StorageFiles): StorageFiles {
     return { ...files, view: (name) => this.#viewOf({ view: files.view(name), reads: 0, isClosed: false }) };
   }
@@ -177,7 +177,7 @@ export class DiskReads {
       file.reads -= 1;
       if (file.reads === 0 && file.isClosed) file.view.close();
       load.bytes = bytes;
-      // With no room left, the read is completed synchronously, which reports the error.
+      // With `roomBytes` at 0, the read is completed synchronously, which reports the error.
       if (bytes === undefined) loads.roomBytes = 0;
       this.#speed.onRead(length, durationMs);
       this.#dispatch();

@@ -1,11 +1,8 @@
-/**
- * A full disk ends nothing: a write for which there is no room is asked for again until there is some, and who waits for it learns no
- * more than that it takes long.
- */
+/** Keeps a full disk from being fatal. A write that finds no space is retried until it succeeds, so its caller only sees a delay. */
 import type { Clock } from '@kvorum/common';
 import { isOutOfSpace, systemErrorOf } from './system-error.ts';
 
-/** Nothing of a write was made, since there is no room for it. */
+/** A write failed for lack of disk space, and had no effect. */
 export class NoRoom extends Error {
   override readonly name = 'NoRoom';
 }
@@ -20,11 +17,11 @@ export class DiskRoom {
   readonly #retryMs: number;
   readonly #onChange: (isFull: boolean) => void;
   readonly #makeRoom: () => Promise<boolean>;
-  /** Writes that wait for room. */
+  /** The number of writes that are waiting for space. */
   #waiting = 0;
   #isOverQuota = false;
 
-  /** `onChange` is told when writes begin to wait, and when none does any more. `makeRoom` returns whether it freed space. */
+  /** `onChange` is called when the first write begins to wait, and when the last one stops. `makeRoom` returns whether it freed space. */
   constructor(
     clock: Clock,
     retryMs: number,
@@ -46,7 +43,7 @@ export class DiskRoom {
     return this.#isOverQuota;
   }
 
-  /** Makes the write, again and again while it rejects with {@link NoRoom}. Rejects as it does otherwise. */
+  /** Runs the write, and retries it as long as it rejects with {@link NoRoom}. Any other error is passed to the caller. */
   async write<Result>(attempt: () => Promise<Result>): Promise<Result> {
     for (let isWaiting = false; ;) {
       try {

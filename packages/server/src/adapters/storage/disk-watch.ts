@@ -1,8 +1,8 @@
 /**
  * Watches the volumes of a data directory, and decides when the node is low on disk space.
  *
- * State: whether it is low, since when a volume has been below its reserve, and when its free space last changed. Invariant: the state ends only well above the reserve,
- * so that it does not flap.
+ * State: whether space is low, since when a volume has been below its reserve, and when its free space last changed. Invariant: the
+ * low state ends only well above the reserve, so that it does not flap.
  */
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
@@ -15,9 +15,12 @@ import { Volume } from './volume.ts';
 
 const MIB = 1024 * 1024;
 const MEASURE_INTERVAL_MS = 250;
-/** Writes resume with this share of the reserve free above it. */
+/** Writes resume once the free space exceeds the reserve by this share of it. */
 const RESUME_SHARE = 1 / 4;
-/** The node warns below this many reserves of free space, like the alert KvorumDiskNearlyLow, and logs again once it has had more. */
+/**
+ * The node warns once the free space is below `reserves` times the reserve, like the alert KvorumDiskNearlyLow. It warns again only
+ * after the free space has exceeded `endsAtReserves` times the reserve.
+ */
 const NEARLY_LOW = { reserves: 2, endsAtReserves: 2.5 };
 /** A shortage may end with a flush, a smaller WAL or a compaction. Writes are delayed until the free space has settled, or for the grace at most. */
 const SETTLE_MS = 400;
@@ -30,7 +33,7 @@ const BALLAST_SHARE = 1 / 2;
 const BALLAST_BYTES_MAX = 32 * MIB;
 /** A volume with more free space gets no ballast yet. */
 const BALLAST_BELOW_BYTES = 4096 * MIB;
-/** After its release, the ballast leaves the space to others for so long. */
+/** After the ballast is released, it does not grow for this long, so that others can use the space. */
 const BALLAST_PAUSE_MS = 5000;
 
 interface WatchOptions {
@@ -56,7 +59,7 @@ export class DiskWatch implements DiskSpace {
   #timer: NodeJS.Timeout | undefined;
   #work: Promise<void> | undefined;
 
-  /** `onFull` is told when writes begin to wait for space, and when none does any more. */
+  /** `onFull` is called when the first write begins to wait for space, and when the last one stops. */
   constructor(directory: string, retryMs: number, onFull: (isFull: boolean) => void, options: WatchOptions) {
     const byDevice = new Map<number, Volume>();
     const volumeOf = (part: string): Volume => {
@@ -94,7 +97,7 @@ export class DiskWatch implements DiskSpace {
     return this.tree.isBacklogged;
   }
 
-  /** Present while the free space is near the reserve, and writes are not refused yet. */
+  /** A warning while the free space is near the reserve, but writes are not refused yet. */
   get warning(): string | undefined {
     const { directory, freeBytes, reserveBytes } = this.#tightest;
     if (this.#isLow || freeBytes >= NEARLY_LOW.reserves * reserveBytes) return undefined;

@@ -3,7 +3,7 @@ import type { Stats } from 'node:fs';
 import { close, write } from 'node:fs';
 import { open, readdir, rename, stat, truncate, unlink } from 'node:fs/promises';
 
-/** A part of `FileHandle`. */
+/** The subset of `FileHandle` that storage uses. */
 export interface OpenFile {
   readonly fd: number;
   read(into: Buffer, offset: number, length: number, position: number): Promise<{ bytesRead: number }>;
@@ -20,9 +20,9 @@ export interface FileCalls {
   stat(file: string): Promise<Stats>;
   truncate(file: string, bytes: number): Promise<void>;
   unlink(file: string): Promise<void>;
-  /** Returns how many of the bytes it has written. */
+  /** Returns the number of bytes written. */
   write(file: OpenFile, bytes: Uint8Array, position: number): Promise<number>;
-  /** For the descriptor of a view. Closing a large file that was removed takes long, because the system frees its space only then. */
+  /** Closes the descriptor of a view. Closing a large, removed file is slow, because the system frees its space only then. */
   close(descriptor: number): void;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The format of a data directory, in a file of its own that people can read. Looked at before anything else is opened, so that
- * what another version wrote is never taken for something else.
+ * The FORMAT file, which holds the format number of a data directory as text. It is checked before anything else is opened, so that
+ * the files of another version are never misread.
  */
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -11,7 +11,7 @@ import { DirectoryUnusable } from './directory-unusable.ts';
 import { holdsLmdbFiles, migrationAdvice } from './lmdb-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
 
-/** Grows when a program of the version before could not read what this one writes. */
+/** Increases whenever the previous version could not read what this one writes. */
 export const DATA_FORMAT = NEWEST_VERSION.dataFormat;
 
 /** The first format whose state may have value files. */
@@ -73,7 +73,7 @@ function declaredFormat(directory: string): number | undefined {
   return text.length <= LENGTH_MAX && /^\d+$/.test(text) ? Number(text) : undefined;
 }
 
-/** Relative paths. Parts that are empty, such as new mount points, have none. */
+/** Returns the relative paths of the files in all parts. Empty parts, such as new mount points, have none. */
 function dataFilesIn(directory: string): string[] {
   return DATA_PARTS.flatMap((part) => namesIn(path.join(directory, part)).map((name) => `${part}/${name}`));
 }
@@ -92,8 +92,8 @@ function readIfThere(file: string): string | undefined {
 }
 
 /**
- * Gives a new directory the oldest format, because its node may join a cluster that can still be rolled back. Throws
- * {@link DirectoryUnusable}, or {@link UnknownFormat} for that of another version.
+ * Gives a new directory the oldest format, because its node may join a cluster that can still be rolled back. Throws {@link
+ * DirectoryUnusable}, or {@link UnknownFormat} for a directory of another version.
  */
 export function checkDataFormat(directory: string): void {
   if (readDataFormat(directory) === undefined) {
@@ -115,10 +115,10 @@ function refuseWrongLevel(directory: string): void {
   );
 }
 
-/** Without its records a node starts as a new one. Only the leftovers of an interrupted first start may lie beneath it. */
+/** Without its records a node starts as a new one. So the directory may hold only the leftovers of an interrupted first start. */
 function refuseOrphanedFiles(directory: string): void {
   const files = dataFilesIn(directory);
-  // Recovery of the log refuses one that has commits, and a state has no keys without them.
+  // WAL recovery refuses an unknown log that has commits, and a state cannot have keys without such commits.
   const hasLog = files.some((file) => file.startsWith('log/segment-'));
   const expected = hasLog ? /^(?:log\/segment-\d+|state\/(?:journal|table)-\d+|\w+\/fresh)$/ : /^log\/fresh$/;
   const orphan = files.find((file) => !expected.test(file));

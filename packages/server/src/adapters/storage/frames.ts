@@ -1,6 +1,6 @@
 /**
- * How commits stand one behind the other in a file that was made before: the number of the log they are of, the length of the body and
- * its checksum, four bytes each; then the body, which begins with the number of the commit. A commit is whole or is not there.
+ * The framing of commits in a preallocated file. A frame has the id of its log, the length of its body and the body's checksum, four
+ * bytes each. The body follows, and begins with the commit's sequence number. A commit counts only if its frame is complete.
  */
 import { crc32 } from 'node:zlib';
 import type { Writer } from '@kvorum/common';
@@ -20,18 +20,18 @@ export function writeFrame(writer: Writer, log: number, sequence: number, write:
 
 export interface Frame {
   readonly sequence: number;
-  /** Where the next one begins. */
+  /** The offset of the next frame. */
   readonly end: number;
-  /** What follows the number: a view. */
+  /** A view of the body after the sequence number. */
   readonly content: Uint8Array;
 }
 
-/** The frame that begins at this place of a file; undefined when there is no whole one. */
+/** Returns the frame at this offset of the file, or undefined if there is no complete and valid one. */
 export function frameAt(file: Buffer, at: number, log: number): Frame | undefined {
   const start = at + HEAD_BYTES;
   if (start > file.length || file.readUInt32BE(at) !== log) return undefined;
   const end = start + file.readUInt32BE(at + LENGTH_AT);
-  // Not even a number fits into nothing.
+  // An empty body lacks even the sequence number.
   if (end > file.length || end === start) return undefined;
   const body = file.subarray(start, end);
   if (crc32(body) !== file.readUInt32BE(at + CHECKSUM_AT)) return undefined;
@@ -39,7 +39,7 @@ export function frameAt(file: Buffer, at: number, log: number): Frame | undefine
   return { sequence: reader.uint(), end, content: reader.raw(reader.remaining) };
 }
 
-/** Where a frame with this number or a later one begins, at `from` or behind it; undefined when there is none. */
+/** Returns the offset, at or after `from`, of a frame with this sequence number or a later one; undefined if there is none. */
 export function findFrame(file: Buffer, from: number, log: number, sequence: number): number | undefined {
   const mark = Buffer.alloc(4);
   mark.writeUInt32BE(log);
@@ -49,13 +49,10 @@ export function findFrame(file: Buffer, from: number, log: number, sequence: num
   return undefined;
 }
 
-/** What a disk writes as a whole or not at all is a multiple of it. */
+/** The unit that a disk writes atomically is a multiple of this size. */
 const SECTOR_BYTES = 32;
 
-/**
- * Whether what stands there, which is no whole frame, can be what is left of writing one into a file of zeros: something of it is as the file
- * was made. Anything else is damage.
- */
+/** Whether the invalid frame at `from` can be a torn write into a zero-filled file, because part of it is still zero. Anything else is corruption. */
 export function isCutShort(file: Buffer, from: number, log: number): boolean {
   const headEnd = from + HEAD_BYTES;
   if (headEnd > file.length) return true;

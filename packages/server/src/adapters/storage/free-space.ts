@@ -18,7 +18,7 @@ const DF_TIMEOUT_MS = 2000;
 /** File systems that prefer transfers of at most a page rarely count in another unit. */
 const USUAL_BLOCK_BYTES = 4096;
 
-/** Undefined where the system did not say. */
+/** The block size of each device; undefined where the system did not report it. */
 const unitByDevice = new Map<number, number | undefined>();
 
 export class SpaceMeter {

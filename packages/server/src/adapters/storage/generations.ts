@@ -1,6 +1,6 @@
 /**
- * Records of a group stand under its generation, so that an installed state takes the place of the old one by changing one record. What
- * other generations left goes when tables are merged.
+ * The keys of a group's records include a generation number, so an installed replica snapshot replaces the old state by a change to
+ * one record. Compaction drops the records of other generations.
  */
 import type { GroupId } from '@kvorum/common';
 import { Reader } from '@kvorum/common';
@@ -12,11 +12,11 @@ export const DATA = 1;
 export const ID = 2;
 
 export interface Generation {
-  /** The one that counts. */
+  /** The generation that reads and writes use. */
   readonly current: number;
-  /** The one that was begun last, which may never have been finished. */
+  /** The generation that was begun last, whose install may never have finished. */
   readonly latest: number;
-  /** The latest one may still be finished. Not stored: a restart ends every install. */
+  /** Whether the install of the latest generation may still finish. This is not stored, because a restart ends every install. */
   readonly isInstalling?: boolean;
 }
 

@@ -1,6 +1,4 @@
-/**
- * What is in a data directory, for people: read and checked from one end to the other, and left as it is, also while a server works in it.
- */
+/** Reads and verifies a whole data directory for `kvorum inspect`. It changes nothing, and also works while a server uses the directory. */
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import type { Layout, NodeId } from '@kvorum/common';
@@ -19,7 +17,7 @@ import { checkState, readLogRecord } from './storages.ts';
 import { viewFiles } from './storage-files.ts';
 import { recoverLog } from './write-ahead-log/recovery.ts';
 
-/** There is none at this place. */
+/** The path is not a data directory. */
 export class NoDataDirectory extends Error {
   override readonly name = 'NoDataDirectory';
 }
@@ -27,39 +25,39 @@ export class NoDataDirectory extends Error {
 export interface Inspection {
   readonly directory: string;
   readonly format: number;
-  /** The process that works in it. */
+  /** The pid of the process that is using the directory. */
   readonly usedBy: number | undefined;
   readonly cluster: string;
-  /** 0: it waits for a cluster, and has no data. */
+  /** 0 if the node is waiting for a cluster, and has no data. */
   readonly node: NodeId;
   readonly starts: number;
-  /** What the node knew last. */
+  /** The last layout that the node stored. */
   readonly layout: Layout | undefined;
-  /** Undefined where it is damaged. */
+  /** The number of WAL commits; undefined if the WAL is corrupt. */
   readonly commits: number | undefined;
   readonly groups: readonly GroupInspection[];
-  /** What is damaged, in sentences. */
+  /** A sentence for each corruption that was found. */
   readonly damage: readonly string[];
 }
 
 export interface GroupInspection {
   readonly group: number;
   readonly protocol: string;
-  /** Positions of the log: entries below `begin` are applied and forgotten; `end` is that of the next one. */
+  /** Entries below `begin` are applied and compacted. `end` is the position of the next entry. */
   readonly log: { readonly begin: number; readonly end: number; readonly bytes: number } | undefined;
-  /** Of the keys whose routing tag keeps them together. */
+  /** The largest sets of keys that a routing tag keeps together. */
   readonly largestTags: readonly (Omit<TagFigures, 'tag'> & { readonly tag: string })[];
-  /** Entries that the stored state has applied; undefined where it is damaged. */
+  /** The number of entries that the stored state has applied; undefined if the state is corrupt. */
   readonly appliedIndex: number | undefined;
   readonly keys: number | undefined;
-  /** Of the stored state. */
+  /** The size of the stored state. */
   readonly bytes: number | undefined;
 }
 
-/** While a server works in the directory, a file can be used anew while it is read. */
+/** A running server may recycle a file while it is being read, so reads are attempted this many times. */
 const ATTEMPTS_MAX = 20;
 
-/** For what people do to a data directory while no server works in it, or beside one: a failure ends the program. */
+/** The options for the operator's tools, which open a data directory outside a server. Any failure ends the program. */
 export function optionsForPeople(readOnly: boolean): DatabaseOptions {
   return {
     limits: defaultLimits,
@@ -84,7 +82,7 @@ export async function inspect(directory: string): Promise<Inspection> {
     if (!(error instanceof CorruptRecord)) throw error;
     damage.push(error.message);
   };
-  /** Undefined for what is damaged, which is noted. */
+  /** Records corruption, and returns undefined for it. */
   const whole = <Result>(read: () => Result): Result | undefined => {
     try {
       return read();
@@ -144,7 +142,7 @@ function endOf({ compactedIndex, entries }: StoredLog): number {
   return compactedIndex + entries.length;
 }
 
-/** Reads again when a file was replaced meanwhile. */
+/** Retries the read, which fails if a file is replaced meanwhile. */
 async function steadily<Result>(attempts: number, read: () => Promise<Result>): Promise<Result> {
   for (let attempt = 1; ; attempt += 1) {
     try {

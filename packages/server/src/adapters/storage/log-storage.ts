@@ -1,9 +1,14 @@
 /**
- * The durable storage of the replication protocols. Log entries go to the WAL, and register records to an LSM tree, which can replace one
- * record without rewriting the others. Each group's write is atomic, but a crash may keep only some groups' writes of a commit.
+ * Implements the ReplicatedLogStorage port, which persists the state of the replication protocols.
  *
- * State: the queue of commits, the first of which is in flight. Soon after a commit the WAL's position is persisted outside the WAL, so
- * that a restart can tell a truncated log from a torn write.
+ * Log entries go to the write-ahead log (WAL). The records of register protocols go to an LSM tree, which can replace one record
+ * without rewriting the others. A commit holds the writes of several groups. Each group's write is atomic, but a crash may keep one
+ * group's write and lose another's.
+ *
+ * Shortly after a commit, the WAL's position is also saved in the node records. With it, a restart can tell a WAL that has lost
+ * acknowledged commits from one whose last write was torn.
+ *
+ * State: the queue of commits, of which only the first is in flight. Invariant: nothing is written after a write has failed.
  */
 import type { CancelTimer, Clock, Gauge, GroupId, Histogram, Limits, Logger, Metrics, Timings } from '@kvorum/common';
 import type { LogWrite, ReplicatedLogStorage, StateRecord, StoredLog } from '../../core/index.ts';
@@ -18,15 +23,15 @@ export interface StorageOptions {
   readonly metrics: Metrics;
   readonly limits: Limits;
   readonly timings: Timings;
-  /** Told of low disk space and of reclaimed space. */
+  /** Receives the messages about low and reclaimed disk space. */
   readonly logger?: Logger;
-  /** A format that the directory durably has. Default: the storages write only what the oldest release reads. @internal */
+  /** Returns the format that the directory has on disk. Default: the storages write only what the oldest release reads. @internal */
   readonly dataFormat?: () => number;
 }
 
 interface Commit {
   readonly write: () => Promise<void>;
-  /** Undefined for upkeep, which must not count as a WAL write. */
+  /** When the commit was submitted. Undefined for upkeep, which must not count as a WAL write. */
   readonly askedMs: number | undefined;
   readonly done: () => void;
 }
@@ -48,12 +53,13 @@ export class LogStorage implements ReplicatedLogStorage {
   readonly #commits: Commit[] = [];
   #isShrinking = false;
   #isAbandoned = false;
+  #isClosed = false;
   /** Settles when there is nothing left to write. */
   #work: Promise<void> = Promise.resolve();
-  /** Undefined while nothing is to be noted. */
+  /** Cancels the timer that saves the WAL's position; undefined while no such timer runs. */
   #cancelNote: CancelTimer | undefined;
 
-  /** `note` writes down what is known of the log. */
+  /** `note` saves the WAL's id and position in the node records. */
   constructor(
     log: WriteAheadLog,
     registers: RegisterStorage,
@@ -104,23 +110,37 @@ export class LogStorage implements ReplicatedLogStorage {
     this.#enqueue(() => this.#write(writes), done);
   }
 
-  /** Removes the files with the entries of deleted replicas. */
-  purge(done: () => void): void {
-    this.#enqueue(() => this.#room.write(() => this.#log.purge()), done);
+  /** Erases from the files the entries that the groups have dropped. Commits continue meanwhile. May reject with NoRoom. */
+  async purge(): Promise<void> {
+    await this.#upkeep(() => this.#log.beginPurge());
+    while ((await this.#upkeep(() => this.#log.continuePurge())) === false);
   }
 
-  /** Gives back some of the WAL's unused space, unless that needs more than there is. */
+  /** Runs a step between two commits, unless the WAL is abandoned or closed. A step that finds no space holds up no commit. */
+  #upkeep<Result>(step: () => Promise<Result>): Promise<Result | undefined> {
+    return new Promise((resolve, reject) => {
+      const write = async (): Promise<void> => {
+        try {
+          resolve(this.#isAbandoned || this.#isClosed ? undefined : await step());
+        } catch (error) {
+          if (!(error instanceof NoRoom)) throw error;
+          reject(error);
+        }
+      };
+      this.#enqueue(write, () => undefined, false);
+    });
+  }
+
+  /** Frees some of the WAL's unused space, unless that itself needs more space than is free. */
   shrink(): void {
     if (this.#isShrinking || this.#isAbandoned) return;
     this.#isShrinking = true;
-    const shrink = (): Promise<void> =>
-      this.#log.shrink().catch((error: unknown) => {
-        if (!(error instanceof NoRoom)) throw error;
-      });
-    this.#enqueue(shrink, () => (this.#isShrinking = false), false);
+    // The queue reports a failure itself, and a lack of space only ends the attempt.
+    const onEnd = (): void => void (this.#isShrinking = false);
+    this.#upkeep(() => this.#log.shrink()).then(onEnd, onEnd);
   }
 
-  /** Until `resume`, commits complete without being written, also one that waits for space. Resolves when none is in flight. */
+  /** Until `resume`, commits complete without being written, including one that waits for space. Resolves when none is in flight. */
   abandon(): Promise<void> {
     this.#isAbandoned = true;
     this.#cancelNote?.();
@@ -138,8 +158,9 @@ export class LogStorage implements ReplicatedLogStorage {
     if (this.#commits.length === 1) this.#work = this.#writeAll();
   }
 
-  /** What was asked for is written before. */
+  /** Writes the queued commits, saves the WAL's position, and closes the WAL. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     await this.#work;
     if (this.#isAbandoned) return;
     this.#cancelNote?.();
@@ -152,13 +173,13 @@ export class LogStorage implements ReplicatedLogStorage {
       try {
         await next.write();
       } catch (error) {
-        // Those that wait are never written: what this one left behind is not known.
+        // The queued commits are never written, because this one has left the files in an unknown state.
         this.#onFailure(error as Error);
         return;
       }
       if (next.askedMs !== undefined) this.#syncDuration.observe((this.#clock.monotonicMs() - next.askedMs) / 1000);
       next.done();
-      // What it led to waits behind it.
+      // The commit leaves the queue only now, so that a commit submitted by `done` does not start a second loop.
       this.#commits.shift();
     }
   }
@@ -178,7 +199,7 @@ export class LogStorage implements ReplicatedLogStorage {
     });
   }
 
-  /** Takes down what is only worth looking at when somebody asks. */
+  /** Updates the metrics that are sampled only when they are read. */
   collect(): void {
     this.#segments.set(this.#log.segments);
     this.#retainedBytes.set(this.#log.retainedBytes);

@@ -5,10 +5,10 @@
  * it passes a threshold until fast reads have repaid it.
  */
 const HANDOFF_MS = 0.05;
-/** The page cache is faster. */
+/** A read rate that the page cache always exceeds. */
 const BYTES_PER_MS = 500_000;
 const THRESHOLD_MS = 5;
-/** A few hundred fast reads repay it. */
+/** The cap on the debt, which a few hundred fast reads repay. */
 const DEBT_MS_MAX = 20;
 /** A busy machine suspends a process for some milliseconds at any point, so one such read is weak evidence. */
 const SUSPENSION = { lastsMsMax: 30, countsMs: 1.5 };

@@ -30,25 +30,25 @@ export interface Readers {
   /** How long the oldest read in progress has taken. */
   readonly longestMs: number;
   read(view: StorageView, position: number, length: number, done: (outcome: ReadOutcome) => void): void;
-  /** The reads in flight fail. */
+  /** Ends the readers. The reads in flight fail. */
   close(): Promise<void>;
 }
 
 interface Thread {
   readonly worker: Worker;
   readonly waiting: ((outcome: ReadOutcome) => void)[];
-  /** Not posted yet. */
+  /** The reads that have not been posted to the thread yet. */
   readonly unsent: FileRead[];
   isOnline: boolean;
   /** When it last answered, or was given work. */
   sinceMs: number;
 }
 
-/** A thread has work for this many reads while the event loop is busy. An urgent read waits for as many. */
+/** How many reads are queued per thread, to keep it busy while the event loop is. An urgent read may wait behind this many. */
 const DEPTH = 8;
 /** A faster read does not justify another thread. */
 const SLOW_READ_MS = 0.1;
-/** A thread takes four descriptors, and all of them get an eighth of those that are reserved for storage. */
+/** One thread is allowed per this many descriptors of the limit. A thread takes four, so the threads use an eighth of storage's reserve. */
 const DESCRIPTOR_LIMIT_PER_THREAD = 128;
 const YOUNG_GENERATION_MIB = 1;
 const IDLE_MS = 10_000;
@@ -120,6 +120,12 @@ export class ReaderThreads implements Readers {
     queueMicrotask(() => thread.worker.postMessage(thread.unsent.splice(0)));
     this.#idle ??= setInterval(() => this.#endIfIdle(), IDLE_MS).unref();
     this.#idle.refresh();
+  }
+
+  /** Ends the threads to save their memory, and starts none for a while. */
+  suspend(): void {
+    this.#failedMs = performance.now();
+    if (this.#threads.length > 0) void this.close();
   }
 
   async close(): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * Prepares a node whose log or state is damaged to get both from the other members: they are set aside, and the node is told that it has
- * forgotten what it promised. Can be done again after it was interrupted anywhere.
+ * Prepares a node whose log or state is corrupt to fetch both from the other members. It sets both aside, and records that the node
+ * may have lost its promises. It can be repeated after an interruption at any point.
  */
 import { randomInt } from 'node:crypto';
 import { lchownSync, lstatSync, statSync } from 'node:fs';
@@ -21,17 +21,17 @@ import { WriteAheadLog } from './write-ahead-log/write-ahead-log.ts';
 export interface Repair {
   readonly cluster: string;
   readonly node: number;
-  /** Where the damaged files are now. */
+  /** The folders that now hold the corrupt files. */
   readonly setAside: readonly string[];
 }
 
-/** Rejects with NoDataDirectory, UnknownFormat, DirectoryInUse or {@link Irreparable}. `force`: also when nothing is found to be damaged. */
+/** Rejects with NoDataDirectory, UnknownFormat, DirectoryInUse or {@link Irreparable}. With `force`, it repairs even if no corruption is found. */
 export async function repair(directory: string, force: boolean): Promise<Repair> {
   const { damage } = await inspect(directory);
   if (damage.length === 0 && !force) throw new Irreparable('no corruption was found; use --force to repair it anyway');
   const claimed = claimDirectory(directory);
   try {
-    // Nothing is changed before it is known to be of use.
+    // Opens the records read-only first, so that nothing changes unless a repair is possible.
     const view = await openOwnRecords(directory, true);
     const records = recordsToRepair(view.records, protocols, readLogRecord(view.records)?.sequence);
     const { clusterId: cluster = '', node = 0 } = readIdentity(view.records) ?? {};
@@ -53,7 +53,7 @@ export async function repair(directory: string, force: boolean): Promise<Repair>
   }
 }
 
-/** The server may be run by another user than who repairs its data: root, as a rule. */
+/** A repair often runs as root, so the files are given back to the owner of the directory, who runs the server. */
 function giveToOwner(directory: string): void {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = statSync(directory);

@@ -28,6 +28,15 @@ export function setPartsAside(directory: string): string[] {
   return isUsed ? [common, ...inside] : inside;
 }
 
+/** The folders with the data that a repair or a removal has set aside, relative to the data directory. */
+export function setAsideFolders(directory: string): string[] {
+  return ['', ...PARTS].flatMap((part) =>
+    namesIn(path.join(directory, part))
+      .filter((name) => /^(?:damaged|removed)-/.test(name))
+      .map((name) => path.join(part, name)),
+  );
+}
+
 export function unusedName(prefix: string, parents: readonly string[]): string {
   for (let number = 1; ; number += 1) {
     const name = `${prefix}-${number}`;

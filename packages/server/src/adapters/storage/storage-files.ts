@@ -1,6 +1,4 @@
-/**
- * What storage asks of the file system: few calls, so that a test can stand in for it and know what a power failure leaves of each.
- */
+/** The file system interface of the storage engine. It has few calls, so that a test can replace it and model a power failure during each. */
 import { constants, existsSync, openSync, readSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
@@ -13,32 +11,32 @@ import { canSyncDirectories, makeDirectory, syncPath } from './sync-directory.ts
 /** The files of one directory. Every call rejects with the system's error. */
 export interface StorageFiles {
   names(): Promise<string[]>;
-  /** Fills the buffer with what the file begins with. Throws CorruptRecord for what the disk cannot read. */
+  /** Fills the buffer from the start of the file. Rejects with CorruptRecord if the disk cannot read it. */
   read(name: string, into: Buffer): Promise<void>;
-  /** In bytes. */
+  /** Returns the file's size in bytes. */
   size(name: string): Promise<number>;
-  /** Makes a file of so many zeros, which is on disk when it returns. Rejects with NoRoom if there is none for it. */
+  /** Creates a zero-filled file of this size, whose contents are on disk when this resolves. Rejects with NoRoom if the disk is full. */
   create(name: string, bytes: number): Promise<void>;
   open(name: string): Promise<StorageFile>;
-  /** Makes an empty file. What is written to it is on disk once it was synced. */
+  /** Creates an empty file, whose writes are durable only after `sync`. */
   make(name: string): Promise<FreshFile>;
-  /** For bytes that are never written again. What is read of it stays there, also when the file is removed. */
+  /** Opens immutable bytes for synchronous reads. The view stays readable after the file is removed. */
   view(name: string): StorageView;
-  /** Replaces what has the new name. */
+  /** Replaces any file that has the new name. */
   rename(from: string, to: string): Promise<void>;
   remove(name: string): Promise<void>;
   /** Whether the file has another name, as in a copy that was made with hard links. */
   isShared(name: string): Promise<boolean>;
   /** Shortens a file. A power failure may undo that. */
   truncate(name: string, bytes: number): Promise<void>;
-  /** Until then a power failure may take back what was created, renamed and removed. */
+  /** Syncs the directory. Until then, a power failure may undo the creation, renaming or removal of a file. */
   syncNames(): Promise<void>;
-  /** How errors name a file. */
+  /** Returns the path by which errors name the file. */
   pathOf(name: string): string;
 }
 
 export interface StorageFile {
-  /** Returns how many of the bytes it has written, which may be fewer than asked for; on disk, but for a fresh file. */
+  /** Returns the number of bytes written, which may be fewer than requested. They are on disk then, except in a `FreshFile`. */
   write(bytes: Uint8Array, position: number): Promise<number>;
   close(): Promise<void>;
 }
@@ -48,20 +46,22 @@ export interface FreshFile extends StorageFile {
 }
 
 export interface StorageView {
-  /** Of a real file, for other threads. */
+  /** The descriptor of a real file, for reads by other threads. */
   readonly descriptor?: number;
-  /** Fills the bytes with what stands there. Throws CorruptRecord for what the disk cannot read, and behind the end. */
+  /** Fills `into` from this position. Throws CorruptRecord if the disk cannot read it, or if the file ends too early. */
   read(into: Uint8Array, position: number): void;
   close(): void;
 }
 
 /**
- * Linux keeps a file in memory in pieces as large as it was written in, and a change of some bytes counts as one of the whole piece
- * where it limits and reports what a process writes.
+ * Files are zero-filled in pieces of this size. Linux caches a file in pieces as large as the writes that made it, and counts a small
+ * change as a write of the whole piece when it throttles and reports a process's I/O.
  */
 const PIECE_BYTES = 8 * 1024;
-/** So many are written at a time: a busy event loop would make a long way of one after the other. */
+/** A commit queues behind one batch of pieces in the thread pool. Each batch also waits for the event loop, so a slow one is followed by larger ones. */
 const PIECES_AT_ONCE = 64;
+const SLOW_PIECES_AT_ONCE = 1024;
+const SLOW_BATCH_MS = 50;
 
 /** The files of a real directory, which is made if it is missing. */
 export function openFiles(directory: string, calls = pooledCalls): StorageFiles {
@@ -69,7 +69,7 @@ export function openFiles(directory: string, calls = pooledCalls): StorageFiles 
   return filesOf(directory, calls);
 }
 
-/** The same, for whoever only looks: nothing is written, though it seems so. */
+/** Opens a directory for a reader. Writes to the files that `open` returns appear to succeed, but do nothing. */
 export function viewFiles(directory: string): StorageFiles {
   const unwritten: StorageFile = { write: ({ length }) => Promise.resolve(length), close: () => Promise.resolve() };
   const names = (): Promise<string[]> => (existsSync(directory) ? readdir(directory) : Promise.resolve([]));
@@ -107,7 +107,7 @@ function filesOf(directory: string, calls: FileCalls): StorageFiles {
         await fillWithZeros(fileOf(handle, calls), bytes);
         await handle.datasync();
       } catch (error) {
-        // Others need what room it has taken.
+        // Frees the space that the failed attempt has taken.
         await handle.truncate().catch(() => undefined);
         throw asNoRoom(error);
       } finally {
@@ -122,7 +122,7 @@ function filesOf(directory: string, calls: FileCalls): StorageFiles {
     view: (name) => viewOf(pathOf(name), calls),
     rename: async (from, to) => {
       await calls.rename(pathOf(from), pathOf(to));
-      // In place of the directory. Windows flushes only a file that is open for writing.
+      // Where directories cannot be synced, the file is synced instead. Windows flushes only a file that is open for writing.
       if (!canSyncDirectories()) await syncPath(pathOf(to), 'r+', calls);
     },
     remove: (name) => calls.unlink(pathOf(name)),
@@ -156,13 +156,15 @@ async function openDurable(file: string, calls: FileCalls): Promise<StorageFile>
 
 async function fillWithZeros(file: StorageFile, bytes: number): Promise<void> {
   const zeros = Buffer.alloc(PIECE_BYTES);
-  for (let at = 0; at < bytes;) {
+  for (let at = 0, piecesMax = PIECES_AT_ONCE; at < bytes;) {
+    const startMs = performance.now();
     const pieces: Promise<void>[] = [];
-    for (; at < bytes && pieces.length < PIECES_AT_ONCE; at += PIECE_BYTES)
+    for (; at < bytes && pieces.length < piecesMax; at += PIECE_BYTES)
       pieces.push(writeAll(file, zeros.subarray(0, bytes - at), at));
-    // After a failure the others must have ended, too, before anything else is done with the file.
+    // After a failure, the other writes must have ended too before anything else is done with the file.
     const failed = (await Promise.allSettled(pieces)).find(({ status }) => status === 'rejected');
     if (failed?.status === 'rejected') throw failed.reason;
+    if (performance.now() - startMs > SLOW_BATCH_MS) piecesMax = SLOW_PIECES_AT_ONCE;
   }
 }
 
@@ -196,12 +198,11 @@ function viewOf(file: string, calls: FileCalls): StorageView {
   };
 }
 
-/** So that names are in the order of their numbers. */
+/** Pads the number, so that names sort in numeric order. */
 export function numberedName(kind: string, number: number): string {
   return `${kind}-${`${number}`.padStart(12, '0')}`;
 }
 
-/** Writes all of the bytes. */
 export async function writeAll(file: StorageFile, bytes: Uint8Array, position: number): Promise<void> {
   let done = 0;
   while (done < bytes.length) done += await file.write(bytes.subarray(done), position + done);

@@ -32,25 +32,31 @@ export interface Storages {
   readonly rebuild: RebuildStorage;
   /** Whether a rebuild is replacing the files of the WAL and the state. @internal */
   readonly isErasing: boolean;
-  /** Present while the free disk space is near the reserve. @internal */
+  /** A warning while the free disk space is near the reserve. @internal */
   readonly warning: string | undefined;
-  /** Takes down what is only worth looking at when somebody asks. */
+  /** Updates the metrics that are sampled only when they are read. */
   collect(): void;
   /** @internal */
   dropCaches(): void;
+  /** @internal */
+  suspendReaders(): void;
   /** Removes what deleted replicas have left in the files. Waits for disk space if it needs some, and `close` waits for it. */
   purge(): Promise<void>;
+  /** The steps of `purge`. Each rejects with NoRoom instead of waiting, and `close` aborts it. @internal */
+  readonly purgeSteps: readonly (() => Promise<void>)[];
+  /** Whether a compaction that is short of space waits for an open snapshot. @internal */
+  awaitsReaders(): boolean;
   close(): Promise<void>;
 }
 
-/** What is known of the log that belongs to the other data: without all of it the node would not know what it has promised. */
+/** The node record with the id and position of this node's WAL. It detects a foreign or truncated WAL, in which promises would be missing. */
 const LOG_RECORD = 'log';
 const LOG_RECORD_FORMAT = 2;
 
 export interface StorageEvents {
-  /** A write failed: the process must stop. */
+  /** Called when a write has failed, after which the process must stop. */
   readonly onFailure: (error: Error) => void;
-  /** There is no room for a write, which waits; or there is some again. */
+  /** Called with true when a write begins to wait for disk space, and with false when none waits any more. */
   readonly onFull: (isFull: boolean) => void;
 }
 
@@ -66,7 +72,7 @@ export async function openStorages(
   const { room } = disk;
   const limits = fitFiles(options.limits, disk.totalBytes);
   const databaseOptions = { limits, room, onFailure };
-  // All three are read before a tree begins a new journal: a start that is refused leaves them as they were.
+  // All three parts are read before a tree begins a new journal, so that a refused start leaves them unchanged.
   const known = await checkTrees(directory, { ...databaseOptions, readOnly: true });
   const files = openFiles(path.join(directory, 'log'));
   const openLog = (expected: KnownLog | undefined): Promise<WriteAheadLog> =>
@@ -100,9 +106,9 @@ export async function openStorages(
     if (disk.isLogTight) log.shrink();
   });
   let purging = Promise.resolve();
+  const purgeSteps = [() => state.purge(), () => log.purge()];
   const purge = async (): Promise<void> => {
-    await room.write(() => state.purge());
-    await new Promise<void>((done) => log.purge(done));
+    for (const step of purgeSteps) await room.write(step);
   };
   let erasing = Promise.resolve();
   const erase = async (written: readonly NodeRecord[]): Promise<void> => {
@@ -142,7 +148,10 @@ export async function openStorages(
       disk.collect();
     },
     dropCaches: () => state.dropCaches(),
+    suspendReaders: () => readers.suspend(),
     purge: () => (purging = purge()),
+    purgeSteps,
+    awaitsReaders: () => state.awaitsReaders,
     close: async () => {
       // An operator stops a removed node at once, and may never start it again.
       await Promise.allSettled([purging, erasing]);
@@ -164,7 +173,7 @@ function fitFiles(limits: Limits, volumeBytes: number): Limits {
   };
 }
 
-/** Returns what the records know of the log. Completes an interrupted erasure. */
+/** Returns the WAL's id and position from the node records. Completes an interrupted erasure. */
 async function checkTrees(directory: string, options: DatabaseOptions): Promise<KnownLog | undefined> {
   const own = await openRecords(directory, options);
   const known = readLogRecord(own.records);
@@ -176,11 +185,14 @@ async function checkTrees(directory: string, options: DatabaseOptions): Promise<
   return isErased ? undefined : known;
 }
 
-/** Of the state that belongs to the other data. */
+/** The node record with the id of this node's state tree. */
 const STATE_RECORD = 'state';
 const STATE_RECORD_FORMAT = 1;
 
-/** Throws CorruptRecord for the state of another node, and for a volume that is not mounted. One that is empty has no number yet. */
+/**
+ * Returns the state's id from the node records, if any. Throws CorruptRecord for the state of another node, and for a volume that is
+ * not mounted. An empty state has no id yet.
+ */
 export function checkState(directory: string, records: NodeRecords, { id }: OwnState): number | undefined {
   const record = records.read(STATE_RECORD);
   const known = record && readSealed(record, 'the record of the state', STATE_RECORD_FORMAT, (reader) => reader.u32());
@@ -207,7 +219,7 @@ export function logRecord({ id, sequence }: KnownLog): NodeRecord {
   return { name: LOG_RECORD, value: seal(LOG_RECORD_FORMAT, (writer) => writer.u32(id).uint(sequence)) };
 }
 
-/** Undefined when there is no log yet. Throws CorruptRecord or UnknownFormat. */
+/** Returns undefined if there is no WAL yet. Throws CorruptRecord or UnknownFormat. */
 export function readLogRecord(records: NodeRecords): KnownLog | undefined {
   const record = records.read(LOG_RECORD);
   return record && readSealed(record, 'the record of the log', LOG_RECORD_FORMAT, readKnownLog);

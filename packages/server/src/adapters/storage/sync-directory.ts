@@ -11,7 +11,7 @@ export function canSyncDirectories(): boolean {
 }
 
 /**
- * So that a file that was made or renamed in it is there after a power failure if what is written after it is.
+ * Makes the creation and renaming of files in the directory durable, no later than any write that follows.
  * @internal
  */
 export function syncDirectory(directory: string): void {

@@ -8,16 +8,16 @@ import { SpaceMeter } from './free-space.ts';
 
 const MIB = 1024 * 1024;
 const RESERVE_SHARE_MAX = 1 / 10;
-/** A large volume that mostly holds other things needs no more than this, plus room to copy the index of the largest table. */
+/** A large volume that mostly holds other things needs no more than this, plus space to copy the index of the largest table. */
 const RESERVE_BYTES = 512 * MIB;
 const RESERVE_SHARE_OF_DATA = 1 / 16;
 
-/** What a tree knows of its volume. */
+/** The view that a tree has of its volume. */
 export interface TreeSpace {
   readonly reserveBytes: number;
   /** The free space above the reserve; negative below it. */
   readonly headroomBytes: number;
-  /** What one compaction may write. */
+  /** How many bytes one compaction may write. */
   readonly scratchBytes: number;
   measure(): Promise<void>;
 }
@@ -28,11 +28,11 @@ export class Volume implements TreeSpace {
   /** Both are Infinity on a file system that reports no size. */
   totalBytes = Infinity;
   #freeBytes = Infinity;
-  /** All that was ever charged. */
+  /** The running total of the bytes passed to `charge`. */
   #chargedBytes = 0;
   /** The size of the trees on this volume. */
   dataBytes: () => number = () => 0;
-  /** Space that the node holds and can give back at any time. */
+  /** The space that the node holds as ballast, and can release at any time. */
   heldBytes: () => number = () => 0;
 
   constructor(directory: string) {
@@ -70,7 +70,7 @@ export class Volume implements TreeSpace {
     const space = await this.meter.measure();
     if (space === undefined) return;
     this.totalBytes = space.totalBytes;
-    // What was charged during the call may be missing from its result, and stays deducted.
+    // Writes that were charged during the call may be missing from its result, so they stay deducted.
     this.#freeBytes = space.freeBytes + Math.max(heldBytes, this.heldBytes()) + chargedBytes;
   }
 }

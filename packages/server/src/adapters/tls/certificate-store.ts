@@ -24,7 +24,7 @@ export class CertificateStore {
   readonly #host: string;
   readonly #ports: StorePorts;
   #current: Certificates;
-  /** Taken before `current` was read, so that a change during the read is not missed. */
+  /** The stamp of the files, taken before `current` was read, so that a change during the read is not missed. */
   #loadedStamp: string;
   #polledStamp: string;
   /** Why the files cannot be loaded. It is reported once per change of the files. */

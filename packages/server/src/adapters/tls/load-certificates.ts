@@ -22,9 +22,9 @@ export interface Certificates {
   readonly certificate: X509Certificate;
   readonly authorities: readonly X509Certificate[];
   readonly options: SecureContextOptions;
-  /** For dialling as a node. */
+  /** The context for dialling as a node. */
   readonly nodeContext: SecureContext;
-  /** For dialling on behalf of a client: it has no certificate. */
+  /** The context for dialling on behalf of a client. It has no certificate. */
   readonly relayContext: SecureContext;
   /** `ca` is the earliest expiry among the issuers of the node's certificate. */
   readonly expiresAtMs: { readonly node: number; readonly ca: number };

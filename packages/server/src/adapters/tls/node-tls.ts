@@ -1,5 +1,5 @@
 /**
- * TLS as one node applies it: how it dials, whose certificate is a node's, and whether it still tolerates plaintext.
+ * A node's TLS policy: how it dials, which certificates identify a node, and whether it still tolerates plaintext.
  *
  * Invariant: once plaintext is forbidden it stays forbidden.
  */

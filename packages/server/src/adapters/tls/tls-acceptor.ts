@@ -52,7 +52,7 @@ export class TlsAcceptor {
     });
   }
 
-  /** It never listens: it only runs handshakes, with the current certificates. */
+  /** Returns the TLS server for the current certificates. It never listens, and only runs handshakes. */
   #server(): Server {
     const { current } = this.#options.certificates;
     const known = this.#servers.get(current);

@@ -1,11 +1,9 @@
-/**
- * OpenSSL's errors, in words for an operator.
- */
+/** Classifies OpenSSL's errors, and words them for an operator. */
 
-/** A TLS handshake with another node failed for a reason that retrying will not mend. */
+/** A TLS handshake with another node failed for a reason that a retry will not fix. */
 export class HandshakeFailure extends Error {}
 
-/** Without OpenSSL's error numbers and source locations. */
+/** Returns the error's message without OpenSSL's error numbers and source locations. */
 export function reasonOf({ message }: Error): string {
   return /:SSL routines:[^:]*:([^:\n]+)/.exec(message)?.[1] ?? message;
 }

@@ -1,12 +1,9 @@
-/**
- * A PeerTransport over slower links than there are: what this node sends to another one waits first. Messages of a node to itself
- * never come here.
- */
+/** A PeerTransport that simulates slow links, by delaying the frames that this node sends. Messages from a node to itself bypass it. */
 import type { Address, NodeId, Peer, PeerHandlers, PeerTransport } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
 
 export interface PeerDelay {
-  /** Where the other node is reached. */
+  /** The address of the peer whose frames are delayed. */
   readonly address: Address;
   readonly ms: number;
 }
@@ -51,7 +48,7 @@ export class DelayedTransport implements Required<PeerTransport> {
     this.#delay(to, () => this.#transport.sendUrgent(to, frame));
   }
 
-  /** Timers of one length end in the order in which they began, so frames stay in order. */
+  /** Timers of equal duration fire in the order in which they were set, so frames stay in order. */
   #delay(to: NodeId, send: () => void): void {
     const ms = this.#byNode.get(to) ?? 0;
     if (ms === 0) send();

@@ -21,7 +21,7 @@ export class FrameScheduler {
   readonly #sliceMs: number;
   readonly #limits: Limits;
   readonly #deferred: Counter;
-  /** In the order of their turns. */
+  /** The connections with waiting frames, in round-robin order. */
   readonly #waiting = new Map<FrameSource, Uint8Array[]>();
   #waitingBytes = 0;
   /** When the first frame of this turn arrived; negative before that. */

@@ -10,7 +10,7 @@ import { WebSocket } from 'ws';
 import { systemClock } from '../process/system-clock.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 
-/** One for the process, like the threads that run the lookups. */
+/** There is one resolver per process, as there is one pool of threads that run the lookups. */
 const resolver = new HostResolver(systemClock, (host, options, done) => dns.lookup(host, options, done));
 
 export const lookup: LookupFunction = (host, options, done) => void resolver.lookup(host, options, done);
@@ -30,9 +30,9 @@ interface Handshake {
   readonly headers?: Record<string, string>;
   /** Default: none; the caller closes the socket. */
   readonly timeoutMs?: number;
-  /** The TLS handshake has ended. */
+  /** Called when the TLS handshake has completed. */
   readonly onSecured?: () => void;
-  /** Undefined on an open node. */
+  /** Undefined on a node without certificates. */
   readonly tls: Pick<NodeTls, 'dial'> | undefined;
 }
 
@@ -52,7 +52,7 @@ export function openWebSocket(address: Address, handshake: Handshake): WebSocket
       done(...result);
     });
   let abortDial: (() => void) | undefined;
-  // The HTTP client waits for the stream, so the URL's scheme has no say in whether it is encrypted.
+  // The HTTP client waits for this stream, so the URL's scheme does not determine whether it is encrypted.
   const createConnection = (_options: unknown, done: (error: Error | null, stream?: Socket) => void): void => {
     const onOpen = (stream: Socket): void => {
       // The TLS handshake must not use up the time of the WebSocket handshake.

@@ -23,7 +23,7 @@ export class PeerClaims {
   readonly #answerMsMax: number;
   /** The process that was admitted last. */
   #holder: { readonly peer: PeerIdentity; readonly socket: WebSocket } | undefined;
-  /** The run of the process that has sent frames last, and those before it. */
+  /** The run id of the process that sent frames last, and the run ids of the processes that it superseded. */
   #activeRun: string | undefined;
   #superseded: readonly string[] = [];
   /** The timeouts of the pings in flight. */
@@ -39,7 +39,7 @@ export class PeerClaims {
     return this.#holder?.socket.readyState === WebSocket.OPEN ? this.#holder.peer.address : undefined;
   }
 
-  /** Bulk data is moving over the holder's link, and a ping or its pong may be queued behind it. */
+  /** Extends the ping timeouts: bulk data is moving over the holder's link, and a ping or its pong may be queued behind it. */
   onProgress(): void {
     for (const timer of this.#timers) timer.refresh();
   }
@@ -80,7 +80,7 @@ export function refuseDuplicate(socket: WebSocket, reason: string): void {
   socket.close(DUPLICATE_NODE, Buffer.from(reason).subarray(0, CLOSE_REASON_BYTES_MAX));
 }
 
-/** A node of release b16603c names no run. */
+/** A node of release b16603c sends no run id, so its address identifies it. */
 function processOf({ run, address }: PeerIdentity): string {
   return run ?? formatAddress(address);
 }

@@ -1,6 +1,4 @@
-/**
- * How nodes prove to each other that they belong together, in the headers of the websocket handshake, before a frame is read.
- */
+/** The headers of the WebSocket handshake, by which nodes check that they belong to the same cluster before any frame is read. */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Address, NodeIdentity } from '@kvorum/common';
 import { formatAddress, identityHeaders, parseAddress, ProtocolRange, readIdentityHeaders } from '@kvorum/common';
@@ -8,7 +6,7 @@ import type { ClusterVersion } from '../../core/versions/cluster-version.ts';
 import { NEWEST_VERSION, OLDEST_VERSION } from '../../core/versions/cluster-version.ts';
 
 export const PEER_PATH = '/peer';
-/** The newest version of the frames between nodes. Version 10 adds layouts of format 2 to version 9. */
+/** The newest version of the protocol between nodes. */
 export const PEER_PROTOCOL_VERSION = NEWEST_VERSION.peerProtocol;
 
 /** The peer protocols that a member of a cluster of this version speaks. */
@@ -31,7 +29,7 @@ export function peerHeaders({ address, run, ...identity }: PeerIdentity): Record
   return { ...identityHeaders(identity), [ADDRESS]: formatAddress(address), ...(run !== undefined && { [RUN]: run }) };
 }
 
-/** Undefined when a header is missing or no identity. */
+/** Returns undefined if a required header is missing or malformed. */
 export function readPeerHeaders(headers: IncomingHttpHeaders): PeerIdentity | undefined {
   const { [ADDRESS]: addressText, [RUN]: run } = headers;
   const identity = readIdentityHeaders(headers);

@@ -6,7 +6,7 @@
  */
 import type { Writable } from 'node:stream';
 
-/** What may be in the socket's queue before an urgent frame, besides one frame of any size. */
+/** The most bytes that may be in the socket's queue ahead of an urgent frame, besides one frame of any size. */
 const SOCKET_BYTES_MAX = 256 * 1024;
 
 export class PeerOutbox {

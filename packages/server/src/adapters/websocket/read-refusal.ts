@@ -10,7 +10,7 @@ export interface Refusal {
   readonly code: ErrorCode | undefined;
 }
 
-/** Ends the request. An answer that is not a server's is described by its status. */
+/** Reads the refusal, and ends the request. A response that is not from a Kvorum server is described by its status. */
 export function readRefusal(request: ClientRequest, response: IncomingMessage, done: (refusal: Refusal) => void): void {
   readHandshakeRefusal(response, (status, body, isBusy) => {
     request.destroy();

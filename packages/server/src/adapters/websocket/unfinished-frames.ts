@@ -1,8 +1,9 @@
 /**
- * Bounds the memory of client frames that have arrived in part: each has a deadline that progress renews, and all share a budget.
- * Beyond the budget, the largest holder loses the sender that has been silent for the longest.
+ * Bounds the memory of client frames that have arrived in part: each has a deadline that progress renews, and all share a budget. When
+ * the budget is exceeded, the holder with the most bytes loses its connection that has been silent for the longest.
  *
- * State: the senders with an unfinished frame, the longest silent first. Invariant: their bytes total at most `unfinishedFrameBytesMax`.
+ * State: the senders with an unfinished frame, the longest silent first. Invariant: their bytes total at most
+ * `unfinishedFrameBytesMax`.
  */
 import type { CancelTimer, Clock, Counter, Gauge, Metrics, Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
@@ -16,7 +17,7 @@ export interface FrameSender {
 
 interface Unfinished {
   bytes: number;
-  /** Its size when the deadline was set. */
+  /** The frame's size when the deadline was set. */
   renewedAtBytes: number;
   cancelDeadline: CancelTimer;
 }

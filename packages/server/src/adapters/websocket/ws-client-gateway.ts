@@ -1,7 +1,4 @@
-/**
- * Client WebSockets as the Connections that the core's gateway knows, with the limits on what they send: see unfinished-frames.ts and
- * frame-scheduler.ts.
- */
+/** Adapts client WebSockets to the core's `Connection` interface, and limits what they send: see unfinished-frames.ts and frame-scheduler.ts. */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Clock, Connection, Counter, Credential, Metrics, Settings, Timings } from '@kvorum/common';
@@ -22,7 +19,7 @@ import type { FrameSender } from './unfinished-frames.ts';
 import { UnfinishedFrames } from './unfinished-frames.ts';
 import { sendWhole } from './whole-frame.ts';
 
-/** The core's side. */
+/** The methods of the core that a client connection calls. */
 export interface ClientHandlers {
   openClient(connection: Connection): ClientLink;
   onClientFrame(link: ClientLink, frame: Uint8Array): void;
@@ -60,7 +57,7 @@ export class WsClientGateway {
     this.#slowReaders = metrics.counter('connections_evicted_total', { reason: 'slow-reader' });
   }
 
-  /** `stream` is what the WebSocket runs on. */
+  /** `stream` is the socket under the WebSocket. */
   attach(
     socket: WebSocket,
     stream: Socket,
@@ -75,7 +72,10 @@ export class WsClientGateway {
       credential,
       account,
       isEncrypted: stream instanceof TLSSocket,
-      send: (frame) => sendWhole(socket, stream, frame, false),
+      send: (frame) => {
+        sendWhole(socket, stream, frame, false);
+        account?.onTraffic(frame.length);
+      },
       backlogBytes: () => socket.bufferedAmount,
       reportDelay: () => sendReceipt(socket, DELAY_NOTICE),
       close: (reason) => this.#close(socket, POLICY_VIOLATION, reason),
@@ -122,6 +122,7 @@ export class WsClientGateway {
       },
     };
     const onData = (chunk: Buffer): void => {
+      account.onTraffic(chunk.length);
       account.heldBytes -= meter.unfinishedBytes;
       if (meter.feed(chunk) || meter.unfinishedBytes === 0) this.#unfinished.end(sender);
       account.heldBytes += meter.unfinishedBytes;

@@ -1,6 +1,4 @@
-/**
- * The Dialer port on websockets, for a node that checks in or acts for an HTTP caller.
- */
+/** Implements the Dialer port with WebSockets, for a node that checks in or acts for an HTTP caller. */
 import { TLSSocket } from 'node:tls';
 import type { Dialer } from '@kvorum/common';
 import { CLIENT_PATH, clientProtocols, formatAddress } from '@kvorum/common';
@@ -20,7 +18,7 @@ import { readRefusal } from './read-refusal.ts';
 
 const records = new PartialRecords(systemClock, CLIENT_RECORD_POLL_MS);
 
-/** `tls` is undefined on an open node. */
+/** `tls` is undefined on a node without certificates. */
 export const createWsDialer = (
   tls: Pick<NodeTls, 'dial'> | undefined,
   headers: Record<string, string> = { [CLIENT_NAME_HEADER]: ownClientNames.node },
@@ -36,7 +34,7 @@ export const createWsDialer = (
       setImmediate(() => handlers.onClose(`invalid address: ${(error as Error).message}`));
       return { remote, send: () => undefined, backlogBytes: () => 0, close: () => undefined };
     }
-    /** The first one is the one that tells. */
+    /** The first error, which is the informative one. */
     let trouble: Refusal | undefined;
     let isEncrypted = false;
     socket.on('upgrade', (response) => {

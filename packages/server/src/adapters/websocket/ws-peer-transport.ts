@@ -1,6 +1,6 @@
 /**
- * The PeerTransport port on websockets: one connection per pair of nodes, whoever dialled it. Both sides dial while they
- * have none; where both succeed, the one that the lower node id dialled stays.
+ * Implements the PeerTransport port with WebSockets: one connection per pair of nodes, which either may dial. Both sides dial while
+ * they have none. If both succeed, the connection that the lower node id dialled is kept.
  */
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -49,25 +49,25 @@ interface Link {
   readonly claims: PeerClaims;
   address: Address;
   socket: WebSocket | undefined;
-  /** What the socket runs on. */
+  /** The socket under the WebSocket. */
   stream: Duplex | undefined;
   outbox: PeerOutbox | undefined;
-  /** Who dialled the socket. */
+  /** The node that dialled the socket. */
   dialler: NodeId;
   dialling: WebSocket | undefined;
   redialMs: number;
   redialTimer: NodeJS.Timeout | undefined;
-  /** How often it was found to be in use since bytes came over it, and whether something was sent since the last look. */
+  /** How many silence checks have found the link in use since bytes last arrived, and whether a frame was sent since the last check. */
   silentLooks: number;
   isInUse: boolean;
-  /** There was a connection, and since then nobody has said whether the process has ended. */
+  /** Whether the connection was lost, and it is not yet known whether the peer's process has ended. */
   isInDoubt: boolean;
   lastTrouble: string;
   readonly backlog: Gauge;
   readonly dropped: Counter;
 }
 
-/** What is logged of a link that broke: at most once per link and interval, should it flap. */
+/** The log line for a broken link. Its `event` field limits it to one per link and interval if the link flaps. */
 function connectionLost({ id, address }: Link): [string, LogFields] {
   const peer = nodeName(id);
   return [
@@ -80,7 +80,7 @@ export class WsPeerTransport implements PeerTransport {
   readonly #logger: Logger;
   readonly #backlogBytesMax: number;
   readonly #timings: Timings;
-  /** Without a byte for so long the other end is gone, even if the connection does not know it. */
+  /** After this long without a byte, the peer counts as gone, even if the connection still seems open. */
   readonly #silenceMsMax: number;
   readonly #metrics: Metrics;
   readonly #tls: NodeTls | undefined;
@@ -93,8 +93,11 @@ export class WsPeerTransport implements PeerTransport {
   #silenceTimer: NodeJS.Timeout | undefined;
   #protocols = peerProtocolsAt();
   #closed = false;
-  /** Frames that did not leave because a queue was full. */
+  /** The number of frames that were dropped because a queue was full. */
   #dropped = 0;
+
+  /** Called with the size of each frame that a peer has sent. @internal */
+  onTraffic: ((bytes: number) => void) | undefined;
 
   constructor(logger: Logger, listening: Address, metrics: Metrics, { limits, timings }: Settings, tls?: NodeTls) {
     this.#tls = tls;
@@ -176,7 +179,7 @@ export class WsPeerTransport implements PeerTransport {
     }
   }
 
-  /** The node is no peer any more. */
+  /** Closes the link to a node that is no longer a peer. */
   #forget(link: Link): void {
     this.#links.delete(link.id);
     clearTimeout(link.redialTimer);
@@ -193,7 +196,7 @@ export class WsPeerTransport implements PeerTransport {
     this.#outboxFor(to, this.#backlogBytesMax + 2 * FRAME_BYTES_MAX)?.sendUrgent(frame);
   }
 
-  /** Undefined if the frame must be dropped. */
+  /** Returns undefined if the frame must be dropped. */
   #outboxFor(to: NodeId, backlogBytesMax: number): PeerOutbox | undefined {
     const link = this.#links.get(to);
     if (link?.socket?.readyState !== WebSocket.OPEN || link.outbox === undefined) return undefined;
@@ -208,7 +211,7 @@ export class WsPeerTransport implements PeerTransport {
     return this.#links.get(peer)?.outbox?.backlogBytes ?? 0;
   }
 
-  /** Takes down what is only worth looking at when somebody asks. */
+  /** Updates the metrics that are sampled only when they are read. */
   collect(): void {
     for (const { id, backlog } of this.#links.values()) backlog.set(this.backlogBytes(id));
   }
@@ -221,13 +224,13 @@ export class WsPeerTransport implements PeerTransport {
 
   // ---- handshake ----
 
-  /** Headers that prove who this node is. */
+  /** Returns the headers that identify this node. */
   headers(): readonly string[] {
     if (this.#self === undefined) return [];
     return Object.entries(peerHeaders(this.#self)).map(([name, value]) => `${name}: ${value}`);
   }
 
-  /** Why the node behind the request is not welcome; undefined if it is. */
+  /** Returns why the calling node is refused, or undefined if it is allowed. */
   check(request: IncomingMessage): string | undefined {
     if (this.#self === undefined) return NOT_A_MEMBER;
     const { node } = this.#self;
@@ -246,7 +249,7 @@ export class WsPeerTransport implements PeerTransport {
     return this.#links.has(peer.node) ? undefined : `cluster ${peer.clusterId} has no peer ${nodeName(peer.node)}`;
   }
 
-  /** A peer dialled; `check` has let it in. */
+  /** Accepts the connection of a peer that has passed `check`. */
   accept(socket: WebSocket, request: IncomingMessage): void {
     const peer = readPeerHeaders(request.headers);
     const link = peer && this.#links.get(peer.node);
@@ -310,7 +313,7 @@ export class WsPeerTransport implements PeerTransport {
     const socket = this.#open(link, self);
     if (socket === undefined) return;
     link.dialling = socket;
-    // It comes before `open`.
+    // The `upgrade` event sets this before `open` fires.
     let answered = undefined as unknown as IncomingMessage;
     socket.on('upgrade', (response) => {
       answered = response;
@@ -353,7 +356,7 @@ export class WsPeerTransport implements PeerTransport {
     });
   }
 
-  /** Undefined where the address cannot be one; the layout may have another one later. */
+  /** Returns undefined if the address is invalid. A later layout may bring a valid one. */
   #open(link: Link, self: PeerIdentity): WebSocket | undefined {
     try {
       return openWebSocket(link.address, {
@@ -370,10 +373,10 @@ export class WsPeerTransport implements PeerTransport {
     }
   }
 
-  /** Makes the socket the link's, unless the present one has precedence. */
+  /** Makes the socket the link's connection, unless the existing one has precedence. */
   #adopt(link: Link, peer: PeerIdentity, socket: WebSocket, stream: Duplex, dialler: NodeId): void {
     const present = link.socket;
-    // Of two that cross each other, the lower id's stays; from the same dialler, the newer one.
+    // If both nodes dialled at once, the lower id's connection stays. Between two from the same dialler, the newer one stays.
     if (present?.readyState === WebSocket.OPEN && link.dialler < dialler && link.claims.isHeldBy(peer)) {
       socket.terminate();
       return;
@@ -410,12 +413,13 @@ export class WsPeerTransport implements PeerTransport {
     }
     link.silentLooks = 0;
     this.#handlers?.onFrame(link.id, data);
+    this.onTraffic?.(data.length);
   }
 
   #redialLater(link: Link): void {
     if (this.#closed || this.#links.get(link.id) !== link) return;
     clearTimeout(link.redialTimer);
-    // Some spread, so that two nodes do not keep crossing each other.
+    // Jitter keeps two nodes from repeatedly dialling each other at the same time.
     const delayMs = link.redialMs * (0.5 + Math.random() / 2);
     link.redialMs = Math.min(link.redialMs * 2, this.#timings.redialMsMax);
     link.redialTimer = setTimeout(() => this.#dial(link), delayMs);

@@ -53,10 +53,10 @@ const FIRST_STARTED_SECURED =
   'this data directory was first started secured, so it needs --security-dir or the --tls-* flags, and ignores --security-transition; ' +
   'it belongs to no cluster yet, so to join a cluster that is not secured, start again with an empty --data-dir';
 
-/** Lies within every prefix. */
+/** An empty range lies within every prefix. */
 const EMPTY_RANGE = { type: 'range', start: new Uint8Array(0), end: new Uint8Array(0) } as const;
 
-/** Each stands for the requests of its kind. */
+/** Sample requests, each used to check the rights for all requests of its kind. */
 const MANAGING: RequestBody = { type: 'access', request: { type: 'list' } };
 const MONITORING: RequestBody = { type: 'status' };
 const STREAMING: RequestBody = { type: 'watch', target: EMPTY_RANGE, groups: [] };
@@ -141,7 +141,7 @@ export class AccessControl {
       if (!hasCluster(nodeRecords)) logger.warn(FIRST_STARTED_SECURED);
       else logger.info('--security-transition is ignored, because the cluster enforces security; remove the flag');
     }
-    // Node records are written in order, so no crash leaves an identity without this one.
+    // Node records are written in order, so no crash leaves an identity without the enforcement record.
     if (mode === 'secured' && this.#host.local.identity.incarnation === 1) this.#copy.enforce(() => undefined);
     if (this.isEnforced) this.#security.onEnforced();
     this.#scheduleTick();

@@ -3,12 +3,12 @@
  */
 import type { Command, CommandBlock, GetBlock, Query } from '@kvorum/common';
 import { CommandCursor, GetCursor, keysWith } from '@kvorum/common';
-import { definitionOf, scopeOf } from '@kvorum/common/internal';
+import { definitionOf, hiddenPrefixes, isHidden, scopeOf } from '@kvorum/common/internal';
 import { compareKey } from '../storage/key-order.ts';
 
 /** Whether the key between these offsets begins with one of the prefixes. */
 export function hasKey(prefixes: readonly Uint8Array[], bytes: Uint8Array, start: number, end: number): boolean {
-  for (const prefix of prefixes) {
+  for (const prefix of isHidden(bytes, start, end) ? hiddenPrefixes(prefixes, bytes.subarray(start, end)) : prefixes) {
     if (prefix.length > end - start) continue;
     let same = 0;
     while (same < prefix.length && prefix[same] === bytes[start + same]) same += 1;
@@ -46,7 +46,7 @@ export function hasOperation(prefixes: readonly Uint8Array[], operation: Command
 /** Whether the range is empty or lies within one prefix. `end` is exclusive; undefined is past the last key. */
 export function hasRange(prefixes: readonly Uint8Array[], start: Uint8Array, end: Uint8Array | undefined): boolean {
   if (end !== undefined && compareKey(start, end) >= 0) return true;
-  return prefixes.map(keysWith).some((allowed) => {
+  return (isHidden(start) ? hiddenPrefixes(prefixes, start) : prefixes).map(keysWith).some((allowed) => {
     const endsWithin = allowed.end === undefined || (end !== undefined && compareKey(end, allowed.end) <= 0);
     return endsWithin && compareKey(start, allowed.start) >= 0;
   });

@@ -17,7 +17,7 @@ import { encodeTable, NO_TABLE, readTable } from './token-table.ts';
 
 const RECORD = 'access';
 const FORMAT = 1;
-/** An unchanged table is persisted again so many times per `tokenStalenessMs`, to record that it is fresh. */
+/** An unchanged table is persisted again this many times per `tokenStalenessMs`, to record that it is fresh. */
 const SAVES_PER_STALENESS = 10;
 
 export class TableCopy {
@@ -29,7 +29,7 @@ export class TableCopy {
   #byHash = new Map<string, Token>();
   /** The names of the tokens whose revocation this process has seen, by fingerprint. Only for the log. */
   #revokedNames = new Map<number, string>();
-  /** On the monotonic clock, as are all times here. */
+  /** When the metadata group last confirmed the table. This and the other times here are on the monotonic clock. */
   #confirmedMs = -Infinity;
   #savedConfirmedMs = -Infinity;
   /** When the node was first seen without a table in a cluster that may have one. */
@@ -77,7 +77,7 @@ export class TableCopy {
     const { knownLayout: layout, identity } = this.#local;
     if (layout === undefined || !supports(layout, 'tokens')) return false;
     if (identity.node === 0 || isReplacement(layout, identity.node)) return true;
-    // A founder accepts the initial admin token while it waits for its first table, but not for ever.
+    // A founder accepts the initial admin token while it waits for its first table, but not forever.
     this.#missingSinceMs ??= this.#clock.monotonicMs();
     return this.#clock.monotonicMs() - this.#missingSinceMs > this.#timings.tokenStalenessMs;
   }
@@ -141,7 +141,7 @@ export function isEnforcedIn(records: NodeRecords): boolean {
 interface AccessRecord {
   readonly isEnforced: boolean;
   readonly clusterId: string;
-  /** On the wall clock. */
+  /** When the metadata group last confirmed the table, on the wall clock. */
   readonly confirmedAtMs: number;
   readonly table: TokenTable;
 }

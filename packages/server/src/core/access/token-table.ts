@@ -50,7 +50,7 @@ export function withToken(table: TokenTable, token: Token): TokenTable | Refused
     return refusal('bad-request', 'the expiry is in the past; choose a later time, or check the clocks');
   }
   const next = { ...table, tokens: [...table.tokens, token] };
-  // One place is kept for an initial admin token.
+  // One slot is reserved for an initial admin token.
   if (next.tokens.length < TOKENS_MAX && encodeTable(next).length <= TOKEN_TABLE_BYTES_MAX - RESERVED_BYTES)
     return next;
   return refusal(
@@ -66,7 +66,7 @@ export function withoutToken(table: TokenTable, name: string): TokenTable {
   return { ...table, tokens: table.tokens.filter((each) => each !== token), revoked };
 }
 
-/** Adds the initial admin token in place of its namesake, unless the table has had it before. */
+/** Adds the initial admin token, replacing any token of the same name, unless the table has held it before. */
 export function withSeed(table: TokenTable, admin: Token): TokenTable {
   if (hasSeen(table, admin.hash) || table.seeded.length === SEEDED_TOKENS_MAX) return table;
   const rest = withoutToken(table, admin.name);

@@ -67,7 +67,7 @@ export class ChangeRequests {
       );
     }
     if (change.type !== 'recover') return this.#start(change, dryRun, reply);
-    // Join requests tell too little now: a spare may be waiting for the lost nodes to answer, or have been lost with them.
+    // Join requests are no reliable sign of life now: a spare may be waiting for the lost nodes to answer, or have been lost with them.
     const layout = this.#host.local.groups?.layout;
     const known = layout === undefined ? [] : this.#host.spares(layout);
     const isKnown = (spare: Spare): boolean => known.some(({ instance }) => instance === spare.instance);

@@ -27,7 +27,7 @@ interface Observations {
   readonly witnesses: Witnesses;
 }
 
-/** A node reports a full disk in every heartbeat round. After so many rounds without a report, it has space again. */
+/** A node reports a full disk in every heartbeat round. After this many rounds without a report, it counts as having space again. */
 const FULL_DISK_ROUNDS = 10;
 
 export class Coordinator {
@@ -89,7 +89,7 @@ export class Coordinator {
     const { limits, timings } = this.#settings;
     const { arrivals, witnesses } = this.#observations;
     const ids = layout.nodes.map(({ id }) => id);
-    // A rollback frees space at its target. Healing would fill it again at once, whereas an operator may have made room.
+    // A rollback frees space at its target. Healing would fill it again at once, whereas an operator may have freed space.
     const isHealing = layout.goal === undefined || layout.nodes.some(({ leaving }) => leaving === 'dead');
     const fullForMs = isHealing ? timings.fullDiskPauseMs : this.#reportIntervalMs;
     const suspects = ids.filter((id) => !groups.answers(id) && !arrivals.has(id));

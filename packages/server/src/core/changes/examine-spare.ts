@@ -20,7 +20,7 @@ export function examineSpare(layout: Layout, member: Address, address: Address, 
   const upgrade = 'it runs another release of Kvorum; install the release that the members run';
 
   if (result.type === 'failed') {
-    // The change that added the node goes on while the node restarts.
+    // The change that added the node continues while the node restarts.
     const added =
       layout.goal && layout.nodes.find((node) => node.leaving === undefined && isSameAddress(node.address, address));
     if (added !== undefined) return added;

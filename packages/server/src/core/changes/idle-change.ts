@@ -14,7 +14,7 @@ export class IdleChange {
     this.#clock = clock;
   }
 
-  /** `epoch` is that of the current layout, which may have arrived since the last heartbeat round. */
+  /** Returns the time without progress. `epoch` is that of the current layout, which may have arrived since the last heartbeat round. */
   msUnder(epoch: number): number | undefined {
     const latest = this.#latest;
     return latest && (latest.epoch === epoch ? Math.round(this.#clock.monotonicMs() - latest.atMs) : 0);

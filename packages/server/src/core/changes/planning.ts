@@ -11,7 +11,7 @@ import type { Computation } from '@kvorum/common/internal';
 import { computePlacement } from '@kvorum/common/internal';
 import type { Placement, Planner } from '../layout/moves.ts';
 
-/** A few milliseconds. */
+/** This much work takes a few milliseconds. */
 const WORK_PER_TURN_MAX = 50_000;
 
 const UNFINISHED = new Error('the plan is not finished');
@@ -20,7 +20,7 @@ interface Job {
   /** Runs the rule, and delivers its result. Throws UNFINISHED. */
   readonly attempt: (plan: Planner) => void;
   readonly isWanted: () => boolean;
-  /** In the order in which the rule asks for them. */
+  /** The finished plans, in the order in which the rule asks for them. */
   readonly plans: Placement[];
   unfinished: Computation<Placement> | undefined;
 }

@@ -15,7 +15,7 @@ const MEMORY_FACTOR = 20;
 export class Spares {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #silenceMsMax: number;
-  /** By address. */
+  /** The spares, keyed by address. */
   readonly #heard = new Map<string, { readonly spare: Spare; readonly atMs: number }>();
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, { spareCheckInMs, checkInAnswerMsMax }: Timings) {
@@ -42,12 +42,12 @@ export class Spares {
     return this.#outside(layout).filter(({ instance }) => !isRetired(layout, instance));
   }
 
-  /** Also the spares that have fallen silent lately. The caller must check that they still run. */
+  /** The waiting spares, including those that have recently gone silent. The caller must check that they still run. */
   candidates(layout: Layout): Spare[] {
     return this.#outside(layout, Infinity).filter(({ instance }) => !isRetired(layout, instance));
   }
 
-  /** The removed nodes that still run and are no spares. */
+  /** The removed nodes that still run and are not spares. */
   retired(layout: Layout): Spare[] {
     return this.#outside(layout).filter(({ instance }) => isRetired(layout, instance));
   }

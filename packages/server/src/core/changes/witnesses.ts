@@ -10,7 +10,7 @@ import type { Member } from '../membership/member.ts';
 import type { ControlMessage, Silence } from '../peer-protocol.ts';
 import { supports } from '../versions/features.ts';
 
-/** Stands for a node that has never answered. */
+/** The silence that is reported for a node that has never answered. */
 const SILENCE_MS_MAX = 2 ** 40;
 const REQUESTS_PER_VERDICT_MIN = 4;
 
@@ -45,7 +45,7 @@ export class Witnesses {
     const nowMs = this.#clock.monotonicMs();
     const witnesses = groups.layout.nodes.map(({ id }) => id).filter((id) => id !== groups.self && groups.answers(id));
     if (!supports(groups.layout, 'witnesses')) {
-      // Heartbeats tell less: only of group peers, and only while their sender can lead.
+      // Fall back on heartbeats, which name only the sender's group peers, and only while the sender is fit to lead.
       for (const witness of witnesses) {
         const reached = suspects.filter((node) => groups.heartbeats.answerOf(witness)?.reaches.includes(node));
         this.onReply(

@@ -68,7 +68,7 @@ const singleKeyOperations: ReadonlySet<OperationType> = new Set([...operationTyp
 const readsAndWrites: ReadonlySet<OperationType> = new Set(['get', 'put']);
 const registerTraits = { order: 'register', leader: 'none', sessions: true, levels: ['linearizable'] } as const;
 
-/** Reads that end after one round trip, or always two. */
+/** ABD. With `fastReads` a read may end after one round trip; otherwise it always takes two. */
 function abd(name: string, fastReads: boolean): ReplicationProtocol {
   return registerProtocol<AbdTypes>({
     name,
@@ -80,7 +80,7 @@ function abd(name: string, fastReads: boolean): ReplicationProtocol {
   });
 }
 
-/** `successor`: who may change a key again without a promise. `recovery`: what follows when several did. */
+/** `successor` says who may change a key again without a new promise. `recovery` says how a collision between them is resolved. */
 function paxosRegister(name: string, successor: Successor, recovery?: Recovery): ReplicationProtocol {
   return registerProtocol<PaxosRegisterTypes>({
     name,
@@ -92,7 +92,7 @@ function paxosRegister(name: string, successor: Successor, recovery?: Recovery):
   });
 }
 
-/** Writes need all members; reads as well, or none. */
+/** Total order broadcast. A write needs all members. A linearizable read does too, and a local read needs none. */
 function broadcast(name: ProtocolName): ReplicationProtocol {
   const level = plainLevel(name);
   return registerProtocol<BroadcastTypes>({

@@ -1,10 +1,10 @@
 /**
- * A replica of a group whose protocol keeps each key by itself: any member serves, there is no log and nothing to apply. What
- * log-replica.ts is for protocols with one order of all commands.
+ * The replica of a protocol that replicates each key independently, the counterpart of log-replica.ts. Any member serves requests, and
+ * there is no log to apply.
  *
- * State: operations that this member serves, and the sessions that it opened. Invariant: a command is given to the registers
- * once, however often its client repeats it; sessions are in the memory of one member, so when that one is gone the client
- * learns that the outcome is unknown.
+ * State: the operations in flight at this member, and the sessions that it opened. Invariant: a command is submitted to the registers once,
+ * however often its client retries it. Sessions exist only in one member's memory, so if that member fails, the client gets an unknown
+ * outcome.
  */
 import type {
   CommandResult,
@@ -49,16 +49,16 @@ import type {
 export interface RegisterProtocol<T extends RegisterTypes> extends HardStateFormat<T['hardState']> {
   readonly codec: RegisterCodec<T>;
   readonly traits: Traits;
-  /** How many of the members an operation takes, the one that serves it included. */
+  /** How many members an operation needs, including the one that serves it. */
   needed(members: number): number;
   create(options: RegisterOptions<T>): ReplicatedRegisters<T>;
 }
 
-/** An operation that the registers have, and who waits for it. */
+/** An operation in flight in the registers, and the requests that wait for it. */
 interface Running {
-  /** Of the requests that ask for it: a command may be repeated. */
+  /** The tickets of the waiting requests. A retried command has several. */
   tickets: number[];
-  /** Heartbeat rounds until they are told that there is no answer yet. */
+  /** The heartbeat rounds left until the waiting requests time out. */
   roundsLeft: number;
   readonly isRead: boolean;
   finish(result: unknown): GroupReply;
@@ -77,7 +77,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
   readonly #seat: ReplicaSeat;
   readonly #registers: ReplicatedRegisters<T>;
   readonly #sessions: Sessions;
-  /** Members that an operation takes, this one included. */
+  /** How many members an operation needs, including this one. */
   readonly #needed: number;
   readonly #running = new Map<number, Running>();
   /** Commands by session and sequence. */
@@ -87,7 +87,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
   /** Whether enough members answered in the last heartbeat round. */
   #hasQuorum: boolean;
 
-  /** Of the step under way. */
+  /** The inputs, outcomes and events of the current step. */
   #inputs: RegisterInput<T>[] = [];
   #outcomes: Outcome[] = [];
   #events: ReplicaEvent[] = [];
@@ -135,13 +135,13 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
     return { number: 0, node: this.#seat.self };
   }
 
-  /** Has nothing to say, and is there. */
+  /** An empty heartbeat, which only shows that the member is alive. */
   heartbeat(): Uint8Array {
     return nothing;
   }
 
   describe(): LogFields {
-    // Each member that reaches a majority leads as much as any other.
+    // There is no leader, so every member that reaches a quorum reports that it leads.
     return { leader: this.leader, leading: this.healthy, keys: this.#registers.keys, sessions: this.#sessions.size };
   }
 
@@ -229,7 +229,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
     return { type: 'session', session, served: this.#served };
   }
 
-  /** The router lets one command in a request pass. */
+  /** The router admits only requests with a single command. */
   #execute(ticket: number, { session, floor, commands, principal }: ExecuteRequest, nowMs: number): void {
     const [{ sequence, command }] = decodeCommands(commands) as [NumberedCommand];
     const name = `${principal ?? 0}/${session}/${sequence}`;
@@ -277,7 +277,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
     return started;
   }
 
-  /** Who has waited for long is told so; the operation goes on, and a repetition of it finds it. */
+  /** Times out the requests that have waited too long. Their operation continues, and a retry attaches to it. */
   #giveUpWaiting(): void {
     for (const running of this.#running.values()) {
       running.roundsLeft -= 1;
@@ -331,7 +331,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
   }
 }
 
-/** The records of a group of which an operation meets one. */
+/** Presents one register as a key table, so that `applyCommand` can run on it. */
 class Register {
   value: Versioned | undefined;
 

@@ -23,7 +23,7 @@ export type ResolvedChange =
   /** `spares` are those that the recovery may use. Default: none. */
   | (Extract<ClusterChange, { type: 'recover' }> & { readonly spares?: readonly Spare[] })
   | { readonly type: 'add'; readonly spares: readonly Spare[] }
-  /** Gives up the node, and rebuilds its replicas on the spare. */
+  /** Declares the node lost, and rebuilds its replicas on the spare. */
   | { readonly type: 'replace'; readonly node: NodeId; readonly spare: Spare };
 
 export interface ChangeView {

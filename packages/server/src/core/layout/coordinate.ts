@@ -26,7 +26,7 @@ export interface CoordinatorView {
   /** Whether the node has been silent for `--dead-after`. */
   readonly isDead: (node: NodeId) => boolean;
   readonly spares: readonly Spare[];
-  /** Started moves that may copy to one node at a time. */
+  /** The most started moves that may copy to one node at a time. */
   readonly movesPerNodeMax: number;
 }
 
@@ -57,7 +57,7 @@ function keepRolledBackMembers(layout: Layout): Layout {
   return markNodes(layout, undefined, ({ id, leaving }) => leaving === 'drained' && isMember(id));
 }
 
-/** A started move is futile if it copies to a leaving node, or if the nodes that have been given up leave its members no quorum. */
+/** A started move is futile if it copies to a leaving node, or if silent leaving nodes leave its target members without a quorum. */
 function cancelFutileMoves(layout: Layout, isSilent: IsDown): Layout {
   const leaving = leavingNodes(layout);
   const isFutile = (group: GroupLayout): boolean =>

@@ -1,5 +1,5 @@
 /**
- * Decides which dead nodes to give up, and which spares take their place. Stateless.
+ * Decides which dead nodes to evict, and which spares replace them. Stateless.
  *
  * Invariant: a node is marked `dead` only if live nodes can take all its replicas, so healing never lowers a group's size.
  */

@@ -1,6 +1,4 @@
-/**
- * From what a node hosts to what a layout says that it should: a pure plan. `ReplicaSet` carries it out.
- */
+/** Computes which replicas a node must open and close to match a layout. Stateless; `ReplicaSet` carries out the plan. */
 import type { GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { hostsOf } from '@kvorum/common';
 
@@ -10,11 +8,11 @@ export type HostedGroup = Pick<GroupLayout, 'id' | 'members'>;
 export interface Reconciliation {
   /** Replicas to close: the node does not host the group any more, or a member was replaced within the first configuration. */
   readonly close: readonly GroupId[];
-  /** Replicas to open, once what the closed ones had asked to be written is on disk. */
+  /** Replicas to open, once the pending writes of the closed ones are durable. */
   readonly open: readonly GroupLayout[];
-  /** All nodes to be in touch with. */
+  /** All other nodes of the layout. */
   readonly peers: readonly NodeLayout[];
-  /** Those that share a group with it. */
+  /** The peers that share a group with this node. */
   readonly partners: readonly NodeId[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * The layout as the metadata group holds it: one key of its state, changed by compare-and-swap, so that of two changes made at
- * the same time one is made again from the other's outcome.
+ * The layout as the metadata group stores it: one key, changed by compare-and-swap. If two changes race, the loser is computed again from
+ * the winner's layout.
  */
 import type { Command, GroupReply, GroupRequest, Layout } from '@kvorum/common';
 import {
@@ -19,7 +19,7 @@ import { decodeStored } from '../storage/storage-ports.ts';
 
 const LAYOUT_KEY = encodeUtf8('layout');
 
-/** As it was applied here so far; undefined where nobody has put it there yet. Throws CorruptRecord. */
+/** The layout in the local applied state; undefined if none has been stored yet. Throws CorruptRecord. */
 export function storedLayout(state: Pick<StateMachine, 'query'> | undefined): Layout | undefined {
   const answer = state?.query({ type: 'get', key: LAYOUT_KEY });
   if (answer?.type !== 'value' || answer.found === undefined) return undefined;
@@ -41,7 +41,7 @@ export function layoutIn(answer: GroupReply): Layout | undefined {
   return answer.type === 'value' ? answer.found && tryDecodeLayout(answer.found.value) : undefined;
 }
 
-/** Replaces the layout if it still is `current`; undefined: if there is none yet. Of the node's own session. */
+/** A request that replaces the layout if it still equals `current`, or is absent if `current` is undefined. It uses the node's own session. */
 export function layoutChange(next: Layout, current: Layout | undefined): GroupRequest {
   const command = {
     type: 'cas',
@@ -58,7 +58,7 @@ export function isLayoutRead(request: GroupRequest): boolean {
   return request.query.type === 'get' && equalBytes(request.query.key, LAYOUT_KEY);
 }
 
-/** Whether it is such a change of the cluster's layout, made by whatever node. */
+/** Whether the request is a `layoutChange` for this cluster, from any node. */
 export function isLayoutChange(request: GroupRequest, clusterId: string): boolean {
   if (request.group !== METADATA_GROUP || request.type !== 'execute' || request.session !== 0) return false;
   const [command, ...others] = decodeCommands(request.commands).map((numbered) => numbered.command);
@@ -77,7 +77,7 @@ export function encodeLayout(layout: Layout): Uint8Array {
   return encodeAll((writer) => writeLayout(writer, layout));
 }
 
-/** For bytes from a peer; undefined if they are no layout. */
+/** Decodes bytes from a peer. Returns undefined if they are not a valid layout. */
 export function tryDecodeLayout(bytes: Uint8Array): Layout | undefined {
   return tryDecode(() => decodeAll(bytes, readLayout));
 }

@@ -59,7 +59,7 @@ export function isRetired(layout: Layout, instance: string): boolean {
   return (removalOf(layout, instance) ?? 'dead') !== 'dead';
 }
 
-/** The spares that the layout has room for, those of the given zones first. */
+/** The spares that fit within `NODES_MAX`, those of the given zones first. */
 export function usableSpares(layout: Layout, spares: readonly Spare[], zones: readonly Spare['zone'][] = []): Spare[] {
   const rank = ({ zone }: Spare): number => Number(!zones.includes(zone));
   const unused = spares.filter((spare) => !isMember(layout, spare));

@@ -1,6 +1,4 @@
-/**
- * Restores the zone spread that self-healing gave up, when nodes of the missing zone return. Stateless; the caller plans the moves.
- */
+/** Restores the zone spread that self-healing reduced, when nodes of the missing zone return. Stateless; the caller plans the moves. */
 import type { Layout } from '@kvorum/common';
 import { intendedMembers } from '@kvorum/common/internal';
 import { hasStarted } from './moves.ts';

@@ -55,7 +55,7 @@ export class Bootstrap {
     const answer = (): void => reply(answerCheckIn(local.state, request));
     if (formation.counts(request, clusterId)) {
       if (formation.agrees(request)) {
-        // A distant node needs up to two such stages for each join request.
+        // A distant node may need one timeout to connect and another for the answer, in each join request.
         formation.hear(instance, nowMs, 2 * timings.checkInAnswerMsMax);
         return this.#add(formation, request, answer);
       }

@@ -1,7 +1,7 @@
 /**
- * A node's way into a cluster: asks one node after the other until one of them says what this node is.
+ * Sends join requests to one node after another, until one of them tells this node its role in the cluster.
  *
- * One question is under way at a time, and an answer that comes after the next one was asked is not heard.
+ * Invariant: one request is in flight at a time, and a reply that arrives after the next request was sent is ignored.
  */
 import type { Address, CancelTimer, ErrorCode, Logger, ReplyBody, RequestBody, Timings } from '@kvorum/common';
 import { dialectOf, encodeRequests, formatAddress } from '@kvorum/common';
@@ -11,13 +11,13 @@ import { callNode, decodeResult } from '../peers/node-caller.ts';
 type CheckInPorts = CallerPorts & { readonly logger: Logger };
 type CheckedIn = Extract<ReplyBody, { type: 'checked-in' }>;
 
-/** Attempts between two log lines about the same trouble. */
+/** The number of attempts between two warnings about a failure. */
 const ATTEMPTS_PER_WARNING = 25;
 const FAILURES_KEPT_MAX = 3;
 
 export interface CheckInHost {
   request(): Extract<RequestBody, { type: 'check-in' }>;
-  /** Returns after how many milliseconds to ask again; undefined: no more. */
+  /** Returns the delay before the next request in milliseconds, or undefined to send no more. */
   onAnswer(answer: CheckedIn, from: Address): number | undefined;
 }
 
@@ -26,11 +26,11 @@ export class CheckInLoop {
   readonly #host: CheckInHost;
   readonly #timings: Timings;
   readonly #targets: () => readonly Address[];
-  /** Asked before it is the turn of another one. */
+  /** The address to ask next, ahead of the rotation. */
   #next: Address | undefined;
-  /** Asked after the next failure, before it is the turn of another one. */
+  /** The address to ask after the next failure, ahead of the rotation. */
   #fallback: Address | undefined;
-  /** By address, since the last answer. */
+  /** The failures since the last answer, by address. */
   readonly #failures = new Map<string, string>();
   #target: Address | undefined;
   #turns = 0;
@@ -48,29 +48,29 @@ export class CheckInLoop {
     this.#timings = timings;
   }
 
-  /** Who is being asked, or is to be asked again; undefined when nobody is. */
+  /** The address that is being asked or awaits a retry; undefined while idle. */
   get target(): Address | undefined {
     return this.#target;
   }
 
-  /** Asks there next; at once when nobody is being asked. */
+  /** Sends the next request to `target`, at once if the loop is idle. */
   ask(target: Address): void {
     this.#next = target;
     if (this.#target === undefined) this.start();
   }
 
-  /** Why no node has answered since the last one did; undefined after an answer. */
+  /** Describes the failures since the last answer; undefined if there are none. */
   problem(isMember: boolean): string | undefined {
     const failure = isMember ? 'cannot reach' : 'cannot join through';
     return [...this.#failures].map(([where, trouble]) => `${failure} ${where}: ${trouble}`).join('; ') || undefined;
   }
 
-  /** Asks there if the next request fails, so that a series of dead nodes cannot keep this one silent. */
+  /** Asks `target` if the next request fails, so that a series of dead nodes cannot keep this node from being heard. */
   fallBackTo(target: Address): void {
     this.#fallback = target;
   }
 
-  /** Cuts the pause before the next request short, down to the pause after a failure. */
+  /** Ends the pause before the next request, provided that `checkInRetryMs` has passed since the last one began. */
   hurry(): void {
     const isPausing = this.#target !== undefined && this.#cancelCall === undefined && !this.#stopped;
     if (!isPausing || this.#ports.clock.monotonicMs() - this.#startedMs < this.#timings.checkInRetryMs) return;
@@ -137,7 +137,7 @@ export class CheckInLoop {
     this.#fallback = undefined;
     if (this.#failures.size < FAILURES_KEPT_MAX || this.#failures.has(where)) this.#failures.set(where, trouble);
     if (code === 'unsupported-version') {
-      // It may be about to be upgraded, and be the only one that this node knows.
+      // Keep retrying: the server may be about to be upgraded, and may be the only one that this node knows.
       this.#ports.logger.error(
         `cannot join through ${where}: ${trouble}; start the version of Kvorum that the cluster runs; retrying`,
         { event: 'check-in.refused', peer: where, code },

@@ -10,13 +10,13 @@ export interface ContactOptions {
   readonly address: Address;
   /** A node of the cluster to join. */
   readonly join?: Address | undefined;
-  /** The nodes that the cluster is formed of; the first one forms it. */
+  /** The founding nodes of the cluster. The first is the bootstrap node. */
   readonly seeds?: readonly Address[];
 }
 
 export class Contacts {
   readonly #options: ContactOptions;
-  /** The only seed, if it may stand for several servers. */
+  /** The only seed, if it is a name that may resolve to several servers. */
   readonly seedName: Address | undefined;
   #found: readonly Address[] = [];
 
@@ -34,7 +34,7 @@ export class Contacts {
     return isSameAddress(address, this.#options.address);
   }
 
-  /** Where to ask for a cluster; undefined for the node that forms it. */
+  /** The address to send the first join request to; undefined for the bootstrap node. */
   get bootstrap(): Address | undefined {
     const { join, seeds } = this.#options;
     if (this.seedName !== undefined) return this.seedName;
@@ -48,21 +48,21 @@ export class Contacts {
     return join === undefined ? seeds.filter((seed) => !this.isOwn(seed)) : [join];
   }
 
-  /** Whether that node says which cluster is waited for: the first seed does, or a server found behind the seed name. */
+  /** Whether that node decides which cluster this node waits for. The first seed does, as does a server found behind the seed name. */
   decides(node: Address): boolean {
     if (this.seedName !== undefined) return this.#found.some((server) => isSameAddress(server, node));
     const first = this.#options.seeds?.[0];
     return first !== undefined && isSameAddress(first, node);
   }
 
-  /** What to do about two nodes that wait for each other. */
+  /** The remedy for two nodes that wait for each other. */
   get remedyForCircle(): string {
     return this.#options.seeds === undefined
       ? 'point -s at a member of the cluster; only if no cluster exists yet, start one of them without -s, as bootstrap server'
       : 'start all nodes with the same --seeds, in the same order';
   }
 
-  /** A node that is no seed is one more than the cluster has; or else it is called something else there. */
+  /** The warning for a node that is not among the seeds. It is either a spare, or listed there under another name. */
   get warning(): string | undefined {
     const { seeds, address } = this.#options;
     if (seeds === undefined || this.seedName !== undefined || seeds.some((seed) => this.isOwn(seed))) return undefined;
@@ -72,7 +72,7 @@ export class Contacts {
     );
   }
 
-  /** When a seed turns out to be this very node, under a name that is not the one it tells others. */
+  /** The error for a seed that turns out to be this node, under an address other than the advertised one. */
   describeAlias(seed: Address): string {
     const { address, seeds = [] } = this.#options;
     const facts = `${formatAddress(seed)} in --seeds is this node, which advertises ${formatAddress(address)}`;

@@ -1,6 +1,6 @@
 /**
- * What a node is to its cluster: one of five, each with just what belongs to it, so that no two of them can be true at a time.
- * `entering`: what it becomes next is being written down.
+ * The role of a node in its cluster. Each of the five states holds only its own data, so no two can be true at once. `entering` is set
+ * while the transition to the next state is being persisted.
  */
 import type { Address, CheckInState, Layout, NodeId, ReplyBody } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
@@ -9,20 +9,20 @@ import type { CheckIn, Formation } from '../membership/formation.ts';
 import { NEWEST_VERSION, whyTooOld } from '../versions/cluster-version.ts';
 
 export type NodeState =
-  /** It gathers the nodes of a cluster that is yet to be. */
+  /** The bootstrap node, which collects the founders of a new cluster. */
   | { readonly type: 'new'; readonly clusterId: string; readonly formation: Formation; readonly entering: boolean }
-  /** It checks in itself, there. */
+  /** The node sends join requests to `bootstrap`. */
   | { readonly type: 'joining'; readonly bootstrap: Address; readonly entering: boolean }
-  /** The cluster is complete without it; it waits for a place. */
+  /** The cluster is complete without this node, which waits to be added. */
   | { readonly type: 'spare'; readonly bootstrap: Address; readonly layout: Layout; readonly entering: boolean }
-  /** A layout has named it. */
+  /** A layout has listed this node. */
   | { readonly type: 'member'; readonly groups: HostedGroups }
-  /** It takes part in nothing any more. */
+  /** The node is stopping, and takes part in nothing. */
   | { readonly type: 'stopping' };
 
 type CheckedIn = Extract<ReplyBody, { type: 'checked-in' }>;
 
-/** What to answer a node that checks in. */
+/** Returns the reply to a join request. */
 export function answerCheckIn(state: NodeState, checkIn: CheckIn): CheckedIn {
   const clusterId = clusterIdOf(state);
   const answer = (node: NodeId, what: CheckInState): CheckedIn => ({
@@ -36,7 +36,7 @@ export function answerCheckIn(state: NodeState, checkIn: CheckIn): CheckedIn {
     return answer(0, { type: 'elsewhere', address: state.bootstrap });
   }
   if (state.type === 'new') {
-    // Also to a node with data: this one may have lost its own, and then it is not the one to refuse anybody.
+    // Even a node with data gets this answer. The bootstrap node may have lost its own data, so it must not reject anyone.
     const { formation } = state;
     const { wanted, protocol } = formation;
     const present = formation.roster.length;

@@ -1,8 +1,8 @@
 /**
- * Recovers a member that has lost durable state, because its data directory is stale, its disk was full, or it replaces another node.
- * The member restarts as a learner, and votes again in each group once it has caught up. A removed node that is added again restarts too.
+ * Recovers a member that has lost durable state, because its data directory is stale, its disk was full, or it replaces another node. The
+ * member restarts as a learner, and votes again in each group once it has caught up. A removed node that is added again restarts too.
  *
- * State: the groups in which the node is a learner, and the number of WAL writes that it lost, and its last rebuild. Invariants: a loss is
+ * State: the groups in which the node is a learner, the number of WAL writes that it lost, and its last rebuild. Invariants: a loss is
  * persisted before the replicas reopen; a node that cannot recover safely stops.
  */
 import type { GroupId, Layout, NodeId, PeerHandlers } from '@kvorum/common';
@@ -141,7 +141,7 @@ export class Recovery {
 
   /**
    * Lets a removed node start over if the layout lists its data directory under another id. Node ids are never reused, so nothing of the
-   * former member may survive: its promises and its replicas belong to an id that the cluster has given up.
+   * former member may survive: its promises and its replicas belong to an id that the cluster has retired.
    *
    * The steps are durable in this order: the layout with the new id, the deletion of all data, the new identity. After a crash in between,
    * the stored layout still differs from the identity, and the node repeats the steps.

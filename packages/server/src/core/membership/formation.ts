@@ -1,16 +1,15 @@
 /**
- * How a cluster comes to be: nodes check in at the bootstrap node until the cluster is complete; it then computes the
- * layout, once, and every node that asks is told.
+ * Cluster formation: nodes send join requests to the bootstrap node until the roster is complete. The bootstrap node then computes the
+ * layout and returns it to every node that asks.
  *
- * State: the roster of nodes that checked in, on disk before any of them is answered. Invariants: once there is a layout, a
- * node id belongs to one data directory for good; the layout is computed once, from the roster, and is on disk before anyone is
- * told.
+ * State: the roster, which is persisted before any node in it is answered. Invariants: once there is a layout, a node id belongs to one
+ * data directory permanently; the layout is computed once, from the roster, and is persisted before any node learns it.
  *
- * With seeds there is one list for all nodes. The first in it forms the cluster, of exactly the nodes in the list, and only
- * while all of them are there and none has data. It counts a seed that has written down that it waits for this very formation.
- * Such a one waits for another cluster only once the first seed says so, which then has given this one up or lost it. So at
- * the moment a cluster is formed none of its nodes is in another one, nor can any enter one: whatever had been formed of these
- * nodes before is gone. Behind a seed name, the list is the one that lifecycle/seed-name.ts has found.
+ * With seeds, all nodes have the same list. The first seed forms the cluster from exactly those nodes, and only while all of them are up
+ * and none has data. It counts a seed only after that seed has persisted that it waits for this cluster id. Such a seed switches to another
+ * id only when the first seed tells it to, which means that the first seed has abandoned or lost the earlier formation. So when a cluster
+ * forms, none of its nodes is in another cluster or can enter one, and any earlier cluster of these nodes is gone. Behind a seed name, the
+ * list is the one that lifecycle/seed-name.ts has found.
  */
 import type { Address, Layout, NodeId, NodeLayout, PlacementOptions, RequestBody, Timings } from '@kvorum/common';
 import { computeLayout, EPOCH_MAX, formatAddress, isSameAddress, METADATA_PROTOCOL } from '@kvorum/common';
@@ -20,9 +19,9 @@ import type { RosterEntry } from './identity.ts';
 export type CheckIn = Extract<RequestBody, { type: 'check-in' }>;
 
 export interface FormationOptions extends PlacementOptions {
-  /** Nodes that the cluster is complete with. */
+  /** The number of nodes that the cluster is formed with. */
   readonly clusterSize: number;
-  /** The nodes that the cluster is formed of, `clusterSize` of them; the first one forms it. Undefined: whoever checks in. */
+  /** The `clusterSize` founding nodes; the first is the bootstrap node. If undefined, any node that asks to join is a founder. */
   readonly seeds?: readonly Address[];
 }
 
@@ -30,9 +29,9 @@ export interface FormationOptions extends PlacementOptions {
 export class Formation {
   readonly #options: FormationOptions;
   #roster: readonly RosterEntry[];
-  /** When each node checked in last, by its instance. */
+  /** The time of each node's last join request, by instance. */
   readonly #heardMs = new Map<string, number>();
-  /** By instance. Not persisted: the nodes repeat their join requests, and a member records a label that the layout lacks. */
+  /** The zone of each instance. It is not persisted: the nodes repeat their join requests, and a member records a zone that the layout lacks. */
   readonly #zones = new Map<string, string | undefined>();
 
   constructor(options: FormationOptions, roster: readonly RosterEntry[]) {
@@ -56,12 +55,12 @@ export class Formation {
     return this.#roster.find((entry) => entry.instance === instance);
   }
 
-  /** Whom the cluster waits for; undefined where that can be anybody. */
+  /** The seeds that are not in the roster yet; undefined without seeds. */
   get missing(): readonly Address[] | undefined {
     return this.#options.seeds?.filter((seed) => !this.#roster.some(({ address }) => isSameAddress(address, seed)));
   }
 
-  /** Whether a node that checks in can be one of this cluster, which is to have that id. */
+  /** Whether the sender of a join request may become a founder of this cluster, whose id is `own`. */
   counts({ clusterId, address, replaces }: CheckIn, own: string): boolean {
     if (replaces !== undefined) return false;
     const { seeds } = this.#options;
@@ -79,17 +78,17 @@ export class Formation {
     return `the node at ${formatAddress(known.address)} has the same data directory, or a copy of it; give each node a new --data-dir of its own`;
   }
 
-  /** Whether a node that is one of this cluster was told to run what the others do, or nothing. */
+  /** Whether the sender's `--protocol` is unset or matches the cluster's. */
   agrees({ protocol }: CheckIn): boolean {
     return protocol === undefined || protocol === this.protocol;
   }
 
-  /** Of the groups that hold keys. */
+  /** The replication protocol of the data groups. */
   get protocol(): string {
     return this.#options.protocol ?? METADATA_PROTOCOL;
   }
 
-  /** Adds a node, or notes where it listens now. Returns whether the roster changed. */
+  /** Adds a node, or updates its address. Returns whether the roster changed. */
   add(instance: string, address: Address): boolean {
     const known = this.find(instance) ?? this.#lostAt(address);
     const isNew = known?.instance !== instance;
@@ -103,19 +102,19 @@ export class Formation {
     if (this.find(instance) !== undefined) this.#zones.set(instance, zone);
   }
 
-  /** A seed that comes with another data directory has lost the former one. */
+  /** The roster entry at a seed's address. A seed that returns with another data directory has lost the former one. */
   #lostAt(address: Address): RosterEntry | undefined {
     return this.#options.seeds && this.#roster.find((entry) => isSameAddress(entry.address, address));
   }
 
-  /** A node that was one of them is not any more. Returns whether it was. */
+  /** Removes the node from the roster. Returns whether it was in it. */
   remove(instance: string): boolean {
     const { length } = this.#roster;
     this.#roster = this.#roster.filter((entry) => entry.instance !== instance);
     return this.#roster.length < length;
   }
 
-  /** A seed has its place in the list; others get the first number that is free. */
+  /** A seed's id is its position in the list. Any other node gets the lowest free id. */
   #nextId(address: Address): NodeId {
     const { seeds } = this.#options;
     if (seeds !== undefined) return 1 + seeds.findIndex((seed) => isSameAddress(seed, address));
@@ -123,7 +122,7 @@ export class Formation {
     return Array.from(taken, (_, place) => 1 + place).find((id) => !taken.has(id)) ?? 1 + taken.size;
   }
 
-  /** The node checks in. A seed that has not for so long is counted no more: it may have lost its disk. */
+  /** Records a join request. Seeds that have been silent for longer than `silenceMsMax` leave the roster, because they may have lost their disks. */
   hear(instance: string, nowMs: number, silenceMsMax: number): void {
     this.#heardMs.set(instance, nowMs);
     if (this.#options.seeds === undefined) return;
@@ -150,8 +149,8 @@ export function moveNode(layout: Layout, node: NodeId, address: Address): Layout
 }
 
 /**
- * The layout with another node in the place of one that is lost; undefined for a layout that changes no more. The other one gets a number
- * that no node ever had: nobody listens to the lost one any more, should it come back.
+ * Returns the layout with a new node in place of a lost one; undefined if the layout has reached its last epoch. The new node gets an id
+ * that was never used, so the lost node is ignored if it returns.
  */
 export function replaceNode(layout: Layout, lost: NodeId, next: Omit<NodeLayout, 'id'>): Layout | undefined {
   if (layout.epoch >= EPOCH_MAX) return undefined;

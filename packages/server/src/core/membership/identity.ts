@@ -1,6 +1,4 @@
-/**
- * What a node remembers about itself and its cluster, in its node records.
- */
+/** The node records that hold a node's identity, its layout and the bootstrap roster. */
 import type { Address, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { NODES_MAX, readAddress, readLayout, writeAddress, writeLayout } from '@kvorum/common';
 import { INCARNATION_MAX } from '../peer-protocol.ts';
@@ -8,14 +6,14 @@ import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
 
-/** Names the data directory; made at the first start. */
+/** The identity of a node. `instance` names its data directory, and is generated at the first start. */
 export interface Identity {
   readonly instance: string;
-  /** The cluster that the node is in, forms, or waits for; empty for none. */
+  /** The cluster that the node belongs to, bootstraps or waits for; empty if there is none. */
   readonly clusterId: string;
-  /** 0 for one that waits, and has no data. */
+  /** The node's id; 0 while it waits for a cluster and has no data. */
   readonly node: NodeId;
-  /** How often the node was started, this time included. */
+  /** The number of times that the node has been started, including this time. */
   readonly incarnation: number;
 }
 
@@ -66,7 +64,10 @@ export function readSpareLayout(records: Pick<NodeRecords, 'read'>): Layout | un
   return record && readSealed(record, "the spare's layout record", LAYOUT_RECORD_FORMAT, readLayout);
 }
 
-/** Throws CorruptRecord for records of two directories, or of two clusters. A node that was removed is in its layout no more. */
+/**
+ * Throws CorruptRecord if the two records come from different data directories or clusters. A removed node passes, although its layout no
+ * longer lists it.
+ */
 export function checkIsSameNode({ clusterId, node, instance }: Identity, layout: Layout): void {
   const named = layout.nodes.find(({ id }) => id === node);
   if (layout.clusterId === clusterId && (named === undefined || named.instance === instance)) return;
@@ -115,7 +116,7 @@ export function rosterRecord(roster: readonly RosterEntry[]): NodeRecord {
   return { name: ROSTER_RECORD, value: encodeRoster(roster) };
 }
 
-/** What a member finds in its node records: a node that is given them takes part in the layout from its start, without a formation. */
+/** The node records of a member. A node that starts with them serves the layout at once, without a bootstrap. */
 export function recordsOfMember(layout: Layout, node: NodeLayout): readonly NodeRecord[] {
   const identity = { instance: node.instance, clusterId: layout.clusterId, node: node.id, incarnation: 0 };
   return [identityRecord(identity), layoutRecord(layout)];

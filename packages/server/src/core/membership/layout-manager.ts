@@ -2,8 +2,9 @@
  * A member's copy of the cluster layout. Validates and adopts newer layouts, and proposes changes to the metadata group: a new address, a
  * replacement node or a higher cluster version.
  *
- * State: the current layout, and the addresses that members have reported since. Invariants: its cluster id is fixed; its epoch only grows; its cluster version never falls; no hosted group
- * changes its protocol. Every proposal is a compare-and-swap on the layout that it was derived from.
+ * State: the current layout, and the addresses that members have reported since. Invariants: the layout's cluster id is fixed; its epoch
+ * only grows; its cluster version never falls; no hosted group changes its protocol. Every proposal is a compare-and-swap on the layout
+ * that it was derived from.
  */
 import type { Address, CheckInState, GroupId, GroupRequest, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, formatAddress, isSameAddress, METADATA_GROUP, nodeName } from '@kvorum/common';
@@ -184,7 +185,7 @@ export class LayoutManager {
   }
 }
 
-/** The highest of the node IDs and configuration numbers, from which later layouts count on. */
+/** The highest node ID or configuration number in the layout. Later layouts count up from it. */
 function highestNumberIn({ nodes, groups, nodeIds }: Layout): number {
   return Math.max(nodeIds?.last ?? 0, ...nodes.map(({ id }) => id), ...groups.map((group) => group.configuration ?? 0));
 }

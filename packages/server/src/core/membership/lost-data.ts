@@ -1,6 +1,6 @@
 /**
- * What a node knows to have lost of its data: others may count on promises that it has forgotten. Until it has caught up with them, it is a
- * learner in these groups.
+ * The record of a node's lost durable state. Other nodes may rely on promises that it has forgotten, so it is a learner in the groups of
+ * `learning` until it has caught up.
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import { PARTITIONS_MAX } from '@kvorum/common';
@@ -14,14 +14,14 @@ import { identityRecord, readIdentity, readStoredLayout } from './identity.ts';
 
 export interface LostData {
   readonly learning: readonly GroupId[];
-  /** Commits that its log does not have, and others may have heard of. */
+  /** The number of WAL commits that the node no longer has, and that peers may have seen. */
   readonly commits: number;
 }
 
 const RECORD = 'lost-data';
 const FORMAT = 1;
 
-/** An older copy may be so many starts behind the latest data, and so many commits behind what others have told of yet. */
+/** Bounds on how stale a copy of the data can be: in starts behind the latest data, and in commits beyond those that peers have reported. */
 const STARTS_MAX = 2 ** 14;
 const COMMITS_MAX = 2 ** 30;
 /** More than the commits that can be in flight. */
@@ -40,9 +40,9 @@ export function lostDataRecord({ learning, commits }: LostData): NodeRecord {
   return { name: RECORD, value: seal(FORMAT, (writer) => writer.list(learning, (w, id) => w.uint(id)).uint(commits)) };
 }
 
-/** What a member is to write down that has lost its log, or commits after the first so many of it. `heard`: as others say. */
+/** The identity and the record to persist for a member that has lost all or the end of its log. `heard` is the commit count that peers report. */
 export function afterLoss(identity: Identity, layout: Layout, heard: number): { identity: Identity; lost: LostData } {
-  // The same copy may take the place of the data again: what others have heard tells one time from the next.
+  // The same stale copy may be restored again. The peers' count shows how many losses there were, so each gets new incarnations.
   const losses = 1 + Math.floor(heard / COMMITS_MAX);
   // Where replicas can move, the node may have voted in groups that this layout does not assign to it.
   const groups = supports(layout, 'changes') ? layout.groups : groupsOf(layout, identity.node);
@@ -52,7 +52,7 @@ export function afterLoss(identity: Identity, layout: Layout, heard: number): { 
   };
 }
 
-/** The same for a member that erases its own latest data. It knows how far it has come, so it skips no incarnations, of which there are few. */
+/** Like `afterLoss`, for a member that erases its own current data. It knows its latest incarnation, so it skips none of the limited supply. */
 export function afterErasure(identity: Identity, layout: Layout, commits: number): ReturnType<typeof afterLoss> {
   return {
     identity: { ...identity, incarnation: identity.incarnation + 1 },
@@ -60,7 +60,7 @@ export function afterErasure(identity: Identity, layout: Layout, commits: number
   };
 }
 
-/** What a node is to write down that a layout names for the first time: who takes another one's place has all to learn. */
+/** The record to persist with a node's first layout. A replacement node is a learner in all its groups. */
 export function lostBefore(layout: Layout, node: NodeId): LostData {
   return { learning: isReplacement(layout, node) ? groupsOf(layout, node).map(({ id }) => id) : [], commits: 0 };
 }
@@ -71,15 +71,12 @@ export function learningUnder(layout: Layout, former: Layout, learning: readonly
   return isUpgrade && learning.length > 0 ? layout.groups.map(({ id }) => id) : learning;
 }
 
-/** Both at once. */
+/** The two records to persist in one write after a loss. */
 export function recordsAfterLoss(identity: Identity, lost: LostData): readonly NodeRecord[] {
   return [identityRecord(identity), lostDataRecord(lost)];
 }
 
-/**
- * What a member is to write down before it starts without its log and its state, which were damaged. Throws {@link Irreparable} if it
- * could never catch up.
- */
+/** Returns the records to persist before a member starts without its corrupt log and state. Throws {@link Irreparable} if it could never catch up. */
 export function recordsToRepair(
   records: Pick<NodeRecords, 'read'>,
   protocols: ProtocolTable,
@@ -96,7 +93,7 @@ export function recordsToRepair(
   return recordsAfterLoss(after.identity, after.lost);
 }
 
-/** The others cannot help a node with what it has lost. */
+/** The node cannot recover its lost data from the other members. */
 export class Irreparable extends Error {
   override readonly name = 'Irreparable';
 }

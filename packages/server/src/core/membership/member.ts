@@ -17,7 +17,7 @@ export interface ThisNode {
   persist(records: readonly NodeRecord[], done: () => void): void;
 }
 
-/** A member's layout, its way to the metadata group, and what its failure detector knows. */
+/** A member's layout, its route to the metadata group, and its failure detector's view. */
 export interface Member {
   readonly self: NodeId;
   readonly layout: Layout;

@@ -1,11 +1,11 @@
 /**
- * Brings the lead of groups home. Each group prefers its first member as leader, so that every node leads its share; elections leave the
- * lead where it went when that member failed. Once the preferred member is back, has caught up and is as well placed as the one that
- * leads, that one asks it to take over. Kafka calls it preferred leader election; Raft, leadership transfer. A node that is to stop asks
- * whoever is as well placed.
+ * Chooses the targets of leadership transfers. Each group prefers its first member as leader, so that all nodes lead equally many groups,
+ * but an election after a failure moves leadership elsewhere. The leader transfers it back once the preferred member is up, has caught up
+ * and reaches the same members, like Kafka's preferred leader election. A node that is stopping transfers to any member that reaches them.
  *
- * State: who was missed when, and by group when it may have been transferred last, as far as this node can tell. Invariant: a group is transferred at most once in
- * `leaderTransferPauseMs`, whoever leads it meanwhile, but for nodes that stop. No node has to ask another one for that: see `onOpened` and `onLeaderChanged`.
+ * State: when each node was last unavailable, and when each group may last have been transferred, as far as this node can tell. Invariant:
+ * a group is transferred at most once per `leaderTransferPauseMs`, across changes of leader, except by a node that is stopping or unfit. This needs
+ * no messages: see `onOpened` and `onLeaderChanged`.
  */
 import type { GroupId, NodeId, Timings } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
@@ -15,17 +15,17 @@ type LeaderTimings = Pick<Timings, 'leaderTransferPauseMs' | 'leaderWarmUpMs'>;
 
 export type LedGroup = Pick<GroupReplica, 'group' | 'leader' | 'log' | 'members' | 'protocol' | 'serves' | 'term'>;
 
-/** The peers that answered the last heartbeat round, and whom each of them reached in its own. */
+/** The peers that answered the last heartbeat round, each with the nodes that it reached in its own last round. */
 type Answers = ReadonlyMap<NodeId, { readonly reaches: readonly NodeId[] }>;
 
 export class PreferredLeaders {
   readonly #self: NodeId;
   readonly #timings: LeaderTimings;
   readonly #transferredMs = new Map<GroupId, number>();
-  /** When a node did not answer last, or could not lead. */
+  /** When each node last missed a round or could not lead. */
   readonly #missedMs = new Map<NodeId, number>();
   #isLeaving = false;
-  /** Heartbeat rounds so far. */
+  /** The number of heartbeat rounds so far. */
   #rounds = 0;
 
   constructor(self: NodeId, timings: LeaderTimings) {
@@ -33,7 +33,7 @@ export class PreferredLeaders {
     this.#timings = timings;
   }
 
-  /** This node is to stop: from now on whoever can takes its groups over. */
+  /** Marks this node as stopping. From now on any suitable member may take over its groups. */
   leave(): void {
     this.#isLeaving = true;
   }
@@ -42,22 +42,22 @@ export class PreferredLeaders {
     return this.#isLeaving;
   }
 
-  /** A heartbeat round ended without them, or they cannot lead. */
+  /** Ends a heartbeat round. `missed` are the nodes that did not answer or cannot lead. */
   onRound(missed: Iterable<NodeId>, nowMs: number): void {
     this.#rounds += 1;
     for (const node of missed) this.#missedMs.set(node, nowMs);
   }
 
   /**
-   * This node was asked to lead the group. Who should lead it and gives it away is about to stop, or cannot write: it gets the group back like
-   * any node that was away.
+   * Records that this node was asked to lead the group. A preferred leader asks only if it is stopping or cannot write, so it is treated
+   * like a node that was unavailable, and later gets the group back.
    */
   onAsked({ group, members }: Pick<LedGroup, 'group' | 'members'>, from: NodeId, nowMs: number): void {
     if (from === members[0]) this.#missedMs.set(from, nowMs);
     else this.onTransferred(group, nowMs);
   }
 
-  /** A replica that was there before does not know what happened a moment ago. */
+  /** A reopened replica cannot know whether its group was transferred a moment ago, so it assumes so. */
   onOpened({ group, log, term }: LedGroup, nowMs: number): void {
     if (term.number > 0 || (log?.logLength ?? 0) > 0) this.onTransferred(group, nowMs);
   }
@@ -67,26 +67,26 @@ export class PreferredLeaders {
     this.#transferredMs.delete(group);
   }
 
-  /** The group was given from one node to another. */
+  /** Records a leadership transfer, which starts the pause before the next one. */
   onTransferred(group: GroupId, nowMs: number): void {
     this.#transferredMs.set(group, nowMs);
   }
 
   /**
-   * Where this node takes over from the leader that it knew, there was no transfer but the one that `onAsked` tells of, nor where there was no
-   * leader. Any other change may be one, also one of which only a number is missing.
+   * Treats every change of leader as a possible transfer, even one to this node if a ballot number was skipped. The exceptions are the
+   * first leader, and this node directly succeeding the leader that it knew: `onAsked` reports whether that was a transfer.
    */
   onLeaderChanged(group: GroupId, term: Term, former: Term, nowMs: number): void {
     const succeeds = term.node === this.#self && term.number === former.number + 1;
     if (former.number > 0 && !succeeds) this.onTransferred(group, nowMs);
   }
 
-  /** Who is to take over the group from this node now; undefined for nobody. With `isUnfit`, any able member may. */
+  /** The member to transfer the group to now, if any. With `isUnfit`, any suitable member may take over. */
   successorOf(led: LedGroup, answers: Answers, nowMs: number, isUnfit = false): NodeId | undefined {
     const { group, leader, members, protocol, serves } = led;
     if (protocol.traits.leader !== 'one' || !serves || leader !== this.#self) return undefined;
     if (this.#isLeaving || isUnfit) {
-      // One after the other: who lacks much of the log is passed over by the leader.
+      // Rotate through the candidates, because the leader ignores a transfer to one that lacks much of the log.
       const able = members.filter((member) => member !== this.#self && this.#isAsWellPlaced(member, led, answers));
       return able[this.#rounds % able.length];
     }
@@ -97,7 +97,7 @@ export class PreferredLeaders {
     return this.#isAsWellPlaced(preferred, led, answers) ? preferred : undefined;
   }
 
-  /** Who reaches fewer members than this node would leave somebody behind, or find no majority. */
+  /** Whether the candidate reaches every member that this node does. Otherwise it would leave a member behind, or lack a majority. */
   #isAsWellPlaced(candidate: NodeId, { members }: LedGroup, answers: Answers): boolean {
     const reaches = answers.get(candidate)?.reaches ?? [];
     const isReached = (member: NodeId): boolean => member === this.#self || answers.has(member);

@@ -102,7 +102,8 @@ export class RebuildGuard {
     const { flusher } = this.#host;
     // The estimate covers only flushed state, and holds only for a snapshot: a complete log also has the deleted values.
     flusher.flushAll(() => {
-      flusher.trimLogs(true);
+      // A member that has nothing must get a snapshot, not the whole log.
+      flusher.trimLogs(() => 1);
       this.#ports.rebuildStorage?.estimateSizes((sizes) => {
         for (const [peer, { shortage }] of this.#requests) this.#answer(peer, shortage, sizes);
         this.#requests.clear();

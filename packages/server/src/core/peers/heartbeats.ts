@@ -1,6 +1,6 @@
 /**
- * The heartbeat rounds of a node: drives the failure detector by the clock, carries each group's election data, and hands
- * the round's answers to every group.
+ * The heartbeat rounds of a node. Drives the failure detector from the clock, carries each group's election state, and delivers each
+ * round's replies to the groups.
  */
 import type { Clock, GroupId, Logger, NodeId, Random, Timings } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -12,15 +12,15 @@ import { SlowLinks } from './slow-links.ts';
 
 type HeartbeatReply = Extract<PeerMessage, { type: 'heartbeat-reply' }>;
 
-/** Of a round: how soon there is another election after a node has ended, or is there again. */
+/** The delay of an extra election round after a peer has stopped or returned, as a fraction of a heartbeat round. */
 const SHORT_ROUND = 0.25;
 
 export interface HeartbeatHost {
   send(to: NodeId, message: PeerMessage): void;
-  /** The heartbeat round ended; `answers` is what the peers that answered in time said of each group. */
+  /** Called when a heartbeat round ends. `answers` holds the replies of the peers that answered in time. */
   onHeartbeatRound(answers: ReadonlyMap<NodeId, HeartbeatReply>): void;
   onSuspected?(peer: NodeId): void;
-  /** A peer took so long to answer. */
+  /** Reports the round-trip time of a heartbeat. */
   onRoundTrip?(ms: number): void;
 }
 
@@ -31,16 +31,16 @@ export class Heartbeats {
   readonly #logger: Logger;
   readonly #host: HeartbeatHost;
   readonly #detector: FailureDetector;
-  /** The latest of each peer. */
+  /** The latest reply of each peer. */
   readonly #answers = new Map<NodeId, HeartbeatReply>();
   readonly #incarnations = new Map<NodeId, number>();
-  /** When it was suspected last. */
+  /** When each peer last became suspected. */
   readonly #suspectedMs = new Map<NodeId, number>();
   readonly #ended = new Set<NodeId>();
   /** When each peer last answered a request, or its link made progress. */
   readonly #answeredMs = new Map<NodeId, number>();
   readonly #timings: Timings;
-  /** The one under way. */
+  /** The number of the current round. */
   #round = 0;
   #roundStartedMs = 0;
   #roundMs = 0;
@@ -72,12 +72,12 @@ export class Heartbeats {
     return this.#ended.has(peer);
   }
 
-  /** How often the peer was started, as far as it has told; 0 before it did. */
+  /** The peer's latest reported incarnation; 0 before its first reply. */
   incarnationOf(peer: NodeId): number {
     return this.#incarnations.get(peer) ?? 0;
   }
 
-  /** For how long it has not answered since it was suspected; 0 while it is not. */
+  /** How long the peer has been suspected; 0 while it is not. */
   missedForMs(peer: NodeId): number {
     const sinceMs = this.#suspectedMs.get(peer);
     return sinceMs === undefined || !this.suspects.has(peer) ? 0 : this.#clock.monotonicMs() - sinceMs;
@@ -88,18 +88,18 @@ export class Heartbeats {
     return this.#clock.monotonicMs() - (this.#answeredMs.get(peer) ?? -Infinity);
   }
 
-  /** The latest of the peer. */
+  /** The peer's latest reply. */
   answerOf(peer: NodeId): HeartbeatReply | undefined {
     return this.#answers.get(peer);
   }
 
-  /** Asks these in every round from the next one on, and in turn the distant ones, with which no group is shared. */
+  /** From the next round on, probes `peers` in every round, and in rotation the `distant` nodes, which share no group with this one. */
   setPeers(peers: readonly NodeId[], distant: readonly NodeId[] = []): void {
     this.#detector.setPeers(peers, distant);
     for (const peer of this.#answers.keys()) if (!this.#detector.knows(peer)) this.#answers.delete(peer);
   }
 
-  /** It is asked in the next round, also if it is distant. */
+  /** Probes the peer in the next round, even if it is distant. */
   need(peer: NodeId): void {
     this.#detector.need(peer);
   }
@@ -129,7 +129,7 @@ export class Heartbeats {
     this.slowLinks.startRound(round);
     this.#roundMs = this.#detector.delayMs * length;
     for (const peer of ask) this.#ask(peer);
-    // Deferred once more: answers that arrived while this node was busy are taken in before anyone is judged.
+    // Defer once more, so that replies that arrived while this node was busy are handled before any peer is suspected.
     this.#clock.setTimer(this.#roundMs, () => this.#clock.defer(() => this.#end()));
   }
 
@@ -137,7 +137,7 @@ export class Heartbeats {
     this.#host.send(peer, { type: 'heartbeat-request', round: this.#round });
   }
 
-  /** There is a link to the peer: it may be the one that a majority needs, and is asked at once. */
+  /** A link to the peer has opened. It is probed at once, because a majority may depend on it. */
   onLinked(peer: NodeId): void {
     this.slowLinks.forget(peer);
     if (!this.#stopped) this.#ask(peer);
@@ -175,11 +175,11 @@ export class Heartbeats {
     this.slowLinks.onReply(from, message.round);
     if (this.#detector.onReply(from, message.round, nowMs)) this.#onBack(from);
     else if (answer === undefined) this.#endSoon();
-    // A repeated answer may be older than news that came after the first copy.
+    // A duplicate reply may be older than an unsolicited update that followed the first copy.
     if (answer === undefined || isLater(message, answer)) this.#answers.set(from, message);
   }
 
-  /** The process of the peer has ended: nobody has to miss its heartbeats first. */
+  /** The peer's process has exited, so it is suspected at once, without waiting for missed heartbeats. */
   onEnded(peer: NodeId): void {
     this.slowLinks.forget(peer);
     if (this.#detector.knows(peer)) this.#ended.add(peer);
@@ -199,14 +199,14 @@ export class Heartbeats {
     this.#host.onSuspected?.(peer);
   }
 
-  /** An election need not wait for the end of the round; but for what the others have to say about the same event. */
+  /** Schedules an early report to the groups. An election need not wait for the end of the round, only for the other nodes' reaction to the same event. */
   #endSoon(): void {
     if (this.#endsSoon) return;
     this.#endsSoon = true;
     this.#clock.setTimer(this.#timings.heartbeatRoundMs * SHORT_ROUND, () => this.#tellAnswers());
   }
 
-  /** As at the end of a round, of those that are not suspected. */
+  /** Reports the latest replies of the unsuspected peers, as the end of a round does. */
   #tellAnswers(): void {
     this.#endsSoon = false;
     if (this.#stopped) return;
@@ -215,7 +215,7 @@ export class Heartbeats {
 
   #end(): void {
     if (this.#stopped) return;
-    // A timer this late means that this node stood still, not the others: their answers are not in yet.
+    // A timer this late means that this node was paused. The peers' replies have not been read yet, so nobody is suspected.
     const stoodStill = this.#clock.monotonicMs() - this.#roundStartedMs > 3 * this.#roundMs;
     if (stoodStill) mark('stood-still');
     else {
@@ -238,7 +238,7 @@ function isLater(a: HeartbeatReply, b: HeartbeatReply): boolean {
   return a.incarnation > b.incarnation || (a.incarnation === b.incarnation && a.number > b.number);
 }
 
-/** The answer, with what changed since. */
+/** Merges an unsolicited update into the peer's last full reply. */
 function withNews(answer: HeartbeatReply, news: HeartbeatReply): HeartbeatReply {
   const changed = new Set(news.groups.map((entry) => entry.group));
   const { incarnation, number } = news;

@@ -1,13 +1,12 @@
 /**
- * How many commits of its log each other node had on disk when it last spoke. Nodes tell each other with every frame: one that others
- * have heard more of than it has itself was given an older copy of its data. It has forgotten promises and entries that others count on,
- * so it must not vote before it has caught up.
+ * Detects a stale data directory. Every frame carries the sender's count of durable WAL commits, and the highest count that it has seen
+ * from the receiver. If a peer has seen more commits than a node has, the node was restored from an older copy. It has forgotten promises
+ * and entries that others rely on, so it must not vote until it has caught up.
  *
- * A node believes only numbers that it has said itself, lest somebody else can end it with one: each comes with a proof, which takes a
- * secret that never leaves its disk. Every copy of its data has the secret.
+ * A node believes only counts that it has issued itself, so that a peer cannot take it out of service with a false one. Each count carries
+ * a proof, derived from a secret that never leaves the node's disk. Every copy of its data has the same secret.
  *
- * State: the counts, which only grow. What is new of them is written down in every heartbeat round, for all nodes may end at once, and nobody
- * be left who remembers them.
+ * State: the peers' counts, which only grow. Changes are persisted in every heartbeat round, because all nodes may crash at once.
  */
 import type { Digest, NodeId, Random } from '@kvorum/common';
 import { NODES_MAX } from '@kvorum/common';
@@ -20,7 +19,7 @@ const COUNTS_RECORD = 'peer-commits';
 const COUNTS_FORMAT = 2;
 const SECRET_RECORD = 'commits-secret';
 const SECRET_FORMAT = 1;
-/** Of one frame to the next no node writes so much: that is damage, or comes from a program that is none of ours. */
+/** No node commits this often between two frames. A larger jump indicates corruption or a foreign program. */
 const LEAP_MAX = 2 ** 32;
 
 const none: CommitCount = { count: 0, proof: 0 };
@@ -32,7 +31,7 @@ export class PeerCommits {
   readonly #counts: Map<NodeId, CommitCount>;
   #own = none;
   #changed = false;
-  /** Commits that the log has lost: they count all the same, so that it never falls behind what others have heard. */
+  /** The commits that the WAL has lost. They still count, so that this node's count never falls below what peers have seen. */
   lost = 0;
 
   constructor(records: NodeRecords, random: Random, digest: Digest) {
@@ -52,19 +51,19 @@ export class PeerCommits {
     );
   }
 
-  /** To be on disk before this node speaks. */
+  /** The record of the secret. It must be durable before this node sends a frame. */
   get secretRecord(): NodeRecord {
     return { name: SECRET_RECORD, value: seal(SECRET_FORMAT, (writer) => writer.text(this.#secret)) };
   }
 
-  /** What this node says of itself when its log has so many commits. */
+  /** The count and proof that this node reports when its WAL holds `inLog` commits. */
   own(inLog: number): CommitCount {
     const count = this.lost + inLog;
     if (count !== this.#own.count) this.#own = { count, proof: this.#proofOf(count) };
     return this.#own;
   }
 
-  /** Whether this node, or a later state of its data, has said so. */
+  /** Whether this node issued the count, possibly from a later state of its data. */
   isOwn({ count, proof }: CommitCount): boolean {
     return proof === this.#proofOf(count);
   }
@@ -73,7 +72,7 @@ export class PeerCommits {
     return this.#digest(`${this.#secret} ${count}`);
   }
 
-  /** 0 before it spoke. */
+  /** The highest count that the peer has reported; 0 before its first frame. */
   of(peer: NodeId): CommitCount {
     return this.#counts.get(peer) ?? none;
   }
@@ -90,7 +89,7 @@ export class PeerCommits {
     for (const peer of this.#counts.keys()) if (!nodes.some(({ id }) => id === peer)) this.#counts.delete(peer);
   }
 
-  /** Writes down what is new. */
+  /** Persists the counts if they have changed. */
   save(done: () => void = () => undefined): void {
     if (!this.#changed) return done();
     this.#changed = false;

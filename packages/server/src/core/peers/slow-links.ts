@@ -1,7 +1,7 @@
 /**
- * Tells a slow link from a lost message. A link delivers in order, so the reply to a heartbeat proves that nothing sent before the request
- * is still in flight. A peer is _delayed_ while bulk data moves over its link and no such proof has come in the current round. Timeouts
- * that resend count only the other rounds.
+ * Distinguishes a slow link from a lost message. A link delivers in order, so the reply to a heartbeat proves that nothing sent before the
+ * request is still in flight. A peer is _delayed_ while bulk data moves over its link and no such proof has come in the current round.
+ * Timeouts that resend count only the other rounds.
  *
  * State: the links that have moved bulk data in the last rounds. Invariant: a peer whose link has stopped moving is delayed for at most
  * `QUIET_ROUNDS_MAX` more rounds.

@@ -1,4 +1,4 @@
-/** The applied state of a log replica, as the rest of its node sees it: for queries, flushes, snapshot transfers and the status. Stateless. */
+/** The applied state of a log replica, as the rest of its node sees it: for queries, flushes, replica snapshots and the status. Stateless. */
 import type { Answer, ExecuteRequest, LogFields, PageEntry, Query, Version } from '@kvorum/common';
 import { decodeAll } from '@kvorum/common';
 import { encodeAll, tryDecode } from '@kvorum/common/internal';
@@ -28,6 +28,8 @@ export interface LogState extends AppliedState {
   readonly hasOverdue: boolean;
   /** The size of the replies that the sessions keep for retries. */
   readonly keptReplyBytes: number;
+  /** The approximate memory of the leases, lock claims and names of leased keys. */
+  readonly leaseBytes: number;
   /** Limits the tombstones of the entries that this replica proposes. */
   readonly expiryPacer: Pick<ExpiryPacer, 'bytesMax' | 'isInFlight'>;
   /** Undefined if the group runs a custom state machine. */
@@ -91,6 +93,10 @@ export class AppliedView<T extends LogTypes> implements LogState {
 
   get keptReplyBytes(): number {
     return this.#state.sessions.replyBytes;
+  }
+
+  get leaseBytes(): number {
+    return this.#state.coordination?.leaseBytes ?? 0;
   }
 
   get hasUnflushed(): boolean {

@@ -3,8 +3,9 @@
  *
  * An entry is applied synchronously, once a probe has found everything that it reads in memory.
  *
- * State: whether the last turn left decided entries unapplied, and since when they wait for the disk. Invariants: entries are applied in order, exactly once, and only after
- * they are decided; a turn applies at most one entry beyond its byte budget; nothing is applied while a snapshot replaces the stored state.
+ * State: whether the last turn left decided entries unapplied, and since when they wait for the disk. Invariants: entries are applied in
+ * order, exactly once, and only after they are decided; a turn applies at most one entry beyond its byte budget; nothing is applied while a
+ * replica snapshot replaces the stored state.
  */
 import type { Histogram } from '@kvorum/common';
 import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
@@ -19,8 +20,10 @@ import { LookAhead } from './look-ahead.ts';
 import type { Proposals } from './proposals.ts';
 import type { LogSeat } from './replication-protocol.ts';
 
-/** A replica whose decided entries have waited for the disk for so long is lagging. */
+/** A replica is lagging once its decided entries have waited this long for the disk. */
 const LAG_MS_MAX = 500;
+/** A turn also ends once its entries have copied this many bytes of stored values. */
+const COPIED_BYTES_PER_TURN_MAX = 1024 * 1024;
 
 export class Applier<T extends LogTypes> {
   readonly #seat: LogSeat;
@@ -32,8 +35,9 @@ export class Applier<T extends LogTypes> {
   readonly #prefetcher: Prefetcher;
   readonly #lookAhead: LookAhead<T>;
   #isBehind = false;
+  #waitsForFlush = false;
   #msPerByte = 0;
-  /** Since this time, the entries before this position have waited for the disk. */
+  /** The entries before position `end` have waited for the disk since `sinceMs`. */
   #wait: { readonly sinceMs: number; readonly end: number } | undefined;
 
   constructor(seat: LogSeat, log: ReplicatedLog<T>, state: GroupState, proposals: Proposals, sink: ReplySink) {
@@ -52,9 +56,9 @@ export class Applier<T extends LogTypes> {
     return this.#isBehind;
   }
 
-  /** Whether an entry is cold, or was since the replica last caught up. */
+  /** Whether entries wait for a flush, or one has been cold since the replica last caught up. */
   get isWaiting(): boolean {
-    return this.#wait !== undefined;
+    return this.#waitsForFlush || this.#wait !== undefined;
   }
 
   /** How long a byte of the budget took in the last call of `apply` that applied an entry. */
@@ -72,16 +76,20 @@ export class Applier<T extends LogTypes> {
     const to = this.#log.applicableIndex;
     invariant(from <= this.#log.decidedIndex, 'a state is not ahead of its log');
     this.#isBehind = false;
+    this.#waitsForFlush = false;
     if (from >= to || this.#state.isBeingReplaced) {
       this.#wait = undefined;
       return false;
     }
     if (this.#prefetcher.isLoading) return false;
+    this.#waitsForFlush = !this.#seat.mayApply();
+    if (this.#waitsForFlush) return false;
     const { clock, settings } = this.#seat;
     const startedMs = clock.monotonicMs();
     let bytes = 0;
+    let copiedBytes = 0;
     for (const entry of this.#log.entries(from, to)) {
-      if (bytes > settings.limits.applyBytesPerTurnMax * share) {
+      if (bytes > settings.limits.applyBytesPerTurnMax * share || copiedBytes > COPIED_BYTES_PER_TURN_MAX) {
         // A long backlog must not delay heartbeats and votes.
         mark('applied-in-parts');
         this.#isBehind = true;
@@ -91,6 +99,7 @@ export class Applier<T extends LogTypes> {
       if (entry.kind === 'stop-sign') this.#state.skip(this.#state.applied.index);
       else if (this.#applyIfWarm(entry.payload, nowMs)) bytes += this.#state.workBytes;
       else break;
+      copiedBytes += this.#state.coordination?.copiedBytes ?? 0;
     }
     const { index } = this.#state.applied;
     if (this.#wait !== undefined && index >= this.#wait.end) this.#wait = undefined;

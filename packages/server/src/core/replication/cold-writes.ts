@@ -15,7 +15,7 @@ import type { LogSeat } from './replication-protocol.ts';
 interface Held {
   readonly ticket: number;
   readonly command: LoggedCommand;
-  /** The name of its queue. */
+  /** The key of its queue in `#queues`. */
   readonly queue: number;
   readonly prefetcher: Prefetcher;
   isWarm: boolean;
@@ -64,12 +64,12 @@ export class ColdWrites {
     return true;
   }
 
-  /** Goes on with the writes whose loads have completed. */
+  /** Resumes the writes whose loads have completed. */
   resume(): void {
     if (this.#loaded.length > 0) for (const held of this.#loaded.splice(0)) this.#probe(held);
   }
 
-  /** The replica no longer leads, and its refusals must not wait for the disk. */
+  /** Releases all writes when the replica no longer leads, because its refusals must not wait for the disk. */
   releaseAll(): void {
     for (const held of [...this.#queues.values()].flat()) {
       held.isWarm = true;

@@ -9,7 +9,7 @@ import { DecodeError, Reader } from '@kvorum/common';
 import type { LogCodec, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import type { ReplicaInput, Urgency } from './replication-protocol.ts';
 
-/** The entries that a follower lets gather while nothing waits for them. */
+/** The number of entries that a follower accumulates before it applies them, while nothing waits for them. */
 const APPLIED_TOGETHER = 8;
 
 type RequestInput = Extract<ReplicaInput, { type: 'request' }>;

@@ -1,6 +1,6 @@
 /**
- * Paces expiry at a group's leader. It yields the two limits of each entry, and the time between the ticks that work off overdue keys.
- * The limits are in the entry, so all replicas expire the same keys, whatever their speed and their disk space.
+ * Paces expiry at a group's leader. It yields the two limits of each entry, and the time between the ticks that expire overdue keys. The
+ * limits are in the entry, so all replicas expire the same keys, whatever their speed and their disk space.
  *
  * `expiredKeysMax` bounds the CPU time of expiry:
  * 1. A full entry expires `expiriesPerTurnMax` keys, or fewer where they are slow to apply.

@@ -1,12 +1,15 @@
 /**
- * Writes applied state to the state storage in the background. The longer a group waits, the more overwrites cancel, and the more of its
- * log a restart must replay. So flushes follow the _cost_ of a group's unflushed changes, which is their size without the history.
+ * Flushes applied state to the state storage in the background. Waiting longer lets more overwrites cancel out, but makes a restart replay
+ * more of the log. Flushes are therefore driven by the _cost_ of a group's unflushed changes: their size without the history, which adds
+ * nothing to a replay. History still takes memory, so the cost is at least half of the full size.
  *
- * 1. A group is due when its cost exceeds `flushBytes`, after an interval without entries, or when its changes are old.
- * 2. The costliest groups are due when the cost of all exceeds `flushBytesPerNode`.
- * 3. History adds nothing to a replay, but takes memory. So the cost is at least half of the size with the history.
+ * A group is due for a flush:
+ * 1. when its cost exceeds `flushBytes`, when it has applied nothing for `flushIntervalMs`, or when its changes reach about
+ *    `flushAgeMsMax`;
+ * 2. when the cost of all groups exceeds `flushBytesPerNode` and it is among the costliest;
+ * 3. when its stored state predates its configuration, or a caller of `flushAll` waits for it.
  *
- * State: the due groups, and the one transaction in flight, which takes as many of them as cost `flushBytes` together.
+ * State: the due groups, and the one transaction in flight, which takes due groups up to a total cost of `flushBytes`.
  */
 import type { CancelTimer, Clock, GroupId, Histogram, NodeId, Settings } from '@kvorum/common';
 import type { AppliedStateStorage, StateMutation } from '../storage/storage-ports.ts';
@@ -15,19 +18,19 @@ import type { GroupReplica } from './group-replica.ts';
 export interface FlusherHost {
   readonly self: NodeId;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  /** From which log position on the entries are to be kept for a snapshot under way; Infinity for none. */
+  /** The first log position that a replica snapshot in flight needs; Infinity if there is none. */
   retainFrom(group: GroupId): number;
   /** The group's records are on disk. Its replica is told afterwards, and may then reuse their memory. */
   onWritten(mutation: StateMutation): void;
 }
 
-/** Somebody who waits until all that these groups had applied is on disk. */
+/** A caller of `flushAll`, and the groups that it still waits for. */
 interface Waiting {
   readonly groups: Set<GroupId>;
   readonly done: () => void;
 }
 
-/** A flush may take so many times as long as a WAL write before it counts as stalled: it is larger, and may wait for a compaction. */
+/** A flush counts as stalled after this multiple of a WAL write's limit, because it is larger and may wait for a compaction. */
 const STALL_FACTOR = 5;
 
 export class Flusher {
@@ -36,7 +39,7 @@ export class Flusher {
   readonly #host: FlusherHost;
   readonly #intervalMs: number;
   readonly #ageMsMax: number;
-  /** So much is worth a transaction. */
+  /** The cost that justifies a transaction. */
   readonly #worthBytes: number;
   readonly #nodeBytes: number;
   /** The size and the cost of each group's unflushed changes when they were last counted, and their sums. */
@@ -44,20 +47,20 @@ export class Flusher {
   readonly #costs: number[] = [];
   #allBytes = 0;
   #allCost = 0;
-  /** Of the transaction in flight. */
+  /** The size of the transaction in flight. */
   #writingBytes = 0;
   #writingSinceMs: number | undefined;
   readonly #stalledMs: number;
   readonly #duration: Histogram;
   readonly #due = new Set<GroupId>();
-  /** Groups that something was applied to in this interval. */
+  /** The groups that have applied entries in this interval. */
   #active = new Set<GroupId>();
-  /** Of each group with unflushed changes, the end of the first interval that found them. */
+  /** For each group with unflushed changes, the end of the interval in which they were first seen. */
   readonly #unflushedSinceMs = new Map<GroupId, number>();
   #intervalStartMs = 0;
   /** Undefined while there is nothing to write. */
   #cancelInterval: CancelTimer | undefined;
-  /** A transaction is under way, or begins when this turn is over. */
+  /** Whether a transaction is in flight or scheduled. */
   #isBusy = false;
   #stopped = false;
   #waiting: Waiting[] = [];
@@ -73,16 +76,16 @@ export class Flusher {
     this.#storage = storage;
     this.#host = host;
     this.#intervalMs = timings.flushIntervalMs;
-    // The members of a group would otherwise all flush at the same moment, and leave it no quick quorum.
+    // Stagger the nodes. Otherwise all members of a group would flush at once, and no quorum would be fast.
     this.#ageMsMax = timings.flushAgeMsMax * (1 - (host.self % 3) / 5);
-    // In time before writes are refused.
+    // Flush well before `unflushedBytesMax`, at which writes are refused.
     this.#worthBytes = Math.min(limits.flushBytes, limits.unflushedBytesMax / 4);
     this.#nodeBytes = limits.flushBytesPerNode;
     this.#stalledMs = STALL_FACTOR * timings.stalledCommitRoundsMax * timings.heartbeatRoundMs;
     this.#duration = duration;
   }
 
-  /** About how much of what was applied is not in the state storage yet. */
+  /** The approximate size of the applied changes that are not in the state storage yet. */
   get unwrittenBytes(): number {
     return this.#allBytes + this.#writingBytes;
   }
@@ -94,11 +97,11 @@ export class Flusher {
     return waitedMs > this.#stalledMs ? waitedMs : undefined;
   }
 
-  /** Has each log trimmed now, rather than after its next flush. `dropsStart`: by one entry at least, if it is still complete. */
-  trimLogs(dropsStart = false): void {
+  /** Compacts each log now instead of after its next flush, and at least up to `dropsBelow` if that is possible. */
+  trimLogs(dropsBelow: (group: GroupId) => number = () => 0): void {
     for (const [group, replica] of this.#host.replicas)
       if (replica.applied !== undefined)
-        replica.input({ type: 'flushed', retainFrom: this.#host.retainFrom(group), dropsStart });
+        replica.input({ type: 'flushed', retainFrom: this.#host.retainFrom(group), dropsBelow: dropsBelow(group) });
   }
 
   onApplied(group: GroupId): void {
@@ -124,7 +127,10 @@ export class Flusher {
     if (!this.#isBusy) this.#addLargest();
   }
 
-  /** So many that a transaction is worth it. None while logs are still being applied, which clients wait for. */
+  /**
+   * Marks the costliest groups as due, enough to justify a transaction. Does nothing while a replica has a backlog to apply, because
+   * clients wait for that.
+   */
   #addLargest(): void {
     if ([...this.#host.replicas.values()].some(({ applied }) => applied?.isBehind === true)) return;
     for (const group of this.#bytes.keys()) this.#count(group);
@@ -169,7 +175,7 @@ export class Flusher {
 
   #endInterval(): void {
     this.#cancelInterval = undefined;
-    // Nothing is quiet because this node stood still.
+    // If this node was paused, a group without entries was not necessarily idle.
     const nowMs = this.#clock.monotonicMs();
     const stoodStill = nowMs - this.#intervalStartMs > 1.5 * this.#intervalMs;
     const active = this.#active;
@@ -183,7 +189,10 @@ export class Flusher {
     if (unflushed.length > 0) this.#beginInterval();
   }
 
-  /** Busy groups often reach their age together, and have clients. So they are spread over several intervals. */
+  /**
+   * Marks the groups with old changes as due. Busy groups often reach the age limit together and have clients waiting, so their flushes are
+   * spread over several intervals.
+   */
   #addOldest(nowMs: number): void {
     let bytes = 0;
     for (const [group, sinceMs] of this.#unflushedSinceMs) {
@@ -224,7 +233,7 @@ export class Flusher {
     }
     const startedMs = this.#clock.monotonicMs();
     const done = (): void => {
-      // Who waits would write more, and the storages are being closed.
+      // After `stop`, the callbacks would write more while the storages are being closed.
       if (this.#stopped) return;
       this.#writingBytes = 0;
       for (const mutation of mutations) this.#host.onWritten(mutation);

@@ -1,9 +1,9 @@
 /**
- * One group as its node sees it: whatever protocol it runs, requests go in with somebody who waits for each, messages and
- * writes with what became of them, and once a turn all of it is one step of the protocol.
+ * A node's replica of one group, for any protocol. It collects requests with their waiters, peer messages and write receipts, and passes
+ * them to the protocol in one step per turn.
  *
- * State: the inputs since the last step, and who waits for which ticket. Invariant: each request is answered once, at the latest when
- * the replica is closed.
+ * State: the inputs since the last step, and the waiter of each ticket. Invariant: each request is answered once, at the latest when the
+ * replica is closed.
  */
 import type { GroupId, GroupLayout, GroupRequest, LogFields, NodeId, Version, Writer } from '@kvorum/common';
 import { hostsOf, isRead, NumberMap, operationsIn } from '@kvorum/common';
@@ -15,6 +15,7 @@ import { AppliedView } from './applied-view.ts';
 import { DeprecatedGroupView } from './deprecated-group-view.ts';
 import { IntentWaits } from './intent-waits.ts';
 import { LogReplica } from './log-replica.ts';
+import { noServices } from './node-services.ts';
 import type {
   AppliedState,
   LogPosition,
@@ -31,7 +32,7 @@ import type { Waiter } from './waiter.ts';
 
 export type { Waiter };
 
-/** What a replica asks of its node. */
+/** What a replica needs from its node. */
 export interface ReplicaHost {
   /** The replica has something to do at the end of this turn. */
   wake(group: GroupId): void;
@@ -43,7 +44,7 @@ export interface ReplicaHost {
 interface Waiting {
   readonly waiter: Waiter;
   readonly request: GroupRequest;
-  /** It has waited for intents, and its waiter is that wait. */
+  /** Whether `IntentWaits` is running the request again. The waiter then belongs to that wait. */
   readonly isRerun: boolean;
 }
 
@@ -67,7 +68,7 @@ export class GroupReplica extends DeprecatedGroupView {
   readonly #intentWaits: IntentWaits | undefined;
   readonly #reservations: Reservations | undefined;
   #operations = 0;
-  /** As of its last turn, for all peers that ask before the next. */
+  /** The heartbeat as of the last step, cached for all peers that ask before the next. */
   #heartbeat: Uint8Array | undefined;
   #inputs: ReplicaInput[] = [];
   /** Whether an input has asked for a step. */
@@ -98,7 +99,7 @@ export class GroupReplica extends DeprecatedGroupView {
     this.#intentWaits = coordination && new IntentWaits(coordination, seat, run);
     this.#reservations =
       coordination &&
-      new Reservations(coordination, seat, {
+      new Reservations(coordination, extended(noServices, seat), {
         inFlight: () => [
           ...this.#waiting.values().map(({ request }) => request),
           ...(this.#intentWaits?.requests ?? []),
@@ -107,11 +108,11 @@ export class GroupReplica extends DeprecatedGroupView {
         served: () => ({ node: seat.self, ballot: this.term.number, revision: this.logState?.revision ?? 0 }),
         wake: () => host.wake(seat.group),
       });
-    // What it found on disk may leave something to do.
+    // The recovered state may need a step.
     host.wake(this.group);
   }
 
-  /** Whether it takes requests itself. */
+  /** Whether this replica serves requests itself, as a leader does. */
   get serves(): boolean {
     return this.#replica.serves;
   }
@@ -141,16 +142,21 @@ export class GroupReplica extends DeprecatedGroupView {
     return this.#replica.log;
   }
 
-  /** The intents and commit records up to this revision have lasted too long; 0 if none has. @internal */
+  /** The intents and commit records up to this revision are stale (see intent-waits.ts); 0 if none is. @internal */
   get staleUpTo(): Version {
     return this.#intentWaits?.staleUpTo ?? 0;
+  }
+
+  /** @internal */
+  get pendingRequests(): number {
+    return this.#waiting.size;
   }
 
   heartbeat(): Uint8Array | undefined {
     return (this.#heartbeat ??= this.#replica.heartbeat());
   }
 
-  /** Undefined unless the round's answers show how far the leader is. @internal */
+  /** The leader's decided index and this replica's applied index; undefined unless the round's answers show the former. @internal */
   position(answers: ReadonlyMap<NodeId, Uint8Array>): LogPosition | undefined {
     return this.#logReplica?.position(answers);
   }
@@ -159,7 +165,7 @@ export class GroupReplica extends DeprecatedGroupView {
     return this.#replica.describe();
   }
 
-  /** Takes the group's entry in a layout that is on disk. */
+  /** Adopts the group's entry in a durable layout. */
   assign(layout: GroupLayout): void {
     this.members = layout.members;
     this.hosts = hostsOf(layout);
@@ -168,13 +174,13 @@ export class GroupReplica extends DeprecatedGroupView {
     this.#host.wake(this.group);
   }
 
-  /** Holds back the entries that this replica would propose, or lets them go. @internal */
+  /** Pauses or resumes this replica's proposals. @internal */
   pauseProposals(isPaused: boolean): void {
     if (this.#logReplica !== undefined) this.#logReplica.isPaused = isPaused;
     if (!isPaused) this.#host.wake(this.group);
   }
 
-  /** How much was asked of this replica since this was last called. */
+  /** Returns the number of operations submitted since the last call. */
   takeOperations(): number {
     const operations = this.#operations;
     this.#operations = 0;
@@ -197,7 +203,7 @@ export class GroupReplica extends DeprecatedGroupView {
     this.input({ type: 'request', ticket, request: waiting.request });
   }
 
-  /** The replica takes it with its next step. Its urgency decides when that is. */
+  /** Queues the input for the next step. Its urgency decides when that step runs. */
   input(input: ReplicaInput): void {
     const inputs = this.#inputs.push(input);
     const urgency = this.#isAwake ? 'now' : (this.#logReplica?.deferral.urgencyOf(input) ?? 'now');
@@ -219,7 +225,7 @@ export class GroupReplica extends DeprecatedGroupView {
     if (this.#isAwake || this.#logReplica?.canSkip(round, nowMs, this.#inputs.length > 0) !== true) this.input(round);
   }
 
-  /** Ends a turn at that time of the monotonic clock: one step of the protocol with all that came in, then the answers. */
+  /** Steps the protocol once with all queued inputs, and answers the finished requests. `nowMs` is monotonic time. */
   turn(nowMs: number, share = 1): ReplicaEffects {
     // The writes that have waited for a commit share its entry.
     if (this.#reservations?.isEmpty === false) this.#reservations.advance();
@@ -250,7 +256,7 @@ export class GroupReplica extends DeprecatedGroupView {
     return this.#logReplica?.deferral.isDecision(writer.memory, start) === true;
   }
 
-  /** It takes no further turn: nobody waits in vain. */
+  /** Answers all pending requests with a refusal. The replica takes no further step. */
   close(): void {
     const message = `group ${this.group} is no longer served by this node`;
     this.#reservations?.clear();
@@ -262,7 +268,7 @@ export class GroupReplica extends DeprecatedGroupView {
     this.#inputs = [];
   }
 
-  /** A read that was abandoned is not read, and forgotten here. */
+  /** The request of a ticket, if somebody still waits for it. An abandoned read is dropped here, and never executed. */
   #awaited(ticket: number): GroupRequest | undefined {
     const waiting = this.#waiting.get(ticket);
     if (waiting?.waiter.isAbandoned?.() !== true) return waiting?.request;

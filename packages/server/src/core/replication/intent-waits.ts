@@ -1,13 +1,13 @@
 /**
  * The requests that wait at a replica until intents have finished. A request gets here after it was refused as blocked, so it has had no
- * effect, and it is simply run again.
+ * effect and can simply run again.
  *
  * 1. A request runs again once no intent conflicts with it.
- * 2. Until it is answered it keeps prepares from its locks, so that a stream of transactions starves nobody. Prepares go after
+ * 2. Until it is answered, no prepare may take the locks that it wants, so a stream of transactions starves nobody. Prepares queue after
  *    all other requests, the oldest transaction first, so one that holds locks elsewhere does not start over in each queue. A prepare that
  *    must not wait is refused instead.
- * 3. A request that is blocked by a stale intent keeps nothing out: a home without a quorum must not stop transactions on other keys.
- * 4. After `WAIT_ROUNDS_MAX` a request runs a last time, and gets whatever reply that has.
+ * 3. A request that is blocked by a stale intent holds back no prepare: a home without a quorum must not stop transactions on other keys.
+ * 4. After `WAIT_ROUNDS_MAX` a request runs a last time, and that reply is final.
  * 5. A request does not begin to wait for a stuck intent. Its client's deadline then passes between attempts, when the outcome is known.
  *
  * State: the waits in the order of rule 2, the locks that they want, and the revisions of the last heartbeat rounds.
@@ -31,7 +31,7 @@ interface Wait {
   readonly prepare: PrepareCommand | undefined;
   /** When the transaction of a prepare began, by this node's clock. -Infinity for any other request. */
   readonly beganMs: number;
-  /** For each blocked command, or for the read. */
+  /** The locks that each blocked command wants, or that the read does. */
   wanted: readonly Locks[];
   /** The oldest conflicting intent; Infinity if there is none, and 0 if that is not known. */
   blocker: Version;
@@ -47,7 +47,7 @@ type Submit = (request: GroupRequest, waiter: Waiter) => void;
 const WAIT_ROUNDS_MAX = 5;
 /** An intent or commit record is stale once it has lasted this many whole heartbeat rounds. */
 const STALE_ROUNDS = 2;
-/** After this many it is stuck, as a rule because its home has no quorum. */
+/** After this many rounds an intent is stuck, usually because its home has no quorum. */
 const STUCK_ROUNDS = 10;
 const WAITS_MAX = 4096;
 
@@ -86,7 +86,7 @@ export class IntentWaits {
     return true;
   }
 
-  /** Passes the reply on to `waiter`, unless the request is blocked and can wait. */
+  /** Delivers the reply to `waiter`, unless the request is blocked and can wait. */
   answer(request: GroupRequest, waiter: Waiter, reply: GroupReply): void {
     const wanted = wantedIn(reply);
     if (wanted === undefined) waiter.reply(reply);

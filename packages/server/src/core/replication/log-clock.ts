@@ -1,11 +1,10 @@
 /**
- * Log time: how much time passes between the entries of a group's log, by the monotonic clock of whoever proposes them. The
- * wall clock of no machine is part of the state, so none that jumps can expire anything.
+ * Measures log time: the time between the entries of a group's log, on the proposer's monotonic clock. Log time depends on no wall clock,
+ * so a clock jump cannot expire anything.
  *
- * A replica measures from when it made or received the last entry it holds; received is later than made, so the sum of all
- * never runs ahead of real time, whoever leads. After a restart it measures from then on. What passed while nobody could be
- * served counts as outage: without a leader that reaches a majority, or while this node was not scheduled. A follower keeps the same
- * account, so that an election extends leases by the real outage only.
+ * A replica measures from when it proposed or received its last entry, or from its restart. An entry is received after it was proposed, so
+ * log time never runs ahead of real time, under any leader. Time in which no request could be served counts as outage: the group had no leader
+ * with a majority, or this node was paused. Followers measure outages too, so an election extends leases only by the real outage.
  */
 import type { Timings } from '@kvorum/common';
 import type { Elapsed } from '../state/batch.ts';
@@ -27,32 +26,32 @@ export class LogClock {
     this.#lastTurnMs = nowMs;
   }
 
-  /** A turn begins. */
+  /** Called at the start of a turn. */
   onTurn(nowMs: number): void {
     const passedMs = Math.max(0, nowMs - this.#lastTurnMs);
     if (!this.#served || passedMs > this.#stoodStillMs) this.#outageMs += passedMs;
     this.#lastTurnMs = nowMs;
   }
 
-  /** A turn ends; `serves`: the group has a leader that reaches a majority, as far as this replica can tell. */
+  /** Called at the end of a turn. `serves` says whether the group has a leader with a majority, as far as this replica can tell. */
   onTurnEnd(serves: boolean): void {
     this.#served = serves;
   }
 
-  /** Entries of another proposer came in, or a snapshot. */
+  /** Called when entries of another proposer or a replica snapshot arrive. */
   onReceived(nowMs: number): void {
     this.#lastEntryMs = nowMs;
     this.#outageMs = 0;
     this.isUnshared = false;
   }
 
-  /** What passed since the last entry. */
+  /** The time since the last entry. */
   peek(nowMs: number): Elapsed {
     const elapsedMs = Math.max(0, Math.floor(nowMs - this.#lastEntryMs));
     return { elapsedMs, outageMs: Math.min(elapsedMs, Math.floor(this.#outageMs)) };
   }
 
-  /** The same, for an entry that is appended now. A fraction of a millisecond is kept for the next one. */
+  /** Like `peek`, for an entry that is appended now. A remaining fraction of a millisecond carries over to the next entry. */
   take(nowMs: number): Elapsed {
     const elapsed = this.peek(nowMs);
     this.#lastEntryMs += elapsed.elapsedMs;

@@ -1,6 +1,6 @@
 /**
- * What a replicated log must say of itself to become a protocol of groups: its name, its codec, how it is created; and how
- * what it keeps on disk is written and found again.
+ * What a replicated log must provide to serve as a group's protocol: a name, a codec and a factory. This file also persists and recovers
+ * the log's hard state.
  */
 import type { GroupId, GroupReply, NodeId, Reader, Writer as WriterType } from '@kvorum/common';
 import { decodeAll } from '@kvorum/common';
@@ -13,10 +13,10 @@ import { CorruptRecord, decodeStored, UnknownFormat } from '../storage/storage-p
 import { isTombstone } from '../storage/tombstone.ts';
 import type { ReplicaSeat } from './replication-protocol.ts';
 
-/** Whose hard state it is, and how it stands there. */
+/** The name of a protocol, and the encoding of its hard state. */
 export interface HardStateFormat<H> {
   readonly name: string;
-  /** Of the hard state on disk. */
+  /** The format number of the hard state on disk. */
   readonly format: number;
   readonly codec: { writeHardState(writer: WriterType, hardState: H): void; readHardState(reader: Reader): H };
 }
@@ -34,7 +34,7 @@ export interface LogProtocol<T extends LogTypes> extends HardStateFormat<T['hard
     readonly limits: LogLimits;
     /** Undefined for a new replica. */
     readonly recovered: RecoveredLog<T['hardState']> | undefined;
-    /** For a learner, a number that it never had before; undefined for a member that remembers everything. */
+    /** For a learner, a number that it has never used before; undefined for a member that has lost no state. */
     readonly learnerRun: number | undefined;
   }): ReplicatedLog<T>;
 }
@@ -78,7 +78,7 @@ export function refusalOfLog(
   return refusal('unavailable', `the leader of group ${group} cannot reach a quorum`);
 }
 
-/** The hard state says whose it is, so that a group never takes over what another protocol wrote. */
+/** The record names its protocol, so that a group never loads what another protocol wrote. */
 export function writeHardState<H>(protocol: HardStateFormat<H>, hardState: H): Uint8Array {
   return encodeAll((writer) => {
     writer.text(protocol.name).u8(protocol.format);
@@ -88,7 +88,7 @@ export function writeHardState<H>(protocol: HardStateFormat<H>, hardState: H): U
 
 const NAME_BYTES_MAX = 64;
 
-/** The log as it was on disk; what was applied from it was decided, even where the disk does not say so. */
+/** Reads the log from disk. Applied entries count as decided, even if the stored hard state does not say so. */
 function recoverLog<T extends LogTypes>(
   protocol: LogProtocol<T>,
   seat: ReplicaSeat,
@@ -107,7 +107,7 @@ function recoverLog<T extends LogTypes>(
   return { hardState, compactedIndex, entries, appliedIndex: isInstalled ? 0 : index };
 }
 
-/** Throws CorruptRecord when a state that has so many entries applied cannot be that of the log. */
+/** Throws CorruptRecord if the state's applied index lies outside the stored log. */
 export function checkFits(group: GroupId, appliedIndex: number, log: StoredLog | undefined): void {
   const [from, to] = log ? [log.compactedIndex, log.compactedIndex + log.entries.length] : [0, 0];
   if (appliedIndex >= from && appliedIndex <= to) return;

@@ -45,7 +45,7 @@ const none: readonly never[] = [];
 export class LogReplica<T extends LogTypes> implements Replica {
   readonly applied: AppliedView<T>;
   readonly log: LogView;
-  /** While it is set, the replica queues writes and proposes no entry, not even a tick. Reads go on. */
+  /** While it is set, the replica queues writes and proposes no entry, not even a tick. Reads continue. */
   isPaused = false;
   readonly #seat: LogSeat;
   readonly #protocol: LogProtocol<T>;
@@ -214,7 +214,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return this.#applier.isBehind || this.#applier.isWaiting;
   }
 
-  /** Whether reads or flushes cannot keep up. The margin lets a follower with a sound disk take whatever its leader admits. */
+  /** Whether reads or flushes cannot keep up. The margin lets a follower with a healthy disk take whatever its leader admits. */
   #isLagging(nowMs: number): boolean {
     const { unflushedBytesMax, flushBytesPerNode } = this.#seat.settings.limits;
     const isFlushBehind = this.applied.unflushedBytes > unflushedBytesMax + flushBytesPerNode;
@@ -264,7 +264,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const hasQueued = this.#hasProposals;
     if (!hasQueued && (nowMs < this.#tickAtMs || this.#tickInMs(nowMs) > 0)) return;
     const passed = this.#time.passed(nowMs);
-    const stamp = this.#seat.stamp();
+    const stamp = this.#seat.stamp(this.#proposals.queued);
     const proposals = hasQueued
       ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, stamp)
       : [this.#proposals.tick(passed, nowMs, stamp)];
@@ -361,7 +361,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
         });
         return;
       case 'flushed':
-        this.#compact(input.retainFrom, input.dropsStart === true);
+        this.#compact(input.retainFrom, input.dropsBelow ?? 0);
         return;
       case 'snapshot-installed':
         this.#state.reload();
@@ -429,11 +429,12 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   /** Compacts the log after a flush of the applied state. */
-  #compact(retainFrom: number, dropsStart: boolean): void {
+  #compact(retainFrom: number, dropsBelow: number): void {
     const { durableIndex } = this.#state;
     const { settings, hostedGroups } = this.#seat;
     let index = compactionIndex(this.#log, durableIndex, retainFrom, settings.limits, hostedGroups());
-    if (dropsStart && this.#log.compactedIndex === 0 && Math.min(durableIndex, retainFrom) > 0) index ??= 1;
+    if ((index ?? this.#log.compactedIndex) < dropsBelow && dropsBelow <= Math.min(durableIndex, retainFrom))
+      index = dropsBelow;
     if (index === undefined) return;
     if (this.#log.compactedIndex <= retainFrom && retainFrom < index) this.#events.push({ type: 'retention-exceeded' });
     this.#inputs.push({ type: 'compact', index });

@@ -8,7 +8,7 @@ import type { Limits } from '@kvorum/common';
 import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import { entryBytes } from '@kvorum/consensus';
 
-/** A tail has at most one entry for so many bytes of its share, because an entry takes memory besides its payload. */
+/** The tail keeps at most one entry per this many bytes of its share, because an entry takes memory besides its payload. */
 const BYTES_PER_ENTRY = 512;
 
 /**

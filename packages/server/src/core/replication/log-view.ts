@@ -22,6 +22,7 @@ export function logViewOf<T extends LogTypes>(log: ReplicatedLog<T>): LogView {
     get acceptedBallot() {
       return log.reconfiguration?.acceptedBallot;
     },
+    acceptedIndexOf: (node) => log.acceptedIndexOf?.(node),
     entries: (from, to) => log.entries(from, to),
   };
 }

@@ -1,8 +1,9 @@
-/** What a node does for a log replica beyond its public seat: watches, budgets, and what the entries say about the cluster. */
+/** What a node provides to a log replica beyond the public `ReplicaSeat`: watches, budgets, and the cluster settings that entries carry. */
 import type { ReadBudget } from '../read-budget.ts';
 import type { Stamp } from '../state/batch.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
 import { unwatched } from '../state/change-sink.ts';
+import type { QueuedCommands } from './put-load.ts';
 import type { WorkBudget } from './work-budget.ts';
 
 export interface NodeServices {
@@ -14,10 +15,12 @@ export interface NodeServices {
   readonly wake: () => void;
   /** The budget that the reply to a read is charged to; undefined if there is none. */
   readonly budgetOf: (ticket: number) => ReadBudget | undefined;
-  /** The stamp of an entry that is proposed now. Without stamps, the group keeps no history. */
-  readonly stamp: () => Stamp | undefined;
+  /** The stamp of the entries that propose these commands now. Without stamps, the group keeps no history. */
+  readonly stamp: (queued: QueuedCommands) => Stamp | undefined;
   /** The `spareBytes` of that stamp. */
   readonly spareForHistory: () => number | undefined;
+  /** The `shares` of that stamp; 0 if there is none. */
+  readonly historyShares: () => number;
   /** Whether the tombstones of a mass expiry would use up a disk reserve. */
   readonly shouldPaceExpiry: () => boolean;
   /** Whether the cluster's version lets an entry limit the keys that it expires. */
@@ -26,6 +29,8 @@ export interface NodeServices {
   readonly overdueGroups: () => number;
   /** Whether the node's groups together have so much unwritten data that a follower must wait. */
   readonly isDiskBehind: () => boolean;
+  /** Whether the node has memory for what further entries may write. If not, it wakes the replica after a flush. */
+  readonly mayApply: () => boolean;
   /** The number of replicas that share the node's memory. */
   readonly hostedGroups: () => number;
   /** Spreads costly entries of the node's groups over turns. */
@@ -40,10 +45,12 @@ export const noServices: NodeServices = {
   budgetOf: () => undefined,
   stamp: () => undefined,
   spareForHistory: () => undefined,
+  historyShares: () => 0,
   shouldPaceExpiry: () => false,
   limitsExpiry: () => false,
   overdueGroups: () => 0,
   isDiskBehind: () => false,
+  mayApply: () => true,
   hostedGroups: () => 1,
   workBudget: { postpones: () => false, charge: () => undefined, costMs: 0 },
 };

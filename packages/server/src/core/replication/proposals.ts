@@ -1,8 +1,9 @@
 /**
- * Commands on their way into the log: taken in this step, proposed as few entries, then waiting until these are decided.
+ * Tracks a replica's writes from submission to decision: they are queued, batched into as few entries as possible, and then wait until
+ * those entries are decided.
  *
- * State: what was taken and not proposed, what was proposed in this step, and by log position what waits. Invariant: a ticket
- * that was taken is handed out again once, as refused, decided or given up.
+ * State: the queued commands, the entries proposed in this step, and the undecided entries in log order. Invariant: each accepted ticket is
+ * returned exactly once, by `refused`, `decided` or `giveUp`.
  */
 import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common';
 import { NumberMap } from '@kvorum/common';
@@ -10,7 +11,7 @@ import type { Elapsed, LoggedCommand, Stamp } from '../state/batch.ts';
 import { encodeBatch, loggedBytes, loggedCount } from '../state/batch.ts';
 import type { ExpiryPacer } from './expiry-pacer.ts';
 
-/** An entry to be ordered. */
+/** An entry to append to the log. */
 export interface Proposal {
   readonly ticket: number;
   readonly payload: Uint8Array;
@@ -25,9 +26,9 @@ interface Proposed {
   readonly proposedMs: number;
   readonly payload: Uint8Array;
   readonly commands: number;
-  /** Of its requests, in their order. */
+  /** The tickets of the entry's requests, in request order. */
   readonly tickets: readonly number[];
-  /** In the log; undefined until it is ordered. */
+  /** The entry's log position; undefined until the log has appended it. */
   index: number | undefined;
 }
 
@@ -42,15 +43,15 @@ export class Proposals {
   #queue: QueuedCommand[] = [];
   #queueBytes = 0;
   #queueCommands = 0;
-  /** Of this step, by the proposal's own ticket. */
+  /** The entries proposed in this step, by proposal ticket. */
   readonly #proposed = new NumberMap<Proposed>();
   #lastProposal = 0;
-  /** Proposed and not decided, in log order. */
+  /** The undecided entries, in log order. */
   #pending: Proposed[] = [];
   #pendingBytes = 0;
   #pendingCommands = 0;
 
-  /** `arena`: where the group's entries are. */
+  /** `arena` holds the payloads of the group's entries. */
   constructor(limits: Limits, metrics: Metrics, arena: Arena, pacer: ExpiryPacer) {
     this.#pacer = pacer;
     this.#arena = arena;
@@ -58,7 +59,7 @@ export class Proposals {
     this.#replication = metrics.histogram('stage_duration_seconds', { stage: 'replicate' });
   }
 
-  /** Of what is proposed and not decided. */
+  /** The size of the undecided entries. */
   get pendingBytes(): number {
     return this.#pendingBytes;
   }
@@ -68,7 +69,7 @@ export class Proposals {
     return this.#pendingCommands > 0;
   }
 
-  /** Returns false when the group has its limit of commands, which the last request may go beyond. */
+  /** Queues a request. Returns false if the group is at its limit of pending bytes or commands. The last request may exceed the latter. */
   take(ticket: number, command: LoggedCommand): boolean {
     const bytes = loggedBytes(command);
     const { pendingBytesPerGroupMax, pendingCommandsPerGroupMax } = this.#limits;
@@ -80,16 +81,20 @@ export class Proposals {
     return true;
   }
 
-  /** Whether something was taken and not proposed. */
+  /** Whether any request waits to be proposed. */
   get hasQueued(): boolean {
     return this.#queue.length > 0;
   }
 
-  /** Encodes the queued commands as few entries, for a group that has reached this revision. */
+  get queued(): readonly QueuedCommand[] {
+    return this.#queue;
+  }
+
+  /** Encodes the queued commands in as few entries as possible. `revision` is the group's applied revision. */
   propose(passed: Elapsed, nowMs: number, revision: Version, stamp?: Stamp): readonly Proposal[] {
     if (this.#queue.length === 0) return none;
     const proposals: Proposal[] = [];
-    // All that passed belongs to the first of them.
+    // The first entry carries all the elapsed time.
     let elapsed = passed;
     for (let next = 0; next < this.#queue.length;) {
       const logged: LoggedCommand[] = [];
@@ -134,7 +139,7 @@ export class Proposals {
     return { ticket: this.#lastProposal, payload };
   }
 
-  /** The proposal has this position in the log. */
+  /** Records the log position at which the proposal was appended. */
   ordered(proposal: number, index: number): void {
     const proposed = this.#takeProposed(proposal);
     proposed.index = index;
@@ -143,14 +148,14 @@ export class Proposals {
     this.#pendingCommands += proposed.commands;
   }
 
-  /** The proposal was not taken: returns the tickets of its commands. */
+  /** Drops a proposal that the log has refused, and returns the tickets of its requests. */
   refused(proposal: number): readonly number[] {
     return this.#takeProposed(proposal).tickets;
   }
 
   /**
-   * The entry at this position is decided: returns the tickets of its commands, none if it was not proposed here. Another leader's may
-   * stand where one of this replica stood; that one is still in the log only if it is the very same.
+   * Returns the tickets of the entry that was decided at `index`; none if this replica did not propose it. Another leader may have
+   * overwritten this replica's entry at that position, so the payload must be the same object.
    */
   decided(index: number, payload: Uint8Array, nowMs: number): readonly number[] {
     const [first] = this.#pending;
@@ -163,7 +168,7 @@ export class Proposals {
     return tickets;
   }
 
-  /** Nobody waits any longer for what is not decided: returns the tickets of all of it. */
+  /** Stops tracking the undecided entries, and returns all their tickets. */
   giveUp(): readonly number[] {
     if (this.#pending.length === 0) return none;
     const tickets = this.#pending.flatMap((entry) => entry.tickets);

@@ -1,13 +1,13 @@
 /**
  * The pending reads of a log replica. Linearizable reads are batched: the log confirms one read index for each batch, and the batch is
- * served once that index is applied. A local read needs no leader and waits only for its minimum revision. A read that
- * is cold leaves its place, and is served from the state of the time when its data is loaded. So does a linearizable
- * read that waits for a tick (rule 4 of ticker.ts).
+ * served once that index is applied. A local read needs no leader and waits only for its minimum revision. A cold read, whose data is not
+ * in memory, leaves the queue and is served from the then current state once its data is loaded. A linearizable read that waits for a tick
+ * (rule 4 of ticker.ts) leaves the queue too.
  *
- * State: the open batch, batches that await their read index, confirmed batches, local reads, cold reads and reads that wait for a tick. Invariants: a read is never served
- * from a state older than its read index or minimum revision; an admitted read counts against `pendingReadsPerGroupMax` until it
- * finishes, which it does once; a turn stops serving once it has read more than `readBytesPerTurnMax`; a read whose destination
- * is over budget is refused without being read, so it holds up no read behind it.
+ * State: the open batch, batches that await their read index, confirmed batches, local reads, cold reads and reads that wait for a tick.
+ * Invariants: a read is never served from a state older than its read index or minimum revision; an admitted read counts against
+ * `pendingReadsPerGroupMax` until it finishes, which it does once; a turn stops serving once it has read more than `readBytesPerTurnMax`; a
+ * read whose destination is over budget is refused without being read, so it holds up no read behind it.
  */
 import type {
   Answer,
@@ -86,15 +86,15 @@ export class ReadQueue {
   #openBatch: Read[] = [];
   #lastBatchId = 0;
   readonly #unconfirmed = new NumberMap<readonly Read[]>();
-  /** In order of read index. */
+  /** The confirmed batches, in order of read index. */
   readonly #confirmed: ConfirmedBatch[] = [];
   #localReads: LocalRead[] = [];
   #roundsSinceLocalRead = Infinity;
   #coldReads: ColdRead[] = [];
   #earlyReads: EarlyRead[] = [];
-  /** Whether a cold read can go on. */
+  /** Whether the data of a cold read has been loaded. */
   #hasLoaded = false;
-  /** Serves all reads until one is cold, which keeps it. */
+  /** Shared by all reads. A cold read takes it over, and a new one replaces it. */
   #prefetcher: Prefetcher;
 
   #bytesThisTurn = 0;
@@ -126,7 +126,7 @@ export class ReadQueue {
     return this.#isBehind;
   }
 
-  /** Whether clients read locally here. The wait of every pending local read falls within that time. */
+  /** Whether a local read arrived within the last `localReadRoundsMax` rounds, which holds while any is pending. */
   get hasLocalReaders(): boolean {
     return this.#roundsSinceLocalRead <= this.#seat.settings.timings.localReadRoundsMax;
   }
@@ -172,7 +172,7 @@ export class ReadQueue {
   serve(): void {
     this.#bytesThisTurn = 0;
     this.#isBehind = false;
-    // They go first, because they hold memory, and newer reads could spend the budget of every turn.
+    // Cold reads go first, because they hold memory, and newer reads could spend the budget of every turn.
     if (this.#hasLoaded) this.#serveColdReads();
     if (this.#earlyReads.length > 0) this.#serveEarlyReads();
     while (this.#confirmed.length > 0 && this.#serveBatch(this.#confirmed[0] as ConfirmedBatch))
@@ -238,7 +238,7 @@ export class ReadQueue {
     this.#earlyReads = this.#earlyReads.filter(({ read, roundsLeft }) => {
       if (!this.#isEarly(read)) return !this.#serveRead(read, served);
       if (roundsLeft > 0) return true;
-      // A query for the revision shows no key, so snapshots and weak reads go on while the group cannot write.
+      // A query for the revision shows no key, so cluster snapshots and weak reads continue while the group cannot write.
       const message = `group ${this.#seat.group} has not yet committed the expiry of data that this read needs; retry later`;
       const isRevision = this.#seat.awaited(read.ticket)?.type === 'revision';
       this.#finish(read, isRevision ? { type: 'revision', served } : refusal('unavailable', message));

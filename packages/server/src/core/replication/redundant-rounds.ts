@@ -27,11 +27,11 @@ export class RedundantRounds {
   readonly #idleMsMax: number;
   readonly #host: RoundsHost;
   #last: Round | undefined;
-  /** Until then, rule 1 applies to that round. */
+  /** Until this time, rule 1 applies to the last stepped round. */
   #idleUntilMs = 0;
   #busyRoundsLeft = 0;
   #stepMs = 0;
-  /** At the last round, stepped or not. */
+  /** The decided index at the last round, whether that was stepped or skipped. */
   #decidedIndex = 0;
 
   constructor({ suspicionFactorMax, heartbeatRoundMs }: Timings, host: RoundsHost) {

@@ -1,10 +1,10 @@
 /**
  * The replicas that a node has open, and the data of those that have moved away. Opens, closes and deletes them as the layout demands.
  *
- * State: the open replicas, the groups with data to delete, and whether the layout is on disk. Invariants: a replica is opened, assigned
- * or deleted only under a layout that is on disk, and only after every write of the group's previous replica; data is deleted only once
- * a configuration without this node is established, and never if the replica has got beyond that configuration. A removed node
- * deletes all its data, but only after it has set aside what may hold writes that a recovery lost.
+ * State: the open replicas, the groups with data to delete, and whether the layout is on disk. Invariants: a replica is opened, assigned or
+ * deleted only under a layout that is on disk, and only after every write of the group's previous replica; data is deleted only once a
+ * configuration without this node is established, and never if the replica has advanced beyond that configuration. A removed node deletes
+ * all its data, but only after it has set aside what may hold writes that a recovery lost.
  */
 import type { CancelTimer, Clock, GroupId, GroupLayout, Layout, Logger, NodeId } from '@kvorum/common';
 import { hostsOf } from '@kvorum/common';
@@ -69,6 +69,10 @@ export class ReplicaSet {
   /** Whether the disk holds data of a group without an open replica. */
   get hasLeftovers(): boolean {
     return this.#closed.size > 0;
+  }
+
+  get leftovers(): GroupId[] {
+    return [...this.#closed];
   }
 
   /** Reads the logs and states. Throws CorruptRecord, UnknownFormat or UnknownProtocol if one is unusable. */

@@ -1,10 +1,9 @@
 /**
- * The seam between a group's replication protocol and the rest of the node: one step, inputs in, effects out. What a group
- * runs is a field of its layout; the node loop, the router and the simulator know nothing of ballots, logs or leaders but
- * what is said here.
+ * The interface between a group's replication protocol and the rest of the node: each step takes inputs and returns effects. A group's
+ * layout names its protocol. The node loop, the router and the simulator know only what this file says about ballots, logs and leaders.
  *
- * Two families stand behind it. Log protocols share the adapter in log-replica.ts, which puts a state machine and sessions on
- * top of a `ReplicatedLog`. Register protocols keep records by key in the replicated log's storage and apply nothing.
+ * There are two families. Log protocols share the adapter in log-replica.ts, which puts a state machine and sessions on top of a
+ * `ReplicatedLog`. Register protocols keep one record per key in the log storage, and apply nothing.
  */
 import type {
   Answer,
@@ -32,19 +31,23 @@ import type { AppliedStateStorage, LogWrite, ReplicatedLogStorage, StateRecord }
 import type { NodeServices } from './node-services.ts';
 
 /**
- * What a read promises about how fresh it is. `bounded`: it sees what was acknowledged so long before; `sequential`: all operations
- * have one order, which is that of each client and need not be that of time; `causal`: it sees what everything that its client has seen
- * came after; `session`: it sees what its session has written and seen; `eventual`: once nothing is written any more, all members have
- * the same.
+ * The freshness that a read guarantees.
+ *
+ * - `linearizable`: it sees every write that was acknowledged before it began.
+ * - `bounded`: it sees every write that was acknowledged at least a given time before.
+ * - `sequential`: all operations have one order, which matches each client's order but need not match real time.
+ * - `causal`: it sees every write that its client's earlier observations depend on.
+ * - `session`: it sees what its session has written and read.
+ * - `eventual`: once writes stop, all members converge.
  */
 export type ConsistencyLevel = 'linearizable' | 'bounded' | 'sequential' | 'causal' | 'session' | 'eventual';
 
-/** What a protocol can do, so that nobody asks it for more. */
+/** The capabilities of a protocol. The node refuses requests that go beyond them. */
 export interface Traits {
   readonly operations: ReadonlySet<OperationType>;
   /** Whether there is one order of all commands of a group, or one for each key. */
   readonly order: 'log' | 'register';
-  /** Who takes requests: any member, the one that leads the group, or the one that leads the key. */
+  /** Which member serves requests: any member, the group's leader, or the key's leader. */
   readonly leader: 'none' | 'one' | 'per-key';
   /** Whether a command that is retried in its session is executed once. */
   readonly sessions: boolean;
@@ -52,12 +55,12 @@ export interface Traits {
 }
 
 export interface ReplicationProtocol {
-  /** As it stands in a group's layout. */
+  /** The name in a group's layout. */
   readonly name: string;
   readonly traits: Traits;
-  /** Whether a member that may have forgotten something can catch up with the others before it counts again. */
+  /** Whether a member that may have lost state can catch up as a learner before it votes again. */
   readonly hasLearners?: boolean;
-  /** Starts a replica from what is on disk. Throws CorruptRecord or UnknownFormat when that cannot be used. */
+  /** Starts a replica from what is on disk. Throws CorruptRecord or UnknownFormat if that is unusable. */
   open(seat: ReplicaSeat): Replica;
 }
 
@@ -85,12 +88,12 @@ export class UnknownProtocol extends Error {
   }
 }
 
-/** A node is told to run another protocol than its cluster. */
+/** A node was configured with a different protocol than its cluster runs. */
 export class OtherProtocol extends Error {
   override readonly name = 'OtherProtocol';
 }
 
-/** What is wrong where a cluster runs `protocol` for good and a node is told to run `wanted`, which is undefined for whatever that is. */
+/** Returns the error if the node's `wanted` protocol differs from the cluster's, which never changes. An undefined `wanted` accepts any. */
 export function otherProtocol(protocol: string, wanted: string | undefined): OtherProtocol | undefined {
   if (protocol === (wanted ?? protocol)) return undefined;
   return new OtherProtocol(
@@ -98,28 +101,28 @@ export function otherProtocol(protocol: string, wanted: string | undefined): Oth
   );
 }
 
-/** What the groups that hold keys run: all the same. */
+/** The protocol of the data groups, which all run the same one. */
 export function protocolOf({ groups }: Layout): string {
   return groups.find(({ id }) => id !== METADATA_GROUP)?.protocol ?? METADATA_PROTOCOL;
 }
 
-/** The first of the node's groups whose protocol is none of these. */
+/** Returns the error for the first of the node's groups whose protocol is not in `known`. */
 export function unknownProtocol(layout: Layout, node: NodeId, known: ProtocolTable): UnknownProtocol | undefined {
   const foreign = layout.groups.find(({ members, protocol }) => members.includes(node) && !known.has(protocol));
   return foreign && new UnknownProtocol(foreign, known.keys());
 }
 
-/** What a replica is given: its place in the group and the storage it starts from. It writes through its effects only. */
+/** What a replica is opened with: its position in the group, and the storage to recover from. It writes only through its effects. */
 export interface ReplicaSeat {
   readonly group: GroupId;
   readonly self: NodeId;
-  /** In order of preference as leader. This node is among them, unless it is a newcomer to the group. */
+  /** The members, in order of preference as leader. This node is among them, unless it is a newcomer to the group. */
   readonly members: readonly NodeId[];
   /** The number of the established configuration, whose members these are. Default: 0. */
   readonly configuration?: number | undefined;
-  /** How often the node was started: with it a replica can make numbers that no earlier start has used. */
+  /** The number of times that the node has been started. A replica derives ids from it that no earlier start has used. */
   readonly incarnation: number;
-  /** What is on disk may lack something that others count on: the replica votes only once it has it again. */
+  /** Whether the disk may lack state that others rely on. The replica then votes only after it has caught up. */
   readonly isLearner: boolean;
   readonly settings: Settings;
   readonly metrics: Metrics;
@@ -131,40 +134,40 @@ export interface ReplicaSeat {
   awaited(ticket: number): GroupRequest | undefined;
 }
 
-/** The seat with every service, as the parts of a log replica get it. @internal */
+/** The `ReplicaSeat` with all node services, as the parts of a log replica receive it. @internal */
 export type LogSeat = ReplicaSeat & NodeServices;
 
 export type ReplicaInput =
-  /** Serve this. `ticket` comes back with the outcome, in this step or a later one. */
+  /** A request to serve. `ticket` is returned with the outcome, in this step or a later one. */
   | { readonly type: 'request'; readonly ticket: number; readonly request: GroupRequest }
-  /** From another member, in the protocol's own encoding. */
+  /** A message from another member, in the protocol's own encoding. */
   | { readonly type: 'message'; readonly from: NodeId; readonly body: Uint8Array }
-  /** A write of this replica is on disk; and so is every earlier one. */
+  /** A write of this replica is durable, and so is every earlier one. */
   | { readonly type: 'persisted'; readonly receipt: unknown }
   /** A heartbeat round ended; `answers` are those of the members that answered in time. */
   | {
       readonly type: 'heartbeat-round';
       readonly answers: ReadonlyMap<NodeId, Uint8Array>;
-      /** The disk does not finish its writes. */
+      /** Whether this node is unfit to lead, for example because its disk is stalled. */
       readonly stalled: boolean;
       /** The peers whose messages, in either direction, may still be queued on a slow link. @internal */
       readonly delayed?: ReadonlySet<NodeId> | undefined;
     }
-  /** Have this member lead in this replica's place, if that costs nobody more than a moment; for protocols with a leader. */
+  /** Asks a leader to transfer leadership to this member, if that can be done quickly. Leaderless protocols ignore it. */
   | { readonly type: 'transfer-leader'; readonly to: NodeId }
-  /** What a member said of itself between two rounds. */
+  /** A heartbeat that a member sent unsolicited, between two rounds. */
   | { readonly type: 'heartbeat-news'; readonly from: NodeId; readonly body: Uint8Array }
-  /** What `applied` gave to be flushed is on disk. Entries from `retainFrom` on are wanted by a snapshot under way. */
+  /** The flush of `applied` is durable. A replica snapshot in flight needs the entries from `retainFrom` on. */
   | {
       readonly type: 'flushed';
       readonly retainFrom: number;
-      /** A member that has nothing must get a snapshot, not the whole history. @internal */
-      readonly dropsStart?: boolean;
+      /** Compact the log up to this position, provided that no flush or replica snapshot needs those entries. @internal */
+      readonly dropsBelow?: number;
     }
-  /** The storage holds a state of another replica now. */
+  /** A replica snapshot has replaced the stored state. */
   | { readonly type: 'snapshot-installed' };
 
-/** To another member. The replica itself says what the message looks like on the wire: `writeMessage`. */
+/** A message to another member. The replica's `writeMessage` encodes it. */
 export interface Outgoing {
   readonly to: NodeId;
   readonly message: unknown;
@@ -178,23 +181,26 @@ export interface Outcome {
 export type ReplicaEvent =
   | { readonly type: 'standing' | 'leading' | 'stepped-down' | 'quorum-lost'; readonly term: Term }
   | { readonly type: 'leader-changed'; readonly term: Term; readonly former: Term }
-  /** That member was asked to lead in this one's place. */
+  /** This leader has asked `to` to take over. */
   | { readonly type: 'leader-transferred'; readonly term: Term; readonly to: NodeId }
-  /** The leader asked this member to take its place. */
+  /** The leader has asked this member to take over. */
   | { readonly type: 'asked-to-lead'; readonly from: NodeId }
-  /** What `heartbeat` says changed: worth telling at once. */
+  /** The result of `heartbeat` has changed, and should be sent to the members at once. */
   | { readonly type: 'heartbeat-changed' }
   | { readonly type: 'implausible'; readonly from: NodeId; readonly term: Term }
   | { readonly type: 'snapshot-needed'; readonly from: NodeId; readonly atLeast: number }
   /** A message of a member does not decode. */
   | { readonly type: 'bad-message'; readonly from: NodeId; readonly reason: string }
-  /** It is a learner, and waits for these members; without any: most have forgotten something, and it can never catch up. */
+  /** This learner waits for the `missing` members. An empty list means that a majority has lost state, so it can never catch up. */
   | { readonly type: 'learner-waits'; readonly missing: readonly NodeId[] }
-  /** It was a learner, and is a member like any other once what this step writes is on disk. */
+  /** The learner has caught up. It is a full member once this step's write is durable. */
   | { readonly type: 'learner-done' }
-  /** That member has decided something else than this one, which cannot follow it (`follows`), or does not count its vote. */
+  /**
+   * The decided log of `from` diverges from this replica's. With `follows`, this replica cannot follow `from`; otherwise it ignores the
+   * vote of `from`.
+   */
   | { readonly type: 'other-log'; readonly from: NodeId; readonly follows: boolean }
-  /** The log has grown beyond its bound while a member fetches a state, and is not kept for that one any longer. */
+  /** The log exceeded its bound while a member was fetching a replica snapshot, and is no longer retained for that member. */
   | { readonly type: 'retention-exceeded' }
   /** The replica entered another configuration. */
   | { readonly type: 'reconfigured'; readonly configuration: Configuration }
@@ -202,14 +208,14 @@ export type ReplicaEvent =
   | { readonly type: 'applied' };
 
 export interface ReplicaEffects {
-  /** One atomic write, and what to give back when it is on disk. */
+  /** One atomic write, and the receipt to return in a `persisted` input once it is durable. */
   readonly persist: { readonly write: LogWrite; readonly receipt: unknown } | undefined;
   readonly send: readonly Outgoing[];
-  /** Leaves once everything that was persisted up to and with this step is on disk. */
+  /** Messages to send once the writes of this and all earlier steps are durable. */
   readonly sendAfterPersist: readonly Outgoing[];
   readonly outcomes: readonly Outcome[];
   readonly events: readonly ReplicaEvent[];
-  /** More is to be done in the next turn, though nothing new comes in. */
+  /** Whether the replica needs a step in the next turn even without new input. */
   readonly again: boolean;
   /** When the replica needs its next step at the latest, by the monotonic clock. Default: Infinity. */
   readonly wakeAtMs?: number;
@@ -230,58 +236,58 @@ export interface LogPosition {
 
 export interface Replica {
   /**
-   * Takes the inputs of one turn, in order, and returns what is to be done about all of them. `share`: its part of the work that the node does for
-   * its groups in this turn, where that takes long; default: all of it.
+   * Handles the inputs of one turn in order, and returns their combined effects. `share` is this replica's fraction of the turn's budget
+   * for long work. Default: 1.
    */
   step(inputs: readonly ReplicaInput[], nowMs: number, share?: number): ReplicaEffects;
-  /** Takes the group's entry in a layout that is on disk. Omit it if the protocol's members are fixed. */
+  /** Adopts the group's entry in a durable layout. Omit it if the protocol's members are fixed. */
   assign?(layout: GroupLayout): void;
   /** False for a newcomer, a removed replica, and one that has missed the end of its configuration. Default: true. */
   readonly isVoter?: boolean;
-  /** Writes a message that a step of this replica sent. */
+  /** Encodes a message from this replica's effects. */
   writeMessage(writer: Writer, message: unknown): void;
-  /** Whether requests are to be given to this replica rather than to `leader`. */
+  /** Whether requests should go to this replica rather than to `leader`. */
   readonly serves: boolean;
-  /** The member that takes the group's requests, as far as this one sees it at work, itself included; 0 for not known. */
+  /** The live member that serves the group's requests, which may be this one; 0 if none is known. */
   readonly leader: NodeId;
   /** Whether the group can be served, as far as this replica sees. */
   readonly healthy: boolean;
   readonly term: Term;
-  /** What the other members are told of this replica with every heartbeat; undefined for a protocol without. */
+  /** The state that every heartbeat reports to the other members; undefined if there is none. */
   heartbeat(): Uint8Array | undefined;
-  /** For people and tools. */
+  /** The replica's fields in the status report and the metrics. */
   describe(): LogFields;
-  /** The state beside the protocol's own records, if it keeps one: it is flushed, and handed to replicas that fell behind. */
+  /** The applied state, if the protocol keeps one besides its own records. It is flushed, and sent to replicas that have fallen behind. */
   readonly applied: AppliedState | undefined;
-  /** For checks from outside: the log, if there is one. */
+  /** The log, if the protocol has one, for inspection. */
   readonly log: LogView | undefined;
 }
 
 export interface AppliedState {
-  /** What was applied here so far, which others may be ahead of. */
+  /** The last revision applied here. Other replicas may be ahead. */
   readonly revision: Version;
   query(query: Query): Answer;
-  /** There are decided entries that it has not come to yet. */
+  /** Whether decided entries are still waiting to be applied. */
   readonly isBehind: boolean;
   readonly hasUnflushed: boolean;
-  /** About how much was changed since the last flush began. */
+  /** The approximate size of the changes since the last flush began. */
   readonly unflushedBytes: number;
-  /** Log entries whose effects are in the storage, as that says itself: a flush is there a moment before it is known to be. */
+  /** The number of log entries that the stored state reflects. It is read from the storage, so it includes a flush just before that is reported. */
   storedIndex(): number;
   startFlush(): Flush | undefined;
-  /** A fetched state is taking the place of the stored one, and `snapshotProof` may be of either: nothing can be handed on. */
+  /** Whether a replica snapshot is replacing the stored state. `snapshotProof` may then describe either, so no snapshot can be sent. */
   readonly isBeingReplaced: boolean;
-  /** Whether the stored state is from before the present configuration. It is no snapshot then, and should be flushed soon. */
+  /** Whether the stored state predates the current configuration. It then cannot serve as a replica snapshot, and should be flushed soon. */
   readonly isStoredOutdated?: boolean;
-  /** What the receiver of a snapshot of the stored state must know of it. */
+  /** The log metadata that the receiver of a replica snapshot needs with the stored state. */
   snapshotProof(): Uint8Array;
-  /** Throws CorruptRecord for a record that must not be handed on. */
+  /** Throws CorruptRecord for a record that must not be sent to another replica. */
   checkSnapshotRecord(record: StateRecord): void;
-  /** What a stored record of the state machine says. Throws CorruptRecord. */
+  /** Decodes a stored record of the state machine. Throws CorruptRecord. */
   entryOf(record: StateRecord): PageEntry & { readonly deadlineMs?: number };
   /**
-   * Whether a fetched state with at least `index` entries applied is of use, and what its sender says of it can be true; then
-   * nothing more is written to this one.
+   * Returns whether a replica snapshot of at least `index` entries is still needed, and its proof is plausible. If so, nothing more is
+   * written to the current state.
    */
   beginReplacement(index: number, proof: Uint8Array): boolean;
 }
@@ -295,6 +301,8 @@ export interface LogView {
   /** Whether this replica's disk has the start of that configuration. */
   readonly isConfigurationDurable?: boolean;
   readonly acceptedBallot?: Ballot | undefined;
-  /** Of [from, to), not compacted. */
+  /** See `ReplicatedLog`. @internal */
+  acceptedIndexOf?(node: NodeId): number | undefined;
+  /** The entries in [from, to), which must not be compacted. */
   entries(from: number, to: number): readonly Entry[];
 }

@@ -14,21 +14,26 @@ import { LockUnion } from '../state/intents/lock-set.ts';
 interface Gap {
   readonly locks: NamedLocks;
   readonly ms: number;
-  /** Infinity until it begins. */
+  /** When the gap ends; Infinity until it begins. */
   endsAtMs: number;
   readonly onBegin: (() => void) | undefined;
 }
 
 /** Enough for a retry: a pause, a read and a commit. */
 const RETRY_MS = 50;
-/** The longest pause of a client's `transaction()`. */
+/** The longest gap of rule 2, which is the longest pause of a client's `transaction()`. */
 const LOSER_GAP_MS_MAX = 1000;
-/** The limit on the number of gaps, and on that of recorded losses. */
 const ENTRIES_MAX = 1024;
 
 export class ReservationGaps {
   readonly #gaps = new Map<string, Gap>();
   readonly #losses = new Map<string, number>();
+  readonly #entriesMax: () => number;
+
+  /** `affordable` limits the number of gaps, and that of recorded losses. */
+  constructor(affordable: () => number) {
+    this.#entriesMax = () => Math.min(ENTRIES_MAX, affordable());
+  }
 
   get size(): number {
     return this.#gaps.size;
@@ -49,7 +54,7 @@ export class ReservationGaps {
   onLoss(session: number, key: string, nowMs: number): void {
     const name = `${session}/${key}`;
     const sinceMs = nowMs - (this.#losses.get(name) ?? -Infinity);
-    if (this.#losses.size >= ENTRIES_MAX) this.#losses.clear();
+    if (this.#losses.size >= this.#entriesMax()) this.#losses.clear();
     this.#losses.set(name, nowMs);
     if (sinceMs > LOSER_GAP_MS_MAX + RESERVATION_MS) return;
     const ms = Math.min(RETRY_MS + 2 * sinceMs, LOSER_GAP_MS_MAX);
@@ -86,7 +91,7 @@ export class ReservationGaps {
 
   #add(name: string, gap: Gap): void {
     this.#remove(name);
-    if (this.#gaps.size < ENTRIES_MAX) this.#gaps.set(name, gap);
+    if (this.#gaps.size < this.#entriesMax()) this.#gaps.set(name, gap);
     else gap.onBegin?.();
   }
 

@@ -1,17 +1,18 @@
 /**
- * The keys that transactions have reserved at this leader, and the writes that wait for them. A reservation only spares its transaction
- * a conflict, because the commit still checks every version. So it is not logged, and it may be lost at any time.
+ * The keys that transactions have reserved at this leader, and the writes that wait for them. A reservation only spares its transaction a
+ * conflict, because the commit still checks every version. So it is not logged, and it may be lost at any time.
  *
  * 1. Reservations that conflict become active in order of arrival.
- * 2. An active reservation holds back new writes of its keys. It is granted once the earlier writes and intents have finished. It ends
- *    with the commit of its transaction, or after `RESERVATION_MS`.
- * 3. The waiting writes go before the next reservation, so no write waits longer than that.
- * 4. A client repeats its request every `POLL_MS`. A reservation without a request keeps its place but is passed over, so the waiting
- *    reservations of a client that has paused delay nobody.
+ * 2. An active reservation holds back new writes of its keys. It is granted once the earlier writes and intents have finished. It ends with
+ *    the commit of its transaction, or `RESERVATION_MS` after the grant. It waits for the grant at most as long.
+ * 3. The waiting writes go before the next reservation, so a write waits for one holder at most, and never beyond `WAIT_MS_MAX`.
+ * 4. While a reservation is queued, its client repeats the request every `POLL_MS`. A reservation without a pending request keeps its place
+ *    but is skipped, so those of a paused client delay nobody.
  * 5. A transaction that waits for another group renews its granted reservations. Each then lets the waiting writes pass and keeps its
  *    place, for up to `TURN_MS_MAX`.
- * 6. Reads wait for intents, so a transaction across groups, which may have some, waits only `BRIEF_MS`. Then it asks for gaps.
- * 7. Of a batch, the commands that need not wait go on at once, and the client resends the others.
+ * 6. Reads wait for intents, so a transaction that has intents in other groups never waits: its prepare names a reservation, and is
+ *    refused. A transaction without intents waits `BRIEF_MS`. After a refusal, the coordinator asks for gaps (reservation-gaps.ts).
+ * 7. The commands of a batch that need not wait proceed at once, and the client resends the others.
  *
  * State: the reservations and the waiting writes in order of arrival, and the keys of both.
  */
@@ -25,7 +26,7 @@ import type { CoordinationView } from '../state/coordination-machine.ts';
 import type { Locks, NamedLocks } from '../state/intents/lock-set.ts';
 import { keyLock, LockUnion } from '../state/intents/lock-set.ts';
 import { refusePart } from './refuse-part.ts';
-import type { ReplicaSeat } from './replication-protocol.ts';
+import type { LogSeat } from './replication-protocol.ts';
 import { ReservationGaps } from './reservation-gaps.ts';
 import { soleCommand } from './sole-command.ts';
 import type { Waiter } from './waiter.ts';
@@ -36,18 +37,20 @@ export interface ReservationHost {
   inFlight(): GroupRequest[];
   pass(request: GroupRequest, waiter: Waiter): void;
   served(): Served;
-  /** Has the replica take a step, around which it calls `advance`. */
+  /** Schedules a step of the replica, which calls `advance` before and after it. */
   wake(): void;
 }
+
+type Seat = Pick<LogSeat, 'clock' | 'settings' | 'hostedGroups'>;
 
 interface Reservation {
   readonly locks: NamedLocks;
   readonly session: number;
   readonly bytes: number;
   state: 'queued' | 'active' | 'granted';
-  /** When it ends. Each request postpones this while it is queued. */
+  /** When the reservation ends. Each request postpones this while it is queued. */
   endsAtMs: number;
-  /** From then on, a renewal loses its place. */
+  /** After this time, a renewed reservation loses its place in the queue. */
   turnEndsAtMs: number;
   poll: { readonly waiter: Waiter; readonly endsAtMs: number } | undefined;
 }
@@ -56,8 +59,9 @@ interface Write {
   readonly request: ExecuteRequest;
   readonly waiter: Waiter;
   readonly locks: readonly Locks[];
-  /** When a prepare stops waiting (rule 6); Infinity for other writes. */
-  readonly refusedAtMs: number;
+  readonly isPrepare: boolean;
+  /** When it stops waiting. A prepare is then refused (rule 6), and another write passes. */
+  readonly dueMs: number;
 }
 
 /** Well below the time after which a client or a forwarding node sends a request again. */
@@ -65,21 +69,24 @@ const POLL_MS = 200;
 /** A transaction that has lost its turn in one group must find its places in the others when it returns. */
 const PLACE_MS = 30_000;
 const TURN_MS_MAX = 5000;
-/** Most reservations end sooner. */
+/** The longest wait of a write. Only a reservation whose grant was slow lasts that long. */
+const WAIT_MS_MAX = 950;
+/** The longest wait of a prepare. Most reservations end sooner. */
 const BRIEF_MS = 50;
-/** These bound the work of `advance`. The reservation that reaches one is the last to be admitted. */
-const RESERVED_BYTES_MAX = { group: 1024 * 1024, session: 256 * 1024 };
+/** Bounds the work of `advance`. The reservation that reaches it is the last to be admitted. */
+const RESERVED_BYTES_MAX = 1024 * 1024;
+const SESSION_SHARE = 1 / 4;
 
 const IN_CONFLICT = refusal(CONFLICT.code, CONFLICT.message);
 const WAITS = { code: 'busy', message: 'a transaction has reserved the key; retry later' } as const;
 
 export class Reservations {
   readonly #state: CoordinationView;
-  readonly #seat: Pick<ReplicaSeat, 'clock' | 'settings'>;
+  readonly #seat: Seat;
   readonly #host: ReservationHost;
-  /** By principal and id. */
+  /** The reservations, keyed by principal and id. */
   readonly #reservations = new Map<string, Reservation>();
-  readonly #gaps = new ReservationGaps();
+  readonly #gaps = new ReservationGaps(() => this.#memoryShare / this.#seat.settings.limits.keyBytesMax);
   #writes: Write[] = [];
   #writeBytes = 0;
   /** The keys of the reservations that are not queued. */
@@ -87,7 +94,7 @@ export class Reservations {
   /** The keys of the waiting writes. */
   #awaited = new LockUnion();
 
-  constructor(state: CoordinationView, seat: Pick<ReplicaSeat, 'clock' | 'settings'>, host: ReservationHost) {
+  constructor(state: CoordinationView, seat: Seat, host: ReservationHost) {
     this.#state = state;
     this.#seat = seat;
     this.#host = host;
@@ -95,6 +102,11 @@ export class Reservations {
 
   get isEmpty(): boolean {
     return this.#reservations.size + this.#writes.length + this.#gaps.size === 0;
+  }
+
+  /** The group's share of the node's memory for commands. A reservation outlives its request, so the gateway does not count it. */
+  get #memoryShare(): number {
+    return this.#seat.settings.limits.pendingBytesPerNodeMax / this.#seat.hostedGroups();
   }
 
   /** Returns false if the request concerns no reservation, and may pass. */
@@ -115,24 +127,24 @@ export class Reservations {
     return true;
   }
 
-  /** Does what is due. Returns the time of the next deadline. */
+  /** Expires, activates and grants reservations, and releases the writes that may run. Returns the time of the next deadline. */
   advance(): number {
     const nowMs = this.#seat.clock.monotonicMs();
     for (const [name, reservation] of this.#reservations) {
       if (nowMs >= reservation.endsAtMs) {
         if (reservation.state !== 'queued') mark('reservation-expired');
         this.#end(name);
-      } else if (reservation.poll?.waiter.isAbandoned?.() === true || nowMs >= (reservation.poll?.endsAtMs ?? Infinity))
+      } else if (reservation.poll?.waiter.isAbandoned?.() === true || nowMs >= pollEndOf(reservation))
         this.#answer(reservation, 'waiting');
     }
     this.#passWrites(nowMs);
     const gaps = this.#gaps.advance(this.#reserved, nowMs);
     this.#activate(gaps.kept, nowMs);
-    this.#grant();
+    this.#grant(nowMs);
     let { nextMs } = gaps;
-    for (const { endsAtMs, poll } of this.#reservations.values())
-      nextMs = Math.min(nextMs, endsAtMs, poll?.endsAtMs ?? Infinity);
-    return this.#writes.reduce((first, { refusedAtMs }) => Math.min(first, refusedAtMs), nextMs);
+    for (const reservation of this.#reservations.values())
+      nextMs = Math.min(nextMs, reservation.endsAtMs, pollEndOf(reservation));
+    return this.#writes.reduce((first, { dueMs }) => Math.min(first, dueMs), nextMs);
   }
 
   /** Ends all reservations and passes the waiting writes to the replica, which no longer leads and so refuses them. */
@@ -149,7 +161,7 @@ export class Reservations {
     if (!isWanted || (earlier?.state === 'granted' && nowMs >= earlier.turnEndsAtMs)) this.#end(name);
     let reservation = this.#reservations.get(name);
     if (reservation === undefined) {
-      if (!isWanted || !this.#makeRoom(session)) return this.#reply(waiter, 'ended');
+      if (!isWanted || !this.#makeRoom(session, commands.weight)) return this.#reply(waiter, 'ended');
       reservation = {
         locks,
         session,
@@ -172,11 +184,12 @@ export class Reservations {
   }
 
   /** Returns whether another reservation fits. At a limit, it first drops the queued ones that have no request. */
-  #makeRoom(session: number): boolean {
+  #makeRoom(session: number, bytes: number): boolean {
+    const bytesMax = Math.min(RESERVED_BYTES_MAX, this.#memoryShare - bytes);
     const hasRoom = (): boolean => {
       const all = [...this.#reservations.values()];
       const own = all.filter((each) => each.session === session);
-      return bytesOf(all) < RESERVED_BYTES_MAX.group && bytesOf(own) < RESERVED_BYTES_MAX.session;
+      return bytesOf(all) < bytesMax && bytesOf(own) < bytesMax * SESSION_SHARE;
     };
     if (hasRoom()) return true;
     for (const [name, { state, poll }] of this.#reservations)
@@ -196,11 +209,12 @@ export class Reservations {
     });
     if (!isBlocked.includes(true)) return false;
     const [command] = commands as [Command];
-    // Its own intent has kept its place, and the reservation waits for that.
+    // The transaction's own intent already holds its place, and the reservation waits for that intent.
     if (command.type === 'decide' && this.#meetsIntent(exclusively([...command.checks, ...command.operations])))
       return false;
-    // These hold locks in other groups, taken in no particular order, so waiting could deadlock.
-    if (command.type === 'decide' || (command.type === 'prepare' && command.ageMs === undefined))
+    const isPrepare = command.type === 'prepare';
+    // Rule 6. A prepare without an age was sent together with the others.
+    if (command.type === 'decide' || (isPrepare && (command.ageMs === undefined || request.reservation !== undefined)))
       waiter.reply(IN_CONFLICT);
     else if (isBlocked.includes(false)) this.#host.pass(...refusePart(request, waiter, isBlocked, WAITS));
     else if (this.#writeBytes >= this.#seat.settings.limits.pendingBytesPerGroupMax)
@@ -209,13 +223,8 @@ export class Reservations {
       mark('waited-for-reservation');
       for (const key of new Set(commands.flatMap(conditionallyWrittenBy)))
         this.#gaps.onLoss(request.session, key, nowMs);
-      this.#keepWaiting({
-        request,
-        waiter,
-        locks,
-        refusedAtMs: command.type === 'prepare' ? nowMs + BRIEF_MS : Infinity,
-      });
-      if (command.type === 'prepare') this.#host.wake();
+      this.#keepWaiting({ request, waiter, locks, isPrepare, dueMs: nowMs + (isPrepare ? BRIEF_MS : WAIT_MS_MAX) });
+      if (isPrepare) this.#host.wake();
     }
     return true;
   }
@@ -225,10 +234,11 @@ export class Reservations {
     const writes = this.#writes;
     [this.#writes, this.#writeBytes, this.#awaited] = [[], 0, new LockUnion()];
     for (const write of writes) {
-      const { request, waiter, locks, refusedAtMs } = write;
-      if (!locks.some((each) => this.#isTaken(each))) this.#host.pass(request, waiter);
-      else if (nowMs < refusedAtMs) this.#keepWaiting(write);
-      else waiter.reply(IN_CONFLICT);
+      const { request, waiter, locks, isPrepare, dueMs } = write;
+      const isBlocked = locks.some((each) => this.#isTaken(each));
+      if (isBlocked && nowMs < dueMs) this.#keepWaiting(write);
+      else if (isBlocked && isPrepare) waiter.reply(IN_CONFLICT);
+      else this.#host.pass(request, waiter);
     }
   }
 
@@ -254,7 +264,7 @@ export class Reservations {
   }
 
   /** Rule 2. */
-  #grant(): void {
+  #grant(nowMs: number): void {
     const asking = [...this.#reservations.values()].filter(({ state, poll }) => state === 'active' && poll);
     if (asking.length === 0) return;
     const inFlight = new LockUnion();
@@ -262,6 +272,7 @@ export class Reservations {
     for (const reservation of asking) {
       if (inFlight.conflictsWith(reservation.locks) || this.#meetsIntent(reservation.locks)) continue;
       reservation.state = 'granted';
+      reservation.endsAtMs = nowMs + RESERVATION_MS;
       this.#answer(reservation, 'granted');
     }
   }
@@ -296,6 +307,11 @@ export class Reservations {
   #reply(waiter: Waiter, state: Reserved['state']): void {
     waiter.reply({ type: 'results', results: [{ type: 'reserved', state }], served: this.#host.served() });
   }
+}
+
+/** An active reservation keeps its request. After `waiting`, the client would renew its other groups, and wait for their writes again. */
+function pollEndOf({ state, poll }: Reservation): number {
+  return state === 'queued' && poll !== undefined ? poll.endsAtMs : Infinity;
 }
 
 function bytesOf(reservations: readonly Reservation[]): number {

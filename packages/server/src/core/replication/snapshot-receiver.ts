@@ -1,10 +1,11 @@
 /**
- * Fetches a group's applied state for a replica whose log cannot catch up by entries. It pulls a window of parts, so that a lost one is simply
- * asked for again; from followers first, since the leader has clients to serve. Where a sender fails the next member is asked, which goes on behind
- * the last key if it has the same position, and begins anew otherwise. Parts with changes raise the position (snapshot-source.ts).
+ * Fetches a replica snapshot: a group's applied state, for a replica that cannot catch up from the log. The receiver pulls a window of
+ * parts, so it simply requests a lost part again. It prefers followers, because the leader has clients to serve. If a sender fails, the
+ * next member resumes after the last key if its state has the same log position, and otherwise starts over. Parts with changes raise the
+ * position (snapshot-source.ts).
  *
- * State: the fetches under way, one per group at most, and the token bucket that all of them share. Invariants: what is installed is of one position;
- * the old state stays in force until the last part was checked and is on disk.
+ * State: the fetches in flight, at most one per group, and the token bucket that they share. Invariants: an installed state belongs to one
+ * log position; the old state stays in force until the last part has been checked and is durable.
  */
 import type { Clock, Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, METADATA_GROUP } from '@kvorum/common';
@@ -24,10 +25,10 @@ type Part = PeerMessageOf<'snapshot-part'>;
 export interface ReceiverHost extends SenderHost {
   /** The other nodes that host the group, its members first. */
   othersOf(group: GroupId): readonly NodeId[];
-  /** The incarnation of the peer, as far as it has told. */
+  /** The peer's latest reported incarnation. */
   incarnationOf(node: NodeId): number;
   isAlive(node: NodeId): boolean;
-  /** The storage holds the fetched state of the group now. */
+  /** Called once the fetched state has replaced the group's stored state. */
   onInstalled(group: GroupId): void;
 }
 
@@ -38,52 +39,64 @@ export interface ReceiverPorts {
 
 interface Fetch {
   readonly group: GroupId;
-  /** Entries that the state of the present transfer must have applied. */
+  /** The number of entries that the state of the current transfer must reflect. */
   atLeast: number;
-  /** Who said last that a state is needed, and has one; and how far it is to be by now. */
+  /** The node that last offered a snapshot, and the number of entries that it demanded. */
   offeredBy: NodeId;
   offered: number;
-  /** Who has failed since the last part came. */
+  /** The senders that have failed since the last part arrived. */
   failed: readonly NodeId[];
   install: StateInstall;
-  /** What that has; undefined for nothing. */
+  /** What `install` has received; undefined before the first records. */
   progress: SnapshotProgress | undefined;
   /** The last part had changes, and more may be due before that position is reached. No other transfer can resume from here. */
   isAmidChanges: boolean;
-  /** Its records that a replica reads when it opens, by key: all but the users' keys and their timers. */
+  /** The received records that a replica reads when it opens, by key: all but the users' keys and their timers. */
   readonly loaded: Map<string, StateRecord>;
   transfer: Transfer;
   receivedBytes: number;
-  /** A part is being written, or the next one is not due yet. */
+  /** Whether a part is being written, or the rate limit delays the next one. */
   isWriting: boolean;
+  /**
+   * Ends the pause of the rate limit once the last part has arrived. The sender then follows no more flushes, so pausing would only
+   * lengthen the log. The next fetch makes up for it.
+   */
+  endPause?: (() => void) | undefined;
 }
 
 /** What one sender contributes to a fetch. */
 interface Transfer {
   readonly number: number;
   readonly from: NodeId;
-  /** Of the sender when it was asked: a later one knows nothing of the transfer. */
+  /** The sender's incarnation when the transfer began. A later incarnation knows nothing of the transfer. */
   readonly incarnation: number;
   /** The next part to be written, and the checksum of those before it. */
   part: number;
   checksum: number;
-  /** Parts below it were asked for. */
+  /** The parts below this number have been requested. */
   asked: number;
-  /** Those that have come and are not written yet. */
+  /** The parts that have arrived and are not written yet. */
   readonly waiting: Map<number, Part>;
   idleRounds: number;
 }
+
+/** A replica repeats its demand for a snapshot once per round trip, so the demand outlasts some heartbeat rounds. */
+const DEMAND_ROUNDS = 10;
+
+const isLast = ({ records, isChanges }: Part): boolean => records.length === 0 && isChanges !== true;
 
 export class SnapshotReceiver {
   readonly #ports: ReceiverPorts;
   readonly #host: ReceiverHost;
   readonly #settings: Settings;
   readonly #fetches = new Map<GroupId, Fetch>();
+  /** The groups that wait for another fetch to end, with the rounds until their demand lapses. */
+  readonly #demands = new Map<GroupId, number>();
   readonly #receivedBytes: Counter;
   readonly #installed: Counter;
   readonly #givenUp: Counter;
   #lastTransfer: number;
-  /** When the bucket has refilled what the parts so far took of it. */
+  /** When the token bucket will have recovered from the parts so far. */
   #refilledMs = -Infinity;
 
   /** Transfers are numbered from `firstTransfer` on: a number that an earlier run of this node did not use. */
@@ -101,12 +114,20 @@ export class SnapshotReceiver {
     return this.#fetches.size > 0;
   }
 
+  /** Whether the group's snapshot is being fetched, or waits for its turn. */
+  isAwaited(group: GroupId): boolean {
+    return this.#fetches.has(group) || this.#demands.has(group);
+  }
+
   /** The size of the snapshot so far; undefined unless one is being received. */
   receivedBytesOf(group: GroupId): number | undefined {
     return this.#fetches.get(group)?.receivedBytes;
   }
 
-  /** Fetches a state with at least `atLeast` entries applied. False when that is under way, or others are: it is offered again. */
+  /**
+   * Starts fetching a state of at least `atLeast` entries. Returns false if the group is already being fetched, or too many others are. The
+   * leader repeats its offer.
+   */
   fetch(group: GroupId, offeredBy: NodeId, atLeast: number): boolean {
     const current = this.#fetches.get(group);
     if (current !== undefined) {
@@ -116,9 +137,11 @@ export class SnapshotReceiver {
     }
     if (this.#fetches.size >= this.#settings.limits.snapshotFetchesMax) {
       const stuck = [...this.#fetches.values()].find((fetch) => this.#isCutOff(fetch));
+      this.#demands.set(group, DEMAND_ROUNDS);
       if (stuck === undefined) return false;
       this.#giveUp(stuck);
     }
+    this.#demands.delete(group);
     const wanted = { group, atLeast, offeredBy, offered: atLeast, failed: [] };
     const transfer = this.#transferFrom(this.#senderFor(wanted) ?? offeredBy);
     const install = this.#ports.stateStorage.install(group);
@@ -130,7 +153,7 @@ export class SnapshotReceiver {
     return true;
   }
 
-  /** Undefined when nobody is left. */
+  /** Chooses a live member that has not failed, preferably not the leader. Undefined if none is left. */
   #senderFor({ group, offeredBy, failed }: Pick<Fetch, 'group' | 'offeredBy' | 'failed'>): NodeId | undefined {
     const able = this.#host.othersOf(group).filter((member) => this.#host.isAlive(member) && !failed.includes(member));
     return able.find((member) => member !== offeredBy) ?? able[0];
@@ -147,7 +170,7 @@ export class SnapshotReceiver {
     for (const member of this.#host.othersOf(group)) this.#host.send(member, { type: 'snapshot-retain', group, index });
   }
 
-  /** For what the window has room for. The first part opens the transfer, and comes alone. */
+  /** Requests the parts that fit the window. The first part opens the transfer, and is requested alone. */
   #ask({ group, atLeast, progress, isAmidChanges, transfer }: Fetch): void {
     const end = transfer.part === 0 ? 1 : transfer.part + SNAPSHOT_WINDOW;
     const request = { type: 'snapshot-request', group, transfer: transfer.number, atLeast } as const;
@@ -167,6 +190,7 @@ export class SnapshotReceiver {
     const fetch = this.#fetchOf(from, part);
     if (fetch === undefined || part.part < fetch.transfer.part || part.part >= fetch.transfer.asked) return;
     fetch.transfer.waiting.set(part.part, part);
+    if (isLast(part)) fetch.endPause?.();
     this.#takeNext(fetch);
   }
 
@@ -191,7 +215,7 @@ export class SnapshotReceiver {
     fetch.isWriting = true;
     fetch.isAmidChanges = isChanges;
     const last = part.records.at(-1)?.key;
-    if (last === undefined && !isChanges) {
+    if (isLast(part)) {
       this.#finish(fetch, part);
       return;
     }
@@ -206,7 +230,7 @@ export class SnapshotReceiver {
     return areStorable(records, (record) => record.value && applied?.checkSnapshotRecord(record));
   }
 
-  /** What an earlier sender gave stays if this one has the same position. */
+  /** Keeps the records of an earlier sender if this one has the same position, and discards them otherwise. */
   #resumeAt(fetch: Fetch, index: number): void {
     if (fetch.progress === undefined || (fetch.progress.index === index && !fetch.isAmidChanges)) return;
     this.#discard(fetch);
@@ -233,14 +257,20 @@ export class SnapshotReceiver {
     const goOn = (): void => {
       if (this.#fetches.get(fetch.group) !== fetch) return;
       fetch.isWriting = false;
+      fetch.endPause = undefined;
       this.#ask(fetch);
       this.#takeNext(fetch);
     };
     fetch.install.add(records, () => {
-      // The bucket does not refill while a part is written: a node whose disk or processor is busy takes less.
+      // The bucket does not refill while a part is written: a node whose disk or CPU is busy fetches more slowly.
       const nowMs = clock.monotonicMs();
       this.#refilledMs = Math.max(this.#refilledMs, nowMs) + refillMs;
-      clock.setTimer(this.#refilledMs - nowMs, goOn);
+      const isEnding = [...fetch.transfer.waiting.values()].some(isLast);
+      const cancel = clock.setTimer(isEnding ? 0 : this.#refilledMs - nowMs, goOn);
+      fetch.endPause = () => {
+        cancel();
+        goOn();
+      };
     });
   }
 
@@ -268,7 +298,7 @@ export class SnapshotReceiver {
     if (fetch !== undefined && !fetch.isWriting) this.#askAnother(fetch);
   }
 
-  /** One that has sent something may be asked again, and may well have the same position. */
+  /** Starts a new transfer. A sender that has delivered a part may be chosen again, and probably has the same position. */
   #askAnother(fetch: Fetch): void {
     if (fetch.transfer.part === 0) fetch.failed = [...fetch.failed, fetch.transfer.from];
     const from = this.#senderFor(fetch);
@@ -283,6 +313,9 @@ export class SnapshotReceiver {
 
   onHeartbeatRound(): void {
     const { snapshotIdleRoundsMax, snapshotRepeatRounds } = this.#settings.timings;
+    for (const [group, rounds] of this.#demands)
+      if (rounds > 1) this.#demands.set(group, rounds - 1);
+      else this.#demands.delete(group);
     for (const fetch of this.#fetches.values()) {
       this.#retainLogs(fetch);
       const { transfer } = fetch;
@@ -290,7 +323,7 @@ export class SnapshotReceiver {
       transfer.idleRounds += 1;
       const isForgotten =
         this.#host.incarnationOf(transfer.from) !== transfer.incarnation || transfer.idleRounds > snapshotIdleRoundsMax;
-      // While nobody else is in reach it may be this node that is cut off, and the sender keeps its view.
+      // If no other sender is reachable, this node may be the one that is cut off, so it keeps the transfer and the sender keeps its view.
       if (isForgotten || (this.#isCutOff(fetch) && this.#senderFor(fetch) !== undefined)) {
         this.#askAnother(fetch);
       } else if (transfer.idleRounds % snapshotRepeatRounds === 0) {
@@ -300,12 +333,12 @@ export class SnapshotReceiver {
     }
   }
 
-  /** A sender that is suspected by mistake goes on sending. */
+  /** Whether the sender is suspected and silent. One that is suspected by mistake keeps sending. */
   #isCutOff({ transfer, isWriting }: Fetch): boolean {
     return !isWriting && transfer.idleRounds > 1 && !this.#host.isAlive(transfer.from);
   }
 
-  /** A state that is still needed is offered again. */
+  /** Abandons the fetch. If the state is still needed, the leader offers it again. */
   #giveUp(fetch: Fetch): void {
     this.#discard(fetch);
     this.#fetches.delete(fetch.group);
@@ -317,7 +350,7 @@ export class SnapshotReceiver {
     install.abort();
   }
 
-  /** The group's replica here ends: so does its fetch. */
+  /** Aborts the fetch of a group whose replica was closed. */
   forget(group: GroupId): void {
     this.#fetches.get(group)?.install.abort();
     this.#fetches.delete(group);

@@ -1,12 +1,13 @@
 /**
- * Serves a group's applied state to a replica whose log cannot catch up by entries, part by part as that one asks (snapshot-source.ts).
- * Any member does. All of them keep their logs from the transfer's position, since any may lead when it is done.
+ * Sends replica snapshots: a group's applied state, for a replica that cannot catch up from the log. Any member can send one, part by part
+ * as the receiver requests them (snapshot-source.ts). All members keep their logs from the transfer's position on, because any of them may
+ * be the leader when it ends.
  *
  * State: by receiver and group, the transfer in flight and the position from which the log is kept. Invariants: only a part with changes
  * raises the position of a transfer; the changes that all transfers have queued stay within `flushBytesPerNode`.
  */
 import type { Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
-import { crc32, fnv1a } from '@kvorum/common';
+import { crc32, fnv1a, nodeName } from '@kvorum/common';
 import { mark } from '../marks.ts';
 import type { PeerMessage, PeerMessageOf } from '../peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../peer-protocol.ts';
@@ -36,9 +37,9 @@ interface Sending {
   readonly applied: AppliedState;
   readonly source: SnapshotSource;
   readonly prefetcher: Prefetcher;
-  /** The parts that were asked for and are not read yet. */
+  /** The parts that were requested and are not read yet. */
   readonly wanted: Set<number>;
-  /** Those that were read last, which may be asked for again. */
+  /** The most recent parts, kept in case they are requested again. */
   readonly parts: Part[];
   idleRounds: number;
 }
@@ -65,7 +66,13 @@ export class SnapshotSender {
     this.#sentBytes = metrics.counter('snapshot_bytes_total', { direction: 'sent' });
   }
 
-  /** The lowest log position that a receiver will go on from; Infinity for none. */
+  /** The transfers that still read the storage. @internal */
+  get names(): string[] {
+    const reading = [...this.#sending.values()].filter((sending) => !isRead(sending));
+    return reading.map(({ group, to, transfer }) => `transfer ${transfer} of group ${group} to ${nodeName(to)}`);
+  }
+
+  /** The lowest log position from which a receiver will continue; Infinity if there is none. */
   retainFrom(group: GroupId): number {
     let index = Infinity;
     for (const retained of this.#retained.values())
@@ -80,7 +87,7 @@ export class SnapshotSender {
   onRequest(from: NodeId, request: PeerMessageOf<'snapshot-request'>): void {
     const { group, transfer, part } = request;
     const known = this.#sending.get(`${from}/${group}`);
-    // A late request of a transfer that the receiver has given up.
+    // Ignore a late request of a transfer that the receiver has abandoned.
     if (known !== undefined && transfer < known.transfer) return;
     const sending = known?.transfer === transfer ? known : this.#open(from, request);
     if (sending === undefined) {
@@ -107,7 +114,7 @@ export class SnapshotSender {
     }
   }
 
-  /** Stops at a part that waits for the disk. */
+  /** Sends the requested parts in order, up to the first that must wait for the disk. */
   #sendWanted(sending: Sending): void {
     const { to, group, wanted, source, prefetcher } = sending;
     if (this.#sending.get(`${to}/${group}`) !== sending) return;
@@ -130,18 +137,18 @@ export class SnapshotSender {
     }
   }
 
-  /** Undefined when this node cannot serve it. */
+  /** Opens a transfer. Returns undefined if this node cannot serve it. */
   #open(
     to: NodeId,
     { group, transfer, part, atLeast, resume }: PeerMessageOf<'snapshot-request'>,
   ): Sending | undefined {
     const applied = this.#host.applied(group);
-    // A later part is one of an earlier start of this node, or its receiver was silent for too long.
+    // A later part belongs to a transfer that was lost in a restart or has timed out.
     if (part !== 0 || applied === undefined || applied.isBeingReplaced) return undefined;
     const index = applied.storedIndex();
     if (index < atLeast || applied.isStoredOutdated === true) return undefined;
     this.#end((sending) => sending.to === to && (sending.group === group || isRead(sending)));
-    // All members have the same at one position, so what the receiver has of another one counts.
+    // All members have the same state at one position, so the records that the receiver got from another sender stay valid.
     const start = resume?.index === index ? Uint8Array.of(...resume.lastKey, 0) : new Uint8Array();
     const source = new SnapshotSource(this.#storage, group, applied, start, this.#settings.limits.snapshotChunkBytes);
     const prefetcher = new Prefetcher(this.#storage, () => this.#sendWanted(sending), true);
@@ -151,17 +158,17 @@ export class SnapshotSender {
     return sending;
   }
 
-  /** Throws CorruptRecord: what is damaged is not handed on. */
+  /** Throws CorruptRecord, so that corruption never spreads to another replica. */
   #addRecords(sending: Sending, read: readonly StateRecord[]): void {
     const { applied, source } = sending;
     const { index, proof } = source.position;
     const live = read.filter(({ value }) => value !== undefined);
     for (const record of live) applied.checkSnapshotRecord(record);
-    // An empty part ends the transfer, and silence times it out. So a stretch of tombstones is answered with the installed record:
-    // the receiver writes that itself in the end, and no key is lower, so a transfer that resumes behind it misses nothing.
+    // An empty part ends the transfer, and silence times it out, so a run of tombstones is answered with the installed record. The receiver
+    // writes that record itself at the end, and no key is lower, so a transfer that resumes after it misses nothing.
     const isAllDeleted = live.length === 0 && read.length > 0;
     const records = isAllDeleted ? [installedRecord(proof)] : live.filter((record) => !isInstalledRecord(record));
-    // It would be taken for the last one.
+    // An empty part would be mistaken for the last one.
     if (records.length === 0 && read.length > 0) return;
     this.#addPart(sending, { index, proof, records });
   }
@@ -187,7 +194,7 @@ export class SnapshotSender {
       if (retained.idleRounds > snapshotIdleRoundsMax) this.#retained.delete(name);
   }
 
-  /** The group's replica here ends: so do its transfers. */
+  /** Ends the transfers of a group whose replica was closed. */
   forget(group: GroupId): void {
     this.#end((sending) => sending.group === group);
   }
@@ -209,13 +216,13 @@ function nextPart({ parts }: Sending): number {
   return (parts.at(-1)?.part ?? -1) + 1;
 }
 
-/** Whether its last part was read. */
+/** Whether the transfer's last part has been read. */
 function isRead({ parts }: Sending): boolean {
   const last = parts.at(-1);
   return last?.records.length === 0 && last.isChanges !== true;
 }
 
-/** Of a transfer up to and with these records, from that of those before them. */
+/** Extends a transfer's checksum, `before`, with these records. */
 export function checksumAfter(before: number, records: readonly StateRecord[]): number {
   const add = (sum: number, { key, value }: StateRecord): number =>
     fnv1a(key, 0, key.length, value === undefined ? sum : sum ^ crc32(value));

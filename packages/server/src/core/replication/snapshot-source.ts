@@ -1,6 +1,7 @@
 /**
- * What one snapshot transfer sends: the stored records of a group in key order, and between them the changes that later flushes make to
- * the records already sent. The transfer thus follows the sender's stored state, and no member has to keep the log of the whole copy.
+ * What one transfer of a replica snapshot sends: the stored records of a group in key order, and between them the changes that later
+ * flushes make to the records already sent. The transfer thus follows the sender's stored state, and no member has to keep the log of the
+ * whole copy.
  *
  * State: a view of the records from the next key on, its log position, and the queued changes. Invariants: the records that were read and
  * the queued changes together are the state below the next key at the view's position; after one missed flush, the view never moves again.
@@ -16,13 +17,13 @@ import type { AppliedState } from './replication-protocol.ts';
 
 /** Changes come in parts of this many times the usual size, so that a receiver writes them faster than a busy group makes them. */
 const CHANGES_FACTOR = 8;
-/** About the memory of a queued record, besides its key and value. */
+/** The approximate memory of a queued record, besides its key and value. */
 const RECORD_OVERHEAD_BYTES = 256;
 
 export interface Position {
-  /** Entries that the state has applied. */
+  /** The number of log entries that the state reflects. */
   readonly index: number;
-  /** What this node's log says of the state. */
+  /** The log metadata that belongs to the state. */
   readonly proof: Uint8Array;
 }
 
@@ -41,7 +42,7 @@ export class SnapshotSource {
   #view: StateSnapshot;
   readonly #changes: Changes[] = [];
 
-  /** Begins with the key `start` of the state that is stored now. */
+  /** Reads the currently stored state, from the key `start` on. */
   constructor(
     storage: AppliedStateStorage,
     group: GroupId,
@@ -58,7 +59,7 @@ export class SnapshotSource {
     this.#view = storage.snapshot(group, { start, end: undefined });
   }
 
-  /** Of the records that `read` returns. */
+  /** The position of the records that `read` returns. */
   get position(): Position {
     return this.#position;
   }
@@ -80,7 +81,10 @@ export class SnapshotSource {
     return records;
   }
 
-  /** Moves on to the state that a flush has just stored over `durableIndex`. Returns false, and changes nothing, if it cannot within `bytesMax`. */
+  /**
+   * Advances to the state that a flush has just stored on top of `durableIndex`, and queues its changes. Returns false, and changes
+   * nothing, if an earlier flush was missed or the changes exceed `bytesMax`.
+   */
   follow(flushed: Iterable<RecordSpan>, durableIndex: number | undefined, bytesMax: number): boolean {
     const { isBeingReplaced, isStoredOutdated } = this.#applied;
     if (durableIndex !== this.#position.index || isBeingReplaced || isStoredOutdated === true) return false;

@@ -1,5 +1,5 @@
 /**
- * Log time at one replica: the time that its next entry tells, the limits on that entry's expiry, and when a leader must tick.
+ * Log time at one replica: the elapsed time that its next entry carries, the limits on that entry's expiry, and when a leader must tick.
  * ticker.ts has the rules.
  *
  * State: the replica's clock, and its estimate of the present log time.
@@ -34,12 +34,15 @@ export class TickSchedule<T extends LogTypes> {
     this.expiryPacer = new ExpiryPacer(seat, log, state);
   }
 
-  /** Then steps keep the account of outages by which leases are extended, and the estimate of log time. */
+  /** Whether the group has deadlines. If so, its steps must keep measuring outages, which extend leases, and estimating log time. */
   get hasDeadlines(): boolean {
     return silenceMsMax(this.#state.machine, this.#state.applied) > 0;
   }
 
-  /** The time for the next entry. A replica that becomes leader in this step may adopt entries that have told the same time already. */
+  /**
+   * The elapsed time for the next entry. A replica that becomes leader in this step reports none, because it may adopt entries that already
+   * cover that time.
+   */
   passed(nowMs: number): Elapsed {
     return this.#log.leading ? this.clock.peek(nowMs) : noTime;
   }
@@ -50,8 +53,11 @@ export class TickSchedule<T extends LogTypes> {
     const { machine, coordination, applied } = this.#state;
     const passed = this.clock.peek(nowMs);
     const spareBytes = this.#services.spareForHistory();
-    const historyMs = coordination?.history.tickInMs(applied.logMs, passed.elapsedMs, spareBytes);
-    return Math.min(tickInMs(machine, applied, passed, this.expiryPacer), historyMs ?? Infinity);
+    // The history of a group without changes is complete, whenever it starts.
+    const shares = applied.revision === 0 ? 0 : this.#services.historyShares();
+    const historyMs = coordination?.history.tickInMs(applied.logMs, passed.elapsedMs, spareBytes, shares);
+    const purgeMs = coordination?.purges.tickInMs(passed.elapsedMs);
+    return Math.min(tickInMs(machine, applied, passed, this.expiryPacer), historyMs ?? Infinity, purgeMs ?? Infinity);
   }
 
   /** Undefined unless a deadline may lie between the applied time and the horizon of a read that arrives now. */
@@ -62,7 +68,7 @@ export class TickSchedule<T extends LogTypes> {
     return coordination.mayBeOverdueAt(horizon) ? horizon : undefined;
   }
 
-  /** Restarts the clock if the log got an entry that tells the time. A refused proposal leaves its time to the next one. */
+  /** Restarts the clock if the log got an entry that carries elapsed time. A refused proposal leaves its time to the next one. */
   onEffects({ proposals, persist }: Effects<T>, nowMs: number): void {
     if (proposals.some((outcome) => 'index' in outcome)) this.clock.take(nowMs);
     else if (persist?.append?.entries.some((entry) => this.#tellsTime(entry)) === true) this.clock.onReceived(nowMs);

@@ -10,7 +10,7 @@
 import type { Elapsed } from '../state/batch.ts';
 import type { LogTime, StateMachine } from '../state/state-machine.ts';
 
-/** Deadlines that follow each other closely share a tick. A pause for the disks is checked as often. */
+/** The shortest time between ticks, so that close deadlines share one. A pause for the disks is checked as often. */
 const PAUSE_MS_MIN = 25;
 /** Log time is rounded down, so a deadline in it may be this much before the real one. */
 const ROUNDING_MS = 1;
@@ -20,7 +20,7 @@ const NEAR_MS = 60_000;
 const NEAR_INTERVAL_MS = 1000;
 const FAR_INTERVAL_MS = 10_000;
 
-/** How quickly a group may work off overdue deadlines. */
+/** How quickly a group may expire what is overdue. */
 interface Pace {
   /** Whether the disks need a pause. */
   isPaused(): boolean;
@@ -28,7 +28,7 @@ interface Pace {
   intervalMs(): number;
 }
 
-/** The time until the next tick or the next look at a pause: at most 0 if a tick is due, or Infinity. `applied` is the time of the last entry. */
+/** The time until the next tick or the next check of a pause: at most 0 if a tick is due, or Infinity. `applied` is the time of the last entry. */
 export function tickInMs(machine: StateMachine, applied: LogTime, passed: Elapsed, pace: Pace): number {
   const { elapsedMs } = passed;
   const dueAfterEntryMs = machine.dueInMs?.(applied) ?? Infinity;
@@ -54,7 +54,7 @@ export function readHorizon(applied: LogTime, { elapsedMs, outageMs }: Elapsed):
   return aheadMs > 0 ? { logMs: applied.logMs + aheadMs, leaseMs: applied.leaseMs + aheadMs - outageMs } : undefined;
 }
 
-/** For how long after an entry a follower believes that its leader serves. A leader that did would have ticked by then. */
+/** How long after an entry a follower still assumes that its leader serves. A serving leader would have ticked by then. */
 export function silenceMsMax(machine: StateMachine, applied: LogTime): number {
   const dueInMs = machine.dueInMs?.(applied) ?? Infinity;
   return dueInMs === Infinity ? 0 : intervalMs(dueInMs);

@@ -1,10 +1,10 @@
 import type { GroupReply } from '@kvorum/common';
 import type { ReadBudget } from '../read-budget.ts';
 
-/** Takes the one reply of a request. */
+/** Receives the single reply to a request. */
 export interface Waiter {
   reply(reply: GroupReply): void;
-  /** Whether nobody would take the reply any more. */
+  /** Whether nobody waits for the reply any more. */
   readonly isAbandoned?: () => boolean;
   /** Bounds the replies of reads. */
   readonly budget?: ReadBudget | undefined;

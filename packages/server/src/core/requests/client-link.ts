@@ -14,27 +14,27 @@ import { ReadAccount } from './read-pacer.ts';
 
 /** A value of this size gets a frame of its own, which is allocated once and never copied. */
 const OWN_FRAME_BYTES = 128 * 1024;
-/** What a reply has besides its value, at most. */
+/** The largest size of a reply without its value. */
 const REPLY_HEAD_BYTES = 128;
 
 /** What all links of a gateway share. */
 export interface LinkHost {
   readonly backlogBytesMax: number;
-  /** Unsent pushed replies at which watches wait. */
+  /** Watches wait once this many pushed bytes are unsent. */
   readonly pushBacklogBytesMax: number;
-  /** Of the frames that leave. */
+  /** The memory of outgoing frames. */
   readonly arena: Arena;
   readonly pacer: ReadPacer;
   readonly slowReaders: Counter;
 }
 
-/** A stream of replies that was not ended. */
+/** An open stream of replies. */
 export interface Stream {
   credit: number;
-  /** Its share of `unanswered`. */
+  /** The stream's share of `unanswered`. */
   readonly count: number;
   onCredit: () => void;
-  /** It had its last reply, or was cancelled. */
+  /** Whether the stream has had its last reply, or was cancelled. */
   ended: boolean;
 }
 
@@ -50,19 +50,19 @@ export class ClientLink {
   readonly #connection: Connection;
   readonly #backlogBytesMax: number;
   readonly #host: LinkHost;
-  /** Requests that were not answered yet; a block counts as its operations. */
+  /** The number of unanswered requests. A batch counts as its operations. */
   unanswered = 0;
-  /** What their commands weigh. */
+  /** The size of their commands. */
   pendingBytes = 0;
-  /** Ids grow on a connection: one that does not is a repetition, and must not be served again. */
+  /** Request ids must increase on a connection. One that does not is a duplicate, and must not be served again. */
   lastRequestId = -1;
-  /** By request id. */
+  /** The open streams, by request id. */
   readonly streams = new Map<number, Stream>();
   #replies: Writer | undefined;
-  /** Pushed bytes among the replies, and among what the connection was given since all pushed bytes last left it. */
+  /** The pushed bytes among this turn's replies, and among those written to the connection since it last drained all pushed bytes. */
   #pushedBytes = 0;
   #pushedBacklogBytes = 0;
-  /** What the connection was given after the last frame with pushed bytes. */
+  /** The bytes written to the connection after the last frame with pushed bytes. */
   #bytesSincePush = 0;
   #closed = false;
 
@@ -80,7 +80,7 @@ export class ClientLink {
     return this.#connection.remote;
   }
 
-  /** Returns the bytes that it takes. */
+  /** Queues the reply, and returns its encoded size. */
   add(reply: Reply): number {
     if (this.#closed) return 0;
     const valueBytes = reply.body.type === 'value' ? (reply.body.found?.value.length ?? 0) : 0;
@@ -112,7 +112,7 @@ export class ClientLink {
 
   #send(frame: Uint8Array): void {
     this.#noteDrained();
-    // A client that grants credit and reads nothing is not served without bound.
+    // The cap stops a client that grants credit and reads nothing from being served without bound.
     this.#pushedBacklogBytes = Math.min(this.#pushedBacklogBytes + this.#pushedBytes, CREDIT_BYTES_MAX);
     this.#bytesSincePush = this.#pushedBytes > 0 ? 0 : this.#bytesSincePush + frame.length;
     this.#pushedBytes = 0;
@@ -154,7 +154,7 @@ export class ClientLink {
     this.close('replies are not being read');
   }
 
-  /** Whether it was closed by either side; nothing more is taken from it. */
+  /** Whether either side has closed the connection. Further frames from it are ignored. */
   get isClosed(): boolean {
     return this.#closed;
   }

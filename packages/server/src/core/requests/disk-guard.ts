@@ -4,13 +4,13 @@
  * 1. Writes that add no data are never refused, and neither is anything for the metadata group.
  * 2. A growing write is refused while a member is low on space and the others are no majority.
  * 3. A leader that is low hands over if the others are a majority, and refuses otherwise.
- * 4. A growing write is delayed as `busy` while writes that are not on disk yet would use up the space above the reserve.
- *    A minority delays it only briefly, until it has either caught up with its writes or is low.
- * 5. A write is refused only after a quorum has confirmed the leader, and only if the group has not seen it before. So `not-applied`
- *    also holds for earlier attempts.
- * 6. Deletes are delayed as `busy` while their tombstones would take the space that a member needs for its compaction.
- *    Expiry and revocations pause likewise, and proceed in small steps while a member has little to spare (expiry-pacer.ts).
- * 7. History gives way first: a group's budget shrinks with the space of its fullest member, and ends before any other rule applies.
+ * 4. A growing write is delayed as `busy` while writes that are not on disk yet would use up the space above the reserve. A minority delays
+ *    it only briefly, until it has either caught up with its writes or is low.
+ * 5. A write is refused only after a quorum has confirmed the leader, and only if the group has not seen it before. So `not-applied` also
+ *    holds for earlier attempts.
+ * 6. Deletes are delayed as `busy` while their tombstones would take the space that a member needs for its compaction. Expiry and
+ *    revocations pause likewise, and proceed in small steps while a member has little to spare (expiry-pacer.ts).
+ * 7. History is dropped first: a group's budget shrinks with the space of its fullest member, and ends before any other rule applies.
  * 8. A sole member whose WAL waits for space serves only reads. Despite rule 1, other requests get a retryable refusal.
  *
  * State: the peers' last reports, and the bytes of the growing writes that were admitted and that have completed.
@@ -32,7 +32,7 @@ type SpaceReport = PeerMessageOf<'disk-space'>;
 
 interface PeerSpace {
   readonly report: SpaceReport;
-  /** The guard's count when the report came. */
+  /** The guard's `#completedBytes` when the report arrived. */
   readonly completedBytes: number;
   /** The consecutive reports with nothing to spare. */
   readonly emptyReports: number;
@@ -51,14 +51,14 @@ export interface DiskGuardHost {
   /** Whether this node is the sole member of the group, and its WAL waits for disk space. */
   leadsReadOnly(replica: GroupReplica): boolean;
   isAlive(peer: NodeId): boolean;
-  /** For how long the peer has been suspected; 0 while it is not. */
+  /** How long the peer has been suspected; 0 while it is not. */
   missedForMs(peer: NodeId): number;
   /** Whether the peer could take over as leader. A node that is low on space says that it could not. */
   isAvailable(peer: NodeId): boolean;
   send(to: NodeId, report: SpaceReport): void;
 }
 
-/** More than any writer can use up between two measurements. A node with so much to spare checks and reports nothing. */
+/** More than any writer can use up between two measurements. A node with this much to spare checks and reports nothing. */
 const AMPLE_BYTES = 2 ** 30;
 /** Writes in flight may take this share of the reserve, so that the measured space does cross the reserve. */
 const OVERDRAFT_SHARE = 1 / 4;
@@ -72,7 +72,7 @@ const ENTRY_TOMBSTONE_BYTES = 2 ** 20;
 const LOW_PEER_TOMBSTONE_BYTES = 64 * 1024;
 /** A write is stored in the WAL and in a table. */
 const COPIES = 2;
-/** A report counts for so many heartbeat rounds. */
+/** The number of heartbeat rounds for which a report stays valid. */
 const REPORT_ROUNDS = 10;
 /** Clients do not retry a refusal, so a member that is suspected only this briefly delays writes instead. */
 const BRIEF_SUSPICION_MS = 2000;
@@ -125,7 +125,7 @@ export class DiskGuard {
     return this.#isCrowded(ENTRY_TOMBSTONE_BYTES * expiring.length);
   }
 
-  /** Returns the waiter with which the request may go on to its replica. Otherwise the guard answers it, or submits it later (rule 5). */
+  /** Returns the waiter with which the request may proceed to its replica. Otherwise the guard answers it, or submits it later (rule 5). */
   admit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): Waiter | undefined {
     if (request.type !== 'execute' && request.type !== 'open-session') return waiter;
     const { group } = request;
@@ -180,7 +180,7 @@ export class DiskGuard {
     for (const peer of peers) this.#host.send(peer, { type: 'disk-space', isLow, isBacklogged, spareBytes });
   }
 
-  /** What this node can still take, beyond what it has applied. */
+  /** The disk space that this node can still use, beyond what its unflushed changes need. */
   get #spareBytes(): number {
     const { space, flusher } = this.#host;
     if (space === undefined) return Infinity;
@@ -189,7 +189,7 @@ export class DiskGuard {
     return Math.max(0, Math.floor(freeBytes - (1 - OVERDRAFT_SHARE) * reserveBytes - flusher.unwrittenBytes));
   }
 
-  /** What the next flush may take. */
+  /** The disk space that the next flush may use. */
   get #flushableBytes(): number {
     const { freeBytes = Infinity, reserveBytes = 0 } = this.#host.space ?? {};
     return Math.max(freeBytes - reserveBytes, UNWRITTEN_SHARE * freeBytes);

@@ -1,13 +1,15 @@
 /**
- * Everything that a group holds, for backups: pages of keys with their values, all as they were at one revision, while others go on
- * writing. They come from a view of the storage, so whatever was applied is flushed first, and before that this member catches up
- * with all that was acknowledged. An intent may belong to an acknowledged transaction, so the export also waits for those of that moment.
+ * Exports all keys and values of a group for backups, as pages at one revision, while writes continue. The pages come from a view of the
+ * storage, so this member first catches up with all acknowledged writes and then flushes. An intent may belong to an acknowledged
+ * transaction, so the export also waits for the intents that exist at its start.
  *
- * State: the exports under way. Invariant: a view is closed when its client has everything, has gone, or has not read for too long: what a
- * view sees takes room on the disk for as long as it is open.
+ * State: the exports in flight. Invariant: a view is closed once its client has finished, disconnected or stopped reading, because an open
+ * view keeps its disk space in use.
  */
 import type { Clock, GroupId, GroupReply, GroupRequest, PageEntry, Served, Settings } from '@kvorum/common';
 import { ANY_PAGE, keysWith, PAGE_KEYS_MAX } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
+import { isSaved, Shares, unlistedAccount } from '@kvorum/common/internal';
 import { refusal } from '../replies.ts';
 import type { LogState } from '../replication/applied-view.ts';
 import type { Waiter } from '../replication/group-replica.ts';
@@ -37,9 +39,9 @@ interface Export {
   readonly prefetcher: Prefetcher;
   readonly entryOf: (record: StateRecord) => PageEntry;
   readonly responder: Responder;
-  /** Read, and not sent yet. */
+  /** The records that were read and not sent yet. */
   records: readonly StateRecord[];
-  /** Heartbeat rounds since it was read last. */
+  /** The heartbeat rounds since the client last had credit. */
   idleRounds: number;
 }
 
@@ -62,8 +64,8 @@ export class Exports {
   readonly #clock: Pick<Clock, 'defer'>;
   readonly #settings: Settings;
   readonly #host: ExportHost;
-  /** Those that were asked for and have no view yet, too. */
-  #count = 0;
+  /** All exports, including those that have no view yet. */
+  readonly #shares = new Shares<Responder>();
   readonly #open = new Set<Export>();
   readonly #blocked = new Set<Blocked>();
   /** The exports that wait for a flush. */
@@ -76,26 +78,32 @@ export class Exports {
     this.#settings = settings;
   }
 
+  /** The exports that hold a view of the storage. @internal */
+  get names(): string[] {
+    return Array.from(this.#open, ({ group, served }) => `an export of group ${group} at revision ${served.revision}`);
+  }
+
   /** Pushes pages as the client grants credit; the last reply has the revision. */
-  start(group: GroupId, responder: Responder): void {
+  start(group: GroupId, responder: Responder, account: ClientAccount = unlistedAccount([''])): void {
     if (responder.credit === 0) {
       responder.reply(refusal('bad-request', 'an export is a stream and needs initial credit'));
       return;
     }
     const { exportsMax } = this.#settings.limits;
-    if (this.#count >= exportsMax) {
+    if (this.#shares.total >= exportsMax * this.#shares.overdraft(account.holder, 1)) {
+      account.onRefused('bytes');
       responder.reply(
         refusal('busy', `this node has reached its limit of ${exportsMax} concurrent exports; retry later`),
       );
       return;
     }
-    this.#count += 1;
+    this.#shares.set(responder, account.holder);
     const reply = (answer: GroupReply): void => {
       if (answer.type !== 'page') return this.#refuse(responder, answer);
       this.#blocked.add({ group, served: answer.served, responder, roundsLeft: BLOCKED_ROUNDS_MAX });
       this.onApplied(group);
     };
-    // Any page will do: what counts is that this member has applied everything that was acknowledged.
+    // Any query will do: the read only ensures that this member has applied every acknowledged write.
     const latest = {
       type: 'local-read',
       group,
@@ -107,7 +115,7 @@ export class Exports {
     this.#host.read(latest, { reply });
   }
 
-  /** Lets the exports go on whose intents have finished. @internal */
+  /** Resumes the exports whose intents have finished. @internal */
   onApplied(group: GroupId): void {
     if (this.#blocked.size === 0) return;
     const intents = this.#host.logState(group)?.coordination?.intents.all ?? [];
@@ -128,7 +136,7 @@ export class Exports {
   }
 
   #refuse(responder: Responder, why: GroupReply): void {
-    this.#count -= 1;
+    this.#shares.delete(responder);
     responder.reply(why);
   }
 
@@ -160,7 +168,7 @@ export class Exports {
     this.#push(one);
   }
 
-  /** A page a turn, so that others have theirs. A turn that finds only tombstones sends an empty page, which keeps the client waiting. */
+  /** Sends one page per turn, so that other work can run. A turn that finds only tombstones sends an empty page, so that the client does not time out. */
   #push(one: Export): void {
     const { responder, view, served } = one;
     if (!this.#open.has(one)) return;
@@ -179,7 +187,10 @@ export class Exports {
       return;
     }
     const live = records.filter(({ value }) => value !== undefined);
-    const entries = live.slice(0, PAGE_KEYS_MAX).map(one.entryOf);
+    const entries = live
+      .slice(0, PAGE_KEYS_MAX)
+      .map(one.entryOf)
+      .filter(({ key }) => isSaved(key));
     one.records = live.slice(PAGE_KEYS_MAX);
     responder.push({ type: 'page', entries, count: entries.length, next: undefined, served });
     this.#clock.defer(() => this.#push(one));
@@ -188,7 +199,7 @@ export class Exports {
   #end(one: Export): void {
     one.view.close();
     this.#open.delete(one);
-    this.#count -= 1;
+    this.#shares.delete(one.responder);
   }
 
   onHeartbeatRound(): void {

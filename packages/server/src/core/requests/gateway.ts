@@ -1,10 +1,10 @@
 /**
- * Where client frames come in and reply frames go out: stage 2 of the data path, there and back. Nothing that a client sends
- * throws past it: a frame that does not decode closes the connection with a reason, and is counted.
+ * Decodes client frames and sends the reply frames. No client input makes it throw: a malformed frame is counted, and closes the connection
+ * with a reason.
  *
- * A request has one reply, or a stream of them that lives on credit: what is pushed counts against what the client granted
- * and, up to the most that can be granted, not against the connection's backlog: who reads a stream slowly costs that stream.
- * The replies of reads are paced by the connection's backlog: see read-pacer.ts.
+ * A request gets either one reply or a stream with credit-based flow control. Pushed replies count against the client's credit and, up to
+ * `CREDIT_BYTES_MAX`, not against the connection's backlog, so a slow reader delays only that stream. The replies of reads are paced by the
+ * connection's backlog: see read-pacer.ts.
  */
 import type {
   Clock,
@@ -44,25 +44,27 @@ export class Gateway {
   readonly #schedule: () => void;
   readonly #limits: Limits;
   readonly #measures: GatewayMeasures;
-  /** When this turn's requests came in and its replies leave, as one look at the clock each. */
+  /** When this turn's requests arrived, and when its replies were made. Each takes only one read of the clock. */
   #cameInMs = 0;
   #repliesMs: number | undefined;
   readonly #links = new Set<ClientLink>();
-  /** Links with replies of this turn. */
+  /** The links that have replies to send in this turn. */
   #dirty = new Set<ClientLink>();
   #badFrames = 0;
   readonly #pacer: ReadPacer;
   readonly #groupShares: GroupShares;
   readonly #linkHost: LinkHost;
   readonly #readHost: ReadHost;
-  /** Of all links, closed ones too: their commands are still under way. */
+  /** Closed links whose commands are still in flight, and count against their holders. */
+  readonly #draining = new Set<ClientLink>();
+  /** The commands in flight on all links, open or closed. */
   #pendingBytes = 0;
   /** Who holds those bytes. It is built only in a turn that finds the node full, so other turns pay nothing for it. */
   #byteShares: Shares<ClientLink> | undefined;
-  /** How long the last request took that was served: in about that time those before a new one have made room. */
+  /** The duration of the last served request. It estimates when a client that gets `busy` should retry. */
   #servedInMs = 0;
 
-  /** `schedule` has `flush` called at the end of the turn. */
+  /** `schedule` must cause `flush` to be called at the end of the turn. */
   constructor(handler: RequestHandler, schedule: () => void, settings: Settings, measures: GatewayMeasures) {
     const { clock, metrics } = measures;
     const pacer = new ReadPacer({ clock, metrics, schedule }, settings);
@@ -90,7 +92,7 @@ export class Gateway {
     return this.#badFrames;
   }
 
-  /** Requests of open connections that were not answered yet. */
+  /** The number of unanswered requests on open connections. */
   get unanswered(): number {
     let unanswered = 0;
     for (const link of this.#links) unanswered += link.unanswered;
@@ -120,7 +122,7 @@ export class Gateway {
       return;
     }
     this.#cameInMs = this.#measures.clock.monotonicMs();
-    // Nothing is answered before it came.
+    // Read the clock again for the next reply, so that no duration is negative.
     this.#repliesMs = undefined;
     for (const request of requests) {
       // A reply may have closed the connection, and nothing would end a stream that is opened now.
@@ -148,6 +150,7 @@ export class Gateway {
     link.closed();
     this.#pacer.forget(link.account);
     this.#links.delete(link);
+    if (link.pendingBytes > 0) this.#draining.add(link);
     this.#dirty.delete(link);
   }
 
@@ -185,7 +188,7 @@ export class Gateway {
       new PacedRead(this.#readHost, link, id, body, this.#cameInMs).start();
       return;
     }
-    // A block has one reply, whatever is granted.
+    // A write or a batch gets one reply, even if the client grants credit.
     const responder =
       credit === undefined || bytes > 0 || countOf(body) > 1
         ? new OneReply(this, link, id, body, this.#cameInMs)
@@ -193,7 +196,10 @@ export class Gateway {
     this.#handler(link.dialect.upgradeRequest(body), responder, link);
   }
 
-  /** The last request that is let in may go beyond a limit of bytes, so that a large one has the same chance as a small one. */
+  /**
+   * Returns the limit that refuses the request, if any. The last admitted request may exceed a byte limit, so that a large one has the same
+   * chance as a small one.
+   */
   #whatIsFull(link: ClientLink, bytes: number): string | undefined {
     const { requestsPerConnectionMax, pendingBytesPerConnectionMax, pendingBytesPerNodeMax } = this.#limits;
     if (link.unanswered >= requestsPerConnectionMax)
@@ -206,7 +212,7 @@ export class Gateway {
     if (link.pendingBytes >= pendingBytesPerConnectionMax)
       return `the connection has reached its limit of ${pendingBytesPerConnectionMax} bytes of commands in flight`;
     if (this.#pendingBytes < pendingBytesPerNodeMax) return undefined;
-    this.#byteShares ??= Shares.of(this.#links, ({ usage, pendingBytes }) => [usage.holder, pendingBytes]);
+    this.#byteShares ??= Shares.of([...this.#links, ...this.#draining], (one) => [one.usage.holder, one.pendingBytes]);
     if (this.#pendingBytes < pendingBytesPerNodeMax * this.#byteShares.overdraft(link.usage.holder, bytes))
       return undefined;
     link.usage.onRefused('bytes');
@@ -224,6 +230,7 @@ export class Gateway {
     link.pendingBytes += bytes;
     link.usage.heldBytes += bytes;
     this.#pendingBytes += bytes;
+    if (link.isClosed && link.pendingBytes === 0) this.#draining.delete(link);
     this.#byteShares?.set(link, link.usage.holder, link.pendingBytes);
   }
 
@@ -232,7 +239,7 @@ export class Gateway {
     return { ...body, retryAfterMs: Math.min(Math.floor(this.#servedInMs) + 1, RETRY_AFTER_MS_MAX) };
   }
 
-  /** The one reply to what was asked. */
+  /** Sends the single reply to a request, and releases its share of the limits. */
   answer(link: ClientLink, id: number, asked: RequestBody, body: ReplyBody, cameInMs: number): void {
     link.unanswered -= countOf(asked);
     this.#hold(link, -bytesOf(asked));
@@ -271,7 +278,7 @@ export class Gateway {
     };
   }
 
-  /** For a stream that is there no more it comes too late, which is no fault. */
+  /** Handles credit or a cancellation. One that arrives after its stream has ended is ignored. */
   #onStreamControl(link: ClientLink, body: Extract<RequestBody, { type: 'credit' | 'cancel' }>): void {
     const stream = link.streams.get(body.of);
     if (stream === undefined) return;
@@ -299,7 +306,7 @@ function bytesOf(body: RequestBody): number {
   return body.type === 'group' && body.request.type === 'execute' ? body.request.commands.weight : 0;
 }
 
-/** How many requests it counts as. Watches have limits of their own, so that they never keep other requests out. */
+/** The number of requests that this one counts as. Watches have limits of their own, so that they never keep other requests out. */
 function countOf(body: RequestBody): number {
   if (body.type === 'watch') return 0;
   return body.type === 'group' ? operationsIn(body.request) : 1;

@@ -2,12 +2,16 @@
  * Keeps what a node's replicas hold together within its memory budget. Budgets differ between nodes, so a leader decides before it
  * proposes, and applying an entry never depends on them.
  *
- * 1. Growing writes are refused as `busy` while too much data waits for the disk: large requests first, so that modest clients go on.
+ * 1. Growing writes are refused as `busy` while too much data waits for the disk: large requests first, so that clients with small ones can
+ *    continue.
  * 2. With more of it, followers delay the messages of their leaders (held-messages.ts). The data reaches the disk without those messages.
- * 3. While memory is full, commands are refused that add to what stays in memory: leases, lock claims and large kept replies.
- * 4. The metadata group is exempt.
+ * 3. A short command can write much, which shows only when it is applied. So replicas then also wait before they apply entries, and take
+ *    turns.
+ * 4. While memory is full, a group with many leases or large kept replies refuses the commands that add to them.
+ * 5. The metadata group is exempt.
  *
- * State: the groups that wait under rule 2.
+ * State: the groups that wait under rules 2 and 3, and those whose turn has come. Invariant: while a group waits, a flush or a WAL write is
+ * in flight.
  */
 import type { CommandCursor, GroupId, GroupRequest, Limits } from '@kvorum/common';
 import { METADATA_GROUP, RETRY_AFTER_MS_MAX } from '@kvorum/common';
@@ -20,6 +24,8 @@ import { growingCommands } from '../state/growing-commands.ts';
 export interface MemoryGuardHost {
   readonly limits: Limits;
   readonly memory: { readonly isFull: boolean } | undefined;
+  readonly disk: { readonly isFull: boolean };
+  readonly replicas: { readonly size: number };
   readonly flusher: Pick<Flusher, 'unwrittenBytes' | 'hurry'>;
   readonly loop: { readonly uncommittedBytes: number; wake(group: GroupId): void };
 }
@@ -28,50 +34,85 @@ const SMALL_REQUEST_BYTES = 4096;
 /** Shares of `unwrittenBytesPerNodeMax`. Followers wait between the two, so that the groups of other leaders cannot crowd out small writes. */
 const LARGE_SHARE = 1 / 2;
 const SMALL_SHARE = 2;
-/** A group whose sessions keep less than this is not what has filled the memory. */
-const KEPT_REPLY_BYTES_MIN = 1024 * 1024;
+/** Leases that take less than this in all groups together are not what has filled the memory. */
+const LEASE_BYTES_MIN = 4 * 1024 * 1024;
+/** Likewise for the kept replies of one group, as a share of `keptReplyBytesPerNodeMax`. */
+const KEPT_REPLY_SHARE = 1 / 4;
 
 export class MemoryGuard {
   readonly #host: MemoryGuardHost;
   readonly #waiting = new Set<GroupId>();
+  readonly #toApply = new Set<GroupId>();
+  readonly #granted = new Set<GroupId>();
 
   constructor(host: MemoryGuardHost) {
     this.#host = host;
   }
 
-  /** Rules 1 and 3. */
+  /** Rules 1 and 4. */
   refusalOf(replica: Pick<GroupReplica, 'logState'>, request: GroupRequest): Refused | undefined {
     if (request.type !== 'execute' || request.group === METADATA_GROUP) return undefined;
     const { commands, group } = request;
     const isBehind = this.#exceeds(commands.weight > SMALL_REQUEST_BYTES ? LARGE_SHARE : SMALL_SHARE);
     if (!isBehind && this.#host.memory?.isFull !== true) return undefined;
-    const keepsReplies = (replica.logState?.keptReplyBytes ?? 0) > KEPT_REPLY_BYTES_MIN;
     for (const cursor of growingCommands(commands)) {
       if (isBehind) {
         const message = `the leader of group ${group} has too much unwritten data; retry later`;
-        // A retry sends all values again.
+        // Ask for the longest pause, because a retry sends all values again.
         return { ...refusal('busy', message), retryAfterMs: RETRY_AFTER_MS_MAX };
       }
-      if (staysInMemory(cursor, keepsReplies))
-        return refusal(
-          'busy',
-          `the leader of group ${group} is out of memory; end leases and locks, or raise --memory`,
-        );
+      const remedy = this.#remedyFor(cursor, replica);
+      if (remedy !== undefined)
+        return refusal('busy', `the leader of group ${group} is out of memory; ${remedy}, or raise --memory`);
     }
     return undefined;
   }
 
-  /** Rule 2. The group is woken when it may go on. */
+  /** Rule 2. The group is woken when it may continue. */
   shouldWait(group: GroupId): boolean {
     if (group === METADATA_GROUP || !this.#exceeds(1)) return false;
     this.#waiting.add(group);
     return true;
   }
 
+  /** Rule 3. The group is woken when it may ask again. On a full disk no flush ends, and reads and deletes must continue. */
+  mayApply(group: GroupId): boolean {
+    if (group === METADATA_GROUP || this.#host.disk.isFull) return true;
+    const hasTurn = this.#granted.delete(group) || this.#toApply.size === 0;
+    if (hasTurn && !this.#exceeds(1)) return true;
+    this.#toApply.add(group);
+    return false;
+  }
+
+  /** The limit that a leader writes into its entries. Undefined if the fixed limit of a group is lower. */
+  keptReplyShare(partitions: number): number | undefined {
+    const { keptReplyBytesPerNodeMax, sessionReplyBytesMax } = this.#host.limits;
+    const bytes = Math.floor(keptReplyBytesPerNodeMax / partitions);
+    return bytes < sessionReplyBytesMax ? bytes : undefined;
+  }
+
   endTurn(): void {
-    if (this.#waiting.size === 0 || this.#exceeds(1)) return;
-    for (const group of this.#waiting) this.#host.loop.wake(group);
-    this.#waiting.clear();
+    if (this.#toApply.size + this.#waiting.size === 0) return;
+    const isBehind = this.#exceeds(1);
+    if (isBehind && !this.#host.disk.isFull) return;
+    for (const group of this.#toApply) this.#granted.add(group);
+    this.#wakeAll(this.#toApply);
+    if (!isBehind) this.#wakeAll(this.#waiting);
+  }
+
+  #wakeAll(groups: Set<GroupId>): void {
+    for (const group of groups) this.#host.loop.wake(group);
+    groups.clear();
+  }
+
+  /** Rule 4. Undefined if the command is admitted. */
+  #remedyFor(cursor: CommandCursor, { logState }: Pick<GroupReplica, 'logState'>): string | undefined {
+    if (cursor.type === 'put' || cursor.type === 'add' || logState === undefined) return undefined;
+    const { replicas, limits } = this.#host;
+    if (addsToLeases(cursor))
+      return logState.leaseBytes * replicas.size > LEASE_BYTES_MIN ? 'end leases and locks' : undefined;
+    if (logState.keptReplyBytes <= KEPT_REPLY_SHARE * limits.keptReplyBytesPerNodeMax) return undefined;
+    return 'wait until idle sessions with large replies have expired';
   }
 
   #exceeds(share: number): boolean {
@@ -82,10 +123,9 @@ export class MemoryGuard {
   }
 }
 
-function staysInMemory(cursor: CommandCursor, keepsReplies: boolean): boolean {
-  if (cursor.type === 'put' || cursor.type === 'add') return false;
+function addsToLeases(cursor: CommandCursor): boolean {
   const outer = cursor.decode();
   const command = outer.type === 'idempotent' ? outer.command : outer;
-  if (keepsReplies || command.type === 'lease-grant' || command.type === 'lock') return true;
+  if (command.type === 'lease-grant' || command.type === 'lock') return true;
   return 'operations' in command && command.operations.some((each) => 'expiry' in each && each.expiry.type === 'lease');
 }

@@ -39,6 +39,6 @@ export class OneReply<Host extends ReplyHost = ReplyHost> implements Responder {
   }
 
   onCredit(): void {
-    // It never has any.
+    // A request with one reply never has credit.
   }
 }

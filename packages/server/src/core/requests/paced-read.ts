@@ -14,7 +14,7 @@ import type { DeferredRead, ReadPacer } from './read-pacer.ts';
 import { FORWARDED_READS_MAX } from './read-pacer.ts';
 import type { RequestHandler } from './responder.ts';
 
-/** Enough reads are waiting to keep the node busy during the longest pause. */
+/** The refusal of a deferred read. It asks for the longest pause, because enough reads are waiting to keep the node busy that long. */
 const REFUSED: ReplyBody = { ...OVER_BUDGET, retryAfterMs: RETRY_AFTER_MS_MAX };
 
 export interface ReadHost extends ReplyHost {
@@ -29,7 +29,7 @@ export class PacedRead extends OneReply<ReadHost> implements ReadBudget, Deferre
   /** Whether it counts among the forwarded reads of its connection. */
   #isCounted = false;
 
-  /** Queues behind the deferred reads of the connection, if there are any, or if too many are at peers. */
+  /** Starts the read, or defers it if the connection has deferred reads or too many forwarded ones. */
   start(): void {
     const { account } = this.link;
     if (account.deferred.length > 0 || account.forwarded >= FORWARDED_READS_MAX) this.host.pacer.defer(account, this);
@@ -69,7 +69,7 @@ export class PacedRead extends OneReply<ReadHost> implements ReadBudget, Deferre
     this.#isCounted = false;
     if (this.expectedBytes > 0) pacer.settle(account, this);
     if (isOverBudget(body)) {
-      // A copy has come from a peer.
+      // An equal refusal that is another object has come from a peer.
       if (body !== OVER_BUDGET) pacer.slowDown(account);
       pacer.defer(account, this);
     } else if (this.#isCharged || !isReadReply(body) || this.take(payloadBytes(body))) super.reply(body);

@@ -7,7 +7,7 @@
 import type { Limits, NodeId, PeerTransport } from '@kvorum/common';
 import type { ReadBudget } from '../read-budget.ts';
 
-/** Of `peerBacklogBytesMax`. */
+/** The share of `peerBacklogBytesMax` at which a link counts as congested. */
 const BACKLOG_SHARE = 1 / 4;
 
 export class PeerReadBudgets {

@@ -1,7 +1,7 @@
 /**
- * Backpressure for reads. A connection holds the replies that it has not sent yet. A read that finds its connection or the node over
- * budget is deferred: it waits here, where it holds no values, and starts again when there is room. Connections take turns.
- * A client below its share may exceed the node's budget, so the unread replies of one token do not hold up the reads of others.
+ * Backpressure for reads. A connection holds the replies that it has not sent yet. A read that finds its connection or the node over budget
+ * is deferred: it waits here, where it holds no values, and starts again when the budget allows. Connections take turns. A client below its
+ * share may exceed the node's budget, so the unread replies of one token do not hold up the reads of others.
  *
  * State: an account per connection, and the node's totals. Invariants: the reply that reaches a budget is the last to be admitted, so a
  * large value has the same chance as a small one; a connection that reads its replies can always get a small one; a read waits at most
@@ -11,15 +11,15 @@ import type { CancelTimer, Clock, Counter, Gauge, Limits, Metrics, Settings, Tim
 import type { ClientAccount } from '@kvorum/common/internal';
 import { Shares } from '@kvorum/common/internal';
 
-/** Of the connection's budget: replies up to this total bypass the node's budget. */
+/** Replies up to this share of the connection's budget, in total, bypass the node's budget. */
 const SMALL_SHARE = 1 / 128;
 /** A connection that holds more than this share of its budget is heavy. Heavy ones leave the rest of the node's budget to the others. */
 const HEAVY_SHARE = 1 / 4;
-/** Of the node's budget: the expected replies of restarted reads. Other reads queue behind these in the groups. */
+/** The share of the node's budget for the expected replies of restarted reads. Other reads queue behind these in the groups. */
 const RESTARTED_SHARE = 1 / 8;
-/** What a restarted read is expected to return at least. */
+/** The smallest reply size that is reserved for a restarted read. */
 const REPLY_BYTES_MIN = 64;
-/** Reads of one connection in flight at peers. The peer's budget bounds their replies, but not the work of refusing them. */
+/** The most reads of one connection in flight at peers. The peer's budget bounds their replies, but not the work of refusing them. */
 export const FORWARDED_READS_MAX = 128;
 /** How often backlogs are sampled, with and without deferred reads. A connection does not report when it drains. */
 const POLL_MS = { deferred: 2, idle: 100 };
@@ -46,16 +46,16 @@ export interface DeferredRead {
 /** The pacer's state of one connection. */
 export class ReadAccount {
   readonly link: PacedLink;
-  /** Oldest first. */
+  /** The deferred reads, oldest first. */
   deferred: DeferredRead[] = [];
   /** The last sample of the unsent bytes; 0 if they are few. */
   backlogBytes = 0;
-  /** Read in turn number `turn`, and not yet part of the backlog. */
+  /** The bytes read in turn number `turn`, which are not yet part of the backlog. */
   turnBytes = 0;
   turn = 0;
   /** The estimated size of its next reply. */
   replyBytes = 0;
-  /** The sum over its restarted reads. */
+  /** The bytes reserved for the replies of its restarted reads. */
   expectedBytes = 0;
   /** Its reads that were forwarded and are not answered yet. */
   forwarded = 0;
@@ -72,7 +72,7 @@ export class ReadAccount {
 export interface PacerPorts {
   readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
   readonly metrics: Metrics;
-  /** Has `endTurn` called. */
+  /** Schedules a call of `endTurn`. */
   readonly schedule: () => void;
 }
 
@@ -90,6 +90,8 @@ export class ReadPacer {
   #turn = 0;
   #expectedBytes = 0;
   #deferredReads = 0;
+  /** Who holds the deferred reads. It is built only in a turn that finds them at their limit. */
+  #deferredShares: Shares<ReadAccount> | undefined;
   #poll: { readonly delayMs: number; readonly cancel: CancelTimer } | undefined;
   readonly #gauges: Readonly<Record<'backlog' | 'deferred', Gauge>>;
   readonly #counters: Readonly<Record<'deferred' | 'expired' | 'full' | 'abandoned', Counter>>;
@@ -138,7 +140,8 @@ export class ReadPacer {
   defer(account: ReadAccount, read: DeferredRead): void {
     const { deferred } = account;
     if (account.link.isClosed) return this.#counters.abandoned.add(1);
-    if (deferred.length > 0 && this.#deferredReads >= this.#limits.deferredReadsPerNodeMax) {
+    if (deferred.length > 0 && !this.#mayDefer(account)) {
+      account.link.usage.onRefused('bytes');
       this.#counters.full.add(1);
       return read.refuse();
     }
@@ -158,7 +161,7 @@ export class ReadPacer {
     read.expectedBytes = 0;
   }
 
-  /** The connection was given a frame of `frameBytes`, after which it has this backlog. */
+  /** Records that a frame of `frameBytes` was written to the connection, which leaves it with this backlog. */
   onSent(account: ReadAccount, frameBytes: number, backlogBytes: number): void {
     if (account.backlogBytes === 0 && backlogBytes <= this.#smallBytes) return;
     if (account.backlogBytes === 0 || backlogBytes < account.backlogBytes + frameBytes)
@@ -182,6 +185,7 @@ export class ReadPacer {
   endTurn(): void {
     this.#turn += 1;
     this.#turnBytes = 0;
+    this.#deferredShares = undefined;
     if (this.#backlogged.size === 0 && this.#waiting.size === 0) return;
     const nowMs = this.#ports.clock.monotonicMs();
     for (const account of this.#backlogged) this.onSent(account, 0, account.link.backlogBytes());
@@ -210,6 +214,13 @@ export class ReadPacer {
     return usedBytes < bytesMax || usedBytes < bytesMax * this.#shares.overdraft(link.usage.holder, replyBytes);
   }
 
+  #mayDefer({ link }: ReadAccount): boolean {
+    const { deferredReadsPerNodeMax } = this.#limits;
+    if (this.#deferredReads < deferredReadsPerNodeMax) return true;
+    this.#deferredShares ??= Shares.of(this.#waiting, (one) => [one.link.usage.holder, one.deferred.length]);
+    return this.#deferredReads < deferredReadsPerNodeMax * this.#deferredShares.overdraft(link.usage.holder, 1);
+  }
+
   #setBacklog(account: ReadAccount, sampledBytes: number): void {
     const bytes = sampledBytes > this.#smallBytes ? sampledBytes : 0;
     if (bytes === 0) this.#shares.delete(account);
@@ -221,7 +232,10 @@ export class ReadPacer {
     this.#gauges.backlog.set(this.#backlogBytes);
   }
 
-  /** A connection that is within its budget on a node with room may pause for any time. A full node does not trust receipts. */
+  /**
+   * Whether to close the connection as a slow reader. Within its budget, on an uncongested node, it may pause for any time. A congested
+   * node does not trust receipts.
+   */
   #isStalled(account: ReadAccount, nowMs: number): boolean {
     const { readBytesPerConnectionMax, readBytesPerNodeMax } = this.#limits;
     const stalledMs = nowMs - account.progressMs;
@@ -232,7 +246,7 @@ export class ReadPacer {
     return isInTheWay && Math.min(stalledMs, nowMs - account.receiptMs) >= this.#timings.clientStallMsMax;
   }
 
-  /** Refuses the reads that their client is about to give up and send again. */
+  /** Refuses the reads that their client is about to time out and send again. */
   #expire(account: ReadAccount, nowMs: number): void {
     if (account.link.isClosed) return this.#abandon(account);
     const { deferred } = account;

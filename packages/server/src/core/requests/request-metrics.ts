@@ -1,6 +1,6 @@
 /**
- * Counts the requests of clients and times them from the gateway to the reply. Not found and mismatch are answers; refused and
- * unknown are different things.
+ * Counts client requests, and times them from the gateway to the reply. `not_found` and `mismatch` count as answers; `refused`, `unknown`
+ * and `busy` are separate kinds of failure.
  */
 import type {
   CommandOutcome,
@@ -53,7 +53,7 @@ export class RequestMetrics {
     }
   }
 
-  /** Each operation of a request counts by itself. */
+  /** Records a request. Each of its operations is counted separately. */
   note(request: GroupRequest, reply: GroupReply, tookMs: number): void {
     if (request.type === 'execute') this.#noteCommands(request, reply, tookMs);
     else if (reply.type === 'values') this.#noteGets(reply, tookMs);
@@ -68,7 +68,7 @@ export class RequestMetrics {
 
   #noteCommands(request: ExecuteRequest, reply: GroupReply, tookMs: number): void {
     const results = reply.type === 'results' ? reply.results : undefined;
-    // Most are like the one before, and are counted with it.
+    // Consecutive commands usually have the same type and outcome, so each run is counted at once.
     let run = { type: 'put' as OperationType, outcome: 'ok' as RequestOutcome, count: 0 };
     const command = new CommandCursor(request.commands);
     for (let place = 0; command.next(); place += 1) {

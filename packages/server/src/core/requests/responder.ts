@@ -7,15 +7,15 @@ import type { ClientLink } from './client-link.ts';
 
 /** Where the replies to a request go. */
 export interface Responder {
-  /** The one reply, or the last of a stream. */
+  /** Sends the only reply, or the last of a stream. */
   reply(body: ReplyBody): void;
-  /** One more reply of a stream; the client's credit shrinks by its size. */
+  /** Sends one more reply of a stream, and reduces the client's credit by its size. */
   push(body: ReplyBody): void;
   /** Bytes that may be pushed now; 0 for a request that wants one reply. */
   readonly credit: number;
-  /** Whether nobody takes more: the client has gone meanwhile or has cancelled the stream, or it had its last reply. */
+  /** Whether no more replies are wanted: the client has disconnected or cancelled the stream, or the last reply was sent. */
   isAbandoned(): boolean;
-  /** Calls back when a stream without credit got some, and when it is abandoned. */
+  /** Sets the callback for when a stream without credit gets some, or is abandoned. */
   onCredit(callback: () => void): void;
   /** Bounds the reply of a read. */
   readonly budget?: ReadBudget;

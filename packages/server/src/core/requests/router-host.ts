@@ -9,7 +9,7 @@ import type { ProtocolTable } from '../replication/replication-protocol.ts';
 
 export interface RouterHost {
   readonly self: NodeId;
-  /** How often this node has started. */
+  /** The number of times that this node has been started. */
   readonly incarnation: number;
   /** The last known incarnation of a peer, or 0. */
   incarnationOf(node: NodeId): number;

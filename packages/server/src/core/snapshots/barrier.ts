@@ -35,7 +35,7 @@ export class Barrier {
     this.#done = done;
   }
 
-  /** About how long the attempt has paused writers. */
+  /** The approximate time for which the attempt has paused writers. */
   get pauseMs(): number {
     return Math.min(this.#pauseMs, this.#host.settings.timings.snapshotPauseMsMax);
   }
@@ -78,7 +78,7 @@ export class Barrier {
     for (const [node, pin] of this.pins) this.#host.send(node, { step, pin });
   }
 
-  /** Ends the attempt without a word to anybody. */
+  /** Ends the attempt without notifying the leaders or the caller. */
   stop(): void {
     this.#phase = 'ended';
   }

@@ -28,7 +28,7 @@ interface Snapshot extends Client {
   readonly id: number;
   readonly barrier: Barrier;
   readonly endsAtMs: number;
-  /** A client that is busy with what it has read shows by granting credit that it is still there. */
+  /** The client's credit at the last heartbeat round. A client that is busy processing shows that it is alive by granting more. */
   credit: number;
   idleRounds: number;
 }
@@ -68,7 +68,7 @@ export class ClusterSnapshots {
     this.#startBarrier();
   }
 
-  /** The request is valid and authorized. */
+  /** Forwards a read to the pin of its group. The request has been validated and authorized. */
   read(request: SnapshotRead, waiter: Waiter, link: ClientLink): void {
     const snapshot = this.#open.get(request.snapshot ?? 0);
     if (snapshot?.link !== link) return waiter.reply(expired('it is not open on this connection'));

@@ -30,6 +30,11 @@ export class PinnedGroup {
     this.#logMs = logMs;
   }
 
+  /** The approximate memory of the unflushed changes. */
+  get bytes(): number {
+    return this.#copy.keys.unflushedBytes;
+  }
+
   /** Applies the intents that have a commit record at their home. All others count as aborted. Can be repeated after `COLD`. */
   resolveIntents(commits: readonly PinnedCommit[]): this {
     const { keys, intents } = this.#copy;

@@ -26,7 +26,7 @@ interface Part {
   readonly replica: GroupReplica;
   readonly logLength: number | undefined;
   readonly ballot: number;
-  /** Tells the configurations of a group apart, each of which has ballots of its own. */
+  /** Identifies the group's configuration, because each configuration has ballots of its own. */
   readonly startIndex: number | undefined;
   view?: PinnedGroup | undefined;
 }
@@ -41,6 +41,8 @@ interface Pin {
 }
 
 const IDLE_ROUNDS_MAX = 10 * RENEWAL_ROUNDS;
+/** A pin that keeps less is never refused for memory, so a retry succeeds once the groups have flushed. */
+const SMALL_PIN_BYTES = 128 * 1024;
 
 export class Pins {
   readonly #host: SnapshotHost;
@@ -59,6 +61,10 @@ export class Pins {
     this.#pause = new WritePause(host, metrics.histogram('snapshot_pause_seconds'), () => {
       for (const pin of this.#draining) this.#refuse(pin, 'conflict', 'did not commit its pending writes in time');
     });
+  }
+
+  get names(): string[] {
+    return Array.from(this.#pins.values(), (pin) => `snapshot ${pin.barrier}, opened at ${nodeName(pin.coordinator)}`);
   }
 
   onRequest(from: NodeId, request: PinRequest): void {
@@ -129,6 +135,13 @@ export class Pins {
     }
     const parts = [...pin.parts.values()];
     if (parts.some(({ view }) => view === undefined)) return;
+    const othersBytes = bytesOf(this.#pins.values()) - bytesOf([pin]);
+    if (bytesOf([pin]) > SMALL_PIN_BYTES && othersBytes > this.#host.settings.limits.unwrittenBytesPerNodeMax)
+      return this.#refuse(
+        pin,
+        'busy',
+        'keeps too much memory for open snapshots; finish or close them, or retry later',
+      );
     pin.phase = 'pinned';
     this.#draining.delete(pin);
     const commits = parts.flatMap(({ view }) => view?.commits ?? []);
@@ -187,6 +200,10 @@ export class Pins {
     this.#draining.delete(pin);
     for (const { view } of pin.parts.values()) view?.close();
   }
+}
+
+function bytesOf(pins: Iterable<Pin>): number {
+  return [...pins].flatMap(({ parts }) => [...parts.values()]).reduce((sum, { view }) => sum + (view?.bytes ?? 0), 0);
 }
 
 function startIndexOf({ log }: GroupReplica): number | undefined {

@@ -40,7 +40,7 @@ export class ReadTurns {
     this.#schedule();
   }
 
-  /** It goes first, because it holds memory. */
+  /** A loaded read goes first, because it holds memory. */
   #onLoaded(pinRead: PinRead): void {
     if (this.#loading.delete(pinRead)) this.#queue.unshift(pinRead);
     this.#schedule();

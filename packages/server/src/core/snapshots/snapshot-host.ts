@@ -13,16 +13,16 @@ export interface SnapshotHost {
   readonly settings: Settings;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   layout(): Layout;
-  /** To the slowest peer. */
+  /** The round-trip time to the slowest peer. */
   roundTripMs(): number;
   /** Returns a number that this node has never used, not even before a restart. */
   nextId(): number;
   /** Whether the node is known to have restarted since its `nextId` returned `id`. */
   hasRestarted(node: NodeId, id: number): boolean;
-  /** Also to this node, which gets the message in a later turn. */
+  /** Sends a message. One that is addressed to this node is delivered in a later turn. */
   send(to: NodeId, message: PinMessage): void;
   sendToLeader(request: GroupRequest, waiter: Waiter): void;
-  /** Has the node serve the read from the pin that `request.snapshot` names. */
+  /** Asks the node to serve the read from the pin that `request.snapshot` names. */
   readPin(node: NodeId, request: SnapshotRead, waiter: Waiter): void;
 }
 

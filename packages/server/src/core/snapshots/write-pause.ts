@@ -59,7 +59,7 @@ export class WritePause {
     if (this.#pins.delete(pin) && this.#pins.size === 0) this.#end();
   }
 
-  /** The replicas take no further turn. */
+  /** Cancels the pause without resuming the replicas, which take no further step. */
   stop(): void {
     this.#cancelTimer?.();
     this.#pins.clear();

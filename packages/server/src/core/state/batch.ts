@@ -1,6 +1,4 @@
-/**
- * What a log entry of a group holds: the commands of one turn, and how much time had passed since the entry before it.
- */
+/** The format of a group's log entries: the commands of one turn, and the time that has passed since the previous entry. */
 import type { Arena, CommandBlock, Version } from '@kvorum/common';
 import { decodeAll, OtherFormat, readCommandBlock, Reader, writeCommandBlock, Writer } from '@kvorum/common';
 import { AUTHOR_BYTES_MAX } from '@kvorum/common/internal';
@@ -8,19 +6,19 @@ import { AUTHOR_BYTES_MAX } from '@kvorum/common/internal';
 /** `principal` is the authenticated sender, who must own the session. It is absent for an anonymous client, and needs cluster version 2. */
 export type LoggedCommand =
   | { readonly type: 'open-session'; readonly principal?: number }
-  /** Session 0 is the node's own: its commands are idempotent by themselves and not remembered. */
+  /** Session 0 is the node's own. Its commands are idempotent, and are not deduplicated. */
   | {
       readonly type: 'execute';
       readonly session: number;
       readonly floor: number;
-      /** Their revisions are above this one, of whatever group. */
+      /** The commands get revisions above this one, which may come from any group. */
       readonly after: Version;
       readonly commands: CommandBlock;
       readonly principal?: number;
       /** The name of the principal's token. It needs cluster version 3. @internal */
       readonly author?: string;
     }
-  /** Changes nothing but the revision, which is above this one then. */
+  /** Only raises the revision above `after`. */
   | { readonly type: 'advance'; readonly after: Version }
   /** The last command before an unsafe recovery. It drops the sessions, and raises the revision far above `after`. */
   | { readonly type: 'recover'; readonly after: Version };
@@ -28,7 +26,7 @@ export type LoggedCommand =
 /** Log time that passed between two entries, by the proposer's own monotonic clock. Whole milliseconds. */
 export interface Elapsed {
   readonly elapsedMs: number;
-  /** How much of it nobody could be served in: at most all of it. */
+  /** The part of `elapsedMs` in which the group could serve no request. */
   readonly outageMs: number;
 }
 
@@ -40,8 +38,12 @@ export interface Stamp {
   readonly shares: number;
   /** The disk space that the fullest member can spare for history; undefined if all have ample space. */
   readonly spareBytes: number | undefined;
-  /** Present from cluster version 4. It ends the entry, and the history does not store it. */
+  /** Present from cluster version 4. The history stores neither this field nor the later ones. */
   readonly clusterVersion?: number | undefined;
+  /** The group's share of the leader's memory for kept replies. It needs `clusterVersion`. */
+  readonly keptReplyBytesMax?: number | undefined;
+  /** The entry's plain puts do not read the values that they replace. It needs `clusterVersion`, and ends the entry. */
+  readonly isBusy?: boolean | undefined;
 }
 
 export interface Batch extends Elapsed {
@@ -64,9 +66,9 @@ const kinds = [
   'execute-as',
   'execute-by',
 ] as const;
-/** More than any cluster lives; keeps the sum of all a whole number. */
+/** Longer than any cluster lives, and small enough to keep the sum of all entries a safe integer. */
 const ELAPSED_MS_MAX = 2 ** 42;
-/** Revisions of other groups count up to here, whatever a node passes on: more are left above than a group can need. */
+/** The cap on `after`, whatever a node forwards. It leaves more revisions above it than a group can need. */
 const AFTER_MAX = 2 ** 52;
 /** Only bounds the count: a list cannot be longer than its entry anyway. */
 const COMMANDS_MAX = 2 ** 31;
@@ -74,6 +76,8 @@ const COMMANDS_MAX = 2 ** 31;
 const NO_TOMBSTONE_LIMIT = 2 ** 34;
 /** Likewise for an absent `expiredKeysMax` before a stamp. */
 const NO_EXPIRY_LIMIT = 2 ** 14 - 1;
+/** Likewise for an absent `keptReplyBytesMax` before `isBusy`. */
+const NO_REPLY_LIMIT = 2 ** 34;
 /** The latest time that a `Date` can hold. */
 const WALL_MS_MAX = 8.64e15;
 
@@ -97,7 +101,11 @@ export function readStamp(reader: Reader): Stamp {
 
 function readLastStamp(reader: Reader): Stamp {
   const { wallMs, shares, spareBytes } = readStamp(reader);
-  return { wallMs, shares, spareBytes, clusterVersion: reader.remaining === 0 ? undefined : reader.uint() };
+  const clusterVersion = reader.remaining === 0 ? undefined : reader.uint();
+  const replyBytes = reader.remaining === 0 ? NO_REPLY_LIMIT : reader.uint();
+  const keptReplyBytesMax = replyBytes === NO_REPLY_LIMIT ? undefined : replyBytes;
+  const isBusy = reader.remaining === 0 ? undefined : reader.bool();
+  return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, isBusy };
 }
 
 function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Version): void {
@@ -123,17 +131,17 @@ function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Ver
   writeCommandBlock(writer, logged.commands);
 }
 
-/** About how long it is in an entry. */
+/** The approximate size of the logged command in an entry. */
 export function loggedBytes(logged: LoggedCommand): number {
   return logged.type === 'execute' ? logged.commands.weight : 1;
 }
 
-/** How many commands it is. */
+/** The number of commands that it holds. */
 export function loggedCount(logged: LoggedCommand): number {
   return logged.type === 'execute' ? logged.commands.length : 1;
 }
 
-/** `revision` is one that the group has reached: what comes after that anyway need not say so. */
+/** `revision` is one that the group has reached. An `after` at or below it has no effect, and is omitted. */
 export function encodeBatch(
   { elapsedMs, outageMs, commands, tombstoneBytesMax, expiredKeysMax, stamp }: Batch,
   revision: Version = 0,
@@ -146,6 +154,8 @@ export function encodeBatch(
   else if (expiredKeysMax !== undefined) writer.uint(tombstoneBytesMax ?? NO_TOMBSTONE_LIMIT).uint(expiredKeysMax);
   else if (tombstoneBytesMax !== undefined) writer.uint(tombstoneBytesMax);
   if (stamp?.clusterVersion !== undefined) writer.uint(stamp.clusterVersion);
+  if (stamp?.isBusy === true) writer.uint(stamp.keptReplyBytesMax ?? NO_REPLY_LIMIT).bool(true);
+  else if (stamp?.keptReplyBytesMax !== undefined) writer.uint(stamp.keptReplyBytesMax);
   return writer.finish(arena);
 }
 
@@ -154,7 +164,7 @@ export function isBlank(payload: Uint8Array): boolean {
   return payload.every((byte) => byte === 0);
 }
 
-/** The time that an entry tells, without decoding its commands. @internal */
+/** Reads an entry's elapsed time, without decoding its commands. @internal */
 export function elapsedIn(payload: Uint8Array): Elapsed {
   const reader = new Reader(payload);
   return { elapsedMs: reader.uint(), outageMs: reader.uint() };
@@ -169,7 +179,7 @@ export function decodeBatch(payload: Uint8Array): Batch {
       commands: reader.list(COMMANDS_MAX, (r): LoggedCommand => {
         const tag = r.u8();
         const type = kinds[tag];
-        // They only grow in number: it is that of a newer version.
+        // Kinds are only ever added, so an unknown one comes from a newer version.
         if (type === undefined) throw new OtherFormat('a command in a log', tag, kinds.length - 1);
         if (type === 'open-session') return { type };
         if (type === 'open-session-as') return { type: 'open-session', principal: r.uint() };
@@ -204,8 +214,8 @@ export function decodeBatch(payload: Uint8Array): Batch {
 }
 
 /**
- * Throws DecodeError for an entry that no version writes: it must not be decided, for then no member could ever go on. What a newer version
- * writes is let in.
+ * Throws DecodeError for an entry that no version writes. Such an entry must not be decided, because no member could apply it. An entry of
+ * a newer version passes.
  *
  * @deprecated Nodes no longer use it. They reject every entry that `decodeBatch` cannot read.
  */

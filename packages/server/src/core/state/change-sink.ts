@@ -4,7 +4,7 @@
  * Invariants: only applied and prepared changes are reported, in the order of their revisions, and all changes of a revision within one
  * step of the replica. The sink may keep the arrays that it is given, so their bytes must never change.
  */
-import type { FloorReason, Version } from '@kvorum/common';
+import type { FloorReason, KeyRange, Version } from '@kvorum/common';
 
 /** @internal */
 export interface PreparedChange {
@@ -37,6 +37,8 @@ export interface ChangeSink {
   prepared(revision: Version, changes: readonly PreparedChange[]): void;
   /** The fate of the intent at `revision`. It may have been prepared before the last reset. */
   finished(revision: Version, isCommitted: boolean): void;
+  /** The changes of these keys so far must no longer be delivered. */
+  purged(range: KeyRange): void;
   /** The state jumped to `revision`, and the changes so far do not lead there. Only changes above it will be delivered. */
   reset(revision: Version, reason: Extract<FloorReason, 'snapshot' | 'fenced' | 'recovered'>): void;
 }
@@ -52,5 +54,6 @@ export const unwatched: ChangeSink = {
   released: ignore,
   prepared: ignore,
   finished: ignore,
+  purged: ignore,
   reset: ignore,
 };

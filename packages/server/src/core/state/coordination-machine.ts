@@ -38,6 +38,7 @@ import { Keyspace } from './keyspace.ts';
 import type { RecordCache } from './key-value/record-cache.ts';
 import { LeaseTable } from './leases/lease-table.ts';
 import type { Probe } from './probe.ts';
+import { PurgeTable } from './purge-table.ts';
 import type { GroupStorage } from './side-records.ts';
 import { flushAll } from './side-records.ts';
 import type { ApplyContext, Execution, LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
@@ -46,6 +47,8 @@ import type { PinnedTables, Tables } from './tables.ts';
 
 /** A longer command may name many keys. */
 const SHORT_COMMAND_BYTES = 512;
+/** Only a large transaction writes more. */
+const LARGE_COMMAND_BYTES = 1.5 * 1024 * 1024;
 
 export interface MachineOptions {
   readonly cache: RecordCache;
@@ -54,9 +57,12 @@ export interface MachineOptions {
 }
 
 export interface LoadedTables extends Tables {
-  /** In the order of their storage keys. They also expire in it: leases before timers, so that no lock waits behind a backlog of keys. */
+  /**
+   * All tables, in the order of their storage keys. They also expire in that order: leases before timers, so that no lock waits behind a
+   * backlog of keys.
+   */
   readonly all: readonly Table[];
-  /** Those that can have deadlines, which every entry visits. */
+  /** The tables that can have deadlines, which every entry visits. */
   readonly timed: readonly Table[];
 }
 
@@ -68,6 +74,7 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
   const decisions = new DecisionTable(place);
   const results = new ResultTable(place);
   const overdue = new OverdueTable(place, keys.timers, leases, intents);
+  const purges = new PurgeTable(place, { history, results, intents });
   const all: Table[] = [
     keys.table,
     keys.restore,
@@ -79,15 +86,20 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
     decisions,
     history,
     overdue,
+    purges,
   ];
   const timed = all.filter((table) => 'expire' in table);
-  return { group: place.group, keys, leases, results, intents, decisions, history, overdue, all, timed };
+  return { group: place.group, keys, leases, results, intents, decisions, history, overdue, purges, all, timed };
 }
 
 /** The work of an entry beyond which a command of this type is not executed. No other command can crowd out renewals. */
 function workBytesMax(type: Command['type']): number {
   if (isBasicType(type)) return Infinity;
-  return definitionOf(type).hasPriority === true ? 8 * ENTRY_WORK_BYTES_MAX : ENTRY_WORK_BYTES_MAX;
+  return hasPriority(type) ? 8 * ENTRY_WORK_BYTES_MAX : ENTRY_WORK_BYTES_MAX;
+}
+
+function hasPriority(type: Command['type']): boolean {
+  return !isBasicType(type) && definitionOf(type).hasPriority === true;
 }
 
 function keyOf({ bytes, keyStart, keyEnd }: CommandCursor): Uint8Array {
@@ -97,14 +109,15 @@ function keyOf({ bytes, keyStart, keyEnd }: CommandCursor): Uint8Array {
 /** What the rest of a node may read of the tables. A result is valid only within one turn. */
 export type CoordinationView = Pick<
   CoordinationMachine,
-  'intents' | 'decisions' | 'history' | 'canExpire' | 'mayBeOverdueAt' | 'locksOf' | 'conflictOfRead' | 'pin'
+  'intents' | 'decisions' | 'history' | 'purges' | 'canExpire' | 'mayBeOverdueAt' | 'locksOf' | 'conflictOfRead' | 'pin'
 >;
 
 export class CoordinationMachine implements StateMachine {
   readonly #load: () => LoadedTables;
   #tables: LoadedTables;
-  /** Undefined from each change until it is asked for. */
+  /** The cached sum over the tables. Every change clears it. */
   #unflushedBytes: number | undefined;
+  #mismatchBytes = 0;
 
   /** Throws CorruptRecord or UnknownFormat. */
   constructor(group: GroupId, storage: GroupStorage['storage'], options: MachineOptions) {
@@ -121,7 +134,7 @@ export class CoordinationMachine implements StateMachine {
     return this.#tables.intents;
   }
 
-  get decisions(): Pick<DecisionTable, 'size' | 'commits'> {
+  get decisions(): Pick<DecisionTable, 'size' | 'commits' | 'recordOf'> {
     return this.#tables.decisions;
   }
 
@@ -129,9 +142,22 @@ export class CoordinationMachine implements StateMachine {
     return this.#tables.history;
   }
 
+  get purges(): Pick<PurgeTable, 'isSweeping' | 'latest' | 'completed' | 'logMs' | 'tickInMs'> {
+    return this.#tables.purges;
+  }
+
   /** Whether the group has a key with a TTL, or a lease. */
   get canExpire(): boolean {
     return this.#tables.keys.timers.size + this.#tables.leases.size > 0;
+  }
+
+  get leaseBytes(): number {
+    return this.#tables.leases.bytes;
+  }
+
+  /** The stored values that the latest entry has copied into the history, or into the replies of failed compare-and-swaps. */
+  get copiedBytes(): number {
+    return this.#tables.history.previousBytes + this.#mismatchBytes;
   }
 
   mayBeOverdueAt(time: LogTime | undefined): boolean {
@@ -155,14 +181,26 @@ export class CoordinationMachine implements StateMachine {
   }
 
   apply(cursor: CommandCursor, version: Version, context: ApplyContext): Execution {
+    // Members of an earlier cluster version would execute the command.
+    if (
+      this.copiedBytes > ENTRY_WORK_BYTES_MAX &&
+      context.stamp?.clusterVersion !== undefined &&
+      !hasPriority(cursor.type)
+    )
+      return { type: 'not-executed', ...tooMuchWork };
     // A put is not decoded, so that it allocates nothing.
     const { keys, intents, history } = this.#tables;
     history.author = context.author;
+    history.isPlainPut = cursor.type === 'put';
+    history.isLarge = false;
     this.#unflushedBytes = undefined;
     if (cursor.type === 'put' && (intents.size === 0 || !intents.isLocked(keyLock(keyOf(cursor)))))
       return applyEncodedCommand(keys, cursor, version);
     if (context.workBytes > workBytesMax(cursor.type)) return { type: 'not-executed', ...tooMuchWork };
-    return execute(this.#tables, cursor.decode(), version, context);
+    history.isLarge = cursor.end - cursor.start > LARGE_COMMAND_BYTES && !isBasicType(cursor.type);
+    const execution = execute(this.#tables, cursor.decode(), version, context);
+    if (execution.type === 'mismatch') this.#mismatchBytes += execution.value?.length ?? 0;
+    return execution;
   }
 
   /** Called before a command takes its revision: removes the overdue keys and leases that it names. */
@@ -175,7 +213,7 @@ export class CoordinationMachine implements StateMachine {
 
   /** Reads what `apply` will read from the storage, and changes nothing. */
   probe(commands: CommandBlock, principal: number, probe: Probe): void {
-    const putsRead = this.#tables.history.hasPrefixes || this.#tables.overdue.mayExist;
+    const putsRead = this.#tables.history.mayPutsRead || this.#tables.overdue.mayExist;
     if (commands.hasOnlyPuts === true && !putsRead) return;
     for (const cursor = new CommandCursor(commands); cursor.next();) {
       const { type, start, end } = cursor;
@@ -188,7 +226,8 @@ export class CoordinationMachine implements StateMachine {
   }
 
   probeExpiry(context: ApplyContext, probe: Probe): void {
-    const { keys, results } = this.#tables;
+    const { keys, results, purges } = this.#tables;
+    if (purges.isSweeping) probe.read(() => purges.probeStep(context));
     if (keys.timers.size > 0) probe.read(() => keys.probeExpiry(context, probe));
     if (results.size > 0) probe.read(() => results.probeExpiry(context));
   }
@@ -211,10 +250,12 @@ export class CoordinationMachine implements StateMachine {
   }
 
   expire(context: ApplyContext): void {
-    const { history, overdue, timed } = this.#tables;
+    const { history, purges, overdue, timed } = this.#tables;
     const { revision } = context;
     this.#unflushedBytes = undefined;
+    this.#mismatchBytes = 0;
     history.begin(context);
+    purges.step(context);
     overdue.begin(context);
     for (const table of timed) table.expire?.(context);
     // Keys may have become absent without a change. Replicas at one revision must give the same answers.

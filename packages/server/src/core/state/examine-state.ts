@@ -1,4 +1,4 @@
-/** A look at every record of a group's stored state. */
+/** The figures from a scan of all records in a group's stored state. */
 import type { GroupId } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, routingTag } from '@kvorum/common';
 import { checkSeal } from '../storage/sealed-record.ts';
@@ -7,14 +7,14 @@ import { isInstalledRecord, storedApplied } from './group-state.ts';
 import { MACHINE_RECORD } from './state-machine.ts';
 
 export interface StateFigures {
-  /** Log entries that it has applied. */
+  /** The number of log entries that the state reflects. */
   readonly appliedIndex: number;
-  /** It came from another member, and the log has not noted it yet. */
+  /** Whether the state is a replica snapshot that the log has not recorded yet. */
   readonly isInstalled: boolean;
   readonly keys: number;
-  /** Of keys and values, sessions included. */
+  /** The size of all keys and values, including sessions. */
   readonly bytes: number;
-  /** Of keys with a routing tag, which stay together: the tags with most bytes, the largest first. */
+  /** The routing tags with the most bytes, largest first. Keys with the same tag stay in one partition. */
   readonly largestTags: readonly TagFigures[];
 }
 
@@ -26,10 +26,10 @@ export interface TagFigures {
 
 const PART_BYTES = 1 << 20;
 const LARGEST_TAGS = 10;
-/** Above it the smaller half is forgotten: what is left out is no large one, or comes at the end. */
+/** Beyond this many tags, the smaller half is dropped. A dropped tag was small at that point, so a large one is rarely missed. */
 const TAGS_MAX = 100_000;
 
-/** Throws CorruptRecord for one that is damaged. */
+/** Scans the stored state. Throws CorruptRecord for a corrupt record. */
 export function examineState(group: GroupId, storage: AppliedStateStorage): StateFigures {
   const { index } = storedApplied(group, storage);
   const view = storage.snapshot(group);

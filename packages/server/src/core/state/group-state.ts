@@ -1,9 +1,9 @@
 /**
- * The applied state of one group, as a list of tables: how far it has come, its sessions, and the machine with the meaning of its
- * commands; in the state storage, seen through what was applied since the last flush.
+ * The applied state of one group, as a list of tables: its log position, its sessions, and the state machine. The tables live in the state
+ * storage, overlaid by the changes since the last flush.
  *
- * Invariants: reads see every applied command; a flush writes a prefix of the applied entries, with their number, in one
- * transaction; log time never goes back.
+ * Invariants: reads see every applied command; a flush writes a prefix of the applied entries, and their count, in one transaction; log
+ * time never goes back.
  */
 import type { Answer, CommandOutcome, GroupId, GroupReply, Metrics, Query, Settings, Version } from '@kvorum/common';
 import { CommandCursor, OtherFormat } from '@kvorum/common';
@@ -24,28 +24,28 @@ import { encodeRecord, flushAll, SingleRecord, storedRecord } from './side-recor
 import type { LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
 import { MACHINE_RECORD } from './state-machine.ts';
 
-/** How far a state has come. */
+/** The log position, revision and time of an applied state. */
 export interface Applied {
-  /** Log entries applied. */
+  /** The number of log entries applied. */
   readonly index: number;
   /**
-   * The version that the last write got, or could have got: a Lamport clock, which grows with each command, and beyond what the
-   * command's client had seen of other groups.
+   * The last revision taken. Revisions are a Lamport clock: each command takes one above the previous revision, and above any that its
+   * client has seen in other groups.
    */
   readonly revision: number;
-  /** Log time: the sum of what the entries say has passed, milliseconds. */
+  /** Log time: the sum of the entries' elapsed times, in milliseconds. */
   readonly logMs: number;
-  /** The same without the outages, in which no client could have told that it is there. */
+  /** Lease time: log time without the outages, in which no client could renew anything. */
   readonly leaseMs: number;
 }
 
-/** A reply without what only the replica knows of who served it. */
+/** A reply without the `served` field, which the replica adds. */
 export type AppliedReply =
   | { readonly type: 'session'; readonly session: number }
   | { readonly type: 'revision' }
   | Omit<Extract<GroupReply, { type: 'results' }>, 'served'>;
 
-/** Log positions up to here are read: far more than any log ever has. */
+/** The highest log position that can be stored, far more than any log reaches. */
 const POSITION_MAX = 2 ** 48;
 
 const positionRecord: RecordKind<Applied> = {
@@ -71,19 +71,19 @@ const proofRecord: RecordKind<Uint8Array> = {
 const nothingApplied: Applied = { index: 0, revision: 0, logMs: 0, leaseMs: 0 };
 
 /**
- * Marks a state that came from another replica; stands in the storage until the log is known to agree with it. `proof` is what
- * the sender's log said of it.
+ * The record that marks a state as an installed replica snapshot. It stays in the storage until the log is known to agree with the state.
+ * `proof` is the sender's log metadata.
  */
 export function installedRecord(proof: Uint8Array): StateRecord {
   return encodeRecord(proofRecord, '', proof);
 }
 
-/** The installed record is the receiver's own business. */
+/** Whether this is the installed record, which each receiver of a replica snapshot writes for itself. */
 export function isInstalledRecord(record: StateRecord): boolean {
   return record.key[0] === proofRecord.prefix[0];
 }
 
-/** How far the stored state of a group has come. */
+/** Reads the position of a group's stored state. */
 export function storedApplied(group: GroupId, storage: Pick<AppliedStateStorage, 'get'>): Applied {
   return storedRecord({ group, storage }, positionRecord, '') ?? nothingApplied;
 }
@@ -91,7 +91,7 @@ export function storedApplied(group: GroupId, storage: Pick<AppliedStateStorage,
 interface StateOptions {
   readonly settings: Settings;
   readonly metrics: Metrics;
-  /** Told when the state jumps. The machine reports its changes itself. */
+  /** Notified when the state jumps. The machine reports its changes itself. */
   readonly changes?: ChangeSink | undefined;
 }
 
@@ -110,12 +110,12 @@ export class GroupState {
   #proof!: SingleRecord<Uint8Array | undefined>;
   #position!: SingleRecord<Applied>;
   #sessions!: Sessions;
-  /** In the order of their storage keys. */
+  /** The tables, in the order of their storage keys. */
   #tables: readonly Table[] = [];
-  /** Entries whose effects are on disk. */
+  /** The number of entries whose effects are on disk. */
   #durableIndex = 0;
   #loadedRevision: Version = 0;
-  /** A fetched state is about to take the place of this one: nothing more is written. */
+  /** Whether a replica snapshot is about to replace this state. Nothing more is flushed then. */
   #beingReplaced = false;
 
   constructor(group: GroupId, storage: AppliedStateStorage, machine: StateMachine, options: StateOptions) {
@@ -142,12 +142,12 @@ export class GroupState {
     return this.#position.value;
   }
 
-  /** What the sender said of this state, if it came from another replica and the log has not noted it. */
+  /** The sender's proof, if this state is a replica snapshot that the log has not recorded yet. */
   get installedProof(): Uint8Array | undefined {
     return this.#proof.value;
   }
 
-  /** The log on disk agrees with this state. */
+  /** Removes the installed record, once the log on disk agrees with this state. */
   noteInstalled(): void {
     this.#proof.set(undefined);
   }
@@ -176,6 +176,9 @@ export class GroupState {
     this.#context.begin(this.applied.revision, logMs, leaseMs, batch);
     for (const table of this.#tables) table.expire?.(this.#context);
     const replies = batch.commands.map((command) => this.#applyLogged(command, leaseMs));
+    this.coordination?.history.end();
+    // A purge erases all kept values, because a session does not know the keys of its replies, and needs them only for seconds.
+    if ((this.coordination?.purges.latest ?? 0) > this.applied.revision) this.#sessions.eraseValues();
     this.#position.set({ index: index + 1, revision: this.#context.revision, logMs, leaseMs });
     this.totalWorkBytes += this.#context.workBytes;
     return replies;
@@ -198,7 +201,7 @@ export class GroupState {
     this.#position.set({ ...this.applied, index: index + 1 });
   }
 
-  /** What an entry holds, which a newer version may have written. */
+  /** Decodes an entry. Throws UnknownFormat if a newer version wrote it. */
   decode(payload: Uint8Array): Batch {
     try {
       return decodeBatch(payload);
@@ -251,11 +254,12 @@ export class GroupState {
   ): CommandOutcome {
     if (session === 0) return outcomeOf(this.machine.apply(command, revision, this.#context));
     const { sequence } = command;
+    const shareBytes = this.#context.stamp?.keptReplyBytesMax;
     const admission = this.#sessions.admit(session, sequence, floor, revision, leaseMs, principal, this.#context);
     switch (admission.type) {
       case 'execute': {
         const execution = this.machine.apply(command, revision, this.#context);
-        if (execution.type !== 'not-executed') this.#sessions.remember(session, sequence, execution);
+        if (execution.type !== 'not-executed') this.#sessions.remember(session, sequence, execution, shareBytes);
         return outcomeOf(execution);
       }
       case 'done':
@@ -272,21 +276,21 @@ export class GroupState {
     return { ...answer, versionMax: Math.max(answer.versionMax, this.#loadedRevision) };
   }
 
-  /** Takes what is to be written, or undefined when nothing was applied. Call `flushed` when it is on disk. */
+  /** Starts a flush; returns undefined if there is nothing to write. Call `flushed` once it is on disk. */
   startFlush(): Flush | undefined {
     if (!this.hasUnflushed) return undefined;
     const { index } = this.applied;
     return flushAll(this.#tables, () => (this.#durableIndex = Math.max(this.#durableIndex, index)));
   }
 
-  /** A record that is to be handed to another replica: throws CorruptRecord when it is damaged. */
+  /** Checks a record of a replica snapshot. Throws CorruptRecord if it is corrupt. */
   checkSnapshotRecord(record: StateRecord): void {
     if (record.key[0] === MACHINE_RECORD) this.machine.entryOf(record);
     else if (record.value !== undefined) checkSeal(record.value, `a record of the state of group ${this.group}`);
     for (const table of this.#tables) table.checkRecord?.(record);
   }
 
-  /** What the storage holds may be another state than this one. */
+  /** Whether a replica snapshot is being installed, so that the storage may already hold another state. */
   get isBeingReplaced(): boolean {
     return this.#beingReplaced;
   }
@@ -296,7 +300,7 @@ export class GroupState {
     this.#beingReplaced = true;
   }
 
-  /** Takes over a state that was installed into the storage. */
+  /** Loads the replica snapshot that was installed into the storage. */
   reload(): void {
     this.#beingReplaced = false;
     this.machine.restore();

@@ -1,13 +1,14 @@
 /**
- * The replies that a session keeps for retries. Commands that were written one after the other are one range, however many they are: of a block of puts
- * that is its first sequence, its last, and a version.
+ * The replies that a session keeps for retries. Consecutive writes with consecutive versions form one range, so a batch of puts of any size
+ * takes only its first sequence number, its last one and a version.
  *
  * State: the ranges, and the run: the latest range of writes, kept in plain fields because most sessions have no other. Invariant: the
- * ranges are in the order of their sequences, apart, and before the run.
+ * ranges are ordered by sequence number, do not overlap, and precede the run.
  */
 import type { CommandResult } from '@kvorum/common';
 import { copyBytes, decodeAll, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
 import { countBefore } from '../storage/key-order.ts';
+import { ERASED_REPLY, holdsValues } from './erased-reply.ts';
 
 /** A result with lists is kept encoded, which makes it compact, gives it a size and detaches it from the memory that it was read from. */
 type Kept = CommandResult | { readonly type: 'encoded'; readonly bytes: Uint8Array };
@@ -15,11 +16,11 @@ type Kept = CommandResult | { readonly type: 'encoded'; readonly bytes: Uint8Arr
 interface Range {
   first: number;
   last: number;
-  /** Of the first. Each of the others was written with the next version. */
+  /** The result of the first command. Each later one was written with the next version. */
   result: Kept;
 }
 
-/** What a reply counts for besides its value, also in a range: members agree on whom they evict, however their replies are kept. */
+/** What a reply counts against limits besides its value, even within a range, so that members evict the same sessions however they keep replies. */
 const REPLY_BYTES = 32;
 
 export class KeptReplies {
@@ -29,10 +30,16 @@ export class KeptReplies {
   #runEnd = 0;
   #runVersion = 0;
   #bytes = 0;
+  #payloadBytes = 0;
 
-  /** What they count against limits. */
+  /** The size of the replies, as counted against limits. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** The size of their values and lists. */
+  get payloadBytes(): number {
+    return this.#payloadBytes;
   }
 
   get(sequence: number): CommandResult | undefined {
@@ -48,7 +55,7 @@ export class KeptReplies {
     return range === undefined ? 0 : bytesOf(range.result) - REPLY_BYTES;
   }
 
-  /** Of a sequence that has none. */
+  /** Keeps the result of a sequence number that has none yet. */
   add(sequence: number, result: CommandResult): void {
     if (result.type === 'written' && this.#addToRun(sequence, result.version)) return;
     this.#endRun();
@@ -58,6 +65,7 @@ export class KeptReplies {
     if (before !== undefined && continues(before, sequence, result)) before.last = sequence;
     else this.#ranges.splice(place, 0, { first: sequence, last: sequence, result: kept });
     this.#bytes += bytesOf(kept);
+    this.#payloadBytes += bytesOf(kept) - REPLY_BYTES;
   }
 
   /** Returns false if a reply with a higher sequence is kept. */
@@ -87,8 +95,10 @@ export class KeptReplies {
     this.#runVersion += forgotten;
     this.#bytes -= forgotten * REPLY_BYTES;
     if (this.#ranges.length === 0) return;
-    for (const { first, last, result } of this.#ranges.splice(0, this.#placeOf(floor)))
+    for (const { first, last, result } of this.#ranges.splice(0, this.#placeOf(floor))) {
       this.#bytes -= (last - first + 1) * bytesOf(result);
+      this.#payloadBytes -= bytesOf(result) - REPLY_BYTES;
+    }
     const [range] = this.#ranges;
     if (range === undefined || range.first >= floor) return;
     this.#bytes -= (floor - range.first) * REPLY_BYTES;
@@ -96,7 +106,20 @@ export class KeptReplies {
     range.first = floor;
   }
 
-  /** Each with its sequence, in their order. */
+  /** Returns whether any reply held values. */
+  eraseValues(): boolean {
+    const holding = this.#ranges.filter((range) => holdsValues(resultAt(range, range.first)));
+    let freed = 0;
+    for (const range of holding) {
+      freed += bytesOf(range.result) - REPLY_BYTES;
+      range.result = ERASED_REPLY;
+    }
+    this.#bytes -= freed;
+    this.#payloadBytes -= freed;
+    return holding.length > 0;
+  }
+
+  /** Yields each sequence number with its result, in order. */
   *entries(): Iterable<readonly [number, CommandResult]> {
     for (const range of this.#ranges)
       for (let sequence = range.first; sequence <= range.last; sequence += 1)
@@ -111,7 +134,7 @@ export class KeptReplies {
     return range !== undefined && range.first <= sequence ? range : undefined;
   }
 
-  /** How many ranges are below the sequence: mostly all. */
+  /** The number of ranges below the sequence number, which is usually all of them. */
   #placeOf(sequence: number): number {
     const { length } = this.#ranges;
     return length === 0 || (this.#ranges[length - 1] as Range).last < sequence ? length : this.#search(sequence);
@@ -137,20 +160,24 @@ function bytesOf(result: Kept): number {
   return REPLY_BYTES + (result.type === 'mismatch' ? (result.value?.length ?? 0) : 0);
 }
 
-/** A value would otherwise keep the log entry it came with in memory. */
+/** Copies a result. Its value would otherwise keep its whole log entry in memory. */
 function copyOf(result: CommandResult): Kept {
   switch (result.type) {
     case 'written':
     case 'deleted':
     case 'added':
-    case 'failed':
       return result;
+    case 'failed':
+      return result.breach === undefined ? result : encoded(result);
     case 'mismatch':
       return result.value ? { ...result, value: copyBytes(result.value) } : result;
-    default: {
-      const writer = new Writer();
-      writeCommandResult(writer, result);
-      return { type: 'encoded', bytes: writer.finish() };
-    }
+    default:
+      return encoded(result);
   }
+}
+
+function encoded(result: CommandResult): Kept {
+  const writer = new Writer();
+  writeCommandResult(writer, result);
+  return { type: 'encoded', bytes: writer.finish() };
 }

@@ -3,10 +3,11 @@
  * reports the change to watches and to the history.
  *
  * Invariants: a key's own record says what ends it; a key with a deadline has a timer for that deadline, unless its expiry waits for an
- * intent. A plain put reads nothing, so it may leave one stale timer, which is discarded when it fires.
+ * intent. A plain put need not read, so it may leave one stale timer, which is discarded when it fires.
  */
-import type { Counter, Metrics, Records, Version } from '@kvorum/common';
+import type { Counter, GroupId, KeyRange, Metrics, Records, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes, NO_KEY } from '@kvorum/common';
+import { isEvent, visibleParts } from '@kvorum/common/internal';
 import type { ChangeSink } from './change-sink.ts';
 import { TimerIndex } from './expiry/timer-index.ts';
 import type { Timer } from './expiry/timer-records.ts';
@@ -20,6 +21,7 @@ import type { Probe } from './probe.ts';
 import type { GroupStorage } from './side-records.ts';
 import type { ApplyContext } from './state-machine.ts';
 import type { KeyRecord, Lifetime } from './key-value/key-record.ts';
+import type { KeyAndRecord } from './key-value/key-table.ts';
 import { KeyTable } from './key-value/key-table.ts';
 import type { RecordCache } from './key-value/record-cache.ts';
 import { RestoreTable } from './key-value/restore-table.ts';
@@ -79,9 +81,14 @@ export class Keyspace implements Records {
     return this.table.get(key);
   }
 
+  /** The stored keys that a command finds in the range. */
+  *inOrder(range: KeyRange): Iterable<KeyAndRecord> {
+    for (const part of this.#history.hidesKeys ? visibleParts(range) : [range]) yield* this.table.inOrder(part);
+  }
+
   /** Reads what a change of the key reads, unless it is a plain put. */
   probe(key: Uint8Array, readsRecord: boolean, probe: Probe): void {
-    if (readsRecord || this.#history.willKeepPrevious(key)) probe.read(() => this.get(key));
+    if (readsRecord || this.#history.willKeepPrevious(key, false)) probe.read(() => this.get(key));
     if (this.timers.size > 0) probe.read(() => this.timers.deadlineOf(bytesToMapKey(key)));
   }
 
@@ -110,13 +117,16 @@ export class Keyspace implements Records {
 
   /** Gives the key this record, which is a touch if its version is older than `revision`. Undefined deletes a key that exists. */
   write(key: Uint8Array, record: KeyRecord | undefined, revision: Version): void {
-    if (record === undefined) return this.remove(key, 'delete', revision, this.get(key)?.version);
+    if (record === undefined) {
+      const found = this.get(key);
+      return this.remove(key, 'delete', revision, found?.version, found);
+    }
     const { version, value } = record;
     this.#change(version === revision ? 'put' : 'touch', version, key, 0, key.length, value, 0, value.length, record);
   }
 
   /** Reports the writes of an intent to watches and to the history, which hold them back until it has finished. */
-  announce(writes: readonly Write[], revision: Version): void {
+  announce(writes: readonly Write[], revision: Version, home: GroupId): void {
     const changes = writes.filter(({ key, record }) =>
       record ? record.version === revision : this.get(key) !== undefined,
     );
@@ -124,9 +134,10 @@ export class Keyspace implements Records {
       revision,
       changes.map(({ key, record }) => ({ key, value: record?.value })),
     );
+    this.#history.preparing(home);
     for (const { key, record } of changes) {
       const value = record?.value ?? NO_KEY;
-      this.#record(record ? PUT : DELETE, revision, key, 0, key.length, value, 0, value.length);
+      this.#record(record ? PUT : DELETE, revision, key, 0, key.length, value, 0, value.length, record);
     }
     this.#history.prepared(revision);
   }
@@ -143,15 +154,19 @@ export class Keyspace implements Records {
     if (atMs <= context.logMs) this.#onTimer({ id: bytesToMapKey(key), atMs }, context);
   }
 
-  /** The key must exist. `version` is at least the key's; a removal of many keys uses its revision, and so reads none of them. */
+  /**
+   * Removes a key that exists. `version` is at least the key's: a removal of many keys passes its revision, and so reads none of them.
+   * `found` saves the history a read.
+   */
   remove(
     key: Uint8Array,
     cause: Removal = 'dropped',
     revision = 0,
     version = revision || this.get(key)?.version,
+    found?: KeyRecord,
   ): void {
     this.#removedVersionMax = Math.max(this.#removedVersionMax, version ?? 0);
-    this.#change(cause, revision, key, 0, key.length, undefined, 0, 0, NO_LIFETIME);
+    this.#change(cause, revision, key, 0, key.length, undefined, 0, 0, NO_LIFETIME, found);
   }
 
   /** A removal has no `value`. Only a plain put has no `lifetime`, and only its key may be a slice of a larger array. */
@@ -165,10 +180,16 @@ export class Keyspace implements Records {
     valueStart: number,
     valueEnd: number,
     lifetime: Lifetime | undefined,
+    found?: KeyRecord,
   ): void {
     if (cause !== 'touch' && cause !== 'dropped') {
       const kind = cause === 'put' ? PUT : cause === 'delete' ? DELETE : EXPIRED;
-      this.#record(kind, version, key, keyStart, keyEnd, value ?? NO_KEY, valueStart, valueEnd);
+      this.#record(kind, version, key, keyStart, keyEnd, value ?? NO_KEY, valueStart, valueEnd, lifetime, found);
+    }
+
+    if (value !== undefined && isEvent(key, keyStart, keyEnd) && this.#history.hidesKeys) {
+      if (cause === 'put') this.changes.put(key, keyStart, keyEnd, version, value, valueStart, valueEnd);
+      return;
     }
 
     if (value === undefined) {
@@ -199,12 +220,15 @@ export class Keyspace implements Records {
     value: Uint8Array,
     valueStart: number,
     valueEnd: number,
+    lifetime: Lifetime | undefined,
+    found?: KeyRecord,
   ): void {
+    if (!this.#history.admit(revision, key, keyStart, keyEnd)) return;
     const keepsPrevious =
-      this.#history.keepsPrevious(key, keyStart, keyEnd) &&
+      this.#history.keepsPrevious(kind, key, keyStart, keyEnd) &&
       (kind === PUT || this.leased.leaseOf(bytesToMapKey(key)) === undefined);
-    const previous = keepsPrevious ? this.get(key.subarray(keyStart, keyEnd)) : undefined;
-    this.#history.add(kind, revision, key, keyStart, keyEnd, value, valueStart, valueEnd, previous);
+    const previous = keepsPrevious ? (found ?? this.get(key.subarray(keyStart, keyEnd)) ?? 'absent') : undefined;
+    this.#history.add(kind, revision, key, keyStart, keyEnd, value, valueStart, valueEnd, lifetime, previous);
   }
 
   /** A leased key has no timer, so the end of a lease reads nothing. */
@@ -217,7 +241,7 @@ export class Keyspace implements Records {
     const key = mapKeyToBytes(timer.id);
     const found = this.get(key);
     if (found?.deadlineMs === timer.atMs && !this.#intents.deferExpiry(keyLock(key))) {
-      this.remove(key, 'expired', context.nextRevision(), found.version);
+      this.remove(key, 'expired', context.nextRevision(), found.version, found);
       this.#expirations.add(1);
     }
     return found?.value.length ?? 0;

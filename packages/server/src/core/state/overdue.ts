@@ -50,7 +50,14 @@ export class OverdueTable implements Table {
     return this.#timers.dueInMs(time) <= 0 || this.#leases.dueInMs(time) <= 0;
   }
 
-  /** Called before anything else of an entry. */
+  /** Whether the entry's expiry has left due timers or leases behind. All replicas agree on it. */
+  hasBacklog({ isExpiryCut, logMs, leaseMs }: ApplyContext): boolean {
+    if (!isExpiryCut) return false;
+    const hasLeases = this.#leases.inOrder(({ deadlineMs }) => deadlineMs <= leaseMs).length > 0;
+    return hasLeases || this.#timers.peekDue({ logMs, expiredKeysMax: 1 }).length > 0;
+  }
+
+  /** Called first for every entry. */
   begin({ stamp, logMs, leaseMs }: ApplyContext): void {
     if (this.isInForce || stamp?.clusterVersion !== undefined) this.#time.set({ logMs, leaseMs });
   }

@@ -1,15 +1,16 @@
 /**
- * Client sessions: part of the replicated state, so that a command that is retried, at whichever leader and after
- * whichever crash, is executed once (Ongaro, "Consensus: Bridging Theory and Practice", 2014, section 6.3).
+ * Client sessions. They are part of the replicated state, so a retried command is executed once, whichever leader gets it and whatever has
+ * crashed (Ongaro, "Consensus: Bridging Theory and Practice", 2014, section 6.3).
  *
- * Invariants: every replica that applied the same commands holds the same sessions in the same order of use; a reply is
- * kept until the client says that it no longer waits for it; a session that is gone never comes back, because its id is
- * the revision that opened it; to any principal but its owner, a session does not exist.
+ * Invariants: replicas that have applied the same commands hold the same sessions in the same order of use; a reply is kept until the
+ * client acknowledges it; a dropped session never returns, because its id is the revision that opened it; a session is invisible to every
+ * principal but its owner.
  */
 import type { CommandResult, Counter, Limits, Metrics, Problem, Settings, Timings } from '@kvorum/common';
 import { bytesToMapKey, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
 import { mark } from '../marks.ts';
 import type { Flush } from '../storage/record-span.ts';
+import { isErased } from './erased-reply.ts';
 import { KeptReplies } from './kept-replies.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
 import { encodeRecord, flushOf, storedRecords } from './side-records.ts';
@@ -25,34 +26,39 @@ interface Session {
   /** Revision and lease time of its last use. */
   usedRevision: number;
   usedMs: number;
-  /** Replies below it are forgotten. */
+  /** The replies below this sequence number have been dropped. */
   floor: number;
   readonly replies: KeptReplies;
   /** Whether it is among the changes since the last flush. */
   isChanged: boolean;
 }
 
-/** What a session says about a command that is about to be executed. */
+/** A session's verdict on a command that is about to be executed. */
 export type Admission =
-  /** Tell `remember` what came of it. */
+  /** Execute the command, and pass its result to `remember`. */
   | { readonly type: 'execute' }
   /** It was executed before; this was its reply. */
   | { readonly type: 'done'; readonly result: CommandResult }
   /** It was executed before, but its entry has no room for the work of repeating the reply. */
   | { readonly type: 'postponed' }
-  /** No such session, any more or at all. */
+  /** The session does not exist or has expired, or a purge has erased the reply. */
   | { readonly type: 'expired' }
-  /** Below the floor: its reply was already taken or given up. */
+  /** The sequence number is below the floor: the client has already received or abandoned its reply. */
   | { readonly type: 'stale' }
-  /** Too far above the floor, or too many bytes of replies are kept already. */
+  /** The sequence number is too far above the floor, or the session keeps too many bytes of replies. */
   | { readonly type: 'beyond-window' };
 
 const execute: Admission = { type: 'execute' };
+/** Like an eviction, the loss of its reply leaves a retry with an unknown outcome. */
+const erased: Admission = { type: 'expired' };
 
 /** A repeated reply is decoded and encoded again. At this weight, those of one entry also fit into a frame. */
 const REPEAT_WORK_PER_BYTE = 4;
 
-/** What a client is told of a command that its session does not take. */
+/** Only a session that keeps more than this in values is evicted for its group's share of memory. */
+const LARGE_PAYLOAD_BYTES = 4096;
+
+/** The refusals of commands that their session does not admit. */
 export const notAdmitted: { readonly [T in Exclude<Admission['type'], 'execute' | 'done'>]: Problem } = {
   expired: { code: 'session-expired', message: 'the session is unknown or has expired; open a new one' },
   stale: {
@@ -66,21 +72,21 @@ export const notAdmitted: { readonly [T in Exclude<Admission['type'], 'execute' 
 export class Sessions implements Table {
   readonly #byId = new Map<number, Session>();
   /**
-   * The sessions as they were when this was sorted, the least recently used one last. Keeping them in order would cost every command, so
-   * entries that were used since are passed over, and the list is sorted again when it has run out.
+   * The sessions as of the last sort, least recently used last. Keeping the order current would slow every command, so entries that were
+   * used since are skipped, and the list is sorted again when it runs out.
    */
   #byUse: { readonly session: Session; readonly use: number }[] = [];
   #lastUse = 0;
   /** No session was last used before this lease time. */
   #oldestUseMs = 0;
-  /** Ids of sessions that changed or went since the last flush. */
+  /** The ids of the sessions that changed or were dropped since the last flush. */
   #changed = new Set<number>();
   readonly #limits: Limits;
   readonly #timings: Timings;
   readonly #evicted: Counter;
   readonly #expired: Counter;
   #replyBytes = 0;
-  /** The one that was used last, if it is there: the other commands of its block look nothing up. */
+  /** The most recently used session, if it still exists. It saves the other commands of a batch a lookup. */
   #latest: Session | undefined;
 
   /** A protocol without a log stores no sessions, and has no `place`. */
@@ -150,6 +156,7 @@ export class Sessions implements Table {
       entry.workBytes += REPEAT_WORK_PER_BYTE * repeatedBytes;
     }
     const result = session.replies.get(sequence);
+    if (result !== undefined && isErased(result)) return erased;
     if (result !== undefined) {
       mark('session-reply-repeated');
       return { type: 'done', result };
@@ -158,7 +165,7 @@ export class Sessions implements Table {
       mark('session-window-full');
       return { type: 'beyond-window' };
     }
-    // Never the lowest one: the others wait for it before they can be forgotten.
+    // Always admit the command at the floor, because the other replies cannot be dropped until it is answered.
     const full = session.replies.bytes >= this.#limits.replyBytesPerSessionMax;
     if (full && sequence > session.floor) return { type: 'beyond-window' };
     return execute;
@@ -168,14 +175,15 @@ export class Sessions implements Table {
     return this.#find(id)?.replies.get(sequence) !== undefined;
   }
 
-  /** What came of a command that was admitted. */
-  remember(id: number, sequence: number, result: CommandResult): void {
+  /** Keeps the result of an admitted command. `shareBytes` is the entry's limit on the replies of all sessions. */
+  remember(id: number, sequence: number, result: CommandResult, shareBytes = Infinity): void {
     const session = this.#find(id);
-    // It went while the command was executed: its bytes would never be taken off the sum again.
+    // The session was dropped during the command. Bytes that were added now would never be subtracted.
     if (session === undefined) return;
     const { bytes } = session.replies;
     session.replies.add(sequence, result);
     this.#replyBytes += session.replies.bytes - bytes;
+    if (this.#replyBytes > shareBytes && isLarge(session)) this.#evictLarge(shareBytes, session);
     this.#evict();
   }
 
@@ -188,6 +196,15 @@ export class Sessions implements Table {
       if (session === undefined || session.usedMs >= idleSinceMs) return;
       this.#expired.add(1);
       this.#drop(session);
+    }
+  }
+
+  /** Erases the replies that hold values. Their commands still count as executed. */
+  eraseValues(): void {
+    for (const { id, replies } of this.#byId.values()) {
+      const { bytes } = replies;
+      if (replies.eraseValues()) this.#changed.add(id);
+      this.#replyBytes += replies.bytes - bytes;
     }
   }
 
@@ -241,15 +258,24 @@ export class Sessions implements Table {
     session.floor = floor;
   }
 
-  /** Makes room, at the expense of who was away longest. */
+  /** Evicts the least recently used sessions until the group is within its limits. */
   #evict(): void {
     const { sessionsPerGroupMax, sessionReplyBytesMax } = this.#limits;
-    while (this.#byId.size > sessionsPerGroupMax || this.#replyBytes > sessionReplyBytesMax) {
-      const session = this.#leastRecentlyUsed() as Session;
-      mark('session-evicted');
-      this.#evicted.add(1);
-      this.#drop(session);
-    }
+    while (this.#byId.size > sessionsPerGroupMax || this.#replyBytes > sessionReplyBytesMax)
+      this.#evictOne(this.#leastRecentlyUsed() as Session);
+  }
+
+  /** The session in use stays, so that its client can retry however small the share is. */
+  #evictLarge(shareBytes: number, inUse: Session): void {
+    const large = [...this.#byId.values()].filter((session) => session !== inUse && isLarge(session));
+    for (const session of large.sort((a, b) => a.use - b.use))
+      if (this.#replyBytes > shareBytes) this.#evictOne(session);
+  }
+
+  #evictOne(session: Session): void {
+    mark('session-evicted');
+    this.#evicted.add(1);
+    this.#drop(session);
   }
 
   #drop(session: Session): void {
@@ -260,6 +286,10 @@ export class Sessions implements Table {
     // `#byUse` may still refer to it.
     session.replies.forgetBelow(Infinity);
   }
+}
+
+function isLarge({ replies }: Session): boolean {
+  return replies.payloadBytes > LARGE_PAYLOAD_BYTES;
 }
 
 /** Only bounds the count: a list cannot be longer than its record anyway. */

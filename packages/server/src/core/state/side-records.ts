@@ -12,7 +12,7 @@ import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.
 import type { Table } from './state-machine.ts';
 import { MACHINE_RECORD } from './state-machine.ts';
 
-/** The first byte of the machine's own records. They sort behind the users' keys, so scans and exports never reach them. */
+/** The first byte of the machine's own records. They sort after the users' keys, so scans and exports never reach them. */
 export const SIDE_RECORD = MACHINE_RECORD + 1;
 
 /** The second byte. A flush writes the kinds in this order. */
@@ -31,6 +31,7 @@ export const sideKinds = {
   historySummary: 12,
   historySegment: 13,
   expiryTime: 14,
+  purges: 15,
 } as const;
 
 const readOnDemand: readonly unknown[] = [
@@ -63,7 +64,7 @@ export interface GroupStorage {
 }
 
 const FORMAT = 1;
-/** About the memory that a change takes besides its name. */
+/** The approximate memory of a change, besides its name. */
 const CHANGE_BYTES = 128;
 const LOAD_BYTES = 1 << 20;
 
@@ -98,7 +99,11 @@ export class SingleRecord<T> implements Table {
   }
 }
 
-/** State: the changes since the last flush, and those of the flush in flight. Invariant: together they override the storage. */
+/**
+ * The records of one kind, read from the storage on demand.
+ *
+ * State: the changes since the last flush, and those of the flush in flight. Invariant: together they override the storage.
+ */
 export class SideRecords<T> implements Table {
   readonly #place: GroupStorage;
   readonly #kind: RecordKind<T>;

@@ -1,10 +1,9 @@
 /**
- * The seam between a group's order and the meaning of its commands: what stage 5 of the data path applies to. A replica owns the order, the
- * sessions and how far it has come; the machine owns what a command does to its records and what a query reads of them.
+ * The interface between a group's replica and the meaning of its commands. The replica owns the order of commands, the sessions and the
+ * applied position. The machine owns what commands do to its records, and what queries read.
  *
- * Deterministic: the same commands in the same order give the same records and the same results on every replica. Key-value is
- * the first implementation. A snapshot is the records that it has flushed: the node reads them from the storage, and the machine need
- * do nothing for it.
+ * A machine must be deterministic: the same commands in the same order give the same records and results on every replica. It need do
+ * nothing for replica snapshots, because the node reads its flushed records from the storage.
  */
 import type {
   Answer,
@@ -24,9 +23,9 @@ import type { Stamp } from './batch.ts';
 import type { ChangeSink } from './change-sink.ts';
 
 export type Execution =
-  /** Remembered by the session, so that a retry gets the same. */
+  /** The session keeps this result, so a retry gets the same one. */
   | CommandResult
-  /** It was not executed, and leaves no trace: the session may try the same sequence again. */
+  /** The command was not executed and leaves no trace, so the client may retry the same sequence number. */
   | ({ readonly type: 'not-executed' } & Problem);
 
 export function failed(code: FailureCode): CommandResult {
@@ -35,7 +34,7 @@ export function failed(code: FailureCode): CommandResult {
 
 /** The time of a group, which only its log entries advance. */
 export interface LogTime {
-  /** The sum of the time that the entries say has passed. TTLs count in it. */
+  /** The sum of the entries' elapsed times. TTLs count in it. */
   readonly logMs: number;
   /** The same without outages, in which no client could reach the group. Leases and sessions count in it. */
   readonly leaseMs: number;
@@ -45,7 +44,7 @@ export interface LogTime {
 export interface QueryTime extends LogTime {
   /** A time that the applied state has not reached yet. The answer must not show anything that is due by then. @internal */
   readonly horizon?: LogTime | undefined;
-  /** The machine sets it if the answer does. @internal */
+  /** The machine sets this if the answer shows something that is due by `horizon`. @internal */
   needsTick?: boolean;
 }
 
@@ -90,9 +89,9 @@ export const tooMuchWork: Problem = { code: 'busy', message: 'the group is busy 
  * Invariant: what a table does depends on the log alone, never on what a replica has flushed, cached or compacted.
  */
 export interface Table {
-  /** About how many bytes were changed since the last flush began. Absent if the table's size is bounded. */
+  /** The approximate size of the changes since the last flush began. Absent if the table's size is bounded. */
   readonly unflushedBytes?: number;
-  /** Takes what changed since the last flush, in the order of the keys. Call `flushed` when it is on disk; reads see it all the while. */
+  /** Returns the changes since the last flush, in key order. Call `flushed` once they are on disk. Reads see them throughout. */
   startFlush(): Flush;
   /** Throws CorruptRecord for a record of this table that it could not use, and does not read when it loads. Ignores all others. */
   checkRecord?(record: StateRecord): void;
@@ -107,19 +106,19 @@ export interface Table {
 /** The table that holds the users' data. */
 export interface StateMachine extends Table {
   readonly unflushedBytes: number;
-  /** Executes the command that the cursor is at, whose bytes never change; `version` is its place in the order of the group's commands. */
+  /** Executes the command at the cursor, whose bytes never change. `version` is the command's revision. */
   apply(command: CommandCursor, version: Version, context?: ApplyContext): Execution;
-  /** Reads what all commands so far led to. */
+  /** Answers a query from the state after all applied commands. */
   query(query: Query, now?: QueryTime): Answer;
   /** The group was recovered and may have lost commands: ends every lease, and reports no change. No key is newer than `revision`. */
   endLeases?(revision?: Version): void;
-  /** What a stored record of this machine says, as clients know it. Throws CorruptRecord when it cannot be read. */
+  /** Decodes a stored record of this machine into the entry that clients see. Throws CorruptRecord if it is unreadable. */
   entryOf(record: StateRecord): PageEntry & { readonly deadlineMs?: number };
-  /** Forgets what is in memory: the storage holds another state now. */
+  /** Reloads the machine from the storage, after a replica snapshot has replaced the stored state. */
   restore(): void;
 }
 
-/** Whose records stand in a group's storage: the first byte of their keys. The machine's are in order behind it. */
+/** The first byte of the storage keys that hold the users' keys. The user's key follows it, so the order is preserved. */
 export const MACHINE_RECORD = 0x6b;
 
 /** Makes the machine of a group. Its records have keys that begin with {@link MACHINE_RECORD}. */

@@ -9,6 +9,7 @@ import type { IntentTable } from './intents/intent-table.ts';
 import type { KeyTable } from './key-value/key-table.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { LeaseTable } from './leases/lease-table.ts';
+import type { PurgeTable } from './purge-table.ts';
 
 export interface Tables {
   readonly group: GroupId;
@@ -19,9 +20,10 @@ export interface Tables {
   readonly decisions: DecisionTable;
   readonly history: HistoryTable;
   readonly overdue: OverdueTable;
+  readonly purges: PurgeTable;
 }
 
-/** A copy for a snapshot of the cluster, which later entries do not change. */
+/** A copy of the tables for a cluster snapshot, which later entries do not change. */
 export interface PinnedTables {
   readonly group: GroupId;
   readonly keys: KeyTable;

@@ -1,4 +1,4 @@
-/** How a read ends that may not wait for the disk, and how several such reads start their loads together. */
+/** Cold reads: how a read aborts instead of waiting for the disk, and how several such reads start their loads together. */
 
 /** Thrown through a read that runs in `Prefetch.attempt` and needs data that is not in memory. */
 export const COLD = new Error('the data is not in memory');

@@ -1,9 +1,9 @@
 /**
- * What the write-ahead log holds of one group, and in which segments. The entries are those that the group's replica has in
- * memory anyway: only references to them are kept here.
+ * An index of one group's records in the write-ahead log, by segment. It holds only references to the entries, which the group's replica
+ * has in memory anyway.
  *
- * State: the group's head, and its entries in parts, ordered by position, each of which is in one segment. Invariant: entries
- * below `compactedIndex` are not kept.
+ * State: the group's head, and its entries as parts in log order, each part within one segment. Invariant: entries below `compactedIndex`
+ * are not kept.
  */
 import type { GroupId } from '@kvorum/common';
 import { Log } from '@kvorum/consensus';
@@ -20,7 +20,7 @@ export class GroupLog {
   readonly #group: GroupId;
   #hardState: Uint8Array | undefined;
   #compactedIndex = 0;
-  /** Where the head was written last. */
+  /** The segment in which the head was last written. */
   #headSegment = 0;
   readonly #parts: Part[] = [];
 
@@ -41,17 +41,17 @@ export class GroupLog {
     return this.#parts.at(-1)?.log.length ?? this.#compactedIndex;
   }
 
-  /** Of the entries. */
+  /** The size of the entries. */
   get bytes(): number {
     return this.#parts.reduce((sum, { log }) => sum + log.bytes, 0);
   }
 
-  /** Older segments are not needed for this group. */
+  /** The oldest segment that this group still needs. */
   get oldestSegment(): number {
     return this.#parts.reduce((oldest, { segment }) => Math.min(oldest, segment), this.#headSegment);
   }
 
-  /** Of its entries in the oldest of them. */
+  /** The size of the group's entries in that segment. */
   get oldestBytes(): number {
     const { oldestSegment } = this;
     return this.#parts.reduce((sum, { segment, log }) => (segment === oldestSegment ? sum + log.bytes : sum), 0);
@@ -67,7 +67,7 @@ export class GroupLog {
     return { hardState: this.#hardState, compactedIndex: this.#compactedIndex, entries };
   }
 
-  /** Takes what was written to the segment. */
+  /** Updates the index with a record that was written to the segment. */
   apply({ hardState, compactedIndex, kind, from, entries }: LogRecord, segment: number): void {
     this.#hardState = hardState;
     this.#compactedIndex = compactedIndex;
@@ -91,7 +91,7 @@ export class GroupLog {
     last.log.append(entries);
   }
 
-  /** The entries may stand here, as those of the segment that they were copied from; that may be gone, too. */
+  /** Moves copied entries to their new segment. They may be missing from the index, if their old segment has already been deleted. */
   #copied(from: number, entries: LogRecord['entries'], segment: number): void {
     const later = this.#parts.findIndex(({ log }) => log.compactedIndex >= from);
     const place = later < 0 ? this.#parts.length : later;
@@ -106,8 +106,8 @@ export class GroupLog {
   }
 
   /**
-   * What must be written again so that the segment is not needed for this group: its next entries, about so many bytes of them and one at
-   * least, or else the head. Undefined when there is nothing.
+   * The next record to rewrite so that this group no longer needs the segment: about `bytesMax` of its entries, but at least one, or else
+   * the head. Undefined if nothing is left.
    */
   copyOf(segment: number, bytesMax: number): LogRecord | undefined {
     const head = { group: this.#group, hardState: this.#hardState, compactedIndex: this.#compactedIndex };

@@ -1,7 +1,13 @@
 /** The byte order of keys. */
+import type { KeyRange } from '@kvorum/common';
+import { isHidden } from '@kvorum/common/internal';
+
 export { keyAfter } from '@kvorum/common/internal';
 
-/** Compares a key with one that stands between these places: negative if it comes before that. The key may be a part of its bytes, too. */
+/**
+ * Compares two keys in byte order; negative if `key` comes first. `start` and `end` select a slice of `other`, and `keyStart` and `keyEnd`
+ * a slice of `key`.
+ */
 export function compareKey(
   key: Uint8Array,
   other: Uint8Array,
@@ -18,13 +24,13 @@ export function compareKey(
   return keyEnd - keyStart - (end - start);
 }
 
-/** Compares bounds of ranges; undefined is behind all keys. @internal */
+/** Compares bounds of ranges; undefined sorts after all keys. @internal */
 export function compareEnds(one: Uint8Array | undefined, other: Uint8Array | undefined): number {
   if (one === undefined || other === undefined) return Number(one === undefined) - Number(other === undefined);
   return compareKey(one, other);
 }
 
-/** How many of so many things in order are before a place; `isBefore` says it of one. */
+/** Binary search: the number of indexes below `count` for which `isBefore` holds. They must precede all others. */
 export function countBefore(count: number, isBefore: (place: number) => boolean): number {
   let low = 0;
   let high = count;
@@ -34,4 +40,13 @@ export function countBefore(count: number, isBefore: (place: number) => boolean)
     else high = middle;
   }
   return low;
+}
+
+export function isInRange({ start, end }: KeyRange, bytes: Uint8Array, from = 0, to = bytes.length): boolean {
+  return compareKey(start, bytes, from, to) <= 0 && (end === undefined || compareKey(end, bytes, from, to) > 0);
+}
+
+/** Like `isInRange`, but only a range that starts at a hidden key contains hidden keys. */
+export function isVisibleIn(range: KeyRange, bytes: Uint8Array, from: number, to: number): boolean {
+  return isInRange(range, bytes, from, to) && (!isHidden(bytes, from, to) || isHidden(range.start));
 }

@@ -1,6 +1,6 @@
 /**
- * The stored records of replicated logs: of one that has a place of its own, its head, which has the protocol's own state and where
- * the log begins, and one record for each append; and those of a log that several groups share.
+ * The stored records of replicated logs. A log that is stored by itself has a head, with the hard state and the compacted index, and one
+ * record per append. A log that several groups share has `LogRecord`s.
  */
 import type { GroupId, Reader, Writer } from '@kvorum/common';
 import { copyBytes, readKind } from '@kvorum/common';
@@ -11,7 +11,7 @@ import type { StoredLog } from './storage-ports.ts';
 import { CorruptRecord } from './storage-ports.ts';
 
 const HEAD_FORMAT = 1;
-/** Format 1 had no commands that come after what their clients had seen of other groups. */
+/** Format 1 had no commands with an `after` revision from other groups. */
 const ENTRIES_FORMAT = 2;
 const ENTRIES_FORMAT_OLDEST = 1;
 
@@ -30,7 +30,7 @@ export function encodeLogHead({ compactedIndex, hardState }: LogHead): Uint8Arra
 export function decodeLogHead(record: Uint8Array, what: string): LogHead {
   return readSealed(record, what, HEAD_FORMAT, (reader) => {
     const compactedIndex = reader.uint();
-    // A copy: what a database hands out may change with its next read.
+    // Copy the bytes, because a storage may reuse its buffer for the next read.
     return { compactedIndex, hardState: reader.bool() ? copyBytes(reader.raw(reader.remaining)) : undefined };
   });
 }
@@ -43,7 +43,7 @@ export function decodeEntries(record: Uint8Array, what: string): Entry[] {
   return readSealed(record, what, ENTRIES_FORMAT, readEntries, ENTRIES_FORMAT_OLDEST);
 }
 
-/** One stored append: the log is cut at `from`, then goes on with these entries. */
+/** One stored append: the log is truncated at `from`, and these entries follow. */
 export interface StoredAppend {
   readonly from: number;
   readonly entries: readonly Entry[];
@@ -72,14 +72,12 @@ export function decodeLog(group: GroupId, sealedHead: Uint8Array, sealed: Readon
   return { ...head, entries: joinAppends(head.compactedIndex, appends, what) };
 }
 
-/** What a commit of a log of several groups says of one of them. Each has the group's whole head, so that the last one counts. */
+/** One group's record in a commit of a shared log. Each record holds the group's whole head, so only the last one matters. */
 export interface LogRecord {
   readonly group: GroupId;
   readonly hardState: Uint8Array | undefined;
   readonly compactedIndex: number;
-  /**
-   * `append`: the log is cut at `from`, then goes on with these entries. `copy`: these entries were written before, and need not be kept there.
-   */
+  /** `append`: the log is truncated at `from`, and these entries follow. `copy`: the entries are rewritten, so their old copies can be deleted. */
   readonly kind: (typeof kinds)[number];
   readonly from: number;
   readonly entries: readonly Entry[];
@@ -87,7 +85,7 @@ export interface LogRecord {
 
 const kinds = ['append', 'copy'] as const;
 
-/** Of their entries, as they count against limits. */
+/** The size of the records' entries, as counted against limits. */
 export function bytesOf(records: readonly LogRecord[]): number {
   return records.reduce((sum, { entries }) => entries.reduce((bytes, entry) => bytes + entryBytes(entry), sum), 0);
 }
@@ -102,7 +100,7 @@ export function writeLogRecord(writer: Writer, record: LogRecord): void {
   writeEntries(writer.u8(kinds.indexOf(kind)).uint(from), entries);
 }
 
-/** A view into what is read. */
+/** Reads a record without copying: its byte arrays are views into the reader's buffer. */
 export function viewLogRecord(reader: Reader): LogRecord {
   const group = reader.uint();
   const compactedIndex = reader.uint();

@@ -10,7 +10,7 @@ export class Prefetcher {
   #prefetch: Prefetch | undefined;
   #wasCold = false;
 
-  /** The loads of an urgent one go before all others. */
+  /** The loads of an urgent prefetcher go before all others. */
   constructor(storage: Pick<AppliedStateStorage, 'prefetch'>, onLoaded: () => void, isUrgent = false) {
     this.#begin = () => storage.prefetch?.(onLoaded, isUrgent) ?? inMemory;
   }

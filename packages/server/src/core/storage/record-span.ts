@@ -1,14 +1,14 @@
 export interface StateRecord {
   readonly key: Uint8Array;
-  /** Undefined: removed. */
+  /** Undefined if the key was removed. */
   readonly value: Uint8Array | undefined;
 }
 
 const nothing = new Uint8Array();
 
 /**
- * Where a record stands in memory: its key, and right behind it its value. Whoever goes through many records is shown one span, which moves
- * from each to the next: to make views of all keys and values would take longer than all else that is done with them.
+ * A record as offsets into a buffer: its key, directly followed by its value. An iteration reuses one span for all records, because
+ * creating views of every key and value would cost more than processing them.
  */
 export class RecordSpan implements StateRecord {
   bytes: Uint8Array = nothing;
@@ -17,7 +17,7 @@ export class RecordSpan implements StateRecord {
   end = 0;
   /** The key was removed: there is no value, not even an empty one. */
   isRemoved = false;
-  /** Only within a storage: the value is elsewhere, and its bytes here say where. @internal */
+  /** Used only within a storage: the value is stored elsewhere, and these bytes hold its location. @internal */
   isReference? = false;
 
   moveTo(bytes: Uint8Array, start: number, valueStart: number, end: number, isRemoved: boolean): this {
@@ -30,18 +30,18 @@ export class RecordSpan implements StateRecord {
     return this;
   }
 
-  /** A view. */
+  /** The key, as a view into `bytes`. */
   get key(): Uint8Array {
     return this.bytes.subarray(this.start, this.valueStart);
   }
 
-  /** A view. */
+  /** The value, as a view into `bytes`; undefined if the key was removed. */
   get value(): Uint8Array | undefined {
     return this.isRemoved ? undefined : this.bytes.subarray(this.valueStart, this.end);
   }
 }
 
-/** Goes through records that do not stand in one piece of memory. */
+/** Adapts records with separate keys and values to spans, by copying each one. */
 export function spansOf(records: Iterable<StateRecord>): Iterable<RecordSpan> {
   return {
     *[Symbol.iterator]() {
@@ -56,14 +56,14 @@ export function spansOf(records: Iterable<StateRecord>): Iterable<RecordSpan> {
   };
 }
 
-/** What is to be written of a state, as it is now; to be called `flushed` when it is on disk. */
+/** The changes that a flush writes, as of its start. Call `flushed` once they are on disk. */
 export interface Flush {
-  /** In the order of their keys. */
+  /** The records, in key order. */
   readonly records: Iterable<RecordSpan>;
   readonly flushed: () => void;
 }
 
-/** One part after the other. */
+/** Concatenates the parts. */
 export function* inOneOrder(...parts: readonly Iterable<RecordSpan>[]): Generator<RecordSpan, void, undefined> {
   for (const part of parts) yield* part;
 }

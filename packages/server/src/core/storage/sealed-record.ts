@@ -1,15 +1,15 @@
 /**
- * The envelope of every stored record: a checksum and the number of its format in front, so that damage is noticed and never
- * served, and what another version wrote is never taken for something else. The same on every disk, real and simulated.
+ * The envelope of every stored record: a checksum and a format number, followed by the body. Corruption is thus detected and never served,
+ * and a record of another version is never misread. Real and simulated disks use the same envelope.
  */
 import { crc32, decodeAll, DecodeError, OtherFormat, Reader, Writer } from '@kvorum/common';
 import { CorruptRecord, UnknownFormat } from './storage-ports.ts';
 
 const CHECKSUM_BYTES = 4;
-/** With the number of the format. */
+/** The size of the checksum and the format number. */
 const HEAD_BYTES = CHECKSUM_BYTES + 1;
 
-/** A record of this format; `write` appends its body. */
+/** Returns a sealed record of this format. `write` appends its body. */
 export function seal(format: number, write: (writer: Writer) => void): Uint8Array {
   const writer = new Writer();
   write(beginUnsealed(writer, format));
@@ -18,12 +18,12 @@ export function seal(format: number, write: (writer: Writer) => void): Uint8Arra
   return record;
 }
 
-/** Begins a record, into which `sealAt` puts the checksum when it is whole. */
+/** Begins a record. `sealAt` fills in the checksum once it is complete. */
 export function beginUnsealed(writer: Writer, format: number): Writer {
   return writer.u32(0).u8(format);
 }
 
-/** The record stands between these places. */
+/** Computes and writes the checksum of the record between these offsets. */
 export function sealAt(bytes: Uint8Array, start: number, end: number): void {
   const checksum = crc32(bytes, start + CHECKSUM_BYTES, end);
   for (let i = 0; i < CHECKSUM_BYTES; i += 1) bytes[start + i] = checksum >>> (24 - 8 * i);
@@ -44,14 +44,14 @@ function checkFormat(record: Uint8Array, what: string, format: number, oldest: n
   if (found > format || found < oldest) throw new UnknownFormat(what, found, format);
 }
 
-/** Throws {@link CorruptRecord} when the record is damaged, whatever its format. */
+/** Throws {@link CorruptRecord} if the checksum does not match, whatever the record's format. */
 export function checkSeal(record: Uint8Array, what: string): void {
   if (record.length <= CHECKSUM_BYTES || new Reader(record).u32() !== crc32(record, CHECKSUM_BYTES)) {
     throw new CorruptRecord(`${what} is corrupt`);
   }
 }
 
-/** Decodes a sealed record; whatever is wrong with it is corruption, but for a part that is of another format. */
+/** Decodes a sealed record. Throws {@link UnknownFormat} if it or a part of it has an unknown format, and {@link CorruptRecord} for any other fault. */
 export function readSealed<T>(
   record: Uint8Array,
   what: string,

@@ -1,9 +1,10 @@
 /**
- * The three storage ports of a node: `ReplicatedLogStorage` holds what the groups' protocols must not forget,
- * `AppliedStateStorage` what decided commands led to, `NodeRecords` what the node knows of itself. Each is written in
- * batches, one after the other in the order they were asked for. A batch is atomic; of one for several logs each write is by
- * itself. A failed write is never retried: the adapter reports it and the process stops. Every adapter passes the acceptance suites
- * of @kvorum/testing.
+ * The three storage ports of a node. `ReplicatedLogStorage` holds the durable state of the groups' protocols, `AppliedStateStorage` the
+ * result of the decided commands, and `NodeRecords` the node's own metadata.
+ *
+ * Each port writes batches in the order of their submission. A batch is atomic, except that in a batch for several logs each write is
+ * atomic by itself. A failed write is never retried: the adapter reports it and the process stops. Every adapter passes the acceptance
+ * suites of @kvorum/testing.
  */
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { DecodeError } from '@kvorum/common';
@@ -12,30 +13,30 @@ import type { RecordSpan, StateRecord } from './record-span.ts';
 
 export type { StateRecord };
 
-/** What one turn of a replica writes, as a whole or not at all. Opaque to all but its protocol. */
+/** What one step of a replica writes, atomically. Only its protocol interprets the contents. */
 export interface LogWrite {
   readonly group: GroupId;
-  /** The protocol's own state. Undefined: unchanged. */
+  /** The protocol's own state; undefined if it is unchanged. */
   readonly hardState: Uint8Array | undefined;
-  /** The log begins here: entries below are forgotten. Undefined: unchanged. */
+  /** The new start of the log, below which entries are dropped; undefined if it is unchanged. */
   readonly compactedIndex: number | undefined;
-  /** Cuts the stored log at `from`, then appends. */
+  /** Truncates the stored log at `from`, then appends. */
   readonly append: { readonly from: number; readonly entries: readonly Entry[] } | undefined;
   /** For protocols without a log: records by their keys, in place of `append` and `compactedIndex`. */
   readonly records?: readonly StateRecord[];
 }
 
-/** What is on disk of a group's protocol. */
+/** The stored hard state and log of a group. */
 export interface StoredLog {
   readonly hardState: Uint8Array | undefined;
   readonly compactedIndex: number;
-  /** From `compactedIndex` on. */
+  /** The entries from `compactedIndex` on. */
   readonly entries: readonly Entry[];
 }
 
 /** The disk space of a node. With several volumes, that of the one with the least to spare. */
 export interface DiskSpace {
-  /** Of the smallest volume. Infinity, like `freeBytes`, if the file system reports no size. */
+  /** The size of the smallest volume. Infinity, like `freeBytes`, if the file system reports no size. */
   readonly totalBytes: number;
   /** Includes the reserve. It reflects every completed write of this node. */
   readonly freeBytes: number;
@@ -50,28 +51,28 @@ export interface DiskSpace {
 export interface ReplicatedLogStorage {
   /** Undefined for a storage without a limit. */
   readonly space?: DiskSpace | undefined;
-  /** Commits that are on disk, since the storage was made. It only grows, unless an older copy of the data takes their place. */
+  /** The number of durable commits since the storage was created. It only grows, unless the data is replaced by an older copy. */
   readonly commitCount: number;
-  /** What is to be written waits for room on the disk: others should lead. */
+  /** Whether a write is waiting for disk space, so that other nodes should lead. */
   readonly isFull: boolean;
-  /** Undefined for a group that was never written. Throws {@link CorruptRecord} rather than return damaged data. */
+  /** Undefined for a group that was never written. Throws {@link CorruptRecord} rather than return corrupt data. */
   readLog(group: GroupId): StoredLog | undefined;
   /** The records of a group whose protocol keeps some, in key order. Throws {@link CorruptRecord}, too. */
   readRecords(group: GroupId): readonly StateRecord[];
-  /** Makes the writes in this order, each as a whole or not at all; `done` is called once everything is on disk. */
+  /** Performs the writes in order, each atomically. `done` is called once all are on disk. */
   commit(writes: readonly LogWrite[], done: () => void): void;
 }
 
 export interface StateMutation {
   readonly group: GroupId;
-  /** In the order of their keys, each once. They are gone through while they are written, and again if there was no room. */
+  /** The records in key order, each key once. The storage iterates them while it writes, and again if it retries after a full disk. */
   readonly records: Iterable<RecordSpan>;
 }
 
 /** A consistent view of records of one group, unaffected by later commits. */
 export interface StateSnapshot {
   /**
-   * The next records in their order, about `maxBytes` of them, one at least; empty at the end.
+   * The next records in order: about `maxBytes`, but at least one; empty at the end.
    *
    * A budget bounds the work of a storage that keeps tombstones and old values. It then returns its tombstones too, as records without a
    * value, charges the budget for each old value that it skips, and ends the part when the budget is spent. Other storages ignore it.
@@ -85,7 +86,7 @@ export interface PinnedState extends Pick<AppliedStateStorage, 'get' | 'snapshot
   close(): void;
 }
 
-/** A group's state that is being replaced; the old one is in force until `finish` is done. */
+/** A replacement of a group's state. The old state stays in force until `finish` is done. */
 export interface StateInstall {
   /** A record replaces an earlier one with its key, or deletes it. */
   add(records: readonly StateRecord[], done: () => void): void;
@@ -114,9 +115,9 @@ export interface AppliedStateStorage {
   /** `onLoaded` is called whenever `isLoading` turns false. A storage without it never waits. @internal */
   prefetch?(onLoaded: () => void, isUrgent: boolean): Prefetch;
   get(group: GroupId, key: Uint8Array): Uint8Array | undefined;
-  /** Of all records, or of those in a range, backwards too: records outside the range cost nothing. */
+  /** A consistent view of the group's records, optionally of one range or in reverse order. Records outside the range cost nothing. */
   snapshot(group: GroupId, range?: KeyRange, reverse?: boolean): StateSnapshot;
-  /** Writes nothing. A storage without it offers no snapshots of the cluster. @internal */
+  /** Pins the group's current state, and writes nothing. A storage without it offers no cluster snapshots. @internal */
   pin?(group: GroupId): PinnedState;
   install(group: GroupId): StateInstall;
   /** `done` is called once everything is on disk. Reads see the batch then, not before. */
@@ -135,7 +136,7 @@ export interface NodeRecords {
   write(records: readonly NodeRecord[], done: () => void): void;
 }
 
-/** A stored record is damaged: the node must not start on it. */
+/** A stored record is corrupt. The node must not start on it. */
 export class CorruptRecord extends Error {
   override readonly name = 'CorruptRecord';
 }
@@ -149,7 +150,7 @@ export function decodeStored<T>(finding: string, decode: () => T): T {
   }
 }
 
-/** A stored record is whole, and of a format that this version does not read: the node must not start on it. */
+/** A stored record is intact, but has a format that this version cannot read. The node must not start on it. */
 export class UnknownFormat extends Error {
   override readonly name = 'UnknownFormat';
 

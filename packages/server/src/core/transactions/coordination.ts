@@ -4,7 +4,7 @@
  *
  * 1. The first attempt prepares all other shares at once, and no prepare waits.
  * 2. After a conflict, an attempt prepares all shares, home's too, in the order of their groups, and each prepare waits for its locks.
- *    It waits only briefly for a reservation. If that is not enough, the last attempt waits for a gap between reservations in every group.
+ *    Only the first waits for a reservation, and briefly. If that is not enough, the last attempt waits for a gap between reservations in every group.
  * 3. `decide` goes only to this node's replica. A forwarded copy could be executed after another one was refused.
  * 4. An intent is dropped only if `decide` was never proposed, or was applied and did not commit that intent. If its outcome is unknown,
  *    the participants resolve their intents themselves.
@@ -32,7 +32,7 @@ import { mergeOutcomes } from '../state/commands/merge-outcomes.ts';
 import { supports } from '../versions/features.ts';
 import type { Finisher } from './finisher.ts';
 import type { Share, Shares } from './shares.ts';
-import { divide, homeOrOthers, withoutHome } from './shares.ts';
+import { divide, homeOrOthers, keysOf, withoutHome } from './shares.ts';
 import type { TransactionHost } from './transaction-host.ts';
 
 /** A client's request, decoded. */
@@ -54,6 +54,7 @@ export interface CoordinationParts {
 interface Vote {
   readonly outcome: TransactionOutcome;
   readonly intent: IntentId;
+  readonly timeMs: number | undefined;
 }
 
 /** An ordered attempt fails only at a reservation, or if the watermark or an expiry overtakes it. */
@@ -77,9 +78,17 @@ export class Coordination {
     this.#done = done;
   }
 
-  /** Those of the current attempt. */
+  /** The intents of the current attempt. */
   get intents(): IntentId[] {
     return Array.from(this.#votes.values(), ({ intent }) => intent);
+  }
+
+  /** The client's reservation, or a derived id. One that two transactions share by chance costs one of them a retry. */
+  get #reservation(): number {
+    const { request, sequence } = this.#transaction;
+    return (
+      request.reservation ?? (request.group * 2 ** 20 + (request.session % 2 ** 20)) * 2 ** 20 + (sequence % 2 ** 20)
+    );
   }
 
   attempt(): void {
@@ -119,7 +128,10 @@ export class Coordination {
   /** A prepare is never sent again. If its reply is lost, the participant resolves the intent. */
   #prepare(share: Share, ageMs: number | undefined, done: (problem?: Problem) => void): void {
     const { group, checks, operations } = share;
-    const { after, principal, author, reservation } = this.#transaction.request;
+    const { after, principal, author } = this.#transaction.request;
+    // A prepare that names a reservation waits for none.
+    const hasIntents = this.#votes.size > 0 && supports(this.#parts.host.layout(), 'reservations');
+    const reservation = hasIntents ? this.#reservation : this.#transaction.request.reservation;
     const { key } = this.#transaction.command;
     const home = this.#home.group;
     const command = { type: 'prepare', key, home, base: this.#base, ageMs, checks, operations } as const;
@@ -137,7 +149,7 @@ export class Coordination {
   }
 
   #decide(): void {
-    const { finisher, attempts } = this.#parts;
+    const { host, finisher, attempts } = this.#parts;
     const { owners } = this.#shares;
     const [own, ...others] = this.#shares.shares;
     const votes = others.map((share) => this.#votes.get(share) as Vote);
@@ -151,12 +163,15 @@ export class Coordination {
     const placeholder = this.#votes.get(own)?.intent;
     if (placeholder !== undefined) finisher.abortAtOnce(placeholder);
     this.#votes.delete(own);
+    const timeMs = Math.max(0, ...votes.map((vote) => vote.timeMs ?? 0)) || undefined;
+    const namesKeys = this.#transaction.idempotency !== undefined && supports(host.layout(), 'erasure');
     const command: DecideCommand = {
       type: 'decide',
       key: this.#transaction.command.key,
       base: this.#base,
-      others: { type: 'verdict', outcome, intents },
+      others: { type: 'verdict', outcome, intents, timeMs },
       owners: homeOrOthers(owners),
+      otherKeys: namesKeys ? others.flatMap(keysOf) : undefined,
       checks: own.checks,
       operations: own.operations,
     };
@@ -178,8 +193,9 @@ export class Coordination {
     const isListed = verdict?.intents.some(
       ({ group, revision }) => group === intent.group && revision === intent.revision,
     );
+    const timeMs = this.#home.logState?.coordination?.decisions.recordOf(intent)?.timeMs;
     if (isListed === true && verdict?.outcome.type === 'committed')
-      finisher.commit(this.#home.group, { ...intent, decidedAt: verdict.outcome.version });
+      finisher.commit(this.#home.group, { ...intent, decidedAt: verdict.outcome.version, timeMs });
     else finisher.abort(intent);
   }
 
@@ -197,17 +213,15 @@ export class Coordination {
 
   /** Rule 2. Whatever the groups answer, the attempt follows. */
   #awaitGaps(): void {
-    const { request, sequence } = this.#transaction;
-    // A gap needs a name. One that two transactions share by chance costs one of them a retry.
-    const reservation =
-      request.reservation ?? (request.group * 2 ** 20 + (request.session % 2 ** 20)) * 2 ** 20 + (sequence % 2 ** 20);
+    const { request } = this.#transaction;
+    const reservation = this.#reservation;
     this.#transaction = { ...this.#transaction, request: extended(request, { reservation }) };
     const sender = request.principal === undefined ? { reservation } : { reservation, principal: request.principal };
     let left = this.#shares.shares.length;
-    for (const { group, checks, operations } of this.#shares.shares) {
-      const keys = [...checks, ...operations].map(({ key }) => key);
+    for (const share of this.#shares.shares) {
+      const keys = keysOf(share);
       const command = { type: 'reserve', key: keys[0] as Uint8Array, reads: [], writes: keys } as const;
-      this.#parts.host.sendToLeader(extended(nodeRequest(group, command), sender), {
+      this.#parts.host.sendToLeader(extended(nodeRequest(share.group, command), sender), {
         reply: () => (left -= 1) === 0 && this.attempt(),
       });
     }
@@ -238,7 +252,7 @@ export class Coordination {
 /** The share's vote, or what the client is told without one. Whatever became of the prepare, the transaction was not applied. */
 function voteIn(result: CommandOutcome, { group }: Share): Vote | Problem {
   if (result.type === 'verdict' && result.intents[0]?.group === group)
-    return { outcome: result.outcome, intent: result.intents[0] };
+    return { outcome: result.outcome, intent: result.intents[0], timeMs: result.timeMs };
   if (result.type === 'refused' && ['conflict', 'busy', 'too-large'].includes(result.code)) return result;
   const reason = result.type === 'refused' ? result.message : 'its reply is malformed';
   return { code: 'unavailable', message: `group ${group} did not vote on the transaction: ${reason}` };

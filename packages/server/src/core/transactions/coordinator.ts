@@ -21,7 +21,7 @@ interface Running {
   readonly waiters: Waiter[];
 }
 
-/** Longer than a client pauses before a retry. */
+/** How long a refused transaction keeps its age: longer than a client pauses before a retry. */
 const REFUSED_ROUNDS = 5;
 const STOPPED = refusal('unavailable', 'this node is closing its replicas');
 

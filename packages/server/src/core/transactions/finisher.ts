@@ -16,6 +16,7 @@ import { mark } from '../marks.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import { nodeRequest, soleOutcome } from '../replication/sole-command.ts';
 import type { CommitRecord } from '../state/intents/decision-table.ts';
+import { decisionsOf } from '../state/intents/decision-table.ts';
 import type { TransactionHost } from './transaction-host.ts';
 
 type HomeRecord = CommitRecord & { readonly home: GroupId };
@@ -32,8 +33,8 @@ export class Finisher {
     this.#host = host;
   }
 
-  commit(home: GroupId, { group, revision, decidedAt }: CommitRecord): void {
-    this.#queue({ home, group, revision, decidedAt });
+  commit(home: GroupId, { group, revision, decidedAt, timeMs }: CommitRecord): void {
+    this.#queue({ home, group, revision, decidedAt, timeMs });
   }
 
   abort(intent: IntentId): void {
@@ -67,15 +68,21 @@ export class Finisher {
     const commits = fates.filter((fate) => 'home' in fate);
     const aborts = fates.filter((fate) => !('home' in fate));
     const after = Math.max(0, ...commits.map(({ decidedAt }) => decidedAt));
-    this.#finish(group, { commit: revisionsOf(commits), abort: revisionsOf(aborts) }, after, (reply) => {
+    const decisions = decisionsOf(commits);
+    this.#finish(group, { commit: revisionsOf(commits), abort: revisionsOf(aborts), decisions }, after, (reply) => {
       if (soleOutcome(reply).type === 'settled') this.#applied.push(...commits);
       done?.();
     });
   }
 
   /** `after` is the latest decision, so that later writes of the group have higher revisions than all of the transaction. */
-  #finish(group: GroupId, { commit, abort }: Fates, after: Version, done?: (reply: GroupReply) => void): void {
-    this.#send(group, { type: 'finish', key: NO_KEY, commit, abort }, after, done);
+  #finish(
+    group: GroupId,
+    { commit, abort, decisions }: Fates,
+    after: Version,
+    done?: (reply: GroupReply) => void,
+  ): void {
+    this.#send(group, { type: 'finish', key: NO_KEY, commit, abort, decisions }, after, done);
   }
 
   /** Rule 2. */

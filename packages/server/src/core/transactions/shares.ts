@@ -11,7 +11,7 @@ export interface Share {
 }
 
 export interface Shares {
-  /** Home's comes first. */
+  /** The shares, home's first. */
   readonly shares: readonly [Share, ...Share[]];
   readonly owners: Owners;
 }
@@ -30,6 +30,10 @@ export function divide(layout: Layout, home: GroupId, { checks, operations }: St
     operations: operations.map((operation) => ownerOf(operation.key, (share) => share.operations.push(operation))),
   };
   return { shares, owners };
+}
+
+export function keysOf({ checks, operations }: Share): Uint8Array[] {
+  return [...checks, ...operations].map(({ key }) => key);
 }
 
 /** The owners of the steps that are not home's, numbered as if home had no share. */

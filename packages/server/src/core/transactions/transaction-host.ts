@@ -6,7 +6,7 @@ export interface TransactionHost {
   readonly clock: Pick<Clock, 'defer' | 'monotonicMs'>;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   layout(): Layout;
-  /** Sends the request to its group's leader, on whichever node. */
+  /** Sends the request to its group's leader, which may be on another node. */
   sendToLeader(request: GroupRequest, waiter: Waiter): void;
   /** Hands the request to this node's replica, and never forwards it. */
   admit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void;

@@ -32,9 +32,7 @@ export function gateOperation(operation: Command | Query, clusterVersion: number
   if (option === undefined || option.clusterVersion <= clusterVersion) return gate(definition, clusterVersion);
   if (option.isNegotiated !== true) return gate(option, clusterVersion);
   // The client has seen the option's version, so this node lags, and the client should retry.
-  return (
-    gate(definition, clusterVersion) ?? refusal('unavailable', `${needs(option)}, which this node has not seen yet`)
-  );
+  return refusal('unavailable', `${needs(option)}, which this node has not seen yet`);
 }
 
 function needs({ displayName, clusterVersion }: Feature): string {

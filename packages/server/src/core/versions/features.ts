@@ -18,7 +18,7 @@ export const SINCE = {
   expiryLimits: 3,
   /** The stamps of entries, and the authors of commands. */
   history: 3,
-  /** The layout lists them, and they erase their data. */
+  /** The layout lists the removed nodes, and they erase their data. */
   removedNodes: 3,
   /** After a rollback, no client of the older release could read a backup with tokens. */
   tokenBackup: 3,
@@ -27,6 +27,8 @@ export const SINCE = {
   witnesses: 3,
 
   clockProbes: 4,
+  /** A purge also erases the values from stored replies and from the files. */
+  erasure: 4,
   /** Entries name the cluster version, and what is overdue counts as absent. */
   overdueAbsent: 4,
   reservations: 4,

@@ -6,13 +6,13 @@
  * State: the records at positions [start, end), and the buffers that they keep alive. Invariants: the ring has every applied change
  * above `floor`; a position is never reused; `bytes` includes the whole of each buffer that a record refers to.
  */
-import type { FloorReason, Version, WatchTarget, Writer } from '@kvorum/common';
+import type { FloorReason, KeyRange, Version, WatchTarget, Writer } from '@kvorum/common';
 import { Arena, changeKinds } from '@kvorum/common';
 import { BufferRuns } from '../storage/buffer-runs.ts';
-import { compareKey, countBefore } from '../storage/key-order.ts';
+import { compareKey, countBefore, isVisibleIn } from '../storage/key-order.ts';
 import type { ChangeSink, PreparedChange } from '../state/change-sink.ts';
 
-/** The numbers of a record. */
+/** The fields of a record in `#numbers`. */
 const REVISION = 0;
 const KIND = 1;
 const KEY_START = 2;
@@ -31,6 +31,8 @@ const RELEASED = changeKinds.indexOf('released');
 const PENDING = 0x10;
 /** The kind of a change that was aborted. It matches no target. */
 const VOID = 0x20;
+/** A flag that is added to the kind of a purged change. A subscription that reaches one of its target ends. */
+const PURGED = 0x40;
 
 /** The memory of a record, and of the array object that a run of records shares. */
 const RECORD_BYTES = 8 * (FIELDS + 1);
@@ -123,6 +125,15 @@ export class ChangeRing implements ChangeSink {
     }
   }
 
+  purged(range: KeyRange): void {
+    for (let position = this.#start; position < this.end; position += 1) {
+      const slot = this.#slotOf(position);
+      const kind = this.#field(slot, KIND);
+      if (kind !== VOID && !this.#isClaim(slot) && this.#isIn(range, slot))
+        this.#numbers[slot * FIELDS + KIND] = kind | PURGED;
+    }
+  }
+
   reset(revision: Version, reason: FloorReason): void {
     this.trim(0);
     this.#floor = revision;
@@ -130,7 +141,7 @@ export class ChangeRing implements ChangeSink {
     this.#onReset();
   }
 
-  /** Drops the oldest changes until the ring holds at most so many bytes. */
+  /** Drops the oldest changes until the ring holds at most `bytesMax`. */
   trim(bytesMax: number): void {
     if (this.bytes <= bytesMax) return;
     while (this.bytes > bytesMax) this.#dropOldest();
@@ -157,6 +168,10 @@ export class ChangeRing implements ChangeSink {
     return (this.#field(this.#slotOf(position), KIND) & PENDING) !== 0;
   }
 
+  isPurgedAt(position: number): boolean {
+    return (this.#field(this.#slotOf(position), KIND) & PURGED) !== 0;
+  }
+
   /** Whether the changes of this prepared revision are still in the ring, and still pending. */
   isPending(revision: Version): boolean {
     return revision > this.#floor && this.isPendingAt(this.positionAfter(revision - 1));
@@ -179,9 +194,7 @@ export class ChangeRing implements ChangeSink {
       case 'key':
         return this.#compare(target.key, slot) === 0;
       case 'range':
-        return (
-          this.#compare(target.start, slot) <= 0 && (target.end === undefined || this.#compare(target.end, slot) > 0)
-        );
+        return this.#isIn(target, slot);
       case 'lock':
         return (
           (target.token === undefined || target.token === this.#field(slot, TOKEN)) &&
@@ -209,6 +222,11 @@ export class ChangeRing implements ChangeSink {
   #compare(key: Uint8Array, slot: number): number {
     const source = this.#sources[slot] as Uint8Array;
     return compareKey(key, source, this.#field(slot, KEY_START), this.#field(slot, KEY_END));
+  }
+
+  #isIn(range: KeyRange, slot: number): boolean {
+    const source = this.#sources[slot] as Uint8Array;
+    return isVisibleIn(range, source, this.#field(slot, KEY_START), this.#field(slot, KEY_END));
   }
 
   #isClaim(slot: number): boolean {

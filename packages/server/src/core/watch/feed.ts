@@ -5,7 +5,7 @@
  * State: those revisions, and the readers that have read all of them. Invariant: `#matches` has, in order, each revision in
  * (`#knownAbove`, the group's `matchedThrough`] that changed the target, or was prepared to.
  */
-import type { Arena, Version, WatchTarget } from '@kvorum/common';
+import type { Arena, Version, WatchEnd, WatchTarget } from '@kvorum/common';
 import { Writer } from '@kvorum/common';
 import { countBefore } from '../storage/key-order.ts';
 import type { ChangeRing } from './change-ring.ts';
@@ -13,7 +13,7 @@ import { CHANGE_COST } from './work.ts';
 
 /** A reader that is further behind than this many matches scans the ring. */
 const MATCHES_MAX = 256;
-/** A batch ends with the revision in which it has looked at this many changes. */
+/** A batch ends with the revision in which it has examined this many changes. */
 const CHANGES_PER_BATCH_MAX = 4096;
 
 export interface FeedReader {
@@ -38,6 +38,11 @@ export interface Batch {
   readonly isHeld: boolean;
 }
 
+/** The end of a subscription that needs the purged change at this revision. */
+export function purgedAt(revision: Version): WatchEnd {
+  return { type: 'compacted', floor: revision, reason: 'overtaken' };
+}
+
 export class Feed {
   readonly target: WatchTarget;
   readonly #source: FeedSource;
@@ -46,7 +51,7 @@ export class Feed {
   #readers = 0;
   readonly #idle = new Set<FeedReader>();
 
-  /** `revision` is the applied one. */
+  /** `revision` is the group's applied revision. */
   constructor(target: WatchTarget, source: FeedSource, revision: Version) {
     this.target = target;
     this.#source = source;
@@ -92,9 +97,9 @@ export class Feed {
 
   /**
    * Reads whole revisions above `from`, up to the one that reaches `bytesMax`, and stops before a pending change of the target.
-   * Returns undefined if the ring may have lost a change of the target.
+   * Returns undefined if the ring may have lost a change of the target, and the end if one is purged.
    */
-  read(from: Version, bytesMax: number, arena: Arena): Batch | undefined {
+  read(from: Version, bytesMax: number, arena: Arena): Batch | WatchEnd | undefined {
     const { ring } = this.#source;
     let to = this.#skip(from);
     if (to < this.lastMatch && to < ring.floor) return undefined;
@@ -111,6 +116,7 @@ export class Feed {
         if (!ring.matches(position, this.target)) continue;
         isHeld = ring.isPendingAt(position);
         if (isHeld) break;
+        if (ring.isPurgedAt(position)) return purgedAt(revision);
         ring.write(position, writer);
         count += 1;
       }

@@ -7,6 +7,7 @@
  */
 import type { KeyRange, Version, WatchTarget } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
+import { isHidden } from '@kvorum/common/internal';
 import { keyAfter } from '../storage/key-order.ts';
 import type { ChangeRing, KeyVisitor } from './change-ring.ts';
 import type { FeedReader, FeedSource } from './feed.ts';
@@ -21,12 +22,13 @@ export class GroupFeeds implements FeedSource, KeyVisitor {
   readonly #applied: { readonly revision: Version };
   readonly #feeds = new Map<string, Feed>();
   readonly #ranges = new RangeTree<Feed>();
-  /** By the revision of the intent. */
+  /** The readers that wait for an intent, by its revision. */
   readonly #held = new Map<Version, Set<FeedReader>>();
   #position = 0;
   #matchedThrough: Version = 0;
-  /** Of the change that is being looked up. */
+  /** The revision of the change that is being looked up. */
   #revision: Version = 0;
+  #isHidden = false;
   #cost = 0;
 
   constructor(ring: ChangeRing, applied: { readonly revision: Version }) {
@@ -95,6 +97,7 @@ export class GroupFeeds implements FeedSource, KeyVisitor {
 
   onKey(bytes: Uint8Array, start: number, end: number, revision: Version): void {
     this.#revision = revision;
+    this.#isHidden = isHidden(bytes, start, end);
     this.#ranges.eachContaining(bytes, start, end, this.#onMatch);
   }
 
@@ -114,6 +117,7 @@ export class GroupFeeds implements FeedSource, KeyVisitor {
 
   readonly #onMatch = (feed: Feed): void => {
     this.#cost += CHANGE_COST;
+    if (this.#isHidden && feed.target.type === 'range' && !isHidden(feed.target.start)) return;
     feed.onMatch(this.#revision);
   };
 }

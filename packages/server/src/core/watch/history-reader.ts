@@ -1,10 +1,10 @@
 /**
- * Reads a target's changes from a group's durable history, for the subscriptions whose cursors the ring no longer reaches. One read
- * looks at one segment, so a subscription that catches up takes turns with the others, and holds nothing but its place.
+ * Reads a target's changes from a group's durable history, for the subscriptions whose cursors the ring no longer reaches. One read visits
+ * one segment, so a subscription that catches up takes turns with the others, and holds nothing but its place.
  *
  * State: one prefetch for the whole group, and the readers that wait for it.
  */
-import type { Arena, KeyRange, Version } from '@kvorum/common';
+import type { Arena, KeyRange, Version, WatchEnd } from '@kvorum/common';
 import { Writer } from '@kvorum/common';
 import { mark } from '../marks.ts';
 import type { HistoryTable } from '../state/history/history-table.ts';
@@ -13,6 +13,7 @@ import { SegmentCursor } from '../state/history/segment.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
 import type { AppliedStateStorage } from '../storage/storage-ports.ts';
 import type { Batch, FeedReader } from './feed.ts';
+import { purgedAt } from './feed.ts';
 import { CHANGE_COST, REPLY_COST } from './work.ts';
 
 /** The first change above a subscription's cursor is in a segment from `low` to `high`. Reads narrow that down by bisection. */
@@ -51,9 +52,14 @@ export class HistoryReader {
   }
 
   /** Returns undefined if the history lacks a change above `from`. A batch may end where it began, and have only moved `place`. */
-  read(history: HistoryTable, place: HistoryPlace, read: HistoryRead, arena: Arena): Batch | 'cold' | undefined {
+  read(
+    history: HistoryTable,
+    place: HistoryPlace,
+    read: HistoryRead,
+    arena: Arena,
+  ): Batch | WatchEnd | 'cold' | undefined {
     const { from, through } = read;
-    if (from < history.floor) return undefined;
+    if (from < history.floor || history.hasGapAfter(read.range, from)) return undefined;
     mark('watch-from-history');
     const { spans, openNumber } = history;
     const at = spans.findIndex((span) => span.through > from);
@@ -71,6 +77,7 @@ export class HistoryReader {
     else if (number > place.low) place.high = number;
     else {
       const batch = batchOf(segment, history, read, arena);
+      if ('type' in batch) return batch;
       place.high = place.low = batch.to >= segment.through && number < openNumber ? number + 1 : number;
       return batch;
     }
@@ -82,8 +89,8 @@ function emptyBatch(from: Version, to: Version, readBytes: number): Batch {
   return { from, to, changes: new Uint8Array(), count: 0, cost: REPLY_COST + readBytes, isHeld: false };
 }
 
-/** Whole revisions, up to the one that reaches `bytesMax`. Stops before a pending change of the target. */
-function batchOf(segment: Segment, history: HistoryTable, read: HistoryRead, arena: Arena): Batch {
+/** Whole revisions, up to the one that reaches `bytesMax`. Stops before a pending change of the target, and ends at a purged one. */
+function batchOf(segment: Segment, history: HistoryTable, read: HistoryRead, arena: Arena): Batch | WatchEnd {
   const { range, from, bytesMax } = read;
   const writer = new Writer();
   let to = Math.min(segment.through, read.through);
@@ -93,6 +100,7 @@ function batchOf(segment: Segment, history: HistoryTable, read: HistoryRead, are
     if (change.revision <= from || !change.isIn(range)) continue;
     isHeld = history.isPending(change.revision);
     if (isHeld) to = change.revision - 1;
+    else if (history.isPurged(change)) return purgedAt(change.revision);
     else {
       writer.part(segment.bytes, change.start, change.end);
       count += 1;

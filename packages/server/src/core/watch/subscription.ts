@@ -1,8 +1,9 @@
 /**
- * One group of one watch: a cursor into a feed, or below it into the durable history. It holds no changes, so a watcher that reads nothing costs only this object.
+ * The part of a watch that covers one group: a cursor into a feed, or into the durable history if the feed no longer reaches it. It holds
+ * no changes, so a watcher that reads nothing costs only this object.
  *
- * State: `#sent`, the `to` of its last part, and `#scanned`, up to which nothing is left to send. Invariant: it rests at its feed,
- * or an intent or a load holds it, or its owner knows that it is due.
+ * State: `#sent`, the `to` of its last part, and `#scanned`, up to which nothing is left to send. Invariant: a subscription is idle at its
+ * feed, or waits for an intent or a load, or its owner knows that it is due.
  */
 import type { Arena, FloorReason, GroupId, Version, WatchEnd, WatchProgress, WatchTarget } from '@kvorum/common';
 import { isCaughtUp } from '@kvorum/common/internal';
@@ -32,7 +33,7 @@ export interface SubscribedGroup {
   readonly confirmations: Confirmations;
   readonly history: HistoryTable | undefined;
   readonly historyReader: HistoryReader;
-  /** Then the storage may hold another state than the history describes. */
+  /** Whether a replica snapshot is being installed. The storage may then hold another state than the history describes. */
   readonly isBeingReplaced: boolean;
 }
 
@@ -44,13 +45,13 @@ export class Subscription implements FeedReader {
   readonly #onDue: (subscription: Subscription) => void;
   #sent: Version;
   #scanned: Version;
-  /** Undefined while it reads the ring. */
+  /** The position in the history; undefined while the subscription reads the ring. */
   #place: HistoryPlace | undefined;
   #isHeld = false;
   #hasSent = false;
   #wasCaughtUp = false;
 
-  /** It is due at once. The member must have applied `from`. */
+  /** A new subscription is due at once. The member must have applied `from`. */
   constructor(group: SubscribedGroup, target: WatchTarget, from: Version, onDue: (subscription: Subscription) => void) {
     this.#group = group;
     this.#feed = group.feeds.join(target);
@@ -117,17 +118,17 @@ export class Subscription implements FeedReader {
     return this.#scanned < this.#feed.lastMatch;
   }
 
-  #batch(turn: Turn, bytesMax: number): Batch | undefined {
+  #batch(turn: Turn, bytesMax: number): Batch | WatchEnd | undefined {
     const shared = turn.batches.get(this.#feed);
     if (shared?.from === this.#scanned && shared.changes.length <= bytesMax) return shared;
     const batch = this.#feed.read(this.#scanned, bytesMax, turn.arena);
-    if (batch === undefined) return undefined;
+    if (batch === undefined || 'type' in batch) return batch;
     turn.batches.set(this.#feed, batch);
     turn.cost += batch.cost;
     return batch;
   }
 
-  /** The history has no changes of locks. */
+  /** Reads from the durable history, which has no changes of locks. */
   #catchUp(turn: Turn, bytesMax: number): Batch | WatchEnd | 'cold' {
     const { history, historyReader, feeds, isBeingReplaced } = this.#group;
     const { ring } = feeds;
@@ -137,8 +138,8 @@ export class Subscription implements FeedReader {
     this.#place ??= { low: 0, high: Infinity };
     const read = { range: rangeOf(target), from: this.#scanned, through: ring.floor, bytesMax };
     const batch = historyReader.read(history, this.#place, read, turn.arena);
-    if (typeof batch === 'object') turn.cost += batch.cost;
-    return batch ?? compactedAt(history);
+    if (typeof batch === 'object' && 'cost' in batch) turn.cost += batch.cost;
+    return batch ?? compactedAt(read.from < history.floor ? history : ring);
   }
 
   #part(turn: Turn, changes: Uint8Array): WatchProgress {

@@ -56,7 +56,7 @@ export interface WatchHost {
   readonly stateStorage: Pick<AppliedStateStorage, 'prefetch'>;
   layout(): Layout;
   sendToLeader(request: GroupRequest, waiter: Waiter): void;
-  /** Has `endTurn` called, unless a turn is running. */
+  /** Schedules a call of `endTurn`, unless a turn is running. */
   schedule(): void;
   /** The group has its first watch, so its replica must apply what it has deferred. */
   onWatched?(group: GroupId): void;
@@ -93,7 +93,7 @@ export class WatchHub implements WatchOwner {
     this.#sentChanges = metrics.counter('watch_changes_sent_total');
   }
 
-  /** Has `create` open the group's replica with a sink for its changes. A replica without applied state cannot be watched. */
+  /** Calls `create` to open the group's replica with a sink for its changes. A replica without applied state cannot be watched. */
   openGroup<Replica extends Pick<GroupReplica, 'applied' | 'logState'>>(
     id: GroupId,
     create: (changes: ChangeSink) => Replica,
@@ -231,7 +231,7 @@ export class WatchHub implements WatchOwner {
     return hasTooManyGroups ? `${subscriptionsPerNodeMax} watched groups` : undefined;
   }
 
-  /** A watch weighs as much as it takes of the limit of which it takes more. */
+  /** A watch's weight in fair sharing: its share of the limit on watches or of that on subscriptions, whichever is larger. */
   #weightOf({ groups }: WatchRequest): number {
     const { watchesPerNodeMax, subscriptionsPerNodeMax } = this.#host.settings.limits;
     return Math.max(1, Math.ceil((groups.length * watchesPerNodeMax) / subscriptionsPerNodeMax));

@@ -23,7 +23,7 @@ import { REPLY_COST } from './work.ts';
 
 /** A reply ends with the revision that reaches this size, so that other streams and replies get their turn. */
 const REPLY_BYTES_MAX = 64 * 1024;
-/** The same for the work of a reply, since a scan may find nothing. */
+/** The same limit on the work of a reply, because a scan may find nothing. */
 const REPLY_COST_MAX = 4 * REPLY_BYTES_MAX;
 /** A new watch skips none of these reports, because its client may be waiting for them to complete a state. */
 const FIRST_REPORTS = 2;
@@ -81,7 +81,7 @@ export class Watch {
     this.#send([{ type: 'ended', group, end }]);
   }
 
-  /** Ends all groups. The client resumes from its cursor, at any member that has room. */
+  /** Ends all groups. The client resumes from its cursor, at any member that is below its limits. */
   displace(refused: Refused): void {
     for (const group of this.#groups.keys()) this.#drop(group, undefined);
     this.#responder.reply(refused);

@@ -89,7 +89,7 @@ export class WatchedGroup implements SubscribedGroup {
     this.#starts.delete(watch);
   }
 
-  /** Has the next `step` ask the leader. All watches of a turn share one query. */
+  /** Makes the next `step` query the leader. All watches of a turn share one query. */
   refresh(): void {
     this.#needsQuery = true;
   }

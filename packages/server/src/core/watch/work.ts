@@ -3,11 +3,11 @@
  * time. Work is counted instead of timed, so that a simulation cuts turns as production does.
  */
 
-/** Looking at one change for one target. */
+/** The cost of examining one change for one target. */
 export const CHANGE_COST = 32;
-/** Looking up the targets of one change. */
+/** The cost of looking up the targets of one change. */
 export const LOOKUP_COST = 64;
-/** One part of a reply. */
+/** The cost of one part of a reply. */
 export const PART_COST = 128;
-/** One reply, which may need a frame and a system call of its own. */
+/** The cost of one reply, which may need a frame and a system call of its own. */
 export const REPLY_COST = 1024;

@@ -108,7 +108,7 @@ async function logWith(find: RegExp, replace: string): Promise<typeof WriteAhead
 it.each([
   ['a segment is recycled too early', /(this\.#\w+) < oldest;/g, '$1 <= oldest && $1 < segment;'],
   ['the tail is cut too far', /end: (\w+)\.end,/g, 'end: $1.last ?? $1.end,'],
-  ['the name of a new segment is not synced', /await this\.#\w+\.syncNames\(\);/g, ''],
+  ['the name of a new segment is not synced', /await this\.#\w+\.syncNames\(\);(?=\s*await this\.#\w+\?\.close)/g, ''],
   ['what a start has read is not synced', /await \w+\(files, read, replayed\);/g, ''],
 ])('a planted bug is found out: %s', async (_, find, replace) => {
   const Log = await logWith(find, replace);

@@ -12,9 +12,18 @@ import type {
   TransactionOperation,
   WrappedCommand,
 } from '@kvorum/common';
-import { allOperationTypes, ANY_PAGE, encodeGets, keysWith, NO_EXPIRY, NO_KEY, withIdempotency } from '@kvorum/common';
+import {
+  allOperationTypes,
+  ANY_PAGE,
+  encodeGets,
+  keysWith,
+  mapKeyToBytes,
+  NO_EXPIRY,
+  NO_KEY,
+  withIdempotency,
+} from '@kvorum/common';
 import type { TwoPhaseCommand } from '@kvorum/common/internal';
-import { definitionOf } from '@kvorum/common/internal';
+import { definitionOf, hiddenKinds } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { hasKey, hasRange } from '../../../src/core/access/prefixes.ts';
@@ -146,7 +155,12 @@ const groupWide: Record<GroupWide, (readonly [Command, readonly string[]])[]> = 
   'lease-link': [[{ type: 'lease-link', key: NO_KEY, lease: LEASE, part: undefined }, WRITERS]],
   'lease-renew': [[{ type: 'lease-renew', key: NO_KEY, leases: [LEASE] }, WRITERS]],
   'lease-revoke': [[{ type: 'lease-revoke', key: NO_KEY, lease: LEASE }, WRITERS]],
+  'history-hold': [
+    [{ type: 'history-hold', key: b('app/'), end: b('app0'), id: 1, isHeld: true }, WRITERS],
+    [{ type: 'history-hold', key: b('app/'), end: undefined, id: 1, isHeld: true }, ALL_WRITERS],
+  ],
   'history-set': [[setHistory({}), ADMINS]],
+  purge: [[{ type: 'purge', key: b('app/a'), end: b('app/b') }, ADMINS]],
   'lease-break': [[{ type: 'lease-break', key: NO_KEY, lease: LEASE }, ADMINS]],
   'lease-list': [[{ type: 'lease-list', key: NO_KEY, after: 0 }, WRITERS]],
   fence: [
@@ -433,4 +447,29 @@ it('a range is allowed only if each of its keys is, and the range of a prefix is
     },
   );
   fc.assert(property, { seed: 41, numRuns: 1000 });
+});
+
+describe('a token with prefixes, among the hidden keys', () => {
+  const { attachment, owner, named, temporary, event } = hiddenKinds;
+  const prefixes = ['app/', '\xff'].map(mapKeyToBytes);
+  const ID = '{0123456789abcdef}';
+
+  it.each([
+    ['its name in a space', `${named}1app/key`, true],
+    ['another name in a space', `${named}1other/app/`, false],
+    ['a whole space', `${named}1`, false],
+    ['all spaces', named, false],
+    ['its name as an event', `${event}12345678app/news`, true],
+    ['its name in place of the nonce', `${event}app/app/news`, false],
+    ['all events', event, false],
+    ['the attachments of an id', attachment + ID, true],
+    ['the owner of an id', owner + ID, true],
+    ['the attachments of part of an id', attachment + ID.slice(0, -1), false],
+    ['all owners', owner, false],
+    ['a temporary key', `${temporary}app/`, false],
+  ])('uses %s', (_, name, isAllowed) => {
+    const { start, end } = keysWith(mapKeyToBytes(name));
+    expect([hasKey(prefixes, start, 0, start.length), hasRange(prefixes, start, end)]).toEqual([isAllowed, isAllowed]);
+    expect(hasRange(prefixes, start, undefined)).toBe(false);
+  });
 });

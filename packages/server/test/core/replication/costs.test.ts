@@ -41,6 +41,9 @@ it('a busy group hands the storage its history, and the last value of each key o
     }
     commit(mutations, done);
   });
+  // The first flush has the previous values of the puts before the group counts as busy.
+  while (flushes === 0) write(250);
+  [bytes, flushes] = [0, 0];
   let puts = 0;
   for (; flushes < 2; puts += 250) write(250);
   expect(puts / flushes).toBeGreaterThanOrEqual(29_000);

@@ -176,6 +176,7 @@ describe('a transfer', () => {
     const { receiver, sender } = pair;
     expect(receiver.receiving.fetch(GROUP, 2, 10)).toBe(true);
     expect(receiver.receiving.fetch(GROUP + 1, 2, 10)).toBe(false);
+    expect([0, 1, 2].map((n) => receiver.receiving.isAwaited(GROUP + n))).toEqual([true, true, false]);
     const request = receiver.sent.shift()?.message as never;
     sender.sending.onRequest(1, request);
     const part = sender.sent.shift()?.message as never;
@@ -516,4 +517,12 @@ describe('a transfer that comes to nothing', () => {
     expect(pair.sender.storage.openViews).toBe(0);
     expect(pair.receiver.storage.aborted).toBe(1);
   });
+});
+
+it('names a transfer while it reads the storage', () => {
+  const { sending } = new Pair().sender;
+  sending.onRequest(1, { ...asked, transfer: 7, part: 0 });
+  expect(sending.names).toEqual(['transfer 7 of group 3 to n1']);
+  for (let part = 1; part < 10; part += 1) sending.onRequest(1, { ...asked, transfer: 7, part });
+  expect(sending.names).toEqual([]);
 });

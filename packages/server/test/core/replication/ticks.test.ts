@@ -1,12 +1,14 @@
 /** Log time and expiry in whole nodes, on a manual clock. The cluster has one partition. */
 import type { Command, CommandOutcome, ProtocolName, Query, ReplyBody } from '@kvorum/common';
 import { encodeCommands, settingsWith } from '@kvorum/common';
-import { describe, expect, it } from 'vitest';
+import { NEVER } from '@kvorum/common/internal';
+import { describe, expect, it, vi } from 'vitest';
 import type { GroupView, NodeOptions } from '../../../src/core/index.ts';
+import { DiskGuard } from '../../../src/core/requests/disk-guard.ts';
 import { toGroup } from '../access/secured-cluster.ts';
 import { at, MemoryCluster } from '../changes/memory-cluster.ts';
 import { grant, GROUP, leased, lock, names, putAll, putWith, renew, ttl } from '../state/coordination/rig.ts';
-import { b, put } from '../values.ts';
+import { b, historyOf, put } from '../values.ts';
 
 const PORTS = [1, 2, 3];
 /** The most that an expiry may be late without an outage. */
@@ -217,4 +219,20 @@ it('timers, leases and locks move to another node in a snapshot', () => {
   rig.cluster.run(2200);
   const [first, moved] = [1, 4].map((port) => rig.cluster.server(port).stateStorage.dump(GROUP));
   expect(moved).toEqual(first);
+});
+
+it('records the history of an idle group again once its disks have space', () => {
+  const rig = new Rig();
+  const isRecording = (): boolean => {
+    const reply = rig.query(historyOf('', undefined, { isDetailed: true }));
+    return reply?.type === 'history' && reply.reach?.sinceMs !== NEVER;
+  };
+  const full = vi.spyOn(DiskGuard.prototype, 'spareForHistory').mockReturnValue(0);
+  rig.run(put('k', 'v'));
+  const whileFull = [rig.entriesDuring(1000), isRecording()];
+  full.mockRestore();
+  expect([whileFull, [rig.entriesDuring(1000), isRecording()]]).toEqual([
+    [0, false],
+    [1, true],
+  ]);
 });

@@ -1,4 +1,5 @@
 import { defaultSettings } from '@kvorum/common';
+import { unlistedAccount } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import { Exports } from '../../../src/core/requests/exports.ts';
 import { ColdStorage } from '../cold-storage.ts';
@@ -42,4 +43,14 @@ describe('an export from a slow disk', () => {
     storage.load();
     expect([replies, storage.openViews]).toEqual([[], 0]);
   });
+});
+
+it('admits the export of a token below its share when another token has all places', () => {
+  const { exports, responder } = coldExport();
+  const refused: string[] = [];
+  for (const token of [...'a'.repeat(defaultSettings.limits.exportsMax), 'b', 'a']) {
+    const account = unlistedAccount([token], () => refused.push(token));
+    exports.start(GROUP, { ...responder }, account);
+  }
+  expect(refused).toEqual(['a', 'a']);
 });

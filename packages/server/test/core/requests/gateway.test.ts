@@ -447,6 +447,19 @@ describe('unanswered commands', () => {
     expect([refused, rig.asked.length]).toEqual([['a', 'a', 'c'], 4]);
   });
 
+  it('count against their token after their connections have closed', () => {
+    const rig = new Rig({ ...limits, pendingBytesPerNodeMax: 2000 });
+    const admits = (token: string, bytes: number): boolean => {
+      const before = rig.asked.length;
+      const link = rig.gateway.open(Object.assign(new FakeConnection(), { account: unlistedAccount([token]) }));
+      rig.put(link, bytes);
+      rig.gateway.onClose(link);
+      rig.gateway.flush();
+      return rig.asked.length > before;
+    };
+    expect([admits('a', 1000), admits('a', 1000), admits('b', 100), admits('a', 1)]).toEqual([true, true, true, false]);
+  });
+
   it('of the largest token leave room for another token, however many hosts it has', () => {
     const rig = new Rig({ ...limits, pendingBytesPerNodeMax: 8000 });
     const admits = (bytes: number, ...holder: string[]): boolean => {

@@ -17,14 +17,16 @@ function rig() {
   const host = {
     limits: { ...defaultLimits, unwrittenBytesPerNodeMax: 1000 },
     memory: { isFull: false },
+    disk: { isFull: false },
+    replicas: { size: 4 },
     flusher: { unwrittenBytes: 0, hurry: vi.fn() },
     loop: { uncommittedBytes: 0, wake: vi.fn() },
   };
   const guard = new MemoryGuard(host);
-  const admits = (command: Command, { group = 1, keptReplyBytes = 0 } = {}): boolean => {
+  const admits = (command: Command, { group = 1, keptReplyBytes = 0, leaseBytes = 0 } = {}): boolean => {
     const commands = encodeCommands([{ sequence: 0, command }]);
     const request = { type: 'execute', group, session: 1, floor: 0, commands } as const;
-    return guard.refusalOf({ logState: { keptReplyBytes } as LogState }, request) === undefined;
+    return guard.refusalOf({ logState: { keptReplyBytes, leaseBytes } as LogState }, request) === undefined;
   };
   return { host, guard, admits };
 }
@@ -67,18 +69,39 @@ test('a waiting follower holds only its share of messages', () => {
   expect([holdFive(), holdFive()]).toEqual([2, 2]);
 });
 
-test('full memory refuses only what would stay in it', () => {
+test('replicas take turns at applying while the disk is behind, unless it is full', () => {
+  const { host, guard } = rig();
+  host.flusher.unwrittenBytes = 1001;
+  expect([0, 1, 2].map((group) => guard.mayApply(group))).toEqual([true, false, false]);
+  host.flusher.unwrittenBytes = 0;
+  expect(guard.mayApply(3)).toBe(false);
+  guard.endTurn();
+  expect(host.loop.wake.mock.calls).toEqual([[1], [2], [3]]);
+
+  expect(guard.mayApply(1)).toBe(true);
+  host.flusher.unwrittenBytes = 1001;
+  expect([2, 3, 1].map((group) => guard.mayApply(group))).toEqual([false, false, false]);
+  host.disk.isFull = true;
+  guard.endTurn();
+  expect(host.loop.wake.mock.calls.slice(3)).toEqual([[2], [3], [1]]);
+  expect(guard.mayApply(2)).toBe(true);
+});
+
+test('entries limit the kept replies only below the fixed limit of a group', () => {
+  const { host, guard } = rig();
+  expect(guard.keptReplyShare(12)).toBeUndefined();
+  host.limits.keptReplyBytesPerNodeMax = 1205;
+  expect(guard.keptReplyShare(12)).toBe(100);
+});
+
+test('full memory refuses only the commands that add to what is large', () => {
   const { host, admits } = rig();
   const grant: Command = { type: 'lease-grant', key: new Uint8Array(), lease: 0, ttlMs: 1000, remainingMs: 1000 };
-  const commands = [grant, atomic(7), atomic(), put(10), remove];
-  expect(commands.map((command) => admits(command))).toEqual([true, true, true, true, true]);
+  const admitted = (held: Parameters<typeof admits>[1]): boolean[] =>
+    [grant, atomic(7), atomic(), put(10), remove].map((command) => admits(command, held));
+  expect(admitted({ leaseBytes: 2 ** 30, keptReplyBytes: 2 ** 30 })).toEqual([true, true, true, true, true]);
   host.memory.isFull = true;
-  expect(commands.map((command) => admits(command))).toEqual([false, false, true, true, true]);
-  expect(commands.map((command) => admits(command, { keptReplyBytes: 2 ** 21 }))).toEqual([
-    false,
-    false,
-    false,
-    true,
-    true,
-  ]);
+  expect(admitted({ leaseBytes: 2 ** 16, keptReplyBytes: 2 ** 21 })).toEqual([true, true, true, true, true]);
+  expect(admitted({ leaseBytes: 2 ** 21 })).toEqual([false, false, true, true, true]);
+  expect(admitted({ keptReplyBytes: 2 ** 30 })).toEqual([true, true, false, true, true]);
 });

@@ -254,6 +254,17 @@ describe('a node', () => {
     expect(rig.metrics.value('reads_dropped_total', { reason: 'queue-full' })).toBe(12);
   });
 
+  it('defers the reads of a token below its share when another token has all places', () => {
+    const rig = new Rig({ deferredReadsPerNodeMax: 16 });
+    const refused = new Set<string>();
+    for (const [token, count] of Object.entries({ greedy: 30, modest: 5 })) {
+      const account = unlistedAccount([token], () => refused.add(token));
+      new Client(rig.gateway, account).get(count);
+      rig.turns();
+    }
+    expect([[...refused], rig.metrics.value('deferred_reads')]).toEqual([['greedy'], 19]);
+  });
+
   it.each([1, 2, 3, 4, 5])('answers every read once and stays within its budget (seed %i)', (seed) => {
     const noise = new Noise(seed);
     const rig = new Rig();

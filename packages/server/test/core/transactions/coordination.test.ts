@@ -2,7 +2,7 @@
 import type { Command } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { grant, leased, step } from '../state/coordination/rig.ts';
-import { put } from '../values.ts';
+import { b, put } from '../values.ts';
 import { abort, distributed, exists, once, prepare, resolve } from './commands.ts';
 import { A, B, C, LoneGroups, Pending } from './lone-groups.ts';
 
@@ -277,4 +277,15 @@ describe('the coordinator', () => {
     groups.last('prepare 2').deliver();
     expect([pending.state, groups.names]).toEqual(['unavailable', ['prepare 2']]);
   });
+});
+
+it.each([
+  [4, once, [b(B), b(C)]],
+  [3, once, undefined],
+  [4, (command: Command) => command, undefined],
+])("lists the other shares' keys only for an idempotency key, from cluster version 4 (%#)", (version, wrap, keys) => {
+  const groups = new LoneGroups();
+  groups.layout.clusterVersion = version;
+  expect(groups.write(wrap(increment(A, B, C))).state).toBe('committed');
+  expect(groups.last('decide 1').command).toMatchObject({ otherKeys: keys });
 });

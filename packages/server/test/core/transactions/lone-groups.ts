@@ -64,7 +64,7 @@ export class LoneGroups {
   readonly sent: Sent[] = [];
   /** The groups whose leader the coordinator cannot reach. */
   readonly down = new Set<GroupId>();
-  readonly #layout = { ...layoutOf(GROUPS.length, [1]), clusterVersion: 4 };
+  readonly layout = { ...layoutOf(GROUPS.length, [1]), clusterVersion: 4 };
   readonly #clock = new ManualClock();
   readonly #awake = new Set<GroupId>();
   readonly #sessions = new Map<GroupId, number>();
@@ -72,14 +72,12 @@ export class LoneGroups {
   #coordinator = this.#newCoordinator();
   #sequence = 0;
 
-  constructor() {
+  /** `hostedGroups` share the node's memory. */
+  constructor(hostedGroups = GROUPS.length) {
     const wake = (group: GroupId): void => void this.#awake.add(group);
     const host = { wake, wakeToWrite: wake, onEvent: () => undefined };
-    for (const group of GROUPS)
-      this.replicas.set(
-        group,
-        new GroupReplica(sequencePaxos, seatOf(group, { members: [1], clock: this.#clock }), host),
-      );
+    const seat = { members: [1], clock: this.#clock, hostedGroups: () => hostedGroups };
+    for (const group of GROUPS) this.replicas.set(group, new GroupReplica(sequencePaxos, seatOf(group, seat), host));
     while (GROUPS.some((group) => !this.replica(group).serves)) this.rounds(1);
     for (const group of GROUPS) {
       const { answer } = this.submit({ type: 'open-session', group });
@@ -107,7 +105,7 @@ export class LoneGroups {
   /** The stored values, whatever locks the keys have. */
   values(...keys: readonly string[]): (string | undefined)[] {
     return keys.map((key) => {
-      const found = this.tables(groupOfKey(this.#layout, b(key))).keys.get(b(key));
+      const found = this.tables(groupOfKey(this.layout, b(key))).keys.get(b(key));
       return found && text(found.value);
     });
   }
@@ -143,7 +141,7 @@ export class LoneGroups {
   }
 
   /** A client's request. */
-  request(command: Command, group = groupOfKey(this.#layout, command.key)): ExecuteRequest {
+  request(command: Command, group = groupOfKey(this.layout, command.key)): ExecuteRequest {
     const commands = encodeCommands([{ sequence: (this.#sequence += 1), command }]);
     return { type: 'execute', group, session: this.#sessions.get(group) ?? 0, floor: 0, after: 0, commands };
   }
@@ -152,7 +150,7 @@ export class LoneGroups {
     return this.submit(this.request(command, group));
   }
 
-  read(query: Query, group = groupOfKey(this.#layout, query.key)): Pending {
+  read(query: Query, group = groupOfKey(this.layout, query.key)): Pending {
     return this.submit({ type: 'read', group, query });
   }
 
@@ -204,7 +202,7 @@ export class LoneGroups {
       {
         clock: this.#clock,
         replicas: this.replicas,
-        layout: () => this.#layout,
+        layout: () => this.layout,
         sendToLeader: (request, waiter) =>
           this.#intercept(request, waiter, (to) => {
             if (this.down.has(request.group)) to.reply(notLeader(request.group, 0));

@@ -60,6 +60,34 @@ describe('a reservation', () => {
     expect(seen).toEqual(['earlier']);
   });
 
+  it('keeps its request during a slow commit, and then lasts its full time', () => {
+    const groups = new Groups();
+    groups.down.add(1);
+    const intent = groups.plant(2, prepare([step.put(B, 'v')]));
+    const reserved = groups.reserve(1, B);
+    groups.rounds(5);
+    groups.send(2, abort(intent));
+    const write = groups.write(put(B, 'v'));
+    groups.rounds(7);
+    expect([reserved, write].map(stateOf)).toEqual(['granted', 'no answer']);
+    groups.rounds(1);
+    expect(stateOf(write)).toBe('written');
+  });
+
+  it('holds back a write for less than a second, however late its grant is', () => {
+    const groups = new Groups();
+    groups.down.add(1);
+    const intent = groups.plant(2, prepare([step.put(B, 'v')]));
+    const reserved = groups.reserve(1, B, `${B}other`);
+    const write = groups.write(put(`${B}other`, 'v'));
+    groups.rounds(7);
+    groups.send(2, abort(intent));
+    groups.rounds(2);
+    expect([reserved, write].map(stateOf)).toEqual(['granted', 'no answer']);
+    groups.rounds(1);
+    expect(stateOf(write)).toBe('written');
+  });
+
   it('takes its turn in order of arrival, after the waiting writes', () => {
     const groups = new Groups();
     const [, second, third] = [1, 2, 3].map((id) => groups.reserve(id, A)) as [Pending, Pending, Pending];
@@ -94,6 +122,15 @@ describe('a reservation', () => {
     const keys = (id: number) => Array.from({ length: 2000 }, (_, place) => `${A}${id}/${place}`);
     expect([1, 2].map((id) => stateOf(groups.reserve(id, ...keys(id))))).toEqual(['granted', 'ended']);
     expect(stateOf(groups.submit({ ...groups.request(reserving([A])), session: 99, reservation: 3 }))).toBe('granted');
+  });
+
+  it("is declined beyond its group's share of the node's memory", () => {
+    const groups = new Groups(1024);
+    const keys = Array.from({ length: 600 }, (_, place) => `${A}${place}`);
+    expect([groups.reserve(1, ...keys), groups.reserve(2, ...keys.slice(300))].map(stateOf)).toEqual([
+      'ended',
+      'granted',
+    ]);
   });
 });
 
@@ -143,6 +180,14 @@ describe('a transaction across groups', () => {
       ['written', 'written'],
       ['later', 'later'],
     ]);
+  });
+
+  it('keeps no intent, and so delays no read, while a later group is reserved', () => {
+    const groups = new Groups();
+    groups.reserve(1, C);
+    const transaction = groups.write(putting(A, B, C));
+    expect([transaction.state, groups.intents]).toEqual(['waiting', [0, 0, 0]]);
+    expect([A, B, C].map((key) => stateOf(groups.read({ type: 'get', key: b(key) })))).toEqual(Array(3).fill('value'));
   });
 
   it('gets a gap in every group, and locks nothing while it waits', () => {

@@ -141,6 +141,21 @@ describe('a watch', () => {
     },
   );
 
+  it('is reset by the purge of a key only if it needs a change of that key', () => {
+    const { cluster, leader, follower } = form();
+    const live = watch(cluster, follower);
+    const before = live.of().cursor;
+    write(cluster, leader, put('secret', ''));
+    cluster.run(1000);
+    const after = live.of().cursor;
+    write(cluster, leader, put('a', ''));
+    write(cluster, leader, { type: 'purge', key: b('secret'), end: b('secreu') });
+    cluster.run(1000);
+    expect([live.keys, live.isOver]).toEqual([['secret', 'a'], false]);
+    expect(watch(cluster, follower, before).of().end).toMatchObject({ type: 'compacted' });
+    expect(watch(cluster, follower, after).keys).toEqual(['a']);
+  });
+
   it('cannot resume from before a fence, also after a restart', () => {
     const { cluster, leader, follower } = form();
     const { cursor } = watch(cluster, follower).of();

@@ -1,25 +1,30 @@
 /**
- * Caches table blocks and the values of value files, within a byte limit. A block is admitted at its second miss: when the data far
- * exceeds the cache, most blocks are not read again in time, and allocating memory for each costs more than reading it.
+ * Caches table blocks and the values of value files, within a byte limit.
  *
- * State: two generations, which approximate LRU, and the recent misses. When the current generation fills half of the limit, the older one
- * is dropped, except for the entries that were read meanwhile.
+ * Admission: an entry is cached only when it is missed for the second time. If the data far exceeds the cache, most blocks would be
+ * evicted before their next use, and allocating memory for each costs more than reading it. So a first miss is read into a scratch
+ * buffer. An entry that is too large for that buffer is cached at once.
+ *
+ * Eviction: two generations approximate LRU. New entries go to the present generation, and a hit in the past one copies the entry
+ * there. When the present generation reaches half of the limit, it becomes the past one, and the former past one is dropped.
+ *
+ * State: the two generations, and a hash table of recent misses.
  */
 import { Arena } from '@kvorum/common';
 import { Block } from './block.ts';
 import type { Found } from './sorted-table.ts';
 import type { ValueReference } from './value-reference.ts';
 
-/** More than a table has. */
+/** An upper bound on the number of blocks in a table. */
 const PLACES_MAX = 2 ** 26;
-/** Blocks share pieces of memory: each for itself would cost more to make than to read. */
+/** Cached blocks share buffers of this size, because allocating one per block would cost more than reading the block. */
 const PIECE_BYTES = 256 * 1024;
-/** One miss is remembered for so many bytes of the cache, which is about one for each block of a generation. */
+/** The table of misses has one slot per this many bytes of cache, which is about one per block of a generation. */
 const BYTES_PER_MISS = 8 * 1024;
 /** Spreads the blocks of successive tables over the slots. */
 const TABLE_STRIDE = 7919;
 
-/** A block has a number, and a value a string. */
+/** The cache key: a number for a block, and a string for a value. */
 type Name = number | string;
 
 export class BlockCache {
@@ -29,7 +34,7 @@ export class BlockCache {
   #presentBytes = 0;
   #piece = new Uint8Array(0);
   #pieceEnd = 0;
-  /** The names of blocks that were missed lately. A later one takes the slot of an earlier one. */
+  /** The names of recent misses. On a hash collision, the later one overwrites the earlier. */
   readonly #missed: Float64Array;
   readonly #scratch = new Uint8Array(PIECE_BYTES / 4);
   readonly #values = new Arena();
@@ -39,13 +44,13 @@ export class BlockCache {
     this.#missed = new Float64Array(Math.ceil(bytesMax / BYTES_PER_MISS) + 1);
   }
 
-  /** Looks for the key in a block of so many bytes. If the block is not cached, `read` fetches it into the memory that it is given. */
+  /** Looks up the key in block `place` of the table, whose size is `bytes`. On a miss, `read` fills the buffer that it is given. */
   find(table: number, place: number, bytes: number, key: Uint8Array, read: (into: Uint8Array) => Block): Found {
     const cached = this.get(table, place);
     if (cached !== undefined) return cached.find(key);
     const name = table * PLACES_MAX + place;
     if (bytes > this.#scratch.length) return new Block(this.#add(name, read(new Uint8Array(bytes)).bytes)).find(key);
-    // A cold read is repeated, so a block that was slow to fetch is always admitted.
+    // The miss is recorded before the read. A `COLD` read is repeated, so a block that was slow to fetch is always admitted.
     const isAdmitted = this.#admits(table, place);
     const block = read(this.#scratch.subarray(0, bytes));
     if (isAdmitted) return new Block(this.#addCopy(name, block.bytes)).find(key);
@@ -53,13 +58,13 @@ export class BlockCache {
     return found instanceof Uint8Array ? this.#values.copy(found) : found;
   }
 
-  /** If the value is not cached, `read` fetches it into the memory that it is given. */
+  /** Returns the value. On a miss, `read` fills the buffer that it is given. */
   value({ file, offset, length }: ValueReference, read: (into: Uint8Array) => Uint8Array): Uint8Array {
     const name = `${file}:${offset}`;
     const cached = this.#get(name);
     if (cached !== undefined) return cached;
     if (length > this.#scratch.length) return this.#add(name, read(new Uint8Array(length)));
-    // Values of one size lie a multiple of it apart, and would share few slots.
+    // The offsets of equally sized values are multiples of that size, and would collide in a few slots.
     const isAdmitted = this.#admits(file, Math.floor(offset / length));
     const value = read(this.#scratch.subarray(0, length));
     return isAdmitted ? this.#addCopy(name, value) : this.#values.copy(value);
@@ -98,7 +103,7 @@ export class BlockCache {
     const bytes = this.#present.get(name);
     if (bytes !== undefined) return bytes;
     const past = this.#past.get(name);
-    // What it shares its memory with is about to be forgotten.
+    // Copies the entry, so that it does not keep a buffer of the past generation alive.
     return past && this.#addCopy(name, past);
   }
 

@@ -1,7 +1,7 @@
 /**
- * Records that stand together, in order: those of a table on disk that are read and checked at once, or some in memory. First come the records,
- * then where each begins, and how many there are, four bytes each. A record is the length of its key (two bytes, the highest bit of which says
- * that the key was removed, and the next one that a reference stands in place of the value), the key and the value.
+ * A block is a sorted run of records: either the unit in which a table is read and verified, or records in memory. It holds the
+ * records, then the offset of each, then their count (four bytes each). A record is the length of its key (two bytes), the key and the
+ * value. The highest bit of the length marks a tombstone, and the next bit marks a reference in place of the value.
  */
 import type { KeyRange } from '@kvorum/common';
 import { Writer } from '@kvorum/common';
@@ -22,7 +22,7 @@ export function storedBytes({ start, end }: RecordSpan): number {
   return HEAD_BYTES + end - start + 4;
 }
 
-/** The same with the value that it refers to. */
+/** The space that a record takes, including the value that it refers to. */
 export function totalBytes(record: RecordSpan): number {
   return storedBytes(record) + (ValueReference.of(record)?.length ?? 0);
 }
@@ -41,13 +41,13 @@ export function writeRecord(
     .part(bytes, start, end);
 }
 
-/** The key of the record with which the bytes begin. */
+/** Returns the key of the first record in the bytes. */
 export function firstKeyOf(bytes: Uint8Array): Uint8Array {
   const head = ((bytes[0] as number) << 8) | (bytes[1] as number);
   return bytes.subarray(HEAD_BYTES, HEAD_BYTES + (head & KEY_LENGTH_BITS));
 }
 
-/** Writes a block behind what the writer has already. */
+/** Appends a block to a writer. */
 export class BlockWriter {
   readonly #writer: Writer;
   readonly #start: number;
@@ -62,13 +62,13 @@ export class BlockWriter {
     return this.#writer.length - this.#start;
   }
 
-  /** Takes records in order. `prefix` goes in front of the key. */
+  /** Records must be added in key order. `prefix` is prepended to the key. */
   add(record: RecordSpan, prefix?: Uint8Array): void {
     this.#starts.push(this.bytes);
     writeRecord(this.#writer, record, prefix);
   }
 
-  /** Returns the block: a view. */
+  /** Returns a view of the finished block. */
   finish(): Uint8Array {
     for (const start of this.#starts) this.#writer.u32(start);
     this.#writer.u32(this.#starts.length);
@@ -78,11 +78,11 @@ export class BlockWriter {
 
 export class Block implements SortedTable {
   readonly bytes: Uint8Array;
-  /** Of its records. */
+  /** The number of records. */
   readonly length: number;
   readonly #startsAt: number;
 
-  /** Of bytes that were checked. */
+  /** The bytes must have been verified. */
   constructor(bytes: Uint8Array) {
     this.bytes = bytes;
     this.length = u32At(bytes, bytes.length - 4);
@@ -112,7 +112,7 @@ export class Block implements SortedTable {
     return place < 0 ? ~place : place;
   }
 
-  /** The place of the last record whose key is not higher; -1 if there is none. Most tables hold few groups, so most keys lie outside. */
+  /** Returns the index of the last record whose key is at most `key`, or -1. It checks the ends first, since most keys lie outside a table. */
   floorOf(key: Uint8Array): number {
     if (this.length === 0 || this.#compare(key, 0) < 0) return -1;
     if (this.#compare(key, this.length - 1) >= 0) return this.length - 1;
@@ -124,12 +124,13 @@ export class Block implements SortedTable {
     return compareKey(key, this.bytes, this.#startOf(place) + HEAD_BYTES, this.valueStart(place));
   }
 
-  /** Of its record; where there is none, the complement (`~`) of the place that it would have. */
+  /** Returns the index of the key's record or, if there is none, the complement (`~`) of its insertion point. */
   placeOf(key: Uint8Array): number {
     const { bytes } = this;
     let low = 0;
     let high = this.length;
-    // What the key begins with as the records at both ends do, it does as all between them (Manber and Myers, "Suffix Arrays", 1993, section 2).
+    // A prefix that the key shares with both bounds is shared by all records between them, so comparisons skip it (Manber and Myers,
+    // "Suffix Arrays", 1993, section 2).
     let sameAsLow = 0;
     let sameAsHigh = 0;
     while (low < high) {
@@ -195,9 +196,9 @@ export class Block implements SortedTable {
   }
 }
 
-/** Of records in the order they were written in: of several for a key the last one counts. */
+/** Builds a block from records in write order. The last record of each key wins. */
 export function blockOf(records: readonly StateRecord[]): Block {
-  // The order of equal ones stays.
+  // The sort is stable, so records with equal keys keep their order.
   const sorted = [...records].sort((a, b) => compareKey(a.key, b.key));
   const latest = sorted.filter(({ key }, place) => {
     const next = sorted[place + 1];
@@ -206,7 +207,7 @@ export function blockOf(records: readonly StateRecord[]): Block {
   return blockInOrder(spansOf(latest));
 }
 
-/** Of records in the order of their keys, each once. */
+/** Builds a block from records that are sorted by key, without duplicates. */
 export function blockInOrder(records: Iterable<RecordSpan>): Block {
   const writer = new Writer();
   const block = new BlockWriter(writer);

@@ -1,11 +1,11 @@
 /**
- * Says of a key that it is not there, mostly, without reading the block where it would be (Bloom, "Space/Time Trade-offs in Hash Coding
- * with Allowable Errors", 1970). With ten bits for each key it is wrong about one key in a hundred.
+ * A Bloom filter rules out most absent keys without a read of their block (Bloom, "Space/Time Trade-offs in Hash Coding with Allowable
+ * Errors", 1970). With ten bits per key, the false positive rate is about 1 %.
  */
 const BITS_PER_KEY = 10;
 const PROBES = 6;
 
-/** `hashes`: {@link fnv1a} of the keys. */
+/** Builds a filter from the {@link fnv1a} hashes of the keys. */
 export function filterOf(hashes: readonly number[]): Uint8Array {
   const filter = new Uint8Array(Math.ceil((hashes.length * BITS_PER_KEY) / 8));
   for (const hash of hashes) {
@@ -17,7 +17,7 @@ export function filterOf(hashes: readonly number[]): Uint8Array {
   return filter;
 }
 
-/** Whether a key with this hash may be among those of the filter, which stands between these places. */
+/** Whether a key with this hash may be in the filter that occupies [start, end) of `bytes`. */
 export function mayHave(hash: number, bytes: Uint8Array, start: number, end: number): boolean {
   for (let probe = 0; probe < PROBES; probe += 1) {
     const bit = bitOf(hash, probe, end - start);
@@ -26,7 +26,7 @@ export function mayHave(hash: number, bytes: Uint8Array, start: number, end: num
   return true;
 }
 
-/** Two hashes do for all of them (Kirsch and Mitzenmacher, "Less Hashing, Same Performance", 2006). */
+/** All probes are derived from two hashes (Kirsch and Mitzenmacher, "Less Hashing, Same Performance", 2006). */
 function bitOf(hash: number, probe: number, bytes: number): number {
   const step = (hash >>> 17) | (hash << 15) | 1;
   return ((hash + Math.imul(probe, step)) >>> 0) % (bytes * 8);

@@ -1,4 +1,4 @@
-/** What a compaction in parts and a collection of values need of their tree. */
+/** The interface through which a compaction in parts, or a garbage collection of value files, uses its tree. */
 import type { RecordSpan } from '../../../core/index.ts';
 import type { StorageFiles } from '../storage-files.ts';
 import type { DiskTable } from './disk-table.ts';
@@ -13,9 +13,9 @@ export interface CompactionHost {
   version(): TreeVersion;
   /** False for an obsolete record. */
   isNeeded(record: RecordSpan): boolean;
-  /** What the next step may write. */
+  /** Returns how many bytes the next step may write. */
   measureScratchBytes(): Promise<number>;
-  /** Throws NoRoom if a step that has written so much must stop. */
+  /** Throws NoRoom if a step that has written this many bytes must stop. */
   checkSpace(writtenBytes: number): void;
   /** Writes a table that is not part of the tree yet. */
   write(write: (writer: TableWriter) => Promise<void>): Promise<DiskTable>;

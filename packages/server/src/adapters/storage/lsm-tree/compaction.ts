@@ -1,6 +1,6 @@
 /**
- * Makes one table of several. What is between two records of the others is taken as it is, block by block: groups are written one after the
- * other, so that most of what comes together has nothing in common.
+ * Merges several tables into one. A block that overlaps no other table is copied whole. That is the common case, because groups are
+ * flushed one after the other, so most tables have disjoint key ranges.
  */
 import { setImmediate } from 'node:timers/promises';
 import { RecordSpan } from '../../../core/index.ts';
@@ -10,16 +10,19 @@ import type { IndexedBlock } from './table-format.ts';
 import type { TableWriter } from './table-writer.ts';
 
 const WIDTH_MIN = 14;
-/** So many records or blocks are looked at before other work has its turn, though nothing is to be written. */
+/** The length of the key prefix that distinguishes the groups of the state and their generations. */
+const KEY_SPACE_BYTES = 4;
+/** A merge yields to the event loop after this many records or blocks, even if it has nothing to write. */
 const STEPS_PER_TURN = 1000;
-/** The same for the bytes that are read: a step may skip large values in every table. */
+/** It also yields after reading this many bytes, since a step may skip large values in every table. */
 const BYTES_PER_TURN = 1024 * 1024;
 
 /**
- * Says how many tables are to become one, the newest first; 0: none. They are the newest ones, if there are several of about the same size; each
- * older one that is no larger than all of them together goes with them. So a record is written again about as often as the whole
- * has doubled since, and the tables stay few: with random keys a change is written about twice, and there are nine tables, where all is 32 times
- * what comes at a time; 3.5 times, and eleven, where it is 320 times.
+ * Returns how many of the newest tables to merge, or 0. `sizes` lists the tables from newest to oldest. A run starts at the newest
+ * table, and takes each older one that is no larger than the run so far. It is merged once it has `WIDTH_MIN` tables.
+ *
+ * So a record is rewritten about as often as the tree doubles in size, and the tables stay few. With random keys and a tree of 32
+ * flushes, a change is written about twice and there are nine tables. With 320 flushes, it is written 3.5 times and there are eleven.
  */
 export function tablesToMerge(sizes: readonly number[]): number {
   let count = 0;
@@ -32,17 +35,17 @@ export function tablesToMerge(sizes: readonly number[]): number {
   return count < WIDTH_MIN ? 0 : count;
 }
 
-/** A table that is read from its beginning to its end. */
+/** A cursor that reads a table from its beginning to its end. */
 class Source {
   /** 0 for the newest table. */
   readonly age: number;
   readonly #blocks: Iterator<IndexedBlock, undefined>;
   readonly #onRead: (bytes: number) => void;
   readonly #span = new RecordSpan();
-  /** Undefined at the end. */
+  /** The current block; undefined at the end of the table. */
   block: IndexedBlock | undefined;
   #place = 0;
-  /** The next one. */
+  /** The next record to merge. */
   record: RecordSpan | undefined;
 
   constructor(table: DiskTable, age: number, onRead: (bytes: number) => void) {
@@ -72,7 +75,7 @@ class Source {
 
 type OpenSource = Source & { readonly block: IndexedBlock; readonly record: RecordSpan };
 
-/** Writes the records of all tables, the newest of which is the first; of those with the same key the newest, unless it is not needed. */
+/** Merges the tables, given newest first. For each key it writes the newest record, unless that is not needed. */
 export async function mergeTables(
   tables: readonly DiskTable[],
   writer: TableWriter,
@@ -109,7 +112,7 @@ function hasRecord(source: Source): source is OpenSource {
   return source.record !== undefined;
 }
 
-/** By their next keys, and then the newer table first. */
+/** Orders sources by their next key, and puts the newer table first on a tie. */
 function compareSources(one: OpenSource, other: OpenSource): number {
   return compareRecords(one.record, other.record) || one.age - other.age;
 }
@@ -123,10 +126,14 @@ function reorder(queue: OpenSource[], place: number): void {
   queue[place] = source;
 }
 
-/** Judges a block by its ends, unless their keys differ in the first byte: a whole obsolete key space may then lie between them. */
+/** Judges a block by its ends if they are in one key space. Otherwise a whole obsolete key space may lie between them. */
 function areAllNeeded(indexed: IndexedBlock, isNeeded: (record: RecordSpan) => boolean): boolean {
-  const [first, last] = [indexed.block.show(0, new RecordSpan()), lastOf(indexed)];
-  return first.bytes[first.start] === last.bytes[last.start] && isNeeded(first) && isNeeded(last);
+  const { block } = indexed;
+  const [first, last] = [block.show(0, new RecordSpan()), lastOf(indexed)];
+  const isOneSpace = first.key.subarray(0, KEY_SPACE_BYTES).every((byte, at) => byte === last.bytes[last.start + at]);
+  if (isOneSpace) return isNeeded(first) && isNeeded(last);
+  for (let place = 0; place < block.length; place += 1) if (!isNeeded(block.show(place, first))) return false;
+  return true;
 }
 
 function lastOf({ block }: IndexedBlock): RecordSpan {

@@ -40,7 +40,7 @@ export class DiskTable extends SharedFile implements SortedTable {
   readonly #index: TableIndex;
   #referencedBytes: number | undefined;
 
-  /** `directory`: that of another reader of the same table, which has verified the index. */
+  /** `directory` comes from another reader of the same table, which has verified the index. */
   constructor(files: StorageFiles, summary: TableSummary, { blocks, pages }: TableCaches, directory?: IndexDirectory) {
     super();
     const name = tableName(summary.number);
@@ -95,7 +95,7 @@ export class DiskTable extends SharedFile implements SortedTable {
     return countBefore(this.blocks, (each) => this.#positionOf(each) <= position) - 1;
   }
 
-  /** The bytes of an index of only the first blocks, in parts. */
+  /** Returns, in parts, the bytes of an index that lists only the first `blocks` blocks. */
   indexOf(blocks: number): Iterable<Uint8Array> {
     return this.#index.prefix(blocks);
   }
@@ -147,7 +147,7 @@ export class DiskTable extends SharedFile implements SortedTable {
     });
   }
 
-  /** All blocks in order, each with what the index says of it. A block is valid until the next one is read. */
+  /** Yields all blocks in order, each with its index entry. A block is valid until the next one is read. */
   *indexedBlocks(): Generator<IndexedBlock, undefined> {
     const file = new ReadAhead(this.#view, this.recordBytes, { isReusing: true });
     for (let place = 0, sumBefore = 0; place < this.blocks; place += 1) {
@@ -187,7 +187,7 @@ export class DiskTable extends SharedFile implements SortedTable {
     return new Block(bytes);
   }
 
-  /** By the blocks before this one. */
+  /** The size of the values that the blocks before this one refer to. */
   #referencedBefore(place: number): number {
     return place === 0 ? 0 : referencedSumOf(this.#index.passingPageOf(place - 1), (place - 1) % PAGE_ENTRIES);
   }

@@ -9,7 +9,7 @@ import { storedBytes } from './block.ts';
 import type { SortedTable } from './sorted-table.ts';
 
 export interface Garbage {
-  /** Of tombstones, shadowed values and obsolete records, with the values that they refer to. */
+  /** The size of tombstones, shadowed records and obsolete records, including the values that they refer to. */
   readonly bytes: number;
   readonly tombstones: number;
   /** The size of the tables without the value files: at most this much is rewritten to drop the garbage in them. */
@@ -19,11 +19,11 @@ export interface Garbage {
 /** On a volume that is filling up, a compaction leaves a file alone that has a smaller share of garbage. */
 export const GARBAGE_SHARE_MIN = 1 / 128;
 
-/** Shared among the tables by size. The standard error of the garbage share is then at most 4.5 percentage points. */
+/** The samples are divided among the tables by size. The standard error of the garbage share is then at most 4.5 percentage points. */
 const SAMPLES = 128;
 /** A small table may hold all the tombstones. */
 const SAMPLES_PER_TABLE_MIN = 8;
-/** Such a block is mostly one record, and costly to read again and again. */
+/** A block above this size is mostly one record, and costly to sample repeatedly. */
 const LARGE_BLOCK_BYTES = 64 * 1024;
 /** Its multiples modulo 1 spread evenly, and do not fall in step with a regular pattern of deletes. */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;

@@ -13,7 +13,7 @@ import type { FreshFile, StorageFiles } from '../storage-files.ts';
 import { writeAll } from '../storage-files.ts';
 import { writeRecord } from './block.ts';
 
-/** The entries that are kept in memory, and copied at a time. */
+/** The size of the entries that are kept in memory, and that are copied at a time. */
 const PART_BYTES = 128 * 1024;
 
 export class IndexWriter {

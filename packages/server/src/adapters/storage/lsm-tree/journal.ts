@@ -1,6 +1,7 @@
 /**
- * What a tree does not have in its tables: a file that begins with the tables there are, the records that are in none, its own size and the value
- * files, if there are any, and goes on with the records of each commit since. One write at a time, into a place that was made before.
+ * The journal holds the part of a tree that is not in its tables. Its first frame has the list of tables, the records that are in none
+ * of them, the journal's own size, and the list of value files if there are any. Each later frame has the records of one commit. The
+ * file is preallocated, and has one write in flight at a time.
  */
 import type { Reader } from '@kvorum/common';
 import { decodeAll, DecodeError, Writer } from '@kvorum/common';
@@ -16,16 +17,16 @@ import { allKeys } from './sorted-table.ts';
 import type { ValueFileSummary } from './value-files.ts';
 
 const JOURNAL_NAME = /^journal-(\d{12})$/;
-/** A journal that is being made, or was when the process ended. */
+/** The name of a journal while it is being created. A crash may leave such a file behind. */
 const FRESH_NAME = 'fresh';
-/** Of the summary of a value file. */
+/** The maximum encoded size of a value file's summary. */
 const VALUE_FILE_BYTES_MAX = 16;
 
 function journalName(number: number): string {
   return numberedName('journal', number);
 }
 
-/** The numbers of those that are there. */
+/** Returns the numbers of the journals among these file names. */
 export function journalsIn(names: readonly string[]): number[] {
   return names.flatMap((name) => JOURNAL_NAME.exec(name)?.slice(1).map(Number) ?? []);
 }
@@ -37,7 +38,7 @@ interface NamedFiles {
 }
 
 export interface StoredJournal extends NamedFiles {
-  /** In the order they were written in. */
+  /** The records, in the order in which they were written. */
   readonly records: readonly StateRecord[];
 }
 
@@ -46,7 +47,7 @@ export class Journal {
   readonly #log: number;
   readonly #file: StorageFile;
   readonly #bytes: number;
-  /** Where the next commit goes, and which one it is. */
+  /** The offset and the sequence number of the next commit. */
   #end: number;
   #sequence = 1;
 
@@ -59,8 +60,8 @@ export class Journal {
   }
 
   /**
-   * From when it returns on, older ones do not count. `log` is a random number, so that nobody can write what seems to be a commit. The file
-   * has `bytesMin` at least.
+   * Creates a journal of at least `bytesMin` bytes. Once this resolves, older journals no longer count. `log` must be random, so that
+   * no stored value can be crafted to look like a commit.
    */
   static async begin(
     files: StorageFiles,
@@ -88,7 +89,7 @@ export class Journal {
     return new Journal(name, log, file, bytes, written.length);
   }
 
-  /** Returns whether there was room. The records are on disk then. */
+  /** Returns whether the records fit. If so, they are on disk. */
   async append(records: Block): Promise<boolean> {
     const writer = new Writer();
     writeFrame(writer, this.#log, this.#sequence, () => writeRecords(writer, records));
@@ -103,7 +104,7 @@ export class Journal {
     return hasRoom;
   }
 
-  /** There is another one. */
+  /** Removes this journal, after a newer one has replaced it. */
   async remove(files: StorageFiles): Promise<void> {
     await this.close();
     await files.remove(this.name);
@@ -114,7 +115,7 @@ export class Journal {
   }
 }
 
-/** Makes sure that a journal is on disk as it reads, which takes no new space. */
+/** Rewrites a journal in place, so that the contents that were read are certainly on disk. This takes no new space. */
 export async function secureJournal(files: StorageFiles, number: number): Promise<string> {
   const name = journalName(number);
   const bytes = Buffer.allocUnsafeSlow(await files.size(name));
@@ -126,7 +127,7 @@ export async function secureJournal(files: StorageFiles, number: number): Promis
   return name;
 }
 
-/** Throws CorruptRecord unless it is whole, but for a commit that was being written when the power went or the process was killed. */
+/** Throws CorruptRecord unless the journal is intact. A last commit that was torn by a crash or a power failure is ignored. */
 export async function readJournal(files: StorageFiles, number: number): Promise<StoredJournal> {
   const name = journalName(number);
   const bytes = Buffer.allocUnsafeSlow(await files.size(name));
@@ -185,7 +186,7 @@ function writeRecords(writer: Writer, records: Block): void {
   }
 }
 
-/** Views. */
+/** The keys and values are views of the reader's bytes. */
 function readRecords(reader: Reader): StateRecord[] {
   const { remaining } = reader;
   return reader.list(remaining, () => {

@@ -1,10 +1,11 @@
 /**
- * Records by key, in order, on disk: a log-structured merge-tree (O'Neil, Cheng, Gawlick and O'Neil, 1996). What was written lately is in
- * memory and in the journal; the rest in tables that are never changed, but merged into larger ones meanwhile. A large value is written once, to
- * a value file, and merges copy a reference to it (Lu et al., "WiscKey", 2016).
+ * An ordered key-value store on disk: a log-structured merge-tree (O'Neil, Cheng, Gawlick and O'Neil, 1996). Recent writes are in
+ * memory and in the journal. The rest is in immutable tables, which are merged into larger ones in the background. A large value is
+ * written once, to a value file, and merges copy a reference to it (Lu et al., "WiscKey", 2016).
  *
- * State: the tables, the newest first, the value files, and the journal, which names both. Invariants: a commit is on disk as a whole before any
- * read sees it; what a reader began to read stays as it was; a file that the journal does not name is not needed.
+ * State: the tables, the newest first, the value files, and the journal, which names both. Invariants: a commit is on disk as a whole
+ * before any read sees it; a reader keeps seeing the version that it started with; a file that the journal does not name is not
+ * needed.
  */
 import type { KeyRange } from '@kvorum/common';
 import type { RecordSpan, StateRecord, StateSnapshot } from '../../../core/index.ts';
@@ -40,15 +41,15 @@ import { checkLengths, valueFileName, ValueFiles, withLengths } from './value-fi
 import { ValueWriter, writeRecords } from './value-writer.ts';
 
 export interface TreeOptions {
-  /** Makes a random number of 32 bits. */
+  /** Returns a random 32-bit number. */
   readonly newId: () => number;
-  /** Of records that are in no table yet. */
+  /** The limit on the records that are not in a table yet. */
   readonly memoryBytesMax: number;
-  /** Of the blocks that were read lately. Index pages take up to half as much again. */
+  /** The size of the block cache. Index pages take up to half as much again. */
   readonly cacheBytesMax: number;
-  /** Records that nobody asks for any more. */
+  /** Identifies the records that will never be read again, which compactions drop. */
   readonly isObsolete: (record: RecordSpan) => boolean;
-  /** Tables could not be merged, though there was room: nothing more must be written. */
+  /** Called when a merge has failed for another reason than disk space. Nothing more may be written then. */
   readonly onFailure: (error: Error) => void;
   /** Bounds the compactions. Default: there is space for any. */
   readonly space?: TreeSpace | undefined;
@@ -58,22 +59,22 @@ export interface TreeOptions {
   readonly onVersion?: (version: TreeVersion) => Promise<void>;
 }
 
-/** With so many tables waiting for a compaction, commits wait until a running one has ended. */
+/** With this many tables waiting for a compaction, commits wait until a running one has ended. */
 const WAITING_TABLES_MAX = 26;
-/** What is in memory of a commit takes in that of the one before unless it is so many times larger. */
+/** A commit's block in memory is merged with the previous block, unless that is at least this many times larger. */
 const MEMORY_RATIO = 4;
-/** Of what the memory holds: a journal that had to be begun again for each few records would write more than they are. */
+/** The minimum size of a journal, as a share of `memoryBytesMax`. Replacing a smaller one every few records would amplify writes. */
 const JOURNAL_PART_MIN = 1 / 16;
-/** Of what the memory holds: a larger commit in order is a table, and not written to the journal before. */
+/** A sorted commit above this share of `memoryBytesMax` skips the journal, and is written directly as a table. */
 const JOURNAL_PART_MAX = 1 / 4;
 
-/** Of what the memory holds: flushes append to a value file until it has this size, and this share of all values. The files thus stay few. */
+/** Flushes append to a value file until it reaches this multiple of `memoryBytesMax` and this share of all values. That keeps the files few. */
 const VALUE_FILE_MIN = { ofMemory: 32, ofValues: 1 / 8 };
 
 /** With more tables, a compaction in parts ends by merging neighbours. */
 const TABLES_MAX = 48;
 
-/** Others may keep something there, such as the system's lost+found. */
+/** The names of the tree's files. The directory may hold others, such as lost+found. */
 const OWN_NAME = /^(?:journal-|table-|values-|fresh$)/;
 
 export class LsmTree {
@@ -82,9 +83,9 @@ export class LsmTree {
   readonly #caches: TableCaches;
   #version: TreeVersion;
   #journal: Journal | undefined;
-  /** Of the next file. */
+  /** The number of the next file. */
   #nextNumber: number;
-  /** Everything that replaces `#recent`: commits, and the flush before a full compaction. */
+  /** Serializes everything that replaces `#recent`: commits, and the flush before a full compaction. */
   readonly #commits = new Serial();
   readonly #journalWrites = new Serial();
   /** Set once a write of the journal has failed. */
@@ -95,13 +96,13 @@ export class LsmTree {
   readonly #host: CompactionHost;
   /** While tables are compacted in parts or values are collected: the number of a table. Merges take only newer ones. */
   #fence: number | undefined;
-  /** Of the value file that flushes append to. */
+  /** The writer of the value file that flushes append to. */
   #valueWriter: ValueWriter | undefined;
   /** The journal that the tree was opened with, if there was no space for a new one. */
   #formerJournal: string | undefined;
   #isClosed = false;
   /** Ends the wait for the readers of a table. */
-  #stopWaiting = (): void => undefined;
+  #stopWaiting: (() => void) | undefined;
 
   private constructor(files: StorageFiles, options: TreeOptions, nextNumber: number, stored?: StoredJournal) {
     this.#files = files;
@@ -114,7 +115,7 @@ export class LsmTree {
     this.#host = this.#newHost();
   }
 
-  /** Throws CorruptRecord. */
+  /** Opens the tree for reading and writing. Rejects with CorruptRecord. */
   static async open(files: StorageFiles, options: TreeOptions): Promise<LsmTree> {
     const tree = await LsmTree.view(files, options);
     await tree.#beginJournal(tree.#recent, tree.#tables).catch(async (error: unknown) => {
@@ -132,12 +133,12 @@ export class LsmTree {
       ...tree.#tables.map(({ summary }) => tableName(summary.number)),
       ...values.map(({ number }) => valueFileName(number)),
     ]);
-    // The former process ended before it could remove the others.
+    // Removes the files that the previous process left behind.
     for (const name of await files.names()) if (OWN_NAME.test(name) && !needed.has(name)) await files.remove(name);
     return tree;
   }
 
-  /** For whoever only reads, also while another process writes. Throws CorruptRecord. */
+  /** Opens the tree for reading only, which is possible while another process writes. Rejects with CorruptRecord. */
   static async view(files: StorageFiles, options: TreeOptions): Promise<LsmTree> {
     const names = await files.names();
     const newest = Math.max(0, ...journalsIn(names));
@@ -162,6 +163,11 @@ export class LsmTree {
     return this.#merges.size > 0 || this.#fence !== undefined;
   }
 
+  /** Whether a compaction waits until the readers of a file have closed it. */
+  get awaitsReaders(): boolean {
+    return this.#stopWaiting !== undefined;
+  }
+
   /** About how much was committed since the tree was opened. */
   get committedBytes(): number {
     return this.#committedBytes;
@@ -172,7 +178,7 @@ export class LsmTree {
     return this.#version.get(key);
   }
 
-  /** Whatever is written meanwhile, it has what there is now. */
+  /** Reads a range as it is now, regardless of later writes. */
   snapshot(range: KeyRange, reverse: boolean): StateSnapshot {
     return this.#version.snapshot(range, reverse);
   }
@@ -182,13 +188,16 @@ export class LsmTree {
     return this.#version.pin();
   }
 
-  /** One at a time. All of it is on disk when it returns. Rejects with NoRoom when nothing was done and it can be asked for again. */
+  /**
+   * Commits the records atomically, after all earlier commits. They are on disk when this resolves. After NoRoom, nothing has changed,
+   * and the commit can be retried.
+   */
   async commit(records: readonly StateRecord[]): Promise<void> {
-    // For whoever wants to know that those before it are done.
+    // An empty commit writes nothing. Callers submit one to learn that their earlier commits are done.
     if (records.length > 0) await this.#commits.run(() => this.#commit(blockOf(records)));
   }
 
-  /** The same for records in the order of their keys, each once, which are gone through while they are written. */
+  /** Like `commit`, for records that are sorted by key, without duplicates. They are iterated while they are written. */
   commitInOrder(records: Iterable<RecordSpan>): Promise<void> {
     return this.#commits.run(() => this.#commitInOrder(records));
   }
@@ -236,14 +245,17 @@ export class LsmTree {
 
   /**
    * Rewrites everything committed so far without garbage: as one table if there is space for `liveBytes`, otherwise in parts. A value file
-   * stays unless it has more than `garbageShareMax` of garbage. Reads and commits go on meanwhile. May reject with NoRoom.
+   * stays unless it has more than `garbageShareMax` of garbage. A compaction in parts skips the tables with little garbage, unless it
+   * `isThorough`. Reads and commits go on meanwhile. May reject with NoRoom.
    */
-  compact(liveBytes = this.bytes, garbageShareMax = 0): Promise<void> {
+  compact(liveBytes = this.bytes, garbageShareMax = 0, isThorough = false): Promise<void> {
     const compactTables = (): Promise<void> =>
       Math.min(liveBytes, bytesOf(this.#version.all)) > this.#scratchBytes
-        ? this.#compactInParts()
+        ? this.#compactInParts(isThorough)
         : this.#compactAtOnce();
     return this.#compactions.run(async () => {
+      // The flush comes first, because it also moves obsolete values to a value file.
+      if (isThorough) await this.#emptyJournal();
       await this.#collectValues(garbageShareMax).catch(async (error: unknown) => {
         // The tables may free the space for the next attempt.
         if (error instanceof NoRoom) await compactTables();
@@ -255,16 +267,20 @@ export class LsmTree {
 
   async #compactAtOnce(): Promise<void> {
     // A few tombstones in memory can shadow most of the tables.
-    await this.#commits.run(async () => {
-      if (!this.#isClosed && bytesOf(this.#recent) > 0) await this.#moveToDisk(this.#recent.map(recordsOf));
-    });
+    await this.#emptyJournal();
     while (this.#merges.size > 0) await this.#merges.next();
     if (!this.#isClosed && this.#tables.length > 0) await this.#startMerge(this.#tables);
   }
 
+  #emptyJournal(): Promise<void> {
+    return this.#commits.run(async () => {
+      if (!this.#isClosed && bytesOf(this.#recent) > 0) await this.#moveToDisk(this.#recent.map(recordsOf));
+    });
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#stopWaiting();
+    this.#stopWaiting?.();
     await this.#compactions.drained();
     await this.#commits.drained();
     while (this.#merges.size > 0) await this.#merges.next();
@@ -274,7 +290,7 @@ export class LsmTree {
     for (const each of [...this.#tables, this.#version.values]) each.release();
   }
 
-  /** Of what the later records are the first. */
+  /** Flushes the sources, given newest first, to a new table. */
   async #moveToDisk(recent: readonly Iterable<RecordSpan>[]): Promise<void> {
     while (this.#merges.size > 0 && this.#merges.freeOf(this.#tables).length >= WAITING_TABLES_MAX)
       await this.#merges.next();
@@ -313,7 +329,7 @@ export class LsmTree {
   /** The next flush begins a new value file. */
   async #sealValues(): Promise<void> {
     const writer = this.#valueWriter;
-    // First, because closing may fail, and a closed writer would create its file again.
+    // The field is cleared first, because closing may fail, and a closed writer would create its file again.
     this.#valueWriter = undefined;
     await writer?.close();
   }
@@ -346,7 +362,7 @@ export class LsmTree {
     return this.#options.space?.scratchBytes ?? Infinity;
   }
 
-  /** As many of the first tables as there is space to merge. */
+  /** Returns as many of the first tables as there is space to merge, stopping at the fence. */
   #mergeable(tables: readonly DiskTable[]): readonly DiskTable[] {
     let spaceBytes = this.#scratchBytes;
     const end = tables.findIndex(
@@ -365,7 +381,7 @@ export class LsmTree {
 
   #inBackground(work: Promise<void>): void {
     work.catch((error: unknown) => {
-      // Where there is no room for it, the next file makes another attempt.
+      // If the disk is full, the next flush makes another attempt.
       if (!(error instanceof NoRoom)) this.#options.onFailure(error as Error);
     });
   }
@@ -385,12 +401,12 @@ export class LsmTree {
       mergeTables(tables, writer, (record) => {
         const isNeeded = this.#host.isNeeded(record);
         this.#host.checkSpace(writer.bytes);
-        // With the oldest there is nothing that a removed key would have to hide.
+        // A merge that includes the oldest table drops tombstones, since nothing is left for them to hide.
         return isNeeded && !(hasOldest && record.isRemoved);
       }),
     );
     await this.#take(table, async () => {
-      // Newer ones may have come.
+      // Newer tables may have been added during the merge.
       const from = this.#tables.indexOf(tables[0] as DiskTable);
       const others = this.#tables.slice(from + tables.length);
       await this.#beginJournal(this.#recent, [...this.#tables.slice(0, from), table, ...others]);
@@ -401,18 +417,20 @@ export class LsmTree {
   }
 
   /** Goes from the oldest table to the newest, because a tombstone can go only after the values that it hides. */
-  async #compactInParts(): Promise<void> {
+  async #compactInParts(isThorough: boolean): Promise<void> {
+    // The table that a running merge makes may have garbage too.
+    while (isThorough && this.#merges.size > 0) await this.#merges.next();
     await this.#behindFence(async () => {
       for (const { summary } of [...this.#tables].reverse()) {
         this.#fence = summary.number;
         while (this.#merges.size > 0) await this.#merges.next();
-        if (!this.#isClosed) await shortenTable(this.#host, summary.number);
+        if (!this.#isClosed) await shortenTable(this.#host, summary.number, isThorough);
       }
     });
     await this.#joinNeighbours();
   }
 
-  /** For work that sets the fence. Closing the tree aborts it without an error. */
+  /** Runs work that sets the fence, and clears the fence afterwards. Closing the tree aborts the work without an error. */
   async #behindFence(work: () => Promise<void>): Promise<void> {
     try {
       await work();
@@ -478,6 +496,7 @@ export class LsmTree {
           if (this.#isClosed) resolve();
           void closed.then(resolve);
         });
+        this.#stopWaiting = undefined;
         if (this.#isClosed) throw new Closed();
       },
     };
@@ -488,7 +507,7 @@ export class LsmTree {
     await this.#files.remove(tableName(table.summary.number));
   }
 
-  /** From when it returns on, the tree has these files. */
+  /** Begins a journal that names these files. Once this resolves, they are the tree. */
   async #beginJournal(
     recent: readonly Block[],
     tables: readonly DiskTable[],
@@ -512,7 +531,7 @@ export class LsmTree {
     return journal;
   }
 
-  /** What reads see from now on. */
+  /** Publishes the version that reads see from now on. */
   async #hold(recent: readonly Block[], tables: readonly DiskTable[], values = this.#version.values): Promise<void> {
     this.#version = new TreeVersion(recent, tables, values);
     await this.#options.onVersion?.(this.#version);
@@ -526,7 +545,7 @@ export class LsmTree {
     return this.#version.tables;
   }
 
-  /** Of a new table for which there is no room in the journal nothing stays. */
+  /** Adds a new table to the tree. If there is no space for the new journal, the table is removed. */
   async #take(table: DiskTable, begin: () => Promise<unknown>): Promise<void> {
     try {
       await this.#writeJournal(begin);
@@ -536,7 +555,7 @@ export class LsmTree {
     }
   }
 
-  /** After a failure nobody knows which journal the next start will read, so every later write fails too. */
+  /** After a failure it is unknown which journal the next start will read, so every later write fails too. */
   #writeJournal(write: () => Promise<unknown>): Promise<void> {
     return this.#journalWrites.run(async () => {
       if (this.#journalFailure !== undefined) throw this.#journalFailure;
@@ -554,7 +573,7 @@ function recordsOf(table: SortedTable): Iterable<RecordSpan> {
   return table.inOrder(allKeys, false);
 }
 
-/** The next ones until they are larger than that; the others can be taken afterwards. */
+/** Yields records until their size exceeds `maxBytes`. The rest can be taken from the iterator afterwards. */
 function* beginningOf(records: Iterator<RecordSpan>, maxBytes: number): Iterable<RecordSpan> {
   for (let bytes = 0; bytes <= maxBytes;) {
     const next = records.next();
@@ -566,7 +585,7 @@ function* beginningOf(records: Iterator<RecordSpan>, maxBytes: number): Iterable
 
 class Closed extends Error {}
 
-/** So that there are few of them: each is several times larger than the one before. */
+/** Merges the newest blocks until each is several times larger than the next newer one, so that they stay few. */
 function joined(blocks: readonly Block[]): readonly Block[] {
   const [newest, next, ...others] = blocks;
   if (newest === undefined || next === undefined || next.bytes.length >= MEMORY_RATIO * newest.bytes.length)

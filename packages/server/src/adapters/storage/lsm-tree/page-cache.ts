@@ -24,7 +24,7 @@ export class PageCache {
     this.#bytesMax = bytesMax;
   }
 
-  /** Stores the page in `pages`, and evicts the oldest ones to make room. */
+  /** Stores the page in `pages`, and evicts the oldest pages to stay within the limit. */
   add(pages: Pages, number: number, page: Block): void {
     this.#bytes += page.bytes.length;
     while (this.#bytes > this.#bytesMax && this.#oldest < this.#slots.length) this.#evictOldest();

@@ -14,28 +14,29 @@ import type { LsmTree } from './lsm-tree.ts';
 export const RECLAIM_INTERVAL_MS = 5000;
 
 const MIB = 1024 * 1024;
-/** A tree that was given less in an interval is idle: a trickle of writes must not keep garbage on disk. */
+/** A tree that received fewer bytes in an interval counts as idle: a trickle of writes must not keep garbage on disk. */
 const IDLE_BYTES_MAX = MIB / 4;
 /** The garbage that is worth a compaction: both this share of the tree and this size. */
 const WHEN_IDLE = { share: 1 / 5, bytes: 4 * MIB };
 const WHEN_BUSY = { share: 2 / 3, bytes: 256 * MIB };
 /**
- * Value files that are almost all garbage, as those of a trimmed history are, cost little to drop. So under write load a sweep drops them
- * each time this much was written and is garbage: a share of the tree, a size, and a multiple of the tables, which it must rewrite.
+ * Value files that are almost all garbage, like those of a trimmed history, are cheap to drop. So under write load a sweep drops them
+ * once both the garbage and the writes since the last compaction reach all of these: a share of the tree, a size, and a multiple of
+ * the tables, which the sweep must rewrite.
  */
 const SWEEP = { share: 1 / 16, bytes: 32 * MIB, timesTables: 4, toleratedShare: 7 / 8 };
-/** A compaction leaves a value file alone whose share of garbage is so much of that threshold, or less. */
+/** A compaction leaves a value file alone if its share of garbage is at most this fraction of the `WHEN_IDLE` or `WHEN_BUSY` share. */
 const TOLERATED_OF_THRESHOLD = 3 / 4;
-/** Tombstones are small but slow scans down. From this number on, each is worth rewriting so many bytes of an idle tree. */
+/** Tombstones are small but slow scans down. From this number on, each justifies rewriting `BYTES_PER_TOMBSTONE` of an idle tree. */
 const TOMBSTONES_MIN = 256;
 const BYTES_PER_TOMBSTONE = 4096;
-/** An attempt that fills the disk delays commits, so the next one waits for so many intervals. */
+/** An attempt that fills the disk delays commits, so the next one waits for this many intervals. */
 const INTERVALS_AFTER_NO_ROOM = 12;
 /** Below the reserve, garbage of this share of the reserve is worth a compaction. */
 const RESERVE_SHARE_MIN = 1 / 16;
 /** Below the reserve, tombstones that wait for a compaction may take this share of the free space. */
 const TOMBSTONE_SHARE_MAX = 1 / 4;
-/** Deletes wait for so many retries of a compaction that found no space. Then they go on, because more garbage may let it fit. */
+/** Deletes wait for this many retries of a compaction that found no space. Then they continue, because more garbage may let it fit. */
 const PROTECTED_RETRIES = 2;
 const BACKLOG_POLL_MS = 25;
 
@@ -55,16 +56,16 @@ export class Reclaimer {
   readonly #host: ReclaimerHost | undefined;
   /** The tree's committed bytes when `relieve` last looked at it. */
   #relievedAt = -Infinity;
-  /** Of the tree at the last tick. */
+  /** The tree's committed bytes at the last tick. */
   #committedBytes: number;
-  /** Of the tree when the last compaction began. */
+  /** The tree's committed bytes when the last compaction began. */
   #compactedAt = 0;
-  /** The tree has not changed since it was last checked while idle. */
+  /** Whether the tree is unchanged since it was last checked while idle. */
   #isChecked = false;
   #isWorking = false;
   #isClosed = false;
   #intervalsToWait = 0;
-  /** Of the tombstones that were written since the last completed check began. */
+  /** The size of the tombstones that were written since the last completed check began. */
   #tombstoneBytes = 0;
   /** Until the first check has ended, the tree may hold a backlog from before a restart. */
   #mayHaveOldBacklog = true;
@@ -112,7 +113,7 @@ export class Reclaimer {
     this.#tombstoneBytes += bytes;
   }
 
-  /** Records have become obsolete without a commit. */
+  /** Called when records have become obsolete without a commit. */
   onObsolete(): void {
     this.#relievedAt = -Infinity;
     this.#isChecked = false;

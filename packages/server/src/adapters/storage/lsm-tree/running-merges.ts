@@ -24,13 +24,13 @@ export class RunningMerges<Table> {
     return first < 0 ? tables : tables.slice(0, first);
   }
 
-  /** Calls `onMerged` if the compaction succeeds, once it has ceased to count. */
+  /** Tracks a compaction. If it succeeds, `onMerged` is called after it has been removed from the running ones. */
   add(tables: readonly Table[], merge: Promise<void>, onMerged: () => void): void {
     const ended: Promise<void> = merge.finally(() => this.#running.delete(ended)).then(onMerged, () => undefined);
     this.#running.set(ended, tables);
   }
 
-  /** Resolves when one has ended. There must be one. */
+  /** Resolves when any running compaction has ended. At least one must be running. */
   next(): Promise<void> {
     return Promise.race(this.#running.keys());
   }

@@ -1,4 +1,4 @@
-/** Files that stay open while anybody reads them, also after a compaction has removed them. The creator is the first user. */
+/** A reference-counted file, which stays open while it has readers, even after a compaction has removed it. The creator holds the first reference. */
 export abstract class SharedFile {
   #users = 1;
   #onClosed = (): void => undefined;

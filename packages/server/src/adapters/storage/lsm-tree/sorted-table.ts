@@ -1,4 +1,4 @@
-/** Records in the byte order of their keys, in memory or on disk: what a log-structured merge-tree is made of. */
+/** The building block of the LSM tree: records in the byte order of their keys, in memory or on disk. */
 import type { KeyRange } from '@kvorum/common';
 import type { RecordSpan } from '../../../core/index.ts';
 import { compareKey } from '../../../core/index.ts';
@@ -7,35 +7,36 @@ import type { ValueReference } from './value-reference.ts';
 
 export const allKeys: KeyRange = { start: new Uint8Array(), end: undefined };
 
-/** The key was removed: what older tables have of it does not count. */
+/** Marks a tombstone, which hides the key's records in older tables. */
 export const REMOVED = Symbol('removed');
 
-/** Undefined: the table does not say. */
+/** The result of a lookup; undefined if the table has no record of the key. */
 export type Found = Uint8Array | ValueReference | typeof REMOVED | undefined;
 
 export interface SortedTable {
   /** The space that its records take; 0 if it has none. */
   readonly recordBytes: number;
-  /** The size of the values that they refer to; undefined in memory. */
+  /** The size of the values that its records refer to; undefined in memory. */
   readonly referencedBytes?: number;
   /** The number of blocks on disk; undefined in memory. */
   readonly blocks?: number;
-  /** The record at this fraction of both sizes together, from 0 up to but excluding 1. */
+  /** Returns the record at this fraction, in [0, 1), of `recordBytes` and `referencedBytes` together. */
   recordAt(fraction: number): RecordSpan;
   /** `hash` is the `fnv1a` of the key, for the filters of all tables. */
   find(key: Uint8Array, hash: number): Found;
-  /** Those whose keys are in the range, removed ones too; `reverse`: the last one first. The iterator outlives a `COLD` read. */
+  /** Iterates over the records in the range, tombstones included. The iterator stays usable after a `COLD` read. */
   inOrder(range: KeyRange, reverse: boolean): Iterable<RecordSpan>;
 }
 
-/** Negative if the first one's key comes before that of the other. */
+/** Compares two records by key. The result is negative if `one` comes first. */
 export function compareRecords(one: RecordSpan, other: RecordSpan): number {
   return compareKey(one.bytes, other.bytes, other.start, other.valueStart, one.start, one.valueStart);
 }
 
 /**
- * All records in one order; of those with the same key that of the first source that has it, after `onShadowed` was called with the others.
- * Each source moves a span of its own. It is no generator, because it must outlive a `COLD` read of a source.
+ * Merges sorted sources. Of records with equal keys it yields that of the first source, and passes the others to `onShadowed`
+ * beforehand. Each source must use a span of its own. This is not a generator, because it must stay usable after a source throws
+ * `COLD`.
  */
 export function merged(
   sources: readonly Iterable<RecordSpan>[],
@@ -43,7 +44,7 @@ export function merged(
   onShadowed?: (record: RecordSpan) => void,
 ): IterableIterator<RecordSpan> {
   const iterators = sources.map((source) => source[Symbol.iterator]());
-  /** Undefined: the source's record was used, and its next one is not read yet. */
+  /** A head is undefined if the source's record was consumed, and its next one is not read yet. */
   const heads = iterators.map((): IteratorResult<RecordSpan> | undefined => undefined);
   const advance = (place: number): unknown => (heads[place] = (iterators[place] as Iterator<RecordSpan>).next());
   const direction = reverse ? -1 : 1;
@@ -62,7 +63,7 @@ export function merged(
         first = head;
         from = place;
       } else if (order === 0) {
-        // An earlier source has a later record of it.
+        // An earlier source has a newer record of this key.
         onShadowed?.(head.value);
         heads[place] = undefined;
       }

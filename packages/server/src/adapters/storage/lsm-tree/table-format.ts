@@ -1,17 +1,17 @@
 /**
- * A table file has blocks, and then an index of them, which is a block itself. For the first key of each block the index has where the block
- * begins (six bytes), its length and checksum (four each), flags (one), and a Bloom filter of its keys. From the first block with
- * a reference to a value file on, it ends with the size of the values that the table has referred to so far (six). The checksum of
- * the index is in the journal, so any other bytes than those that were written are detected on read.
+ * A table file has blocks, and then an index of them, which is a block itself. Under the first key of each block, the index stores the
+ * block's offset (six bytes), its length and checksum (four each), flags (one), and a Bloom filter of its keys. From the first block
+ * with a reference to a value file on, each entry ends with the size of the values that the table has referred to so far (six). The
+ * checksum of the index is in the journal, so any other bytes than those that were written are detected on read.
  */
 import type { Writer } from '@kvorum/common';
 import { numberedName } from '../storage-files.ts';
 import type { Block } from './block.ts';
 import { u32At } from './block.ts';
 
-/** What the journal knows of a table. */
+/** The journal's record of a table. */
 export interface TableSummary {
-  /** Of its file. */
+  /** The number in the table's file name. */
   readonly number: number;
   /** Where the index begins. The blocks end there, except while a compaction in parts shortens the table. */
   readonly indexAt: number;
@@ -19,7 +19,7 @@ export interface TableSummary {
   readonly indexChecksum: number;
 }
 
-/** What the index says of a block, besides its position and length. */
+/** The fields of a block's index entry, besides its position and length. */
 export interface BlockFacts {
   readonly checksum: number;
   readonly hasRemoved: boolean;
@@ -64,7 +64,7 @@ export function writeIndexValue(
   if (referencedSum > 0) writeU48(writer, referencedSum);
 }
 
-/** Where the block begins whose index value is at this offset. */
+/** Returns the file offset of the block whose index value is at `at`. */
 export function positionAt(bytes: Uint8Array, at: number): number {
   return u48At(bytes, at);
 }

@@ -23,9 +23,9 @@ const PAGES_PER_STEP = 256;
 /** Plain data, so that it can be sent to another thread. */
 export interface IndexDirectory {
   readonly length: number;
-  /** The bytes of a block. */
+  /** The first key of each page, encoded as a block. */
   readonly firstKeys: Uint8Array;
-  /** Each has one more element than there are pages. */
+  /** Each of these arrays has one more element than there are pages. */
   readonly starts: Uint32Array;
   readonly entryChecksums: Uint32Array;
   readonly offsetChecksums: Uint32Array;
@@ -72,7 +72,7 @@ export class TableIndex {
     return this.#page(Math.floor(place / PAGE_ENTRIES));
   }
 
-  /** The same, for a reader that will not return to the page. */
+  /** Like `pageOf`, but does not cache the page, for a reader that will not return to it. */
   passingPageOf(place: number): Block {
     const number = Math.floor(place / PAGE_ENTRIES);
     if (this.#passing?.number !== number) this.#passing = { number, page: this.#pages[number] ?? this.#read(number) };

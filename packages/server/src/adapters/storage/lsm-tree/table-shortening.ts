@@ -10,16 +10,16 @@ import type { TableSummary } from './table-format.ts';
 import { fileBytesOf, tableName } from './table-format.ts';
 import { copyTail, trimTable, writeIndexAt } from './table-tail.ts';
 
-/** Each part becomes a table, so a table is not split into more. */
+/** Each part becomes a table, so a table is split into at most this many parts. */
 const PARTS_MAX = 256;
 
-/** May reject with NoRoom. */
-export async function shortenTable(tree: CompactionHost, number: number): Promise<void> {
+/** Skips a table in whose sample it finds little garbage, unless it `isThorough`. May reject with NoRoom. */
+export async function shortenTable(tree: CompactionHost, number: number, isThorough: boolean): Promise<void> {
   const find = (): DiskTable | undefined => tree.version().tables.find(({ summary }) => summary.number === number);
   const table = find();
   if (table === undefined) return;
   const garbage = await estimateGarbage([table], (record) => !isNeeded(tree, record, table));
-  const isWorthIt = garbage.bytes >= GARBAGE_SHARE_MIN * (table.recordBytes + table.referencedBytes);
+  const isWorthIt = isThorough || garbage.bytes >= GARBAGE_SHARE_MIN * (table.recordBytes + table.referencedBytes);
   for (let rest = find(); rest !== undefined && (isWorthIt || rest.gapBytes > 0); rest = find()) {
     // Shortening a file with hard links would corrupt the copies.
     const isShared = await tree.files.isShared(tableName(number));

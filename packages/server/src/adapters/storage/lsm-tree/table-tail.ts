@@ -13,7 +13,7 @@ import type { TableSummary } from './table-format.ts';
 import { fileBytesOf, tableName } from './table-format.ts';
 import type { TableWriter } from './table-writer.ts';
 
-/** Each record costs a lookup in other tables. After so many, or so many bytes, other work has its turn. */
+/** Each record costs a lookup in other tables, so the copy yields to the event loop after this many records or bytes. */
 const RECORDS_PER_TURN = 200;
 const BYTES_PER_TURN = 1024 * 1024;
 
@@ -59,7 +59,7 @@ export async function writeIndexAt(
   return { number, indexAt, indexBytes, indexChecksum };
 }
 
-/** Frees whatever follows these bytes, unless a copy of the directory may need it. */
+/** Truncates the file to `bytes`, unless it has a hard link, which a copy of the directory may need. */
 export async function trimFile(files: StorageFiles, name: string, bytes: number): Promise<void> {
   if ((await files.size(name)) > bytes && !(await files.isShared(name))) await files.truncate(name, bytes);
 }

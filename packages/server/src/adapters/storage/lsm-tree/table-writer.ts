@@ -1,4 +1,4 @@
-/** Writes a table file, in parts between which other work of the node has its turn. table-format.ts describes the file. */
+/** Writes a table file in parts, and yields to the event loop between them. table-format.ts describes the file. */
 import { crc32 } from 'node:zlib';
 import { copyBytes, fnv1a, Writer } from '@kvorum/common';
 import { RecordSpan } from '../../../core/index.ts';
@@ -12,14 +12,14 @@ import type { BlockFacts, IndexedBlock, TableSummary } from './table-format.ts';
 import { tableName, writeIndexValue } from './table-format.ts';
 import { ValueReference } from './value-reference.ts';
 
-/** A block ends with the record that makes it as large. */
+/** A block ends with the record that makes it reach this size. */
 const BLOCK_BYTES = 4 * 1024;
 /** The bytes of one write. */
 const PART_BYTES = 128 * 1024;
 /** The bytes between two fsyncs. A disk that syncs a large file delays WAL writes. */
 const SYNC_BYTES = 4 * 1024 * 1024;
 
-/** Writes a table. Rejects with NoRoom where there is none for it. */
+/** Writes a table. Its methods reject with NoRoom if the disk is full. */
 export class TableWriter {
   readonly #files: StorageFiles;
   readonly #number: number;
@@ -30,12 +30,12 @@ export class TableWriter {
   #partAt = 0;
   #syncedTo = 0;
   #block = new BlockWriter(this.#part);
-  /** Of the block that is being made. */
+  /** These four fields describe the block that is being written. */
   #firstKey: Uint8Array | undefined;
   #hasRemoved = false;
   #hashes: number[] = [];
   #referencedBytes = 0;
-  /** Of the blocks before it. */
+  /** The referenced bytes of all finished blocks. */
   #referencedSum = 0;
 
   private constructor(files: StorageFiles, number: number, file: FreshFile) {
@@ -58,7 +58,7 @@ export class TableWriter {
     return this.#part.length >= PART_BYTES;
   }
 
-  /** Takes records in order, each key once. */
+  /** Records must be added in key order, without duplicates. */
   add(record: RecordSpan): void {
     this.#firstKey ??= copyBytes(record.key);
     this.#hasRemoved ||= record.isRemoved;
@@ -68,13 +68,13 @@ export class TableWriter {
     if (this.#block.bytes >= BLOCK_BYTES) this.#endBlock();
   }
 
-  /** Whether it can take a block as it is, and leave none behind that stays small. */
+  /** Whether the block can be copied whole, without leaving a small block in the table. */
   canTake({ block }: IndexedBlock): boolean {
     const isBetween = this.#firstKey === undefined || this.#block.bytes >= BLOCK_BYTES / 4;
     return isBetween && block.bytes.length >= BLOCK_BYTES / 2;
   }
 
-  /** Takes all records of one at once, as they stand in another table. */
+  /** Copies a whole block of another table, unchanged. */
   addBlock(indexed: IndexedBlock): void {
     const { bytes } = indexed.block;
     this.#endBlock();
@@ -93,7 +93,7 @@ export class TableWriter {
     await this.#index.spill();
   }
 
-  /** All of it is on disk when it returns. */
+  /** The whole table is on disk when this resolves. */
   async finish(): Promise<TableSummary> {
     await this.writePart();
     const indexAt = this.#partAt;
@@ -127,7 +127,7 @@ export class TableWriter {
     this.#referencedBytes = 0;
   }
 
-  /** The part ends with the block. */
+  /** Adds the index entry of the block at the end of the current part. */
   #noteBlock(firstKey: Uint8Array, length: number, facts: BlockFacts): void {
     const position = this.#partAt + this.#part.length - length;
     const entry = new Writer().raw(firstKey);

@@ -11,7 +11,7 @@ import { merged } from './sorted-table.ts';
 import type { ValueFiles } from './value-files.ts';
 import { ValueReference } from './value-reference.ts';
 
-/** While it waits for a value, a scan starts to read so many times what it has taken, up to a limit. */
+/** While a scan waits for a value, it reads ahead by `growth` times the bytes that it has taken, up to `bytesMax`. */
 const READ_AHEAD = { growth: 8, bytesMax: 256 * 1024 };
 
 type Budget = Parameters<StateSnapshot['next']>[1];
@@ -19,7 +19,7 @@ type Budget = Parameters<StateSnapshot['next']>[1];
 interface Taken {
   readonly record: { readonly key: Uint8Array; value: Uint8Array | undefined };
   readonly bytes: number;
-  /** Until the value is read. */
+  /** Defined until the value has been read. */
   reference: ValueReference | undefined;
 }
 
@@ -65,7 +65,7 @@ export class TreeSnapshot implements StateSnapshot {
     return this.#taken.splice(0, count).map(({ record }) => record);
   }
 
-  /** Takes records until so many bytes wait, or the budget is spent and one waits. */
+  /** Takes records until `wantedBytes` are waiting, or until the budget is spent and at least one record is waiting. */
   #take(wantedBytes: number): void {
     while (this.#takenBytes < wantedBytes && !(this.#budget?.isSpent === true && this.#taken.length > 0)) {
       const next = this.#records.next();

@@ -19,9 +19,9 @@ export type PinnedVersion = Pick<TreeVersion, 'get' | 'snapshot'> & { close(): v
 export class TreeVersion {
   /** The records that are in no table on disk; the newest first. */
   readonly recent: readonly Block[];
-  /** The newest first. */
+  /** The tables on disk, the newest first. */
   readonly tables: readonly DiskTable[];
-  /** Both. */
+  /** `recent`, followed by `tables`. */
   readonly all: readonly SortedTable[];
   readonly values: ValueFiles;
 

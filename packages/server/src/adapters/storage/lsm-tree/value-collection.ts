@@ -18,10 +18,10 @@ import { valueFileName, withLengths } from './value-files.ts';
 import { ValueReference } from './value-reference.ts';
 import type { ValueWriter } from './value-writer.ts';
 
-/** Each file takes a descriptor. With so many, a collection merges all but the largest. */
+/** Each file takes a descriptor. With this many files, a collection merges all but the `VALUE_FILES_KEPT` largest. */
 export const VALUE_FILES_MAX = 32;
 const VALUE_FILES_KEPT = 24;
-/** Each step reads all tables, so a file is not moved in more. */
+/** Each step reads all tables, so a file is moved in at most this many steps. */
 const STEPS_MAX = 256;
 /** The rest of the space of a step is for its table. */
 const VALUE_SHARE_OF_STEP = 3 / 4;
@@ -48,7 +48,7 @@ function usesOf(files: readonly ValueFileSummary[]): Map<number, FileUse> {
   return new Map(files.map(({ number }) => [number, new FileUse(number)]));
 }
 
-/** Those with the least live data first. */
+/** Returns the files to empty, those with the least live data first. */
 function filesToEmpty(
   files: readonly ValueFileSummary[],
   uses: ReadonlyMap<number, FileUse>,
@@ -80,7 +80,7 @@ export class ValueCollection {
     const uses = usesOf(files);
     await this.#eachLive((reference) => void uses.get(reference.file)?.count(reference));
     const chosen = filesToEmpty(files, uses, garbageShareMax);
-    // These need no space, and may free it for the others.
+    // Files without live values need no space to drop, and may free space for the others.
     const dead = chosen.filter(({ liveBytes }) => liveBytes === 0);
     if (dead.length > 0) await this.#publish([], dead);
     try {
@@ -122,7 +122,7 @@ export class ValueCollection {
     return [...rests.values()].filter(({ number, bytes }) => bytes > 0 || !cuts.has(number));
   }
 
-  /** Takes as many of the first files as there is space for, or else the end of the first. Returns for each the offset behind which values move. */
+  /** Takes as many of the first files as there is space for, or else the end of the first. Returns, per file, the offset beyond which values move. */
   async #plan(files: readonly FileUse[]): Promise<ReadonlyMap<number, number>> {
     const cuts = new Map<number, number>();
     let spaceBytes = VALUE_SHARE_OF_STEP * (await this.#tree.measureScratchBytes());

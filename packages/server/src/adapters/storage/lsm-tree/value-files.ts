@@ -11,10 +11,10 @@ import type { BlockCache } from './block-cache.ts';
 import { SharedFile } from './shared-file.ts';
 import type { ValueReference } from './value-reference.ts';
 
-/** What the journal knows of a value file. */
+/** The journal's record of a value file. */
 export interface ValueFileSummary {
   readonly number: number;
-  /** No live record refers to anything behind them. */
+  /** The file's length. No live record refers to anything beyond it. */
   readonly bytes: number;
 }
 
@@ -22,7 +22,7 @@ export function valueFileName(number: number): string {
   return numberedName('values', number);
 }
 
-/** The files, with these new lengths. A length of 0 removes a file. */
+/** Returns the files with the lengths in `changed` applied. A length of 0 removes a file. */
 export function withLengths(
   files: readonly ValueFileSummary[],
   changed: readonly ValueFileSummary[],
@@ -65,7 +65,7 @@ export class ValueFiles extends SharedFile {
   readonly #open = new Map<number, OpenFile>();
   #summaries: readonly ValueFileSummary[] = [];
 
-  /** An empty set. */
+  /** Creates an empty set. */
   constructor(files: StorageFiles, cache: BlockCache) {
     super();
     this.#files = files;

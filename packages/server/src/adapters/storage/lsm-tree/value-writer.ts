@@ -36,13 +36,13 @@ export async function writeRecords(
   await values.sync();
 }
 
-/** Rejects with NoRoom where there is none for the values. */
+/** Its methods reject with NoRoom if the disk is full. */
 export class ValueWriter {
   readonly #files: StorageFiles;
   readonly #takeNumber: () => number;
-  /** 0 until the first value. */
+  /** The file's number; 0 until the first value is added. */
   #number = 0;
-  /** Made with the first part. */
+  /** The file is created when the first part is written. */
   #file: FreshFile | undefined;
   readonly #part = new Writer();
   /** Where the part begins in the file. */
@@ -86,7 +86,7 @@ export class ValueWriter {
     if (this.#partAt - this.#syncedTo >= SYNC_BYTES) await this.sync();
   }
 
-  /** All values are on disk when it returns. The name of the file gets there with that of the table. */
+  /** All values are on disk when this resolves. The file's directory entry is synced together with that of the table. */
   async sync(): Promise<void> {
     await this.writePart();
     if (this.#syncedTo === this.#partAt) return;
@@ -100,7 +100,7 @@ export class ValueWriter {
     await file?.close();
   }
 
-  /** Closes the file, and frees what it has beyond the length that the journal has for it. */
+  /** Closes the file, and frees the bytes beyond the length that the journal records for it. */
   async giveUp(journaled: readonly ValueFileSummary[]): Promise<void> {
     if (this.#file === undefined) return;
     await this.close();

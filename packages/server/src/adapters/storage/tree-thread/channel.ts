@@ -11,7 +11,7 @@ import { errorToSend, receivedError } from './sent-error.ts';
 type Calls<Side> = Record<keyof Side, (...args: never[]) => unknown>;
 
 type Message =
-  /** Without an id it gets no reply. */
+  /** A call without an id gets no reply. */
   | { readonly type: 'call'; readonly id?: number; readonly name: PropertyKey; readonly args: readonly unknown[] }
   | { readonly type: 'result'; readonly id: number; readonly result: unknown }
   | { readonly type: 'error'; readonly id: number; readonly error: SentError };
@@ -19,7 +19,7 @@ type Message =
 type Port = MessagePort | Worker;
 
 export class Channel<Remote extends Calls<Remote>, RemoteState> {
-  /** From the latest message. */
+  /** The other side's state, as of its latest message. */
   remoteState: RemoteState;
   readonly #port: Port;
   readonly #handlers: Record<PropertyKey, (...args: unknown[]) => unknown>;

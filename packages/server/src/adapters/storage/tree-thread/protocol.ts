@@ -1,4 +1,4 @@
-/** What the main thread and the tree's thread ask of each other. All arguments and results are plain data. */
+/** The calls between the main thread and the tree's thread. All arguments and results are plain data. */
 import type { Generations } from '../generations.ts';
 import type { Garbage } from '../lsm-tree/garbage.ts';
 import type { TreeOptions } from '../lsm-tree/lsm-tree.ts';
@@ -13,11 +13,11 @@ export interface TreeCalls {
   open(directory: string, options: Pick<TreeOptions, 'memoryBytesMax'>, garbageBytesMax: number): Promise<void>;
   /** Adds blocks of records to the next commit. They need not be sorted. */
   stage(blocks: readonly Uint8Array[]): void;
-  /** Both take all staged records, also if they reject, and then those of these blocks. */
+  /** Both calls commit the staged records, followed by these blocks. The staged records are consumed even if the call rejects. */
   commit(blocks: readonly Uint8Array[]): Promise<void>;
   commitInOrder(blocks: readonly Uint8Array[]): Promise<void>;
   estimateGarbage(): Promise<{ readonly garbage: Garbage; readonly live: readonly LiveSample[] }>;
-  compact(liveBytes: number, garbageShareMax?: number): Promise<void>;
+  compact(liveBytes: number, garbageShareMax?: number, isThorough?: boolean): Promise<void>;
   /** The mirror has closed this table or set of value files. */
   release(id: number): void;
   /** Only exchanges the states. */
@@ -47,6 +47,7 @@ export type SpaceFigures = Omit<TreeSpace, 'measure'>;
 /** Goes with every message of the tree's thread. */
 export interface TreeState {
   readonly isCompacting: boolean;
+  readonly awaitsReaders: boolean;
   readonly committedBytes: number;
 }
 

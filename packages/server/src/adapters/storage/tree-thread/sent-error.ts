@@ -3,7 +3,7 @@ import { CorruptRecord } from '../../../core/index.ts';
 import { NoRoom } from '../disk-room.ts';
 
 export interface SentError {
-  /** With the error's enumerable properties, such as `code` and `syscall`. */
+  /** Also holds the error's enumerable properties, such as `code` and `syscall`. */
   readonly fields: Pick<Error, 'name' | 'message' | 'stack'>;
   readonly cause: SentError | undefined;
 }

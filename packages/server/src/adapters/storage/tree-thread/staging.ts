@@ -9,12 +9,13 @@ import { copyBytes, Writer } from '@kvorum/common';
 import { RecordSpan } from '../../../core/index.ts';
 import { Block, BlockWriter, storedBytes } from '../lsm-tree/block.ts';
 
-/** Holds a usual flush. The system allocates only the pages that are used. */
+/** Large enough for a typical flush. The system allocates only the pages that are used. */
 const SHARED_BYTES = 12 * 1024 * 1024;
-/** The main thread makes at most one block per turn. */
+/** The main thread makes one block per turn, unless other work makes the turns long. */
 const BLOCK_BYTES = 256 * 1024;
-/** Small records make a block slow to fill. So the thread also pauses after this time, or after as long as its last pause took. */
+/** Small records make a block slow to fill. So the main thread also yields after this time, or after as long as its last pause took. */
 const TURN_MS_MIN = 2;
+const LONG_TURN_MS = 20;
 const RECORDS_PER_CHECK = 64;
 /** V8 copies to and from shared memory byte by byte unless both ends are aligned alike. So records are never copied there one by one. */
 const ALIGNMENT = 8;
@@ -30,7 +31,10 @@ export interface RecordRun {
 export class RecordSender {
   readonly #shared = new Uint8Array(new SharedArrayBuffer(SHARED_BYTES));
 
-  /** One at a time. Returns the last blocks. Whenever the shared memory is full before that, `stage` gets the blocks so far. */
+  /**
+   * Packs the runs into blocks, and returns the last of them. Whenever the shared memory fills up, `stage` gets the blocks so far.
+   * Calls must not overlap.
+   */
   async pack(runs: readonly RecordRun[], stage: (blocks: Uint8Array[]) => Promise<void>): Promise<Uint8Array[]> {
     const blocks: Uint8Array[] = [];
     let end = 0;
@@ -51,7 +55,7 @@ export class RecordSender {
   }
 }
 
-/** Each block overwrites the one before. */
+/** Each yielded block overwrites the previous one. */
 async function* blocksOf(runs: readonly RecordRun[]): AsyncIterable<Uint8Array> {
   const writer = new Writer();
   let block = new BlockWriter(writer);
@@ -64,6 +68,7 @@ async function* blocksOf(runs: readonly RecordRun[]): AsyncIterable<Uint8Array> 
         block = new BlockWriter(writer.truncate(0));
       }
       const pausedMs = performance.now();
+      if (turnEndMs - pausedMs > LONG_TURN_MS) continue;
       await (isFull ? setImmediate() : setTimeout(TURN_MS_MIN));
       const nowMs = performance.now();
       turnEndMs = nowMs + Math.max(TURN_MS_MIN, nowMs - pausedMs);

@@ -1,8 +1,8 @@
-/** The thread that writes the state tree has ended without being asked to. The files are as after a crash of the process. */
+/** The thread that writes the state tree has ended unexpectedly. The files are in the same state as after a crash of the process. */
 export class ThreadDied extends Error {
   override readonly name = 'ThreadDied';
 
-  /** `reason`: what the thread threw, or its exit code. */
+  /** `reason` is the value that the thread threw, or its exit code. */
   constructor(reason: unknown) {
     const { cause, remedy } = explain(reason);
     super(`the storage thread ${cause}; every acknowledged write is on disk. ${remedy}`, { cause: reason });

@@ -23,17 +23,17 @@ import { RecordSender } from './staging.ts';
 import { ThreadDied } from './thread-died.ts';
 import { TreeMirror } from './tree-mirror.ts';
 
-/** What both kinds of tree offer. */
+/** The interface that `LsmTree` and `ThreadedTree` share. */
 export type Tree = Omit<LsmTree, 'commitInOrder'>;
 
 export interface ThreadedTreeOptions extends Omit<TreeOptions, 'newId' | 'isObsolete' | 'onVersion'> {
   /** Compactions drop the records of other generations. The owner changes the map in place. */
   readonly generations: Generations;
-  /** The dead buffers at which the thread collects its garbage. Default: V8 decides. */
+  /** The size of dead buffers at which the thread collects its garbage. Default: V8 decides. */
   readonly garbageBytesMax?: number | undefined;
 }
 
-/** While the thread works, it learns the free space, and the main thread whether it still compacts, at least so often. */
+/** While the thread works, the two threads exchange the free space and the compaction state at least this often. */
 const POLL_INTERVAL_MS = 100;
 
 function startThread(): Worker {
@@ -75,7 +75,11 @@ export class ThreadedTree implements Tree {
         scratchBytes: space.scratchBytes,
       },
     });
-    this.#channel = new Channel(this.#worker, calls, state, { isCompacting: false, committedBytes: 0 });
+    this.#channel = new Channel(this.#worker, calls, state, {
+      isCompacting: false,
+      awaitsReaders: false,
+      committedBytes: 0,
+    });
     const onEnd = (reason: unknown): void => {
       const phase = this.#phase;
       if (phase === 'ended') return;
@@ -113,6 +117,10 @@ export class ThreadedTree implements Tree {
     return this.#channel.remoteState.isCompacting;
   }
 
+  get awaitsReaders(): boolean {
+    return this.#channel.remoteState.awaitsReaders;
+  }
+
   get committedBytes(): number {
     return this.#channel.remoteState.committedBytes;
   }
@@ -137,7 +145,7 @@ export class ThreadedTree implements Tree {
     return this.#commits.run(() => this.#commit('commit', [{ records: spansOf(records) }]));
   }
 
-  /** The keys must ascend, from each run to the next too. */
+  /** The keys must ascend within each run, and from one run to the next. */
   commitInOrder(runs: readonly RecordRun[]): Promise<void> {
     return this.#commits.run(() => this.#commit('commitInOrder', runs));
   }
@@ -150,8 +158,8 @@ export class ThreadedTree implements Tree {
     return garbage;
   }
 
-  async compact(liveBytes = this.bytes, garbageShareMax?: number): Promise<void> {
-    if (this.#closing === undefined) await this.#call('compact', liveBytes, garbageShareMax);
+  async compact(liveBytes = this.bytes, garbageShareMax?: number, isThorough?: boolean): Promise<void> {
+    if (this.#closing === undefined) await this.#call('compact', liveBytes, garbageShareMax, isThorough);
   }
 
   close(): Promise<void> {
@@ -182,7 +190,7 @@ export class ThreadedTree implements Tree {
   #poll(): void {
     if (this.#isPolling || (this.#calls.size === 0 && !this.isCompacting)) return;
     this.#isPolling = true;
-    // The thread's death is reported where it is noticed.
+    // A rejection means that the thread has died, which its `error` and `exit` listeners report.
     this.#channel.call('poll').then(
       () => (this.#isPolling = false),
       () => undefined,

@@ -20,10 +20,10 @@ export class TreeMirror {
   readonly #onClosed: (id: number) => void;
   #recent = new Map<number, Block>();
   #tables = new Map<number, DiskTable>();
-  /** The one set of the latest version. */
+  /** The value files of the latest version. The map has a single entry. */
   #values = new Map<number, ValueFiles>();
 
-  /** `onClosed` gets the id of each table and set of value files that nobody reads any more. */
+  /** `onClosed` gets the id of each table and set of value files once it has no readers left. */
   constructor(files: StorageFiles, cacheBytesMax: number, onClosed: (id: number) => void) {
     this.#files = files;
     this.#caches = { blocks: new BlockCache(cacheBytesMax), pages: new PageCache(cacheBytesMax / 2) };

@@ -1,6 +1,6 @@
 /**
- * The program of the thread that writes the state tree: journal, flushes, compactions and garbage estimates. It runs only as the bundle that
- * scripts/bundle/tree-thread.js makes. threaded-tree.ts is its counterpart on the main thread.
+ * The program of the thread that writes the state tree: journal, flushes, compactions and garbage estimates. It runs only as the
+ * bundle that scripts/bundle/threads.js makes. threaded-tree.ts is its counterpart on the main thread.
  *
  * State: the tree, and the records of the next commit.
  */
@@ -54,7 +54,7 @@ const calls: TreeCalls = {
     const garbage = await tree().estimateGarbage(({ key }, bytes) => live.push({ key: copyBytes(key), bytes }));
     return { garbage, live };
   },
-  compact: (liveBytes, garbageShareMax) => tree().compact(liveBytes, garbageShareMax),
+  compact: (...args) => tree().compact(...args),
   release: (id) => publisher.release(id),
   poll: () => undefined,
   close: () => tree().close(),
@@ -63,7 +63,11 @@ const calls: TreeCalls = {
 const host: Channel<HostCalls, HostState> = new Channel(
   parentPort as MessagePort,
   calls,
-  (): TreeState => ({ isCompacting: opened?.isCompacting ?? false, committedBytes: opened?.committedBytes ?? 0 }),
+  (): TreeState => ({
+    isCompacting: opened?.isCompacting ?? false,
+    awaitsReaders: opened?.awaitsReaders ?? false,
+    committedBytes: opened?.committedBytes ?? 0,
+  }),
   { generations: new Map(), space: undefined, separatedBytesMin: Infinity },
 );
 

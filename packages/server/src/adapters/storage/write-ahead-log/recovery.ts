@@ -1,6 +1,6 @@
 /**
- * Reads the log forwards, from the oldest segment that was needed. It ends where no whole commit follows the last one: a commit
- * that was being written when the power went is as if it had never been asked for. Everything else that does not check is damage.
+ * Replays the WAL, starting at the oldest needed segment. The log ends at the last complete commit: a commit that was torn by a power
+ * failure is ignored, as if it had never been submitted. Any other failed check is corruption.
  */
 import type { GroupId } from '@kvorum/common';
 import { CorruptRecord, GroupLog } from '../../../core/index.ts';
@@ -22,18 +22,18 @@ export function segmentsIn(names: readonly string[]): number[] {
   return names.flatMap((name) => SEGMENT_NAME.exec(name)?.slice(1).map(Number) ?? []).sort((a, b) => a - b);
 }
 
-/** What was noted of the log in another place. */
+/** The WAL's identity and position, as saved in the node records. */
 export interface KnownLog {
-  /** The number that all its segments have. */
+  /** The id that all segments of the WAL carry. */
   readonly id: number;
-  /** All commits before this one were on disk. */
+  /** All commits before this sequence number were on disk. */
   readonly sequence: number;
 }
 
 export interface RecoveredLog {
-  /** Of the segment that is written to. */
+  /** The header of the active segment. */
   readonly header: SegmentHeader;
-  /** Where the next commit goes, and which one it is. */
+  /** The offset and the sequence number of the next commit. */
   readonly end: number;
   readonly sequence: number;
   readonly groups: Map<GroupId, GroupLog>;
@@ -41,7 +41,7 @@ export interface RecoveredLog {
   readonly free: readonly string[];
 }
 
-/** Undefined for a directory without a log, where none is known. Throws CorruptRecord or UnknownFormat. */
+/** Returns undefined if the directory has no WAL and none is expected. Rejects with CorruptRecord or UnknownFormat. */
 export async function recoverLog(files: StorageFiles, known: KnownLog | undefined): Promise<RecoveredLog | undefined> {
   const segments = segmentsIn(await files.names());
   const newest = segments.at(-1);
@@ -79,7 +79,7 @@ interface Segment {
   readonly bytes: Buffer;
 }
 
-/** Reads one after the other into the same memory. */
+/** Reads one segment after another into the same buffer. */
 class SegmentReader {
   readonly #files: StorageFiles;
   #memory = Buffer.alloc(0);
@@ -88,7 +88,7 @@ class SegmentReader {
     this.#files = files;
   }
 
-  /** Valid until the next one is read. */
+  /** The result is valid until the next segment is read. */
   async read(segment: number): Promise<Segment> {
     const header = await readHeader(this.#files, segment);
     if (this.#memory.length < header.bytes) this.#memory = Buffer.allocUnsafeSlow(header.bytes);
@@ -98,7 +98,7 @@ class SegmentReader {
   }
 }
 
-/** The file has the size that its header says. */
+/** Reads a segment's header, and checks its number and size against the file. */
 async function readHeader(files: StorageFiles, segment: number): Promise<SegmentHeader> {
   const name = segmentName(segment);
   const what = files.pathOf(name);
@@ -129,7 +129,7 @@ function checkFollows(
 }
 
 interface Replayed {
-  /** Where the last commit begins; undefined when there is none. */
+  /** The offset of the segment's last commit; undefined if it has none. */
   readonly last: number | undefined;
   readonly end: number;
   readonly sequence: number;
@@ -143,7 +143,7 @@ function replay(files: StorageFiles, { header, bytes }: Segment, groups: Map<Gro
   let end = HEADER_BYTES;
   for (;;) {
     const commit = frameAt(bytes, end, header.log);
-    // One with another number was there before the file was used again.
+    // A frame with another sequence number is left over from before the file was recycled.
     if (commit?.sequence !== sequence) return { last, end, sequence };
     decodeStored(`${path} is corrupt at offset ${end}`, () => {
       for (const record of recordsOf(commit)) groupLog(groups, record.group).apply(record, header.segment);
@@ -163,7 +163,7 @@ export function groupLog(groups: Map<GroupId, GroupLog>, group: GroupId): GroupL
   return log;
 }
 
-/** Throws when the log went on behind what seems to be its end. */
+/** Throws CorruptRecord if there is evidence that the log continued beyond its apparent end. */
 function checkEnd(
   files: StorageFiles,
   { header, bytes }: Segment,
@@ -184,8 +184,8 @@ function checkEnd(
 }
 
 /**
- * What was read may be in the memory of the system only, if the process was killed while it wrote; and whoever starts on it will
- * count on it. Of commits that can only be the last.
+ * Makes the recovered log durable. If the process was killed during a write, the bytes just read may exist only in the page cache, yet
+ * the node is about to rely on them. Only the last commit and the header can be affected.
  */
 async function secure(files: StorageFiles, { header, bytes }: Segment, { last, end }: Replayed): Promise<void> {
   const file = await files.open(segmentName(header.segment));

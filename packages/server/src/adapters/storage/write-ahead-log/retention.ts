@@ -1,34 +1,37 @@
 /**
- * Which segments the log keeps. One is free when no group needs it or an older one any more. Groups that write seldom would keep
- * old segments for ever: what is needed of the oldest segment is copied to the log's end when that is next to nothing, or when the log has
- * become long for what the groups have in it.
+ * Decides which segments the WAL keeps. A segment is free once no group needs it or an older one. A group that rarely writes would pin
+ * old segments forever. So the live records of the oldest segment are copied to the end of the log if they are very few, or if the log
+ * has grown long in relation to its live data.
  */
 
-/** A log of so many segments is never long. */
+/** A log with at most this many segments never counts as long. */
 const SEGMENTS_MIN = 4;
-/** A long log has more than so many times the bytes that the groups need: copying costs at most as much as it has in between. */
+/**
+ * A log is long once its segments beyond `SEGMENTS_MIN` exceed this multiple of its live bytes. Copying then costs no more than the
+ * writes in between.
+ */
 const SLACK = 2;
-/** So much of a segment is next to nothing. */
+/** A segment whose live data is at most this share of it is nearly free. */
 const REST_PART = 1 / 64;
 
 export interface GroupNeed {
   readonly oldestSegment: number;
-  /** Of the entries there. */
+  /** The size of the group's entries in its oldest segment. */
   readonly oldestBytes: number;
-  /** Of all entries. */
+  /** The size of all the group's entries. */
   readonly bytes: number;
 }
 
 export interface Retention {
-  /** Older ones are free. */
+  /** The oldest needed segment. Older ones are free. */
   readonly oldest: number;
-  /** What is needed of the oldest segment is to be copied. */
+  /** Whether to copy the live records out of the oldest segment. */
   readonly copies: boolean;
   /** How many files are worth keeping, free ones included. */
   readonly filesMax: number;
 }
 
-/** `newest` is the segment that is written to. */
+/** `newest` is the active segment. */
 export function retention(groups: Iterable<GroupNeed>, newest: number, segmentBytes: number): Retention {
   let oldest = newest;
   let oldestBytes = 0;

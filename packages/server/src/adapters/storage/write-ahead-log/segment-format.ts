@@ -12,18 +12,18 @@ const FORMAT = 1;
 const MAGIC = Buffer.from('kvorum log\n');
 export const HEADER_BYTES = 64;
 const SEALED_BYTES = HEADER_BYTES - MAGIC.length;
-/** Of the checksum and the format in front of a sealed record. */
+/** The size of the checksum and the format number that precede a sealed record. */
 const SEAL_BYTES = 5;
 
 export interface SegmentHeader {
-  /** Of the file, this header included. */
+  /** The size of the file, including this header. */
   readonly bytes: number;
-  /** A random number that all segments of a log have, and all their commits. */
+  /** The WAL's random id, which all its segments and commits carry. */
   readonly log: number;
   readonly segment: number;
   /** The oldest segment that is needed. It may be raised while this one is the newest. */
   readonly oldest: number;
-  /** Of the first commit in it. */
+  /** The sequence number of the segment's first commit. */
   readonly sequence: number;
 }
 
@@ -36,7 +36,7 @@ export function encodeHeader({ bytes, log, segment, oldest, sequence }: SegmentH
   return Buffer.concat([MAGIC, record]);
 }
 
-/** Throws CorruptRecord or UnknownFormat; `what` names the file in them. */
+/** Throws CorruptRecord or UnknownFormat. `what` names the file in their messages. */
 export function decodeHeader(bytes: Uint8Array, what: string): SegmentHeader {
   if (!MAGIC.equals(bytes.subarray(0, MAGIC.length))) throw new CorruptRecord(`${what} is not a WAL segment`);
   return readSealed(bytes.subarray(MAGIC.length, HEADER_BYTES), `the header of ${what}`, FORMAT, (reader) => {
@@ -54,6 +54,6 @@ export function writeCommit(writer: Writer, log: number, sequence: number, recor
 
 /** Throws DecodeError. */
 export function recordsOf({ content }: Frame): LogRecord[] {
-  // One copy, as the segment's memory is used for the next one; it stays until the last of its entries is forgotten.
+  // The segment's buffer is reused, so the commit is copied once. The copy lives until the last of its entries is dropped.
   return decodeAll(copyBytes(content), (reader) => reader.list(content.length, viewLogRecord));
 }

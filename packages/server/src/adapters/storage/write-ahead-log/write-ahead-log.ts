@@ -1,9 +1,9 @@
 /**
- * The log of a node: what the protocols of all its groups must not forget, in segment files of a fixed size. A commit is one
- * write, which is on disk when it returns; the file was made before, so that nothing but those bytes has to be written.
+ * The write-ahead log (WAL) of a node: the entries and hard states of all its groups, in segment files of a fixed size. A commit is
+ * one write, which is on disk when it resolves. Segments are preallocated, so that a commit changes no file metadata.
  *
- * State: what the log holds of each group, as of the last commit that is done; the segment that is written to, and files to go on
- * with. Invariant: one commit at a time. After a failure nothing is written any more: what a file has then is not known.
+ * State: each group's log as of the last completed commit, the active segment, and spare files. Invariants: one commit is in flight at
+ * a time; nothing is written after a failure, because the file's contents are then unknown.
  */
 import type { GroupId } from '@kvorum/common';
 import { copyBytes, Writer } from '@kvorum/common';
@@ -17,18 +17,18 @@ import type { Retention } from './retention.ts';
 import { retention } from './retention.ts';
 import { encodeHeader, HEADER_BYTES, writeCommit } from './segment-format.ts';
 
-/** A file that is being made, or was when the process ended. */
+/** The name of a segment while it is being preallocated. A crash may leave such a file behind. */
 const FRESH_NAME = 'fresh';
 
-/** The least that a commit copies, as a share of a segment: some hundred kilobytes, which hold nothing up. */
+/** The minimum that a commit copies from the oldest segment, as a share of a segment. A few hundred kilobytes cause no noticeable delay. */
 const COPIED_PART_MIN = 1 / 8;
 
 export interface LogOptions {
-  /** The log that must be there; undefined if there is none yet. */
+  /** The log that is expected in the directory; undefined if there is none yet. */
   readonly known: KnownLog | undefined;
-  /** For a new log: at least 1, below 2^32. */
+  /** The id to give a new log: at least 1, and below 2^32. */
   readonly newId: number;
-  /** Of a file; one that a single commit does not fit into is larger. */
+  /** The size of a segment. A segment is larger if a single commit needs that. */
   readonly segmentBytes: number;
 }
 
@@ -37,30 +37,32 @@ type Head = Pick<GroupLog, 'hardState' | 'compactedIndex' | 'length'>;
 const EMPTY: Head = { hardState: undefined, compactedIndex: 0, length: 0 };
 
 export class WriteAheadLog {
-  /** A random number that tells this log from others. */
+  /** A random number that distinguishes this log from others. */
   readonly #id: number;
   readonly #files: StorageFiles;
   readonly #segmentBytes: number;
   readonly #groups: Map<GroupId, GroupLog>;
-  /** The one that is written to. */
+  /** The number of the active segment. */
   #segment: number;
-  /** Older ones are free. */
+  /** The oldest needed segment. Older ones are free. */
   #oldest: number;
   /** Undefined until there is a segment. */
   #file: StorageFile | undefined;
   #fileBytes: number;
-  /** Where the next commit goes. */
+  /** The offset of the next commit. */
   #end: number;
-  /** Of the next commit. */
+  /** The sequence number of the next commit. */
   #sequence: number;
-  /** Of the first commit in the current segment. */
+  /** The sequence number of the first commit in the active segment. */
   #firstSequence: number;
-  /** Names of files that can be written over. */
+  /** The names of the files that can be recycled. */
   readonly #free: string[] = [];
-  /** A new one, for when none is free: whether it could be made. */
+  /** The preallocation of a new file, for when none is free. Resolves to whether it succeeded. */
   #fresh: Promise<boolean> | undefined;
-  /** What is needed of the oldest segment is to be copied. */
+  /** Whether commits should copy the live records out of the oldest segment. */
   #copiesOldest = false;
+  /** The segments up to this one are never recycled, because a recycled file keeps old entries after its header. */
+  #purgedThrough = 0;
 
   private constructor(files: StorageFiles, segmentBytes: number, recovered: RecoveredLog) {
     this.#id = recovered.header.log;
@@ -89,22 +91,22 @@ export class WriteAheadLog {
     return log;
   }
 
-  /** What is to be known of it at the next start. */
+  /** The id and position to save, for the next start to check the log against. */
   get known(): KnownLog {
     return { id: this.#id, sequence: this.#sequence };
   }
 
-  /** Those that are on disk, since the log began. */
+  /** The number of commits on disk, since the log was created. */
   get commitCount(): number {
     return this.#sequence - 1;
   }
 
-  /** Files that it is in. */
+  /** The number of segments in use. */
   get segments(): number {
     return this.#segment - this.#oldest + 1;
   }
 
-  /** Of the entries that its groups need. */
+  /** The size of the entries that the groups still need. */
   get retainedBytes(): number {
     let bytes = 0;
     for (const group of this.#groups.values()) bytes += group.bytes;
@@ -116,8 +118,8 @@ export class WriteAheadLog {
   }
 
   /**
-   * Returns how many bytes were written, once they are on disk. Rejects with NoRoom when nothing was done and the same can be asked for
-   * again, otherwise when they may not be on disk: nothing can be written afterwards.
+   * Resolves to the number of bytes written, once they are on disk. After NoRoom, nothing has changed, and the commit can be retried.
+   * After any other error the commit may or may not be on disk, and nothing more may be written.
    */
   async commit(writes: readonly LogWrite[]): Promise<number> {
     const own = this.#recordsOf(writes);
@@ -137,24 +139,29 @@ export class WriteAheadLog {
     return length;
   }
 
-  /** Removes the files with the entries of groups that have none left. Counts as a commit, and rejects like one. */
-  async purge(): Promise<void> {
-    const unchanged = { hardState: undefined, compactedIndex: undefined, append: undefined };
-    await this.#beginCleanSegment();
-    await this.commit([...this.#groups.keys()].map((group) => ({ group, ...unchanged })));
-    await this.#beginCleanSegment();
-  }
-
-  /** A reused file would keep old entries behind its header. */
-  async #beginCleanSegment(): Promise<void> {
-    const removeFree = (): Promise<unknown> =>
-      Promise.all(this.#free.splice(0).map((name) => this.#files.remove(name)));
-    await removeFree();
+  /**
+   * Begins to replace all files, which may hold entries that their groups have dropped. Commits may come between the steps of a purge.
+   * Each step counts as a commit, and rejects like one.
+   */
+  async beginPurge(): Promise<void> {
+    this.#purgedThrough = this.#segment;
+    for (const name of this.#free.splice(0)) await this.#files.remove(name);
     await this.#beginSegment(0);
-    await removeFree();
   }
 
-  /** Makes the files little larger than their live records, on a volume that is filling up. Counts as a commit, and rejects like one. */
+  /** Copies some live records out of the former files. Returns true once those files are removed. */
+  async continuePurge(): Promise<boolean> {
+    await this.#dropUnneeded();
+    if (this.#oldest > this.#purgedThrough) {
+      await this.#files.syncNames();
+      return true;
+    }
+    this.#copiesOldest = true;
+    await this.commit([]);
+    return false;
+  }
+
+  /** Shrinks the files to little more than their live records, on a volume that is filling up. Counts as a commit, and rejects like one. */
   async shrink(): Promise<void> {
     for (const name of this.#free.splice(0)) await this.#files.remove(name);
     for (const last = this.#segment; ;) {
@@ -185,7 +192,7 @@ export class WriteAheadLog {
     for (; this.#oldest !== oldest; this.#oldest += 1) await this.#files.remove(segmentName(this.#oldest));
   }
 
-  /** The oldest first. */
+  /** Returns the sizes of the segments, the oldest first. */
   #segmentSizes(): Promise<number[]> {
     const names = Array.from({ length: this.segments }, (_, place) => segmentName(this.#oldest + place));
     return Promise.all(names.map((name) => this.#files.size(name)));
@@ -196,7 +203,7 @@ export class WriteAheadLog {
     await this.#file?.close();
   }
 
-  /** Completes the writes by what they leave unchanged. */
+  /** Turns the writes into complete records, by filling in the fields that they leave unchanged. */
   #recordsOf(writes: readonly LogWrite[]): LogRecord[] {
     const heads = new Map<GroupId, Head>();
     return writes.map((write) => {
@@ -210,7 +217,7 @@ export class WriteAheadLog {
     });
   }
 
-  /** Of the oldest segment, so that it becomes free: as much as is written besides, and not so little that it takes for ever. */
+  /** Copies live records of the oldest segment, so that it becomes free: as many bytes as the commit writes, and at least a minimum. */
   #copies(own: readonly LogRecord[]): LogRecord[] {
     if (!this.#copiesOldest) return [];
     const { oldest } = this.#retention();
@@ -229,7 +236,7 @@ export class WriteAheadLog {
     return retention(this.#groups.values(), this.#segment, this.#segmentBytes);
   }
 
-  /** Goes on in another file, which has room for a commit of so many bytes. */
+  /** Switches to a new segment that is large enough for a commit of `commitBytes`. */
   async #beginSegment(commitBytes: number): Promise<void> {
     const bytes = Math.max(this.#segmentBytes, HEADER_BYTES + commitBytes);
     const name = await this.#takeFile(bytes);
@@ -237,7 +244,7 @@ export class WriteAheadLog {
     const segment = this.#segment + 1;
     const { oldest, copies, filesMax } = retention(this.#groups.values(), segment, this.#segmentBytes);
     await writeAll(file, encodeHeader({ bytes, log: this.#id, segment, oldest, sequence: this.#sequence }), 0);
-    // Not before its header is on disk: a segment without one is damage.
+    // The rename must wait until the header is on disk, because a segment without a header counts as corrupt.
     await this.#files.rename(name, segmentName(segment));
     await this.#files.syncNames();
     await this.#file?.close();
@@ -247,31 +254,32 @@ export class WriteAheadLog {
     this.#segment = segment;
     this.#firstSequence = this.#sequence;
     this.#copiesOldest = copies;
-    // Only now: the header says that they are not needed.
-    for (; this.#oldest < oldest; this.#oldest += 1) await this.#release(segmentName(this.#oldest), filesMax);
+    // Old segments can be released only now that the new header declares them free.
+    for (; this.#oldest < oldest; this.#oldest += 1)
+      await this.#release(segmentName(this.#oldest), this.#oldest > this.#purgedThrough ? filesMax : 0);
   }
 
   async #takeFile(bytes: number): Promise<string> {
     const free = bytes === this.#segmentBytes ? this.#free.pop() : undefined;
     if (free !== undefined) return free;
-    // Where there was no room for it, there may be now.
+    // If the preallocation found the disk full, there may be space now.
     const isMade = (await this.#fresh) === true;
     if (!isMade || bytes !== this.#segmentBytes) await this.#files.create(FRESH_NAME, bytes);
     this.#fresh = undefined;
     return FRESH_NAME;
   }
 
-  /** Has the next file ready in time. */
+  /** Preallocates the next segment once the active one is half full. */
   #prepareFile(): void {
     if (this.#free.length > 0 || this.#fresh !== undefined || this.#end < this.#fileBytes / 2) return;
-    // Zeros rather than a hole: the room is there before a commit counts on it, and commits change nothing but their bytes.
+    // The file gets zeros, not a hole, so that its space is allocated before a commit needs it, and commits change no metadata.
     this.#fresh = this.#files.create(FRESH_NAME, this.#segmentBytes).then(
       () => true,
       () => false,
     );
   }
 
-  /** Keeps a file that is not needed for a later segment, or removes it. */
+  /** Keeps an unneeded file for recycling, or removes it. */
   async #release(name: string, filesMax: number): Promise<void> {
     const files = this.#segment - this.#oldest + 1 + this.#free.length;
     if (files < filesMax && (await this.#files.size(name)) === this.#segmentBytes) this.#free.push(name);

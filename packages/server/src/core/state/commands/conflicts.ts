@@ -40,8 +40,8 @@ export function conflictOfRead(tables: Tables, query: Query | GetBlock, reply: R
 }
 
 /**
- * Steps whose checks fail lock only what those read. So the losers of a race on one key do not wait for each other.
- * Without `mayRead`, the checks count as passed.
+ * The locks of a transaction's steps. If its checks fail, it locks only what the checks read, so the losers of a race on one key do not
+ * wait for each other. Without `mayRead`, the checks count as passed.
  */
 export function locksOfSteps({ keys, leases }: Tables, steps: Steps, entry?: Work, mayRead = true): NamedLocks {
   const shared: string[] = [];

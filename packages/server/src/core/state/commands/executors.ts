@@ -21,6 +21,9 @@ interface Executor<C> extends Footprint<C> {
   run(tables: Tables, command: C, revision: Version, context: ApplyContext): Execution;
 }
 
+/** The work of a purge, which scans every change in the ring. */
+const PURGE_WORK_BYTES = 1024 * 1024;
+
 const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { type: T }>> } = {
   put: { ...onKey, run: ({ keys }, command, revision) => applyCommand(keys, command, revision) },
   cas: { ...onKey, run: ({ keys }, command, revision) => applyCommand(keys, command, revision) },
@@ -52,7 +55,7 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
     },
     expire: (tables, { command }, context) => executorOf(command).expire?.(tables, command, context),
     run: (tables, command, revision, context) =>
-      executeOnce(tables.results, command, context, (wrapped) => execute(tables, wrapped, revision, context)),
+      executeOnce(tables, command, context, (wrapped) => execute(tables, wrapped, revision, context)),
   },
   // Its coordinator logs it only to look up a stored result.
   distributed: { run: () => ({ type: 'not-executed', ...CONFLICT }) },
@@ -69,7 +72,31 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
       message: 'reserve needs a request of its own, which names the reservation',
     }),
   },
-  'history-set': { run: ({ history }, command, revision) => history.configure(command, revision) },
+  'history-hold': {
+    run: ({ history }, { id, isHeld }, version, { principal }) => {
+      history.hold(`${principal} ${id}`, isHeld);
+      return { type: 'written', version };
+    },
+  },
+  'history-set': {
+    run: ({ history, purges }, command, revision, context) => {
+      const result = history.configure(command, revision);
+      if (command.purges && context.stamp?.clusterVersion !== undefined) purges.add(undefined, revision, context);
+      return result;
+    },
+  },
+  purge: {
+    run: ({ keys, purges, overdue }, { key: start, end }, version, context) => {
+      if (purges.isFull)
+        return { type: 'not-executed', code: 'busy', message: 'too many purges are in progress; retry later' };
+      context.workBytes += PURGE_WORK_BYTES;
+      // An overdue key reads as absent, but its value is still stored, and its expiry would copy it into the history.
+      if (overdue.hasBacklog(context))
+        return { type: 'not-executed', code: 'busy', message: 'expired keys are still being removed; retry later' };
+      keys.changes.purged(purges.add({ start, end }, version, context));
+      return { type: 'written', version };
+    },
+  },
 };
 
 export function executorOf(command: Command): Executor<Command> {
@@ -114,7 +141,7 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
   }
 }
 
-/** A fence looks at every lease. */
+/** The work of a fence, which visits every lease. */
 const FENCE_WORK_BYTES = 1024 * 1024;
 
 function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyContext): CommandResult {

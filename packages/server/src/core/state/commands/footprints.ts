@@ -36,7 +36,7 @@ export const onKey: Footprint<BasicCommand> = {
   locks: (_, { key }) => exclusive(keyLock(key)),
   probe: ({ keys, overdue, history }, { type, key }, probe) => {
     if (type === 'delete' || type === 'add' || overdue.mayExist) keys.probe(key, true, probe);
-    else if (type !== 'put' || history.willKeepPrevious(key)) probe.read(() => keys.get(key));
+    else if (type !== 'put' || history.willKeepPrevious(key, true)) probe.read(() => keys.get(key));
   },
   expire: (tables, { key }, context) => expireKey(tables, key, context),
 };
@@ -90,7 +90,7 @@ export const onGroup: Footprint<Command> = {
 
 export const onIntents: Footprint<FinishCommand> = {
   probe: ({ keys, intents, history }, { commit, abort }, probe) => {
-    for (const revision of abort) probe.read(() => history.probeAbort(revision));
+    for (const revision of [...commit, ...abort]) probe.read(() => history.probeFinish(revision));
     for (const revision of commit)
       for (const { key, record } of intents.get(revision)?.writes ?? NONE)
         keys.probe(key, record?.version !== revision, probe);
@@ -100,7 +100,7 @@ export const onIntents: Footprint<FinishCommand> = {
   },
 };
 
-/** The key of an overdue lease goes alone, so that a short command cannot cause the work of many large leases. */
+/** Expires only this key, not the rest of its overdue lease, so that a short command cannot cause the work of many large leases. */
 function expireKey({ keys, leases }: Tables, key: Uint8Array, context: ApplyContext): void {
   const { revision } = context;
   const lease = keys.leased.leaseOf(bytesToMapKey(key));
@@ -109,7 +109,7 @@ function expireKey({ keys, leases }: Tables, key: Uint8Array, context: ApplyCont
   if (context.revision > revision) context.workBytes += KEY_WORK_BYTES;
 }
 
-/** From the last to the first, so that no overdue waiter gets the lock. */
+/** Expires the lock's overdue claims from last to first, so that no overdue waiter gets the lock. */
 function expireClaims({ leases }: Tables, name: Uint8Array, context: ApplyContext): void {
   if (leases.dueInMs(context) > 0) return;
   for (const { lease } of leases.locks.queueOf(bytesToMapKey(name)).toReversed()) leases.expireIfDue(lease, context);

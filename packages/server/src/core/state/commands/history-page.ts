@@ -6,15 +6,20 @@ import { COLD, overlap } from '../../storage/cold-read.ts';
 import type { HistoryTable } from '../history/history-table.ts';
 import { SegmentCursor } from '../history/segment.ts';
 
-/** An offset behind every change of a segment. */
+/** An offset past every change of a segment. */
 const END = 2 ** 31;
 /** Small segments cost a lookup each. */
 const SEGMENTS_PER_PAGE_MAX = 128;
-/** After a cold segment, the loads of so many overlap. */
+/** After a cold segment, this many further ones are loaded in parallel. */
 const READ_AHEAD = 16;
 
 /** Throws `COLD`. */
 export function historyPage(history: HistoryTable, query: HistoryQuery): HistoryAnswer {
+  const page = changesPage(history, query);
+  return query.isDetailed ? { ...page, reach: history.reachOf({ start: query.key, end: query.end }) } : page;
+}
+
+function changesPage(history: HistoryTable, query: HistoryQuery): HistoryAnswer {
   const { openNumber, spans } = history;
   const oldest = spans.find(({ wallMsMax }) => wallMsMax >= query.sinceWallMs)?.first ?? Infinity;
   const { before } = query;
@@ -50,14 +55,22 @@ function matchesBefore(
   { segment, offset }: HistoryPosition,
   bytes: Uint8Array,
   history: HistoryTable,
-  { key: start, end, sinceWallMs, version }: HistoryQuery,
+  { key: start, end, sinceWallMs, version, isDetailed }: HistoryQuery,
 ): PastChange[] {
   const range = { start, end };
   const matches: PastChange[] = [];
   for (const change = new SegmentCursor(bytes); change.next() && change.start < offset;) {
     if (version !== undefined && change.revision !== version && change.previousVersion !== version) continue;
-    if (change.wallMs >= sinceWallMs && change.isIn(range) && !history.isPending(change.revision))
-      matches.push(change.decode(segment));
+    if (change.wallMs < sinceWallMs || !change.isIn(range) || history.isPending(change.revision)) continue;
+    if (!history.isPurged(change)) matches.push(change.decode(segment, isDetailed));
+    else if (isDetailed && version === undefined) matches.push(traceOf(change, segment));
   }
   return matches;
+}
+
+/** Without a trace of a purged change, the revert of a prefix would take a later change for the first one after its moment. */
+function traceOf(change: SegmentCursor, segment: number): PastChange {
+  const details = { ...change.details, isPurged: true } as const;
+  const decoded = change.decode(segment);
+  return { ...decoded, value: decoded.value && new Uint8Array(), previous: undefined, details };
 }

@@ -1,9 +1,11 @@
 /** The commands on keys that are neither transactions nor plain writes. Stateless. */
 import type { BasicCommand, CommandResult, DeleteRangeCommand, RangeDeleted, Version, Versioned } from '@kvorum/common';
 import { applyCommand, DELETE_RANGE_BYTES_MAX, DELETE_RANGE_KEYS_MAX, NO_KEY } from '@kvorum/common';
+import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import type { Overdue } from '../overdue.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
+import { keptLifetime } from '../key-value/key-record.ts';
 import type { KeyAndRecord } from '../key-value/key-table.ts';
 import type { Keyspace } from '../keyspace.ts';
 
@@ -28,7 +30,7 @@ export function updateKey(keys: Keyspace, command: Update, version: Version): Co
   const { key } = command;
   const found = keys.get(key);
   return applyUpdate(found, command, version, (value) =>
-    keys.write(key, value && { ...found, version, value }, version),
+    keys.write(key, value && { ...(found && keptLifetime(found)), version, value }, version),
   );
 }
 
@@ -61,7 +63,7 @@ export function deleteRange(
   let count = 0;
   for (const found of batch) {
     const hasExpired = overdue?.hasKey(found.key, found) === true;
-    keys.remove(found.key, hasExpired ? 'expired' : 'delete', revision);
+    keys.remove(found.key, hasExpired ? 'expired' : 'delete', revision, revision, found);
     if (!hasExpired) count += 1;
   }
   context.workBytes += bytes + KEY_WORK_BYTES * (1 + batch.length);
@@ -69,8 +71,10 @@ export function deleteRange(
 }
 
 export function hasKeys(keys: Keyspace): boolean {
-  const [first] = keys.table.inOrder({ start: NO_KEY, end: undefined });
-  return first !== undefined;
+  return [{ start: NO_KEY, end: undefined }, SAVED_HIDDEN_KEYS].some((range) => {
+    const [first] = keys.inOrder(range);
+    return first !== undefined;
+  });
 }
 
 /** The keys that one command deletes, their size with their values, and the key that follows them. */
@@ -81,7 +85,7 @@ export function firstKeysOf(
   const batch: KeyAndRecord[] = [];
   let bytes = 0;
   let next: Uint8Array | undefined;
-  for (const found of keys.table.inOrder({ start, end })) {
+  for (const found of keys.inOrder({ start, end })) {
     const { key, value } = found;
     if (batch.length === DELETE_RANGE_KEYS_MAX || bytes >= DELETE_RANGE_BYTES_MAX) {
       next = key;

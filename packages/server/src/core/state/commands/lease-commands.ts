@@ -11,7 +11,7 @@ import { LINK_BYTES } from '../leases/lease-table.ts';
 
 type Of<Type extends LeaseCommand['type']> = Extract<LeaseCommand, { type: Type }>;
 
-/** The work of looking at one lease. */
+/** The work of visiting one lease. */
 const LEASE_WORK_BYTES = 128;
 
 export function grant(

@@ -25,27 +25,27 @@ import {
   TRANSACTION_BYTES_MAX,
   TRANSACTION_READ_BYTES_MAX,
 } from '@kvorum/common';
-import type { Steps, TransactionOutcome } from '@kvorum/common/internal';
+import type { Failed, Steps, TransactionOutcome } from '@kvorum/common/internal';
 import type { Write } from '../intents/intent-record.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import { applyUpdate } from './key-commands.ts';
 import type { KeyRecord, Lifetime } from '../key-value/key-record.ts';
+import { keptLifetime } from '../key-value/key-record.ts';
 import type { Keyspace } from '../keyspace.ts';
 
 /** What a transaction will do. It is plain data that refers to no table, so it can be stored and committed later. */
 export interface Draft {
   readonly type: 'draft';
   readonly version: Version;
-  /** The latest write of each key, in the order of the first. */
+  /** The latest write of each key, in the order in which the keys were first written. */
   readonly writes: readonly Write[];
   readonly restoredKeys: number;
   readonly results: readonly StepResult[];
 }
 
-type Failed = { readonly type: 'failed'; readonly code: FailureCode };
 export type Work = Pick<ApplyContext, 'workBytes'>;
-type Context = Pick<ApplyContext, 'principal' | 'logMs'>;
+type Context = Pick<ApplyContext, 'principal' | 'logMs' | 'stamp'>;
 type KeyCheck = Exclude<TransactionCheck, { type: 'lock' }>;
 
 export function prepare(
@@ -64,7 +64,7 @@ export function prepare(
 /** Whether step 1 or 2 would end the transaction now, so that its operations do not matter. */
 export function failsChecks(keys: Keyspace, leases: LeaseTable, { checks }: Steps, entry?: Work): boolean {
   if (checks.length === 0) return false;
-  const transaction = new Transaction(keys, leases, 0, { principal: 0, logMs: 0 });
+  const transaction = new Transaction(keys, leases, 0, { principal: 0, logMs: 0, stamp: undefined });
   const outcome = transaction.check(checks);
   if (entry !== undefined) entry.workBytes += transaction.readBytes;
   return outcome !== undefined;
@@ -79,7 +79,7 @@ export function commit(keys: Keyspace, { version, writes, restoredKeys, results 
   return { type: 'committed', version, results };
 }
 
-/** What a prepared transaction comes to if it is committed. */
+/** The outcome of a prepared transaction if it is committed. */
 export function outcomeOf(prepared: Draft | Rejected | Failed): TransactionOutcome {
   return prepared.type === 'draft'
     ? { type: 'committed', version: prepared.version, results: prepared.results }
@@ -126,11 +126,11 @@ class Transaction {
     return failed.length === 0 ? undefined : { type: 'rejected', failed };
   }
 
-  execute(operations: readonly TransactionOperation[]): Draft | FailureCode {
+  execute(operations: readonly TransactionOperation[]): Draft | Failed | FailureCode {
     const results: StepResult[] = [];
     for (const operation of operations) {
       const result = this.#refusalOf(operation) ?? this.#step(operation);
-      if (typeof result === 'string') return result;
+      if (typeof result === 'string' || result.type === 'failed') return result;
       if (this.readBytes > TRANSACTION_READ_BYTES_MAX) return 'too-large';
       results.push(result);
     }
@@ -154,10 +154,12 @@ class Transaction {
     return typeof lease === 'string' ? lease : undefined;
   }
 
-  #step(operation: TransactionOperation): StepResult | FailureCode {
+  #step(operation: TransactionOperation): StepResult | Failed | FailureCode {
     const { key } = operation;
     const found = isBlind(operation) ? undefined : this.#read(key);
-    const lifetime = 'expiry' in operation ? this.#lifetime(operation.expiry, found) : undefined;
+    const given = 'expiry' in operation ? this.#lifetime(operation.expiry, found) : undefined;
+    // A touch keeps the version, and so the TTL that the version was written with.
+    const lifetime = operation.type === 'touch' ? { ...given, ttlMs: found?.ttlMs } : given;
     const write = (value?: Uint8Array, version = this.#version): void =>
       void this.#writes.set(bytesToMapKey(key), { key, record: value && { version, value, ...lifetime } });
     switch (operation.type) {
@@ -170,14 +172,19 @@ class Transaction {
         const result = applyUpdate(found, operation, this.#version, write);
         if (result.type !== 'added') return (result as Failed).code;
         const { min = result.value, max = result.value } = operation;
-        return result.value < min || result.value > max ? 'out-of-range' : result;
+        if (result.value >= min && result.value <= max) return result;
+        // Members of an earlier cluster version store the result without its cause.
+        if (this.#context.stamp?.clusterVersion === undefined) return 'out-of-range';
+        const { delta } = operation;
+        const bound = result.value < min ? min : max;
+        return { type: 'failed', code: 'out-of-range', breach: { key, value: result.value - delta, delta, bound } };
       }
       case 'get':
         if (!this.#takeReplyRoom(found)) return 'too-large';
         return { type: 'value', found: found && { version: found.version, value: found.value } };
       case 'touch':
       case 'expire':
-        // The copy of the value pins no block of the storage.
+        // Copy the value, so that it pins no block of the storage.
         if (found !== undefined)
           write(copyBytes(found.value), operation.type === 'touch' ? found.version : this.#version);
         return { type: 'touched', existed: found !== undefined };
@@ -189,10 +196,11 @@ class Transaction {
       case 'none':
         return undefined;
       case 'keep':
-        if (found?.deadlineMs !== undefined) return { deadlineMs: found.deadlineMs };
-        return found?.lease === undefined ? undefined : { lease: found.lease };
-      case 'ttl':
-        return { deadlineMs: this.#context.logMs + expiry.ttlMs };
+        return found && keptLifetime(found);
+      case 'ttl': {
+        const deadlineMs = this.#context.logMs + expiry.ttlMs;
+        return this.#context.stamp?.clusterVersion === undefined ? { deadlineMs } : { deadlineMs, ttlMs: expiry.ttlMs };
+      }
       case 'initial-ttl':
         return this.#lifetime(found === undefined ? { ...expiry, type: 'ttl' } : KEEP_EXPIRY, found);
       case 'lease':

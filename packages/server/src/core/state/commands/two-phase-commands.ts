@@ -17,6 +17,7 @@ import type { ApplyContext, Execution } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
 import type { Tables } from '../tables.ts';
 import { CONFLICT, locksOfSteps } from './conflicts.ts';
+import { decisionsOf } from '../intents/decision-table.ts';
 import type { Intent, Write } from '../intents/intent-record.ts';
 import { lockedBy } from '../intents/lock-set.ts';
 import { mergeOutcomes } from './merge-outcomes.ts';
@@ -30,7 +31,7 @@ export function prepareShare(
   revision: Version,
   context: ApplyContext,
 ): Execution {
-  const { group, keys, leases, intents } = tables;
+  const { group, keys, leases, intents, history } = tables;
   if (intents.isFull)
     return {
       type: 'not-executed',
@@ -45,13 +46,13 @@ export function prepareShare(
   const exclusive = isDraft ? locks.exclusive : [];
   const { home, base } = command;
   intents.add({ revision, home, base, logMs: context.logMs, shared, exclusive, writes, overdue: [] });
-  keys.announce(writes, revision);
-  return { type: 'verdict', outcome: outcomeOf(prepared), intents: [{ group, revision }] };
+  keys.announce(writes, revision, home);
+  return { type: 'verdict', outcome: outcomeOf(prepared), intents: [{ group, revision }], timeMs: history.timeMs };
 }
 
 /** The serialization point of the transaction. */
 export function decide(
-  { keys, leases, decisions }: Tables,
+  { keys, leases, decisions, history }: Tables,
   command: DecideCommand,
   revision: Version,
   context: ApplyContext,
@@ -61,13 +62,16 @@ export function decide(
   const prepared = prepare(keys, leases, command, revision, context);
   const outcome = mergeOutcomes([outcomeOf(prepared), others.outcome], owners, revision);
   if (outcome.type === 'committed' && prepared.type === 'draft') {
+    history.advanceTo(others.timeMs ?? 0);
     commit(keys, prepared);
-    for (const intent of others.intents) decisions.commit(intent, revision);
+    for (const intent of others.intents) decisions.commit(intent, revision, history.timeMs);
   }
   return { type: 'verdict', outcome, intents: others.intents };
 }
 
 export function finish(tables: Tables, command: FinishCommand, context: ApplyContext): Settled {
+  for (const decision of command.decisions ?? [])
+    if (tables.intents.has(decision.revision)) tables.history.decided(decision);
   for (const revision of command.commit) finishIntent(tables, revision, true, context);
   for (const revision of command.abort) finishIntent(tables, revision, false, context);
   return DONE;
@@ -76,12 +80,13 @@ export function finish(tables: Tables, command: FinishCommand, context: ApplyCon
 export function resolve({ decisions }: Tables, { group, intents }: ResolveCommand, revision: Version): Settled {
   const fates = { commit: new Array<Version>(), abort: new Array<Version>() };
   for (const intent of intents) {
-    const isCommitted = decisions.isCommitted({ group, revision: intent.revision });
+    const isCommitted = decisions.recordOf({ group, revision: intent.revision }) !== undefined;
     // Whatever a peer claims, the attempts that begin from now on must be able to commit.
     if (!isCommitted) decisions.raiseWatermark(Math.min(intent.base + 1, revision));
     fates[isCommitted ? 'commit' : 'abort'].push(intent.revision);
   }
-  return { type: 'settled', ...fates };
+  const records = fates.commit.flatMap((revision) => decisions.recordOf({ group, revision }) ?? []);
+  return { type: 'settled', ...fates, decisions: decisionsOf(records) };
 }
 
 export function forget({ decisions }: Tables, { group, revisions }: ForgetCommand): Settled {

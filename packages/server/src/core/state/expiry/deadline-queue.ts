@@ -25,12 +25,12 @@ export class DeadlineQueue<Id extends number | string> {
     return this.#heap.length === 0 ? undefined : this.#heap[0];
   }
 
-  /** In no particular order. */
+  /** All deadlines, in no particular order. */
   get all(): readonly Deadline<Id>[] {
     return this.#heap;
   }
 
-  /** The earliest first. The queue must not change meanwhile. */
+  /** Yields the deadlines, earliest first. The queue must not change meanwhile. */
   *inOrder(): Generator<Deadline<Id>, void, void> {
     // A slot can be next only once its parent was yielded.
     const candidates = new DeadlineQueue<Id>();

@@ -101,7 +101,7 @@ export class TimerIndex implements Table {
   }
 
   /** The timers that `expire` may fire in this entry. Reads them into the queue, so that `expire` reads no more of the index. */
-  peekDue({ logMs, expiredKeysMax }: ApplyContext): readonly Timer[] {
+  peekDue({ logMs, expiredKeysMax }: Pick<ApplyContext, 'logMs' | 'expiredKeysMax'>): readonly Timer[] {
     for (; ; this.#readOn()) {
       const due = this.#knownDue(logMs, expiredKeysMax);
       if (due.length === expiredKeysMax || this.#horizon.atMs > logMs) return due;
@@ -163,7 +163,7 @@ export class TimerIndex implements Table {
     if (count <= 0) this.#horizon = END;
   }
 
-  /** Moves the horizon over the next part of the stored timers. */
+  /** Reads the next part of the stored timers into the queue, and advances the horizon. */
   #readOn(): void {
     const part = this.#timers.storedPart(timerName(this.#horizon), READ_BYTES, new SkipBudget());
     for (const { name, isRemoved } of part) {

@@ -4,41 +4,71 @@
  * State: the summary, and the closed segments. Invariants: changes are in the order of their revisions, and a revision lies within one
  * segment; segment numbers are never reused; only the log decides what is recorded and trimmed, and trimming reads nothing.
  */
-import type { FloorReason, LogFields, Version, Versioned } from '@kvorum/common';
+import type { FloorReason, GroupId, KeyRange, LogFields, Version } from '@kvorum/common';
 import { copyBytes, Writer } from '@kvorum/common';
-import type { HistoryPolicy, HistoryPolicyResult, HistorySetCommand } from '@kvorum/common/internal';
-import { compareKey } from '../../storage/key-order.ts';
+import type {
+  Decision,
+  HistoryPolicy,
+  HistoryPolicyResult,
+  HistoryReach,
+  HistorySetCommand,
+} from '@kvorum/common/internal';
+import { HISTORY_HOLD_MS, HISTORY_PREFIXES_MAX, isHidden, kindPrefixOf } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
+import type { KeyRecord, Lifetime } from '../key-value/key-record.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
 import type { ApplyContext, Table } from '../state-machine.ts';
-import type { Segment } from './segment.ts';
-import { EXPIRED, PUT, segmentName, segmentRecord, voidRevision, writeOrigin, writePrevious } from './segment.ts';
+import { hasGapAfter, prefixOf, reachOf, timelineAfterUpgrade, widenGap } from './reach.ts';
+import { budgetOf, policyInForce } from './retention.ts';
+import type { Purge, Segment, SegmentCursor } from './segment.ts';
+import {
+  decideRevision,
+  EXPIRED,
+  PUT,
+  segmentName,
+  segmentRecord,
+  voidRevision,
+  writeAbsent,
+  writeExpiry,
+  writeOrigin,
+  writePrevious,
+  writeTimedOrigin,
+} from './segment.ts';
 import { SEGMENT_BYTES, SegmentMemory } from './segment-memory.ts';
 import type { Span, Summary } from './summary.ts';
-import { emptySummary, summaryRecord } from './summary.ts';
+import { emptySummary, HOLDS_MAX, summaryRecord } from './summary.ts';
+import { Timeline } from './timeline.ts';
 
 /** A segment is closed when it is full, or at this age: every flush writes the open segment again. */
 const SEGMENT_MS = 10_000;
 /** What a segment costs in the storage besides its changes. */
 const SEGMENT_HEAD_BYTES = 64;
-/** A span is closed at one such part of the budget, or of the age. */
+/** A span is closed once it covers this fraction (1 / SPANS) of the budget, or of the maximum age. */
 const SPANS = 64;
 /** A previous value is left out if its segment would exceed this. Only a transaction that replaces several large values can:
  * a batch of a delete by prefix has less than 2 MiB, and the segment a little before it. */
 const PREVIOUS_BYTES_MAX = 2.25 * 1024 * 1024;
 const OPEN_BYTES_KEPT = 4 * SEGMENT_BYTES;
 const REMOVALS_PER_ENTRY_MAX = 256;
-/** With less disk space to spare than this, even a larger budget shrinks. */
-const AMPLE_BYTES = 2 ** 30;
+/** With more gaps than this, the floor rises above the oldest. */
+const GAPS_MAX = 4 * HISTORY_PREFIXES_MAX;
 const TICK_MS_MIN = 25;
 
 const NO_PREFIXES: HistoryPolicy['prefixes'] = [];
 
 export class HistoryTable implements Table {
+  /** The purges whose changes may not be erased yet. `PurgeTable` stores them. */
+  purges: readonly Purge[] = [];
   /** The name of the token whose command is being applied. */
   author = '';
+  /** Whether that command is a plain put. */
+  isPlainPut = false;
+  /** Whether its new values alone nearly fill a segment. */
+  isLarge = false;
+  /** The size of the previous values that the current entry has read. */
+  previousBytes = 0;
   readonly #summary: Summary;
   readonly #record: SingleRecord<Summary>;
   readonly #segments: SideRecords<Segment>;
@@ -47,13 +77,16 @@ export class HistoryTable implements Table {
   #endedThrough: Version = 0;
   #bytes: number;
 
-  // Of the entry that is being applied.
+  // These fields describe the entry that is being applied.
   #logMs = 0;
   #spanBytes = 0;
   /** A new prefix takes effect with the next entry, because this one was probed without it. */
   #prefixes = NO_PREFIXES;
   /** The author in the last origin that this entry has written to the open segment. */
   #writtenAuthor: string | undefined;
+  #isBusy = false;
+  /** The home of the intent whose changes are being added; otherwise 0. */
+  #home: GroupId = 0;
 
   constructor(place: GroupStorage) {
     this.#record = new SingleRecord(place, summaryRecord, emptySummary());
@@ -75,13 +108,46 @@ export class HistoryTable implements Table {
     return this.#summary.floorReason;
   }
 
-  /** The changes up to it were purged, or have reached the age, since the state was loaded. No new watch may get them from memory. */
+  /** The changes up to this revision were purged or aged out since the state was loaded. No new watch may get them from memory. */
   get endedThrough(): Version {
     return this.#endedThrough;
   }
 
+  /** The time of a change that is recorded now. Undefined before cluster version 4. */
+  get timeMs(): number | undefined {
+    return this.#summary.timeline?.nowMs;
+  }
+
+  /** Whether the group has a hidden key space. It comes with cluster version 4, like the timeline. */
+  get hidesKeys(): boolean {
+    return this.#summary.timeline !== undefined;
+  }
+
+  reachOf(range: KeyRange): HistoryReach {
+    return reachOf(this.#summary, range);
+  }
+
+  /** Whether a change of the range above this revision may be unrecorded, because its prefix was excluded. */
+  hasGapAfter(range: KeyRange, revision: Version): boolean {
+    return hasGapAfter(this.#summary, range, revision);
+  }
+
+  get hasExclusions(): boolean {
+    return (this.#summary.policy.excluded?.length ?? 0) > 0;
+  }
+
+  excludes(key: Uint8Array, start: number, end: number): boolean {
+    if (isHidden(key, start, end)) return this.hidesKeys;
+    return this.hasExclusions && prefixOf(key, start, end, this.#summary.policy.excluded ?? NO_PREFIXES) !== undefined;
+  }
+
   get spans(): readonly Readonly<Span>[] {
     return this.#summary.spans;
+  }
+
+  /** No segment below this number is stored. */
+  get firstStored(): number {
+    return this.#summary.firstStored;
   }
 
   get openNumber(): number {
@@ -101,57 +167,98 @@ export class HistoryTable implements Table {
     return this.#summary.pending.has(revision);
   }
 
-  /** Whether the next entry keeps the previous value of any key. */
-  get hasPrefixes(): boolean {
-    return this.#summary.policy.prefixes.length > 0;
+  isPurged(change: SegmentCursor): boolean {
+    return change.isErased || this.purges.some((purge) => change.revision < purge.revision && change.isIn(purge));
   }
 
-  /** Whether the next entry may keep the previous value of the key. */
-  willKeepPrevious(key: Uint8Array): boolean {
-    return startsWithAny(key, 0, key.length, this.#summary.policy.prefixes);
+  /** Whether a plain put of the next entry is likely to keep a previous value. */
+  get mayPutsRead(): boolean {
+    return this.#summary.policy.prefixes.length > 0 || this.#keepsByDefault(true);
   }
 
-  /** Reads what the abort of an intent reads. */
-  probeAbort(revision: Version): void {
+  /** Whether the next entry is likely to keep the previous value of the key. */
+  willKeepPrevious(key: Uint8Array, isPlainPut: boolean): boolean {
+    if (this.excludes(key, 0, key.length)) return false;
+    return (
+      this.#keepsByDefault(isPlainPut) || prefixOf(key, 0, key.length, this.#summary.policy.prefixes) !== undefined
+    );
+  }
+
+  /** Reads what the finish of an intent reads. */
+  probeFinish(revision: Version): void {
     this.segment(this.#summary.pending.get(revision) ?? Infinity);
   }
 
   /**
    * The time until the group needs an entry for its history: at most 0 if it does now. The last entry was `elapsedMs` ago, at `logMs`, and
-   * the next would have `spareBytes` in its stamp. Entries also come at an interval, which bounds the log time that a restart loses.
+   * the next would have `spareBytes` and `shares` in its stamp. Entries also come at an interval, which bounds the log time that a
+   * restart loses.
    */
-  tickInMs(logMs: number, elapsedMs: number, spareBytes: number | undefined): number {
-    const { spans, policy, stamp, firstStored, openNumber } = this.#summary;
+  tickInMs(logMs: number, elapsedMs: number, spareBytes: number | undefined, shares: number): number {
+    const { spans, stamp, firstStored, openNumber, holds, isRecording } = this.#summary;
+    const policy = policyInForce(this.#summary, spareBytes);
     const [oldest] = spans;
-    if (firstStored < (oldest?.first ?? openNumber) || this.#bytes > budgetOf(policy, stamp.shares, spareBytes))
-      return TICK_MS_MIN - elapsedMs;
+    const isOverBudget = this.#bytes > budgetOf(policy, stamp.shares, spareBytes);
+    const canStart = !isRecording && budgetOf(policy, shares, spareBytes) > 0;
+    if (firstStored < (oldest?.first ?? openNumber) || isOverBudget || canStart) return TICK_MS_MIN - elapsedMs;
     if (oldest === undefined) return Infinity;
     const dueMs = Math.min(oldest.toLogMs + policy.ageMs - logMs + 1, Math.ceil(policy.ageMs / SPANS));
-    return Math.max(dueMs, TICK_MS_MIN) - elapsedMs;
+    const lapseMs = holds.size === 0 ? Infinity : Math.min(...holds.values()) - logMs + 1;
+    return Math.max(Math.min(dueMs, lapseMs), TICK_MS_MIN) - elapsedMs;
   }
 
   // ---- Applying ----
 
-  /** Called before anything else of an entry. */
+  /** Called first for every entry. */
   begin({ stamp, logMs, revision }: ApplyContext): void {
     const summary = this.#summary;
-    if (stamp !== undefined) summary.stamp = stamp;
+    this.previousBytes = 0;
+    if (stamp?.clusterVersion !== undefined && summary.timeline === undefined) {
+      const bornMs = Math.max(0, stamp.wallMs - logMs);
+      summary.timeline = revision === 0 ? new Timeline(bornMs, 0) : timelineAfterUpgrade(summary);
+    }
+    if (stamp !== undefined) {
+      summary.stamp = stamp;
+      summary.timeline?.onStamp(stamp.wallMs, summary.spans.at(-1)?.through);
+    }
     // Before cluster version 3, nothing may be stored that an older release cannot read.
     if (summary.stamp.shares === 0) return;
     this.#logMs = logMs;
     this.#prefixes = summary.policy.prefixes;
     this.#writtenAuthor = undefined;
     this.author = '';
-    if (logMs - summary.openSinceLogMs >= SEGMENT_MS) this.#closeSegment();
+    this.isLarge = false;
+    this.#isBusy = stamp?.isBusy === true;
+    if (summary.holds.size > 0)
+      for (const [name, untilLogMs] of summary.holds) if (untilLogMs <= logMs) summary.holds.delete(name);
+    if (logMs - summary.openSinceLogMs >= SEGMENT_MS) this.closeSegment();
     this.#trim(revision);
     this.#removeTrimmed();
   }
 
-  keepsPrevious(key: Uint8Array, start: number, end: number): boolean {
-    return this.#prefixes.length > 0 && this.#summary.isRecording && startsWithAny(key, start, end, this.#prefixes);
+  /** Called after the commands of an entry. A large open segment would stay in memory, and be written again by every flush. */
+  end(): void {
+    if (this.#summary.open.length > OPEN_BYTES_KEPT && this.#summary.timeline !== undefined) this.closeSegment();
   }
 
-  /** The key and the value lie between the given offsets. */
+  /** Returns whether a change of the key is to be added. Notes a gap if the key is hidden or its prefix is excluded. */
+  admit(revision: Version, key: Uint8Array, start: number, end: number): boolean {
+    const { isRecording, policy } = this.#summary;
+    if (!isRecording) return false;
+    const prefix =
+      isHidden(key, start, end) && this.hidesKeys
+        ? kindPrefixOf(key, start, end)
+        : policy.excluded && prefixOf(key, start, end, policy.excluded);
+    if (prefix !== undefined) widenGap(this.#summary, prefix, revision, this.timeMs ?? 0);
+    return prefix === undefined;
+  }
+
+  keepsPrevious(kind: number, key: Uint8Array, start: number, end: number): boolean {
+    if (this.#keepsByDefault(kind === PUT && this.isPlainPut)) return true;
+    return this.#prefixes.length > 0 && prefixOf(key, start, end, this.#prefixes) !== undefined;
+  }
+
+  /** The key and the value lie between the given offsets. `previous` is undefined if it was not read. */
   add(
     kind: number,
     revision: Version,
@@ -161,16 +268,21 @@ export class HistoryTable implements Table {
     value: Uint8Array,
     valueStart: number,
     valueEnd: number,
-    previous: Versioned | undefined,
+    lifetime: Lifetime | undefined,
+    previous: KeyRecord | 'absent' | undefined,
   ): void {
-    if (!this.#summary.isRecording) return;
     const span = this.#spanFor(revision);
-    const { open, stamp } = this.#summary;
+    const { open, stamp, timeline } = this.#summary;
     const start = open.length;
     const author = kind === EXPIRED ? '' : this.author;
-    if (author !== this.#writtenAuthor) writeOrigin(open, stamp.wallMs, author);
-    this.#writtenAuthor = author;
-    if (previous !== undefined && start + previous.value.length <= PREVIOUS_BYTES_MAX) writePrevious(open, previous);
+    const timeMs = timeline === undefined ? stamp.wallMs : timeline.nowMs;
+    if (author !== this.#writtenAuthor) {
+      if (timeline === undefined) writeOrigin(open, timeMs, author);
+      else writeTimedOrigin(open, timeMs, author, this.#home);
+      this.#writtenAuthor = author;
+    }
+    if (previous !== undefined) this.#addPrevious(previous, start);
+    if (lifetime !== undefined && timeline !== undefined) writeExpiry(open, lifetime);
     open.u8(kind).uint(revision);
     open.uint(keyEnd - keyStart).part(key, keyStart, keyEnd);
     if (kind === PUT) open.uint(valueEnd - valueStart).part(value, valueStart, valueEnd);
@@ -179,38 +291,70 @@ export class HistoryTable implements Table {
     const bytes = open.length - start + (start === 0 ? SEGMENT_HEAD_BYTES : 0);
     span.through = revision;
     span.toLogMs = this.#logMs;
-    span.wallMsMax = Math.max(span.wallMsMax, stamp.wallMs);
+    span.wallMsMax = Math.max(span.wallMsMax, timeMs);
     span.bytes += bytes;
     this.#bytes += bytes;
     this.#unflushedBytes += bytes;
   }
 
-  /** The changes that were just added, if any, are those of an intent. */
+  /** Marks the changes up to the call of `prepared` as those of an intent. */
+  preparing(home: GroupId): void {
+    this.#home = home;
+    this.#endOrigin();
+  }
+
   prepared(revision: Version): void {
     const { spans, pending, openNumber } = this.#summary;
+    this.#home = 0;
+    this.#endOrigin();
     if (spans.at(-1)?.through === revision) pending.set(revision, openNumber);
   }
 
+  /** Advances the timeline, so that no later change has an earlier time. */
+  advanceTo(timeMs: number): void {
+    if (timeMs <= (this.timeMs ?? Infinity)) return;
+    this.#summary.timeline?.advanceTo(timeMs);
+    this.#endOrigin();
+  }
+
+  /** Gives a committed intent's changes the time of its decision. Called before `finished`. */
+  decided(decision: Decision): void {
+    const { pending, spans, timeline } = this.#summary;
+    const number = pending.get(decision.revision);
+    this.advanceTo(decision.timeMs);
+    if (number === undefined) return;
+    const bytes = this.editSegment(number);
+    const span = spans.findLast(({ first }) => first <= number);
+    if (bytes === undefined || span === undefined || !decideRevision(bytes, decision))
+      timeline?.onLost(decision.timeMs);
+    else span.wallMsMax = Math.max(span.wallMsMax, decision.timeMs);
+  }
+
   finished(revision: Version, isCommitted: boolean): void {
-    const { pending, openNumber } = this.#summary;
+    const { pending } = this.#summary;
     const number = pending.get(revision);
     pending.delete(revision);
     if (isCommitted || number === undefined) return;
-    const segment = this.segment(number);
-    if (segment === undefined) return;
-    if (number === openNumber) return voidRevision(segment.bytes, revision);
-    const bytes = copyBytes(segment.bytes);
-    voidRevision(bytes, revision);
-    if (!this.#segments.isChanged(segmentName(number))) this.#unflushedBytes += bytes.length;
-    this.#segments.set(segmentName(number), { through: segment.through, bytes });
+    const bytes = this.editSegment(number);
+    if (bytes !== undefined) voidRevision(bytes, revision);
   }
 
   /** The changes so far stay readable, but they do not lead to the state at `revision`, so no watch may resume from them. */
-  reset(revision: Version, reason: FloorReason): void {
+  reset(revision: Version, reason: FloorReason, timeMs = Infinity): void {
     // Nothing is stored before the first stamp, so a replica that restarts would forget it.
     if (this.#summary.stamp.shares === 0) return;
     this.#summary.floor = revision;
     this.#summary.floorReason = reason;
+    this.#summary.gaps = this.#summary.gaps.filter(({ through }) => through > revision);
+    if (revision > 0) this.#summary.timeline?.onLost(timeMs);
+  }
+
+  /** Begins, renews or ends a hold, which delays trimming. Holds that do not fit share the empty name, so they only lapse. */
+  hold(name: string, isHeld: boolean): void {
+    const { holds, timeline } = this.#summary;
+    holds.delete(name);
+    if (isHeld && timeline !== undefined)
+      holds.set(holds.size < HOLDS_MAX - 1 ? name : '', this.#logMs + HISTORY_HOLD_MS);
   }
 
   configure(command: HistorySetCommand, revision: Version): HistoryPolicyResult {
@@ -220,15 +364,47 @@ export class HistoryTable implements Table {
       ageMs: command.ageMs ?? summary.policy.ageMs,
       bytes: command.bytes ?? summary.policy.bytes,
       prefixes: command.prefixes ?? summary.policy.prefixes,
+      excluded: summary.timeline && (command.excluded ?? summary.policy.excluded),
     };
     this.#record.set(summary);
     if (command.purges || command.isEnabled === false) {
       while (summary.spans.length > 0) this.#dropOldest();
       // The memory may hold changes that were never recorded.
+      while (summary.gaps.length > 0) this.#dropGap();
       this.#endedThrough = summary.isRecording ? summary.floor : revision - 1;
     }
     this.#trim(revision);
-    return { type: 'history-policy', ...summary.policy, retainedBytes: this.#bytes };
+    const excluded = command.isDetailed && (summary.policy.excluded ?? NO_PREFIXES);
+    const heldForMs = command.isDetailed && Math.max(this.#logMs, ...summary.holds.values()) - this.#logMs;
+    return { type: 'history-policy', ...summary.policy, excluded, retainedBytes: this.#bytes, heldForMs };
+  }
+
+  #keepsByDefault(isPlainPut: boolean): boolean {
+    return this.#summary.timeline !== undefined && this.#summary.isRecording && !(isPlainPut && this.#isBusy);
+  }
+
+  #addPrevious(previous: KeyRecord | 'absent', start: number): void {
+    const { open, timeline } = this.#summary;
+    if (previous === 'absent') return timeline && writeAbsent(open);
+    this.previousBytes += previous.value.length;
+    if (start + previous.value.length > PREVIOUS_BYTES_MAX || (this.isLarge && timeline !== undefined)) return;
+    if (timeline !== undefined) writeExpiry(open, previous);
+    writePrevious(open, previous);
+  }
+
+  /** Before cluster version 4, an origin depends only on the entry and the author. */
+  #endOrigin(): void {
+    if (this.#summary.timeline !== undefined) this.#writtenAuthor = undefined;
+  }
+
+  /** The bytes of a segment, which the caller may change in place at once. Undefined if the segment is trimmed. */
+  editSegment(number: number): Uint8Array | undefined {
+    const segment = this.segment(number);
+    if (segment === undefined || number === this.#summary.openNumber) return segment?.bytes;
+    const bytes = copyBytes(segment.bytes);
+    if (!this.#segments.isChanged(segmentName(number))) this.#unflushedBytes += bytes.length;
+    this.#segments.set(segmentName(number), { through: segment.through, bytes });
+    return bytes;
   }
 
   #spanFor(revision: Version): Span {
@@ -237,7 +413,7 @@ export class HistoryTable implements Table {
     if (last?.through === revision) return last;
     const goesOn =
       last !== undefined && last.bytes < this.#spanBytes && this.#logMs - last.fromLogMs < policy.ageMs / SPANS;
-    if (!goesOn || open.length >= SEGMENT_BYTES) this.#closeSegment();
+    if (!goesOn || open.length >= SEGMENT_BYTES) this.closeSegment();
     if (goesOn) return last;
     const first = this.#summary.openNumber;
     const span = { first, fromLogMs: this.#logMs, toLogMs: this.#logMs, through: revision, wallMsMax: 0, bytes: 0 };
@@ -245,7 +421,7 @@ export class HistoryTable implements Table {
     return span;
   }
 
-  #closeSegment(): void {
+  closeSegment(): void {
     const summary = this.#summary;
     const { open, spans } = summary;
     if (open.length === 0) return;
@@ -263,13 +439,15 @@ export class HistoryTable implements Table {
   /** Drops the spans that are too old or exceed the budget, and starts or stops recording. */
   #trim(revision: Version): void {
     const summary = this.#summary;
-    const { spans, policy } = summary;
+    const { spans } = summary;
+    const policy = policyInForce(summary, summary.stamp.spareBytes);
     const budget = budgetOf(policy, summary.stamp.shares, summary.stamp.spareBytes);
     while (spans[0] !== undefined && this.#logMs - spans[0].toLogMs >= policy.ageMs) {
       this.#dropOldest();
       this.#endedThrough = summary.floor;
     }
     while (this.#bytes > budget) this.#dropOldest();
+    while (summary.gaps.length > GAPS_MAX) this.#dropGap();
     if (budget > 0 && !summary.isRecording) this.reset(revision, 'overtaken');
     summary.isRecording = budget > 0;
     this.#spanBytes = budget / SPANS;
@@ -277,11 +455,17 @@ export class HistoryTable implements Table {
   }
 
   #dropOldest(): void {
-    const { spans, floor } = this.#summary;
-    if (spans.length === 1) this.#closeSegment();
-    const { through, bytes } = spans.shift() as Span;
+    const { spans, floor, timeline } = this.#summary;
+    if (spans.length === 1) this.closeSegment();
+    const { through, bytes, wallMsMax } = spans.shift() as Span;
     this.#bytes -= bytes;
-    if (through > floor) this.reset(through, 'overtaken');
+    timeline?.onTrimmed(through, wallMsMax);
+    if (through > floor) this.reset(through, 'overtaken', wallMsMax);
+  }
+
+  #dropGap(): void {
+    const oldest = this.#summary.gaps.reduce((a, b) => (a.through <= b.through ? a : b));
+    this.reset(oldest.through, 'overtaken', oldest.timeMs);
   }
 
   #removeTrimmed(): void {
@@ -308,14 +492,4 @@ export class HistoryTable implements Table {
   describe(): LogFields {
     return this.#bytes === 0 ? {} : { historyBytes: this.#bytes };
   }
-}
-
-/** The group's share of the policy's size. It shrinks to nothing with the space that the fullest member has to spare. */
-function budgetOf({ isEnabled, bytes }: HistoryPolicy, shares: number, spareBytes = Infinity): number {
-  if (!isEnabled || shares === 0) return 0;
-  return Math.floor((bytes * Math.min(1, spareBytes / Math.min(bytes, AMPLE_BYTES))) / shares);
-}
-
-function startsWithAny(key: Uint8Array, start: number, end: number, prefixes: readonly Uint8Array[]): boolean {
-  return prefixes.some((prefix) => compareKey(prefix, key, start, Math.min(end, start + prefix.length)) === 0);
 }

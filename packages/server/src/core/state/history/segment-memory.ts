@@ -9,7 +9,7 @@ import { copyBytes } from '@kvorum/common';
 /** A full segment has at least this size. */
 export const SEGMENT_BYTES = 32 * 1024;
 const BUFFER_BYTES = 40 * 1024;
-/** As many as a flush frees. */
+/** The most free buffers that are kept: about as many as one flush frees. */
 const FREE_BUFFERS_MAX = 128;
 
 const free: Uint8Array[] = [];

@@ -1,13 +1,14 @@
 /**
- * The encoding of a segment: the changes of consecutive whole revisions, oldest first. A change is encoded as a watch sends it. Two
- * kinds of annotation may precede it: its origin, which holds until the next one, and the value that it replaced.
+ * The encoding of a segment: the changes of consecutive whole revisions, oldest first. A change is encoded as a watch sends it. These
+ * annotations may precede it: its origin, which holds until the next one, what it replaced, and the expiry of either value.
  */
-import type { KeyRange, Version, Versioned, Writer } from '@kvorum/common';
-import { copyBytes, DecodeError, FRAME_BYTES_MAX, Reader } from '@kvorum/common';
-import type { PastChange } from '@kvorum/common/internal';
-import { AUTHOR_BYTES_MAX, pastKinds } from '@kvorum/common/internal';
-import { compareKey } from '../../storage/key-order.ts';
+import type { GroupId, KeyRange, Version, Versioned } from '@kvorum/common';
+import { copyBytes, DecodeError, FRAME_BYTES_MAX, Reader, Writer } from '@kvorum/common';
+import type { ChangeDetails, Decision, PastChange, PastExpiry } from '@kvorum/common/internal';
+import { AUTHOR_BYTES_MAX, pastKinds, readPastExpiry, writePastExpiry } from '@kvorum/common/internal';
+import { isVisibleIn } from '../../storage/key-order.ts';
 import { decodeStored } from '../../storage/storage-ports.ts';
+import type { Lifetime } from '../key-value/key-record.ts';
 import type { RecordKind } from '../side-records.ts';
 import { numberToName, SIDE_RECORD, sideKinds } from '../side-records.ts';
 
@@ -16,13 +17,28 @@ export const DELETE = pastKinds.indexOf('delete');
 export const EXPIRED = pastKinds.indexOf('expired');
 const ORIGIN = 0x08;
 const PREVIOUS = 0x09;
+// These tags need cluster version 4.
+/** An origin whose time is on the timeline. */
+const TIMED_ORIGIN = 0x0a;
+/** The origin of an intent. Its time and home's revision have a fixed size, so that the finish can fill them in. */
+const INTENT_ORIGIN = 0x0b;
+const ABSENT = 0x0c;
+/** Describes the value of the next item. */
+const EXPIRY = 0x0d;
 /** A flag that is added to the kind of a change whose intent was aborted. */
 const VOID = 0x10;
+/** Likewise for a change whose values a purge has overwritten with zeros. It needs cluster version 4. */
+const ERASED = 0x20;
 
 export interface Segment {
   /** The revision of its last change. */
   readonly through: Version;
   readonly bytes: Uint8Array;
+}
+
+/** A purge covers the changes of its range below its revision. */
+export interface Purge extends KeyRange {
+  readonly revision: Version;
 }
 
 export const segmentRecord: RecordKind<Segment> = {
@@ -33,7 +49,7 @@ export const segmentRecord: RecordKind<Segment> = {
   check: ({ bytes }) => decodeStored('a segment of a history', () => checkSegment(bytes)),
 };
 
-/** The newest segment sorts first. A snapshot transfer goes in key order, and would otherwise chase the new segments of a busy group. */
+/** The newest segment sorts first. A replica snapshot is sent in key order, and would otherwise chase the new segments of a busy group. */
 export function segmentName(number: number): string {
   return numberToName(Number.MAX_SAFE_INTEGER - number);
 }
@@ -47,6 +63,21 @@ export function writeOrigin(writer: Writer, wallMs: number, author: string): voi
   writer.u8(ORIGIN).uint(wallMs).text(author);
 }
 
+/** `home` is 0 unless the changes are those of an intent. */
+export function writeTimedOrigin(writer: Writer, timeMs: number, author: string, home: GroupId): void {
+  if (home === 0) writer.u8(TIMED_ORIGIN).uint(timeMs).text(author);
+  else writer.u8(INTENT_ORIGIN).f64(timeMs).f64(0).uint(home).text(author);
+}
+
+export function writeAbsent(writer: Writer): void {
+  writer.u8(ABSENT);
+}
+
+export function writeExpiry(writer: Writer, { deadlineMs, lease, ttlMs }: Lifetime): void {
+  if (lease !== undefined) writePastExpiry(writer.u8(EXPIRY), 'lease');
+  else if (deadlineMs !== undefined) writePastExpiry(writer.u8(EXPIRY), ttlMs ?? 'unknown');
+}
+
 export function writePrevious(writer: Writer, { version, value }: Versioned): void {
   writer.u8(PREVIOUS).uint(version).bytes(value);
 }
@@ -55,6 +86,22 @@ export function writePrevious(writer: Writer, { version, value }: Versioned): vo
 export function voidRevision(bytes: Uint8Array, revision: Version): void {
   for (const change = new SegmentCursor(bytes); change.next();)
     if (change.revision === revision) bytes[change.start] = change.kind | VOID;
+}
+
+/** Gives the changes of an intent the time and id of their transaction, in place. Returns false if their origin has no room for them. */
+export function decideRevision(bytes: Uint8Array, { revision, decidedAt, timeMs }: Decision): boolean {
+  for (const change = new SegmentCursor(bytes); change.next();) {
+    if (change.revision !== revision || change.decisionAt === 0) continue;
+    bytes.set(new Writer().f64(timeMs).f64(decidedAt).finish(), change.decisionAt);
+    return true;
+  }
+  return false;
+}
+
+function readFixedUint(reader: Reader): number {
+  const value = reader.f64();
+  if (!Number.isSafeInteger(value) || value < 0) throw new DecodeError(`${value} is not a whole number`);
+  return value;
 }
 
 /** Visits the changes of a segment that are not void, without making objects of them. */
@@ -67,12 +114,20 @@ export class SegmentCursor {
   end = 0;
   /** 0 if the change keeps no previous value. */
   previousVersion: Version = 0;
+  /** The offset of the decision in the change's origin; 0 unless that is an intent's. */
+  decisionAt = 0;
   readonly #bytes: Uint8Array;
   readonly #reader: Reader;
   #keyStart = 0;
   #keyEnd = 0;
   #authorAt = 0;
   #previousAt = 0;
+  #isTimed = false;
+  #home: GroupId = 0;
+  #decidedAt: Version = 0;
+  #wasAbsent = false;
+  #expiry: PastExpiry;
+  #previousExpiry: PastExpiry;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
@@ -83,38 +138,57 @@ export class SegmentCursor {
     return new Reader(this.#bytes, this.#authorAt).text(AUTHOR_BYTES_MAX);
   }
 
-  next(): boolean {
+  get details(): ChangeDetails {
+    return {
+      wasAbsent: this.#wasAbsent,
+      expiry: this.#expiry,
+      previousExpiry: this.#previousExpiry,
+      home: this.#home,
+      decidedAt: this.#isTimed ? this.revision : this.#decidedAt,
+    };
+  }
+
+  get isErased(): boolean {
+    return ((this.#bytes[this.start] as number) & ERASED) !== 0;
+  }
+
+  next(visitsVoid = false): boolean {
     const reader = this.#reader;
-    this.previousVersion = 0;
+    this.#forgetChange();
     while (reader.remaining > 0) {
       this.start = reader.offset;
       const tag = reader.u8();
-      if (tag === ORIGIN) {
-        this.wallMs = reader.uint();
-        this.#authorAt = reader.offset;
-        reader.skipBytes(AUTHOR_BYTES_MAX);
-      } else if (tag === PREVIOUS) {
+      if (tag === ORIGIN || tag === TIMED_ORIGIN || tag === INTENT_ORIGIN) this.#passOrigin(tag);
+      else if (tag === ABSENT) this.#wasAbsent = true;
+      else if (tag === EXPIRY) this.#expiry = readPastExpiry(reader);
+      else if (tag === PREVIOUS) {
+        this.#previousExpiry = this.#expiry;
+        this.#expiry = undefined;
         this.previousVersion = reader.uint();
         this.#previousAt = reader.offset;
         reader.skipBytes(FRAME_BYTES_MAX);
       } else {
-        this.#passChange(tag & ~VOID);
-        if (tag === this.kind) return true;
-        this.previousVersion = 0;
+        this.#passChange(tag & ~(VOID | ERASED));
+        if (visitsVoid || (tag & VOID) === 0) return true;
+        this.#forgetChange();
       }
     }
     return false;
   }
 
-  isIn({ start, end }: KeyRange): boolean {
-    return (
-      compareKey(start, this.#bytes, this.#keyStart, this.#keyEnd) <= 0 &&
-      (end === undefined || compareKey(end, this.#bytes, this.#keyStart, this.#keyEnd) > 0)
-    );
+  isIn(range: KeyRange): boolean {
+    return isVisibleIn(range, this.#bytes, this.#keyStart, this.#keyEnd);
+  }
+
+  /** Erases the value and the previous value in a copy of the segment. No change moves, so positions stay valid. */
+  eraseIn(copy: Uint8Array): void {
+    copy[this.start] = (copy[this.start] as number) | ERASED;
+    if (this.kind === PUT) new Reader(copy, this.#keyEnd).bytes(FRAME_BYTES_MAX).fill(0);
+    if (this.previousVersion > 0) new Reader(copy, this.#previousAt).bytes(FRAME_BYTES_MAX).fill(0);
   }
 
   /** Returns a copy, because the memory of the open segment is reused. */
-  decode(segment: number): PastChange {
+  decode(segment: number, isDetailed = false): PastChange {
     const bytesAt = (offset: number): Uint8Array => copyBytes(new Reader(this.#bytes, offset).bytes(FRAME_BYTES_MAX));
     const version = this.previousVersion;
     return {
@@ -126,7 +200,26 @@ export class SegmentCursor {
       author: this.author,
       value: this.kind === PUT ? bytesAt(this.#keyEnd) : undefined,
       previous: version === 0 ? undefined : { version, value: bytesAt(this.#previousAt) },
+      details: isDetailed ? this.details : undefined,
     };
+  }
+
+  #forgetChange(): void {
+    this.previousVersion = 0;
+    this.#wasAbsent = false;
+    this.#expiry = this.#previousExpiry = undefined;
+  }
+
+  #passOrigin(tag: number): void {
+    const reader = this.#reader;
+    const isIntent = tag === INTENT_ORIGIN;
+    this.#isTimed = tag === TIMED_ORIGIN;
+    this.decisionAt = isIntent ? reader.offset : 0;
+    this.wallMs = isIntent ? readFixedUint(reader) : reader.uint();
+    this.#decidedAt = isIntent ? readFixedUint(reader) : 0;
+    this.#home = isIntent ? reader.uint() : 0;
+    this.#authorAt = reader.offset;
+    reader.skipBytes(AUTHOR_BYTES_MAX);
   }
 
   #passChange(kind: number): void {

@@ -1,12 +1,14 @@
 /** The record that describes a group's history, and holds its open segment. A replica reads it when it opens. */
 import type { FloorReason, Reader, Version } from '@kvorum/common';
 import { DecodeError, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
-import type { HistoryPolicy } from '@kvorum/common/internal';
+import type { HistoryGap, HistoryPolicy } from '@kvorum/common/internal';
 import {
   floorReasons,
   HISTORY_AGE_MS_DEFAULT,
   HISTORY_BYTES_DEFAULT,
+  readGaps,
   readHistoryPolicy,
+  writeGaps,
   writeHistoryPolicy,
 } from '@kvorum/common/internal';
 import type { Stamp } from '../batch.ts';
@@ -14,6 +16,9 @@ import { readStamp, writeStamp } from '../batch.ts';
 import type { RecordKind } from '../side-records.ts';
 import { SIDE_RECORD, sideKinds } from '../side-records.ts';
 import { checkSegment } from './segment.ts';
+import { Timeline } from './timeline.ts';
+
+export const HOLDS_MAX = 16;
 
 /** Consecutive segments, which are trimmed together. */
 export interface Span {
@@ -31,13 +36,13 @@ export interface Span {
 
 export interface Summary {
   policy: HistoryPolicy;
-  /** That of the last entry that had one. */
+  /** The stamp of the last entry that had one. */
   stamp: Stamp;
   isRecording: boolean;
   /** While the group is recording, it has every change above this revision. */
   floor: Version;
   floorReason: FloorReason;
-  /** Oldest first. */
+  /** The spans, oldest first. */
   readonly spans: Span[];
   /** The segments from this number to the first span are trimmed, and still stored. */
   firstStored: number;
@@ -46,6 +51,12 @@ export interface Summary {
   open: Writer;
   /** The segment of each open intent that has changes, by the intent's revision. */
   readonly pending: Map<Version, number>;
+  /** Present from the first entry of cluster version 4 on. The fields below are stored only with it. */
+  timeline: Timeline | undefined;
+  /** The gaps above the floor. */
+  gaps: HistoryGap[];
+  /** The log time at which each hold lapses. */
+  readonly holds: Map<string, number>;
 }
 
 export function emptySummary(): Summary {
@@ -61,11 +72,15 @@ export function emptySummary(): Summary {
     openSinceLogMs: 0,
     open: new Writer(new Uint8Array(0)),
     pending: new Map(),
+    timeline: undefined,
+    gaps: [],
+    holds: new Map(),
   };
 }
 
-/** Leaves room to count on. */
+/** A bound on stored numbers that leaves them room to grow. */
 const NUMBER_MAX = 2 ** 48;
+const HOLD_NAME_BYTES_MAX = 64;
 
 export const summaryRecord: RecordKind<Summary> = {
   prefix: [SIDE_RECORD, sideKinds.historySummary],
@@ -79,6 +94,10 @@ export const summaryRecord: RecordKind<Summary> = {
     );
     writer.uint(summary.firstStored).uint(summary.openNumber).uint(summary.openSinceLogMs).bytes(summary.open.written);
     writer.list([...summary.pending], (w, [revision, segment]) => w.uint(revision).uint(segment));
+    if (summary.timeline === undefined) return;
+    summary.timeline.write(writer);
+    writeGaps(writer, summary.gaps);
+    writer.list([...summary.holds], (w, [name, untilLogMs]) => w.text(name).uint(untilLogMs));
   },
   read: (reader) => {
     const summary = {
@@ -93,6 +112,7 @@ export const summaryRecord: RecordKind<Summary> = {
       openSinceLogMs: reader.uint(),
       open: new Writer(new Uint8Array(0)).raw(reader.bytes(FRAME_BYTES_MAX)),
       pending: new Map(reader.list(FRAME_BYTES_MAX, (r) => [r.uint(), r.uint(NUMBER_MAX)] as const)),
+      ...readVersion4(reader),
     };
     checkSegment(summary.open.written);
     const numbers = [summary.firstStored, ...summary.spans.map(({ first }) => first), summary.openNumber];
@@ -101,6 +121,15 @@ export const summaryRecord: RecordKind<Summary> = {
     return summary;
   },
 };
+
+function readVersion4(reader: Reader): Pick<Summary, 'timeline' | 'gaps' | 'holds'> {
+  if (reader.remaining === 0) return { timeline: undefined, gaps: [], holds: new Map() };
+  return {
+    timeline: Timeline.read(reader),
+    gaps: readGaps(reader),
+    holds: new Map(reader.list(HOLDS_MAX, (r) => [r.text(HOLD_NAME_BYTES_MAX), r.uint()] as const)),
+  };
+}
 
 function readSpan(reader: Reader): Span {
   return {

@@ -1,5 +1,13 @@
 /** The stored records of the result table. */
-import { bytesToMapKey, decodeAll, IDEMPOTENCY_DIGEST_BYTES, mapKeyToBytes, readCommandResult } from '@kvorum/common';
+import {
+  bytesToMapKey,
+  decodeAll,
+  FRAME_BYTES_MAX,
+  IDEMPOTENCY_DIGEST_BYTES,
+  mapKeyToBytes,
+  readCommandResult,
+  Reader,
+} from '@kvorum/common';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { RecordKind } from '../side-records.ts';
 import { NUMBER_NAME_LENGTH, numberToName, SIDE_RECORD, sideKinds } from '../side-records.ts';
@@ -14,17 +22,21 @@ export interface StoredResult {
   readonly fingerprint: Uint8Array;
   /** An encoded `CommandResult`. */
   readonly result: Uint8Array;
+  /** The keys that the values in the result may belong to. Undefined if they are not known, so that every purge erases the values. */
+  readonly keys?: readonly Uint8Array[] | undefined;
 }
 
 export interface ResultDeadline {
   /** The {@link resultName}. */
   readonly name: string;
-  /** In lease time. */
+  /** The deadline, in lease time. */
   readonly atMs: number;
 }
 
-/** Leaves room to count on. */
+/** A bound on stored numbers that leaves them room to grow. */
 const NUMBER_MAX = 2 ** 52;
+/** Precedes the keys of a result, from cluster version 4. No result has this tag. */
+const KEYS = 0xff;
 
 /** One record with an empty name, while there are results. */
 export const queueRecords: RecordKind<ResultQueue> = {
@@ -41,8 +53,18 @@ export const queueRecords: RecordKind<ResultQueue> = {
 export const resultRecords: RecordKind<StoredResult> = {
   prefix: [SIDE_RECORD, sideKinds.result],
   what: () => 'the result for an idempotency key',
-  write: (writer, { fingerprint, result }) => void writer.raw(fingerprint).raw(result),
-  read: (reader) => ({ fingerprint: reader.raw(IDEMPOTENCY_DIGEST_BYTES), result: reader.raw(reader.remaining) }),
+  write: (writer, { fingerprint, result, keys }) => {
+    writer.raw(fingerprint);
+    if (keys !== undefined) writer.u8(KEYS).list(keys, (w, key) => w.bytes(key));
+    writer.raw(result);
+  },
+  read: (reader) => {
+    const [fingerprint, rest] = [reader.raw(IDEMPOTENCY_DIGEST_BYTES), reader.raw(reader.remaining)];
+    if (rest[0] !== KEYS) return { fingerprint, result: rest };
+    const keyed = new Reader(rest, 1);
+    const keys = keyed.list(FRAME_BYTES_MAX, (r) => r.bytes(FRAME_BYTES_MAX));
+    return { fingerprint, keys, result: keyed.raw(keyed.remaining) };
+  },
   check: ({ result }) => {
     try {
       decodeAll(result, readCommandResult);

@@ -5,10 +5,13 @@
  * State: the stored records, the bounds of the queue, and its first deadline once it has been read. Invariants: each result has one
  * deadline record; no result is removed before its deadline; an entry removes a bounded number, which depends on the log alone.
  */
-import type { LogFields } from '@kvorum/common';
-import { IDEMPOTENCY_RETENTION_MS } from '@kvorum/common';
+import type { KeyRange, LogFields } from '@kvorum/common';
+import { copyBytes, decodeAll, IDEMPOTENCY_RETENTION_MS, readCommandResult, writeCommandResult } from '@kvorum/common';
+import { encodeAll } from '@kvorum/common/internal';
+import { isInRange } from '../../storage/key-order.ts';
 import type { Flush } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
+import { ERASED_REPLY, holdsValues } from '../erased-reply.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { flushAll, numberToName, SideRecords, SingleRecord } from '../side-records.ts';
 import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
@@ -20,8 +23,22 @@ import { deadlineRecords, queueRecords, resultRecords } from './result-records.t
 /** Deadlines are rounded up to this, so that an idle group needs at most one tick per second for them. */
 const DEADLINE_STEP_MS = 1000;
 
+/** What one step of a purge reads, counting `KEY_WORK_BYTES` for each result. */
+const SWEEP_BYTES = 256 * 1024;
+
+/** A purge covers the results that are numbered below `resultsEnd`. Later ones hold no values from before it. */
+export interface ResultPurge extends KeyRange {
+  readonly resultsEnd: number;
+}
+
 const NEVER: ResultDeadline = { name: '', atMs: Infinity };
 const emptyQueue: ResultQueue = { first: 0, end: 0 };
+
+/** Whether the result may hold a value of a key in one of the ranges. */
+export function holdsValuesIn(ranges: readonly KeyRange[], { result, keys }: StoredResult): boolean {
+  const covers = (range: KeyRange): boolean => keys?.some((key) => isInRange(range, key)) ?? true;
+  return ranges.some(covers) && holdsValues(decodeAll(result, readCommandResult));
+}
 
 export class ResultTable implements Table {
   readonly #storage: GroupStorage['storage'];
@@ -40,6 +57,11 @@ export class ResultTable implements Table {
 
   get size(): number {
     return this.#queue.value.end - this.#queue.value.first;
+  }
+
+  /** The number of the next result. */
+  get end(): number {
+    return this.#queue.value.end;
   }
 
   get unflushedBytes(): number {
@@ -62,9 +84,36 @@ export class ResultTable implements Table {
     const atMs = Math.ceil((leaseMs + IDEMPOTENCY_RETENTION_MS) / DEADLINE_STEP_MS) * DEADLINE_STEP_MS;
     this.#results.create(name, stored);
     this.#deadlines.create(numberToName(end), { name, atMs });
-    this.#unflushedResultBytes += stored.result.length;
+    this.#unflushedResultBytes += sizeOf(stored);
     this.#queue.set({ first, end: end + 1 });
     if (first === end) this.#firstDeadline = { name, atMs };
+  }
+
+  /** The results that a step of a purge visits, newest first from below the number `end`. Throws `COLD`. */
+  resultsToSweep(end: number): { name: string; stored: StoredResult | undefined }[] {
+    const found = [];
+    // A queue that ends below the cursor has run empty and begun again.
+    const first = end > this.end ? end : this.#queue.value.first;
+    for (let number = end - 1, bytes = 0; number >= first && bytes < SWEEP_BYTES; number -= 1) {
+      const { name } = this.#deadlines.get(numberToName(number)) ?? NEVER;
+      const stored = this.#results.get(name);
+      found.push({ name, stored });
+      bytes += KEY_WORK_BYTES + (stored === undefined ? 0 : sizeOf(stored));
+    }
+    return found;
+  }
+
+  /** Erases the results of one step that hold purged values. Returns the `end` of the next step, or 0 if none is left. */
+  sweep(end: number, purges: readonly ResultPurge[], context: ApplyContext): number {
+    const found = this.resultsToSweep(end);
+    for (const [place, { name, stored }] of found.entries()) {
+      context.workBytes += KEY_WORK_BYTES;
+      const ranges = purges.filter(({ resultsEnd }) => end - 1 - place < resultsEnd);
+      if (stored === undefined || !holdsValuesIn(ranges, stored)) continue;
+      const result = encodeAll((writer) => writeCommandResult(writer, ERASED_REPLY));
+      this.#results.set(name, { fingerprint: copyBytes(stored.fingerprint), result });
+    }
+    return found.length === 0 ? 0 : end - found.length;
   }
 
   /** Reads nothing, so the answer is too early until an entry has read the first deadline. */
@@ -106,7 +155,7 @@ export class ResultTable implements Table {
     return flushAll([this.#queue, this.#results, this.#deadlines]);
   }
 
-  /** Undefined if the queue is empty. A faulty snapshot that lacks the record stops the expiry, but not the replica. */
+  /** The first deadline; undefined if the queue is empty. A faulty replica snapshot that lacks the record stops expiry, but not the replica. */
   #first(): ResultDeadline | undefined {
     if (this.size > 0) this.#firstDeadline ??= this.#deadlines.get(numberToName(this.#queue.value.first)) ?? NEVER;
     return this.#firstDeadline;
@@ -123,4 +172,8 @@ export class ResultTable implements Table {
     this.#queue.set(first + 1 < end ? { first: first + 1, end } : emptyQueue);
     return true;
   }
+}
+
+function sizeOf({ result, keys = [] }: StoredResult): number {
+  return keys.reduce((sum, key) => sum + key.length, result.length);
 }

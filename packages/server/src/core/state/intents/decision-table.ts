@@ -5,7 +5,7 @@
  * base is below the watermark never commits from now on, so an abort needs no record.
  */
 import type { Version } from '@kvorum/common';
-import type { IntentId } from '@kvorum/common/internal';
+import type { Decision, IntentId } from '@kvorum/common/internal';
 import { readDataGroup } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import type { GroupStorage, RecordKind } from '../side-records.ts';
@@ -23,14 +23,32 @@ import type { Table } from '../state-machine.ts';
 export interface CommitRecord extends IntentId {
   /** Home's revision of the decision. */
   readonly decidedAt: Version;
+  /** The transaction's time in the history. It needs cluster version 4. */
+  readonly timeMs?: number | undefined;
+}
+
+/** What the participant's history needs of these records. Undefined if none has a time. */
+export function decisionsOf(records: readonly CommitRecord[]): Decision[] | undefined {
+  const decisions = records.flatMap(({ revision, decidedAt, timeMs }) =>
+    timeMs === undefined ? [] : { revision, decidedAt, timeMs },
+  );
+  return decisions.length === 0 ? undefined : decisions;
 }
 
 /** Named by the intent. */
 const commitRecords: RecordKind<CommitRecord> = {
   prefix: [SIDE_RECORD, sideKinds.commit],
   what: (group) => `a commit record of group ${group}`,
-  write: (writer, { group, revision, decidedAt }) => void writer.uint(group).uint(revision).uint(decidedAt),
-  read: (reader) => ({ group: readDataGroup(reader), revision: reader.uint(), decidedAt: reader.uint() }),
+  write: (writer, { group, revision, decidedAt, timeMs }) => {
+    writer.uint(group).uint(revision).uint(decidedAt);
+    if (timeMs !== undefined) writer.uint(timeMs);
+  },
+  read: (reader) => ({
+    group: readDataGroup(reader),
+    revision: reader.uint(),
+    decidedAt: reader.uint(),
+    timeMs: reader.remaining === 0 ? undefined : reader.uint(),
+  }),
 };
 
 const watermarkRecord: RecordKind<Version> = {
@@ -68,12 +86,12 @@ export class DecisionTable implements Table {
     return this.#records.unflushedBytes;
   }
 
-  isCommitted(intent: IntentId): boolean {
-    return this.#commits.has(nameOf(intent));
+  recordOf(intent: IntentId): CommitRecord | undefined {
+    return this.#commits.get(nameOf(intent));
   }
 
-  commit({ group, revision }: IntentId, decidedAt: Version): void {
-    const record = { group, revision, decidedAt };
+  commit({ group, revision }: IntentId, decidedAt: Version, timeMs?: number): void {
+    const record = { group, revision, decidedAt, timeMs };
     const name = nameOf(record);
     if (this.#commits.has(name)) return;
     this.#commits.set(name, record);

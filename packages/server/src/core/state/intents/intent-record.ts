@@ -1,14 +1,7 @@
 /** An intent: a prepared share of a transaction across groups, whose fate this group does not know yet. Also its stored record. */
 import type { GroupId, Reader, Version, Writer } from '@kvorum/common';
-import {
-  bytesToMapKey,
-  copyBytes,
-  FRAME_BYTES_MAX,
-  mapKeyToBytes,
-  TRANSACTION_CHECKS_MAX,
-  TRANSACTION_OPERATIONS_MAX,
-} from '@kvorum/common';
-import { readDataGroup } from '@kvorum/common/internal';
+import { bytesToMapKey, copyBytes, FRAME_BYTES_MAX, mapKeyToBytes } from '@kvorum/common';
+import { LARGE_TRANSACTION_STEPS_MAX, readDataGroup } from '@kvorum/common/internal';
 import type { KeyRecord } from '../key-value/key-record.ts';
 import type { RecordKind } from '../side-records.ts';
 import { SIDE_RECORD, sideKinds } from '../side-records.ts';
@@ -21,7 +14,7 @@ export interface Write {
 }
 
 export interface Intent extends NamedLocks {
-  /** That of its `prepare`. If the transaction commits, this is the version of the keys that it writes here. */
+  /** The revision of its `prepare`. If the transaction commits, this is the version of the keys that it writes here. */
   readonly revision: Version;
   /** The group that decides its fate. */
   readonly home: GroupId;
@@ -35,7 +28,7 @@ export interface Intent extends NamedLocks {
 }
 
 /** Each step locks its key, that key's lease, and the lease that it names. */
-const NAMES_MAX = 3 * (TRANSACTION_CHECKS_MAX + TRANSACTION_OPERATIONS_MAX);
+const NAMES_MAX = 3 * 2 * LARGE_TRANSACTION_STEPS_MAX;
 
 /** Named by the revision. */
 export const intentRecords: RecordKind<Intent> = {
@@ -45,6 +38,9 @@ export const intentRecords: RecordKind<Intent> = {
     writer.uint(revision).uint(home).uint(base).uint(logMs);
     for (const names of [shared, exclusive, overdue]) writer.list(names, (w, name) => w.bytes(mapKeyToBytes(name)));
     writer.list(writes, writeWrite);
+    // The TTLs are stored only from cluster version 4.
+    if (writes.some(({ record }) => record?.ttlMs !== undefined))
+      for (const { record } of writes) writer.uint(record?.ttlMs ?? 0);
   },
   read: (reader) => ({
     revision: reader.uint(),
@@ -54,7 +50,7 @@ export const intentRecords: RecordKind<Intent> = {
     shared: readNames(reader),
     exclusive: readNames(reader),
     overdue: readNames(reader),
-    writes: reader.list(TRANSACTION_OPERATIONS_MAX, readWrite),
+    writes: readWrites(reader),
   }),
 };
 
@@ -68,6 +64,15 @@ function writeWrite(writer: Writer, { key, record }: Write): void {
   if (record === undefined) return;
   const { deadlineMs = 0, lease = 0, value } = record;
   writer.uint(deadlineMs).uint(lease).bytes(value);
+}
+
+function readWrites(reader: Reader): Write[] {
+  const writes = reader.list(LARGE_TRANSACTION_STEPS_MAX, readWrite);
+  if (reader.remaining === 0) return writes;
+  return writes.map(({ key, record }) => {
+    const ttlMs = reader.uint();
+    return { key, record: record && ttlMs > 0 ? { ...record, ttlMs } : record };
+  });
 }
 
 function readWrite(reader: Reader): Write {

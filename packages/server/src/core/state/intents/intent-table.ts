@@ -17,12 +17,12 @@ import { intentRecords } from './intent-record.ts';
 import type { Locks } from './lock-set.ts';
 import { LockSet } from './lock-set.ts';
 
-/** About the memory that a lock takes besides its name. */
+/** The approximate memory of a lock, besides its name. */
 const LOCK_BYTES = 128;
 
 export class IntentTable implements Table {
   readonly #records: SideRecords<Intent>;
-  /** In the order of their revisions. */
+  /** The intents, in the order of their revisions. */
   readonly #byRevision = new Map<Version, Intent>();
   readonly #locks = new LockSet();
   readonly #namesByLease = new Map<number, Set<string>>();
@@ -43,7 +43,7 @@ export class IntentTable implements Table {
     return this.size >= INTENTS_PER_GROUP_MAX || this.#bytes >= INTENT_BYTES_PER_GROUP_MAX;
   }
 
-  /** The oldest first. */
+  /** The intents, oldest first. */
   get all(): Iterable<Intent> {
     return this.#byRevision.values();
   }

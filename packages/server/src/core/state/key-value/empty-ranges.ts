@@ -1,5 +1,5 @@
 /**
- * Key ranges in which scans found only tombstones. A later scan starts behind them, so reading the head of a queue costs the same however
+ * Key ranges in which scans found only tombstones. A later scan starts after them, so reading the head of a queue costs the same however
  * many entries were deleted since the last compaction.
  *
  * State: the ranges in key order, in memory only. Invariants: no range holds a live key; ranges neither overlap nor touch.
@@ -42,7 +42,7 @@ export class EmptyRanges {
     ranges.splice(from, to - from, { start: copyBytes(start), end: end && copyBytes(end), reverse });
   }
 
-  /** Must be called for every key that gets a value. The key stands between these offsets. */
+  /** Must be called for every key that gets a value. The key lies between these offsets. */
   onWrite(bytes: Uint8Array, keyStart: number, keyEnd: number): void {
     if (this.#ranges.length > 0) this.#exclude(bytes.subarray(keyStart, keyEnd));
   }

@@ -1,17 +1,16 @@
-/**
- * The stored record of a key: flags that tell what it has, its version, a deadline in log time and the lease it hangs on, and
- * its value.
- */
+/** The stored record of a key: flags, its version, an optional deadline in log time, lease and original TTL, and its value. */
 import type { PageEntry, Reader, Version, Writer } from '@kvorum/common';
 import { DecodeError } from '@kvorum/common';
 import { beginUnsealed, readSealed } from '../../storage/sealed-record.ts';
 
 /** What ends a key: a deadline, a lease, or neither. */
 export interface Lifetime {
-  /** The log time at which the key is gone. */
+  /** The log time at which the key expires. */
   readonly deadlineMs?: number;
-  /** The lease that the key is gone with. */
+  /** The lease whose end deletes the key. */
   readonly lease?: number;
+  /** The TTL that this version was written with, for the history. It ends nothing, and needs cluster version 4. */
+  readonly ttlMs?: number | undefined;
 }
 
 export interface KeyRecord extends Lifetime {
@@ -22,14 +21,28 @@ export interface KeyRecord extends Lifetime {
 const FORMAT = 1;
 const HAS_DEADLINE = 1;
 const HAS_LEASE = 2;
-const FLAGS = HAS_DEADLINE | HAS_LEASE;
+const HAS_TTL = 4;
+const FLAGS = HAS_DEADLINE | HAS_LEASE | HAS_TTL;
 
-/** All that stands before the value; `sealAt` ends the record. */
-export function beginKeyRecord(writer: Writer, { version, deadlineMs, lease }: Omit<KeyRecord, 'value'>): void {
+/** The fields of the lifetime alone, so that nothing keeps a record's value through them. Undefined if it has none. */
+export function lifetimeIn({ deadlineMs, lease, ttlMs }: Lifetime): Lifetime | undefined {
+  const end = deadlineMs !== undefined ? { deadlineMs } : lease !== undefined ? { lease } : undefined;
+  return ttlMs === undefined ? end : { ...end, ttlMs };
+}
+
+/** The lifetime of a new version that keeps the key's TTL or lease. */
+export function keptLifetime(found: Lifetime): Lifetime | undefined {
+  return (found.deadlineMs ?? found.lease) === undefined ? undefined : lifetimeIn(found);
+}
+
+/** Writes the part of a key's record that precedes the value. `sealAt` completes the record. */
+export function beginKeyRecord(writer: Writer, { version, deadlineMs, lease, ttlMs }: Omit<KeyRecord, 'value'>): void {
   beginUnsealed(writer, FORMAT);
-  writer.u8((deadlineMs === undefined ? 0 : HAS_DEADLINE) | (lease === undefined ? 0 : HAS_LEASE)).uint(version);
+  const flags = (deadlineMs === undefined ? 0 : HAS_DEADLINE) | (lease === undefined ? 0 : HAS_LEASE);
+  writer.u8(ttlMs === undefined ? flags : flags | HAS_TTL).uint(version);
   if (deadlineMs !== undefined) writer.uint(deadlineMs);
   if (lease !== undefined) writer.uint(lease);
+  if (ttlMs !== undefined) writer.uint(ttlMs);
 }
 
 /** A key that is due but not removed yet has no time left. It is kept, so that members at the same revision export the same keys. */
@@ -51,5 +64,6 @@ function readKeyRecord(reader: Reader): KeyRecord {
   if (flags === 0) return { version, value: reader.raw(reader.remaining) };
   const deadline = flags & HAS_DEADLINE ? { deadlineMs: reader.uint() } : undefined;
   const lease = flags & HAS_LEASE ? { lease: reader.uint() } : undefined;
-  return { version, ...deadline, ...lease, value: reader.raw(reader.remaining) };
+  const ttl = flags & HAS_TTL ? { ttlMs: reader.uint() } : undefined;
+  return { version, ...deadline, ...lease, ...ttl, value: reader.raw(reader.remaining) };
 }

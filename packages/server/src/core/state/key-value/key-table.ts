@@ -1,12 +1,12 @@
 /**
- * The table of the users' keys: what each key has, in the storage and in what was applied since the last flush. Only the keyspace
- * writes to it.
+ * The table of the users' keys: the stored records, overlaid by the changes since the last flush. Only the keyspace writes to it.
  *
- * State: an overlay of changes in memory, and the one that is being flushed. Invariants: reads see every applied command; what the cache has of a key
- * that is in neither is what the storage has.
+ * State: an overlay of changes in memory, and the one that is being flushed. Invariants: reads see every applied command; for a key in
+ * neither overlay, a cached record equals the stored one.
  */
 import type { GroupId, KeyRange, OrderedRecords, Version, Versioned } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
+import { visibleParts } from '@kvorum/common/internal';
 import { keyAfter } from '../../storage/key-order.ts';
 import type { Flush } from '../../storage/record-span.ts';
 import { SkipBudget } from '../../storage/skip-budget.ts';
@@ -20,11 +20,11 @@ import type { Change } from './overlay.ts';
 import { Overlay } from './overlay.ts';
 import type { RecordCache } from './record-cache.ts';
 
-/** Of the storage, how much is read at a time. */
+/** The bytes that a scan reads from the storage at a time. */
 const READ_BYTES = 16 * 1024;
 /** What a change counts besides its key and value. */
 const CHANGE_BYTES = 32;
-/** A scan that begins with so many tombstones remembers their range as empty. */
+/** A scan that begins with this many tombstones remembers their range as empty. */
 const EMPTY_RANGE_TOMBSTONES_MIN = 16;
 
 export type KeyAndRecord = { readonly key: Uint8Array } & KeyRecord;
@@ -43,14 +43,15 @@ export class KeyTable implements Table {
   readonly #group: GroupId;
   readonly #storage: GroupStorage['storage'];
   #overlay = new Overlay();
-  /** What the flush under way writes; reads still need it. */
+  /** The overlay that the flush in flight is writing. Reads still need it. */
   #flushing: Overlay | undefined;
   #overlayBytes = 0;
+  #flushingBytes = 0;
   readonly #emptyRanges = new EmptyRanges();
   readonly #cache: RecordCache;
   /** The id of this table's entries in the cache; undefined until a query reads the storage. */
   #owner: number | undefined;
-  /** The view for queries. Commands do without the cache: they change what they read, and their replies are kept. */
+  /** The view for queries. Commands bypass the cache, because they change what they read, and their replies are kept. */
   readonly forQueries: OrderedRecords = {
     get: (key) => {
       const change = this.#changeOf(key);
@@ -74,7 +75,7 @@ export class KeyTable implements Table {
     return change === undefined ? this.#stored(key) : change.found;
   }
 
-  /** The view for queries while keys may be overdue. It does without the cache, which knows no lifetimes. */
+  /** The view for queries while keys may be overdue. It bypasses the cache, which holds no lifetimes. */
   without(overdue: OverdueKeys | undefined): LiveKeys {
     return {
       get: (key) => {
@@ -87,14 +88,15 @@ export class KeyTable implements Table {
 
   /** The stored keys of the range. Unlike a scan it never pauses, so the result does not depend on what is flushed or compacted. */
   inOrder(range: KeyRange): Iterable<KeyAndRecord> {
-    return this.scan(range, false);
+    return this.#scanPart(range, false);
   }
 
-  /** A table with the keys that this one has now. `storage` must hold what the storage of this one holds now. */
+  /** Returns a frozen copy of this table over `storage`, which must hold what this table's storage holds now. */
   copyOver(storage: GroupStorage['storage']): KeyTable {
     const copy = new KeyTable({ group: this.#group, storage }, this.#cache);
     copy.#overlay = this.#overlay.copy();
     copy.#flushing = this.#flushing;
+    copy.#overlayBytes = this.#overlayBytes + (this.#flushing === undefined ? 0 : this.#flushingBytes);
     return copy;
   }
 
@@ -116,8 +118,32 @@ export class KeyTable implements Table {
     return record && decodeKeyRecord(record);
   }
 
-  /** The live keys of the range, until the budget for tombstones, shadowed values and overdue keys is spent. */
-  *scan(
+  /** The live and visible keys of the range, until the budget for tombstones, shadowed values and overdue keys is spent. */
+  scan(
+    range: KeyRange,
+    reverse: boolean,
+    onPause?: (next: Uint8Array) => void,
+    overdue?: OverdueKeys,
+  ): Iterable<KeyAndRecord> {
+    const parts = visibleParts(range);
+    if (parts[0] === range) return this.#scanPart(range, reverse, onPause, overdue);
+    return this.#scanParts(reverse ? parts.reverse() : parts, reverse, onPause, overdue);
+  }
+
+  *#scanParts(
+    parts: readonly KeyRange[],
+    reverse: boolean,
+    onPause?: (next: Uint8Array) => void,
+    overdue?: OverdueKeys,
+  ): Iterable<KeyAndRecord> {
+    let pausedAt: Uint8Array | undefined;
+    for (const part of parts) {
+      yield* this.#scanPart(part, reverse, onPause && ((next) => (pausedAt = next)), overdue);
+      if (pausedAt !== undefined) return onPause?.(pausedAt);
+    }
+  }
+
+  *#scanPart(
     asked: KeyRange,
     reverse: boolean,
     onPause?: (next: Uint8Array) => void,
@@ -154,7 +180,7 @@ export class KeyTable implements Table {
   /** The latest record of each key in the range, tombstones included. Charges the budget for the older ones. */
   #inOrder(range: KeyRange, reverse: boolean, budget: SkipBudget): Iterable<Change> {
     const { start, end } = range;
-    // What was applied last takes the place of what is being flushed, and that of what is stored.
+    // The overlay overrides the changes that are being flushed, and those override the storage.
     const flushing = this.#flushing?.inOrder(start, end, reverse) ?? [];
     const changes = merged(this.#overlay.inOrder(start, end, reverse), flushing, reverse, budget);
     return merged(changes, this.#storedIn(range, reverse, budget), reverse, budget);
@@ -169,7 +195,7 @@ export class KeyTable implements Table {
         const part = snapshot.next(READ_BYTES, ofPart);
         if (part.length === 0) return;
         for (const { key, value } of part) yield [bytesToMapKey(key.subarray(1)), value && decodeKeyRecord(value)];
-        // Only now: a page that ended before the part was used would leave the next page to read it again.
+        // Charge only after the part is used up. Otherwise a page could end before it, and the next page would read it again.
         budget.absorb(ofPart);
       }
     } finally {
@@ -177,7 +203,7 @@ export class KeyTable implements Table {
     }
   }
 
-  /** The key and the value stand between these offsets. The overlay refers to the value instead of copying it. */
+  /** The key and the value lie between these offsets. The overlay refers to the value instead of copying it. */
   put(
     key: Uint8Array,
     keyStart: number,
@@ -203,6 +229,7 @@ export class KeyTable implements Table {
     const owner = this.#owner;
     if (owner !== undefined) flushing.eachKey((bytes, start, end) => this.#cache.forget(owner, bytes, start, end));
     this.#flushing = flushing;
+    this.#flushingBytes = this.#overlayBytes;
     this.#overlay = new Overlay();
     this.#overlayBytes = 0;
     return {
@@ -217,7 +244,7 @@ function upTo({ start, end }: KeyRange, bound: Uint8Array, reverse: boolean): Ke
   return reverse ? { start: bound, end } : { start, end: bound };
 }
 
-/** Both in one order; where both have a name, the later one counts and the budget is charged for the other. */
+/** Merges two sorted sequences. If both have a key, `later` wins, and the budget is charged for the shadowed record. */
 function* merged(
   later: Iterable<Change>,
   earlier: Iterable<Change>,

@@ -18,7 +18,7 @@ const leasedKeyRecords: RecordKind<number> = {
   read: (reader) => reader.uint(),
 };
 
-/** About the memory that a key takes here besides its name. */
+/** The approximate memory of a key in this index, besides its name. */
 const KEY_OVERHEAD_BYTES = 128;
 
 /** What a key of this length counts against the limit of its group. */
@@ -64,7 +64,7 @@ export class LeasedKeys implements Table {
     return this.#keysByLease.get(lease) ?? [];
   }
 
-  /** In key order. */
+  /** The lease's keys, in key order. */
   keysOf(lease: number): readonly Uint8Array[] {
     return [...this.namesOf(lease)].sort().map(mapKeyToBytes);
   }
@@ -77,7 +77,7 @@ export class LeasedKeys implements Table {
     this.#records.create(name, lease);
   }
 
-  /** Takes the key that stands between these offsets from its lease, if it has one. */
+  /** Detaches the key between these offsets from its lease, if it has one. */
   detach(bytes: Uint8Array, start = 0, end = bytes.length): void {
     if (this.#bytes === 0) return;
     const hash = hashOf(bytes, start, end);

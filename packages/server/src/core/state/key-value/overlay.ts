@@ -1,10 +1,10 @@
 /**
- * Changes to keys that are not in the storage yet: the latest of each key, also in the order of the keys.
+ * The unflushed changes to keys: the latest change of each key, by key and in key order.
  *
- * State: the keys, one behind the other; the pieces of memory that the values came in, mostly log entries, which are kept until
- * the flush anyway; where each key and its latest value are; and a hash table of those places, with open addressing. The keys are by themselves because
- * they are looked at again and again: together they stay in the processor's cache. A change is only appended, and comes into the table when somebody
- * asks for a key: thousands in one go find it in that cache, where each by itself would wait for memory three times.
+ * State: the keys, packed into one buffer; references to the buffers that hold the values, mostly log entries, which are kept until the
+ * flush anyway; the offsets of each key and its latest value; and an open-addressing hash table over them. The keys have their own buffer
+ * because they are compared often, and together stay in the CPU cache. A change is only appended, and is indexed at the next lookup:
+ * indexing thousands at once keeps the table in the cache, whereas each by itself would miss it three times.
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, fnv1a, Writer } from '@kvorum/common';
@@ -14,12 +14,12 @@ import { RecordSpan } from '../../storage/record-span.ts';
 import { sealAt } from '../../storage/sealed-record.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
 import type { KeyRecord, Lifetime } from './key-record.ts';
-import { beginKeyRecord } from './key-record.ts';
+import { beginKeyRecord, lifetimeIn } from './key-record.ts';
 
-/** A key by its name, and what it has now; undefined: it was removed. */
+/** A key as a map key, and its current record; undefined if the key was removed. */
 export type Change = readonly [name: string, found: KeyRecord | undefined];
 
-/** What is known of a change: where the key begins and ends, in which piece its value is, where that begins and ends, and the hash of the key. */
+/** The fields of a change: the offsets of its key, the index of its value's buffer, the offsets of the value, and the key's hash. */
 const KEY_START = 0;
 const KEY_END = 1;
 const PIECE = 2;
@@ -28,13 +28,13 @@ const END = 4;
 const HASH = 5;
 const FIELDS = 6;
 
-/** So many changes come into the table within a millisecond or two. */
+/** The most changes that wait to be indexed. Indexing this many takes a millisecond or two. */
 const APPENDED_MAX = 8192;
 const SLOTS_MIN = 16;
 const KEY_BYTES_MIN = 64;
-/** In place of a version. */
+/** The version of a removed key. */
 const REMOVED = -1;
-/** A key that is so far from its place is among others that were chosen to collide: by another function they do not. */
+/** A longer probe sequence means that keys were chosen to collide, so the table is rehashed with another seed. */
 const DISTANCE_MAX = 100;
 
 const NO_VALUE = new Uint8Array();
@@ -43,20 +43,20 @@ export class Overlay {
   readonly #keys = new Writer(new Uint8Array(KEY_BYTES_MIN));
   #pieces: Uint8Array[] = [];
   readonly #runs = new BufferRuns();
-  /** By number: the latest of each key in the table, in the order in which the keys were first changed; behind them those that were appended since. */
+  /** The fields of each change: first the latest of each indexed key, in order of first change, and then the changes appended since. */
   #changes = new Int32Array((SLOTS_MIN / 2) * FIELDS);
   #versions = new Float64Array(SLOTS_MIN / 2);
-  /** Of the changes that have one, by number. */
+  /** The lifetimes of the changes that have one, by change number. */
   #lifetimes = new Map<number, Lifetime>();
   #count = 0;
   #appended = 0;
-  /** One more than the number of a change; 0: free, as half of them are at least. */
+  /** The hash table. A slot holds a change number plus one, or 0 if it is free, as at least half are. */
   #slots = new Int32Array(SLOTS_MIN);
   #seed = 0;
-  /** The first changes, in the order of their keys. */
+  /** The numbers of the changes that have been sorted so far, in key order. */
   #inOrder: number[] = [];
 
-  /** What the key has now; undefined: it was not changed. */
+  /** The key's latest change; undefined if it has none. */
   get(key: Uint8Array): { readonly found: KeyRecord | undefined } | undefined {
     this.#index();
     if (this.#count === 0) return undefined;
@@ -84,7 +84,7 @@ export class Overlay {
     this.append(key, 0, key.length, REMOVED, NO_VALUE, 0, 0);
   }
 
-  /** Gives the key between these offsets the value between those. The bytes of the value must never change. */
+  /** Sets a key to a value, each given as a slice. The bytes of the value must never change. */
   append(
     key: Uint8Array,
     keyStart: number,
@@ -96,8 +96,8 @@ export class Overlay {
     lifetime?: Lifetime,
   ): void {
     const change = this.#count + this.#appended;
-    if (lifetime?.deadlineMs !== undefined) this.#lifetimes.set(change, { deadlineMs: lifetime.deadlineMs });
-    else if (lifetime?.lease !== undefined) this.#lifetimes.set(change, { lease: lifetime.lease });
+    const kept = lifetime && lifetimeIn(lifetime);
+    if (kept !== undefined) this.#lifetimes.set(change, kept);
     if (change === this.#versions.length) this.#grow();
     if (this.#runs.moveTo(piece)) this.#pieces.push(this.#runs.bytes);
     const at = change * FIELDS;
@@ -119,7 +119,7 @@ export class Overlay {
     this.#versions.set(versions);
   }
 
-  /** Takes what was appended into the table. */
+  /** Adds the appended changes to the hash table. */
   #index(): void {
     let slots = this.#slots.length;
     while (slots <= 2 * (this.#count + this.#appended)) slots *= 2;
@@ -153,7 +153,7 @@ export class Overlay {
     else this.#lifetimes.set(to, lifetime);
   }
 
-  /** From this key on and before `end`, which undefined does not bound; `reverse`: the last one first. */
+  /** Yields the changes from `start` up to but excluding `end`, in key order or in reverse. An undefined `end` is unbounded. */
   *inOrder(start: Uint8Array, end: Uint8Array | undefined, reverse: boolean): Iterable<Change> {
     const order = this.#order();
     const placeOf = (key: Uint8Array): number =>
@@ -166,14 +166,14 @@ export class Overlay {
     }
   }
 
-  /** Calls back with where each key stands. */
+  /** Calls back with the buffer and offsets of each key. */
   eachKey(take: (bytes: Uint8Array, start: number, end: number) => void): void {
     this.#index();
     for (let change = 0; change < this.#count; change += 1)
       take(this.#keys.memory, this.#of(change, KEY_START), this.#of(change, KEY_END));
   }
 
-  /** All of them, as they are stored. */
+  /** Yields all changes as storage records, in key order. */
   *records(): Iterable<RecordSpan> {
     const span = new RecordSpan();
     const record = new Writer().u8(MACHINE_RECORD);
@@ -231,7 +231,7 @@ export class Overlay {
     return fnv1a(key, start, end, this.#seed) | 0;
   }
 
-  /** Where the key is, or else the free slot where it would be. */
+  /** The slot that holds the key, or else the free slot where it belongs. */
   #slotOf(key: Uint8Array, start: number, end: number, hash: number): number {
     const last = this.#slots.length - 1;
     for (let slot = hash & last; ; slot = (slot + 1) & last) {
@@ -241,7 +241,7 @@ export class Overlay {
     }
   }
 
-  /** By another function, into so many slots. */
+  /** Rebuilds the hash table with a new seed and `length` slots. */
   #rehash(length: number): void {
     this.#seed += 1;
     this.#slots = new Int32Array(length);
@@ -290,7 +290,7 @@ export class Overlay {
       const length = Math.min(common, this.#of(change, KEY_END) - start);
       for (common = 0; common < length && memory[start + common] === memory[first + common];) common += 1;
     }
-    // With its number behind it each is still a whole number.
+    // Drop low bits if needed, so that the bytes and the change's index together still fit a safe integer.
     const coarse = Math.max(1, count / 2 ** 21);
     const marks = new Float64Array(count);
     for (let place = 0; place < count; place += 1) {

@@ -1,20 +1,21 @@
 /**
- * Stored records that clients read lately, of all groups of a node. To find one in the storage's sorted tables waits for memory a dozen times; here, twice.
- * An index that may lose entries, over records that stand one behind the other (Lim, Han, Andersen and Kaminsky, "MICA", NSDI 2014, section 4.2).
+ * A cache of the stored records that clients have read recently, shared by all groups of a node. A lookup costs two CPU cache misses,
+ * against a dozen in the storage's sorted tables. It is a lossy index over an append-only buffer of records (Lim, Han, Andersen and
+ * Kaminsky, "MICA", NSDI 2014, section 4.2).
  *
- * State: the records and the index. When they are full it begins anew, with more room if it may. Invariants: what it has handed out is never overwritten;
- * a search looks at one bucket, whatever keys were chosen.
+ * State: the records and the index. When the buffer is full, the cache starts empty again, with a larger one up to its limit. Invariants: a
+ * returned value is never overwritten; a lookup reads one bucket, whatever keys were chosen.
  */
 import type { Versioned } from '@kvorum/common';
 import { fnv1a, Reader, Writer } from '@kvorum/common';
 
 const BYTES_MIN = 4096;
 const GROWTH = 8;
-/** Of a key and its value. To find larger ones costs little beside sending them. */
+/** The largest cached record, key and value together. Finding a larger one costs little compared with sending it. */
 const RECORD_BYTES_MAX = 1024;
-/** Owner, version and two lengths. */
+/** The largest header of a record: its owner, its version and two lengths. */
 const HEAD_BYTES_MAX = 20;
-/** A slot is two numbers: the mark of a key, 0 for none, and where its record begins. */
+/** A bucket has four slots of two numbers each: the key's mark (its hash, or 0 if the slot is free) and the offset of its record. */
 const BUCKET_LENGTH = 2 * 4;
 const BYTES_PER_BUCKET = 256;
 
@@ -28,12 +29,12 @@ export class RecordCache {
     this.#bytesMax = bytesMax;
   }
 
-  /** A name under which nothing is known. */
+  /** Returns a new owner id, under which nothing is cached. */
   newOwner(): number {
     return (this.#lastOwner += 1);
   }
 
-  /** The value is a view, not to be kept. */
+  /** The returned value is a view into the cache, and must not be kept. */
   get(owner: number, key: Uint8Array): Versioned | undefined {
     const mark = markOf(owner, key, 0, key.length);
     const slot = this.#slotOf(mark);
@@ -54,14 +55,14 @@ export class RecordCache {
     this.#records.uint(owner).bytes(key).uint(version).bytes(value);
   }
 
-  /** The key that stands between these places has another record now, or none. */
+  /** Invalidates the key between these offsets. */
   forget(owner: number, bytes: Uint8Array, start: number, end: number): void {
     const mark = markOf(owner, bytes, start, end);
     const slot = this.#slotOf(mark);
     if (this.#slots[slot] === mark) this.#slots[slot] = 0;
   }
 
-  /** The one that has the mark, else a free one, else the first of its bucket. */
+  /** The slot with this mark, or else a free slot of its bucket, or else the bucket's first. */
   #slotOf(mark: number): number {
     const slots = this.#slots;
     const first = (mark % (slots.length / BUCKET_LENGTH)) * BUCKET_LENGTH;
@@ -80,7 +81,7 @@ export class RecordCache {
   }
 }
 
-/** A small integer above 0. */
+/** The key's hash, as a small integer above 0. */
 function markOf(owner: number, bytes: Uint8Array, start: number, end: number): number {
   return fnv1a(bytes, start, end, owner) >>> 2 || 1;
 }

@@ -1,8 +1,8 @@
 /**
  * The unfinished restore of a group, under the rules that restore-marker.ts in @kvorum/common states.
  *
- * State: the marker and the keys deleted since it was set, stored as one record outside the range of keys.
- * Invariant: a restore never writes a key that exists, or that has been deleted while its marker stood.
+ * State: the marker and the keys deleted since it was set, stored as one record outside the range of keys. Invariant: a restore never
+ * writes a key that exists, or that has been deleted while its marker was set.
  */
 import type { CommandResult, RestoreMarker, Version, Versioned } from '@kvorum/common';
 import {
@@ -17,7 +17,7 @@ import type { GroupStorage, RecordKind } from '../side-records.ts';
 import { SIDE_RECORD, SingleRecord } from '../side-records.ts';
 import type { StateMachine, Table } from '../state-machine.ts';
 
-/** Bounds the record. Not a setting, because all replicas must give up at the same delete. */
+/** Bounds the record. Not a setting, because all replicas must stop recording at the same delete. */
 export const DELETED_BYTES_MAX = 1024 * 1024;
 /** The most that the length of a key takes in the record. */
 const LENGTH_BYTES = 3;

@@ -1,4 +1,4 @@
-/** The part of a lease that one group holds, and its stored records. */
+/** The part of a lease that one group holds, and its stored record. */
 import type { LeasePart, Version } from '@kvorum/common';
 import {
   bytesToMapKey,
@@ -32,7 +32,7 @@ export interface Lease {
   readonly ttlMs: number;
   /** The revision that created this part. */
   readonly grantedAt: Version;
-  /** In lease time. */
+  /** The deadline, in lease time. */
   readonly deadlineMs: number;
   /** The parts in other groups, which only the home part lists. */
   readonly links: readonly LeasePart[];

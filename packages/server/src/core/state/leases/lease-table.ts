@@ -25,8 +25,10 @@ import { leaseRecords } from './lease-record.ts';
 import { leasedKeyBytes } from '../key-value/leased-keys.ts';
 import { LockTable, stateIn } from './lock-table.ts';
 
-/** About the memory that a link takes. */
+/** The approximate memory of a link. */
 export const LINK_BYTES = 64;
+/** The approximate memory of a part, without its links, keys and claim. */
+const PART_BYTES = 512;
 
 export class LeaseTable implements Table {
   readonly #records: SideRecords<Lease>;
@@ -38,6 +40,7 @@ export class LeaseTable implements Table {
   readonly #locks = new LockTable();
   /** The number of links of all parts. */
   #links = 0;
+  #claimBytes = 0;
 
   constructor(place: GroupStorage, keys: Keyspace, metrics: Metrics, intents: IntentTable) {
     this.#records = new SideRecords(place, leaseRecords);
@@ -52,6 +55,11 @@ export class LeaseTable implements Table {
 
   get size(): number {
     return this.#byId.size;
+  }
+
+  /** The approximate memory of the parts, with their claims and the names of their keys. */
+  get bytes(): number {
+    return PART_BYTES * this.size + LINK_BYTES * this.#links + this.#claimBytes + this.#keys.leased.bytes;
   }
 
   get locks(): Omit<LockTable, 'append' | 'remove'> {
@@ -82,7 +90,7 @@ export class LeaseTable implements Table {
     return this.#keys.leased.countOf(id);
   }
 
-  /** Each key leaves two: its own, and that of its index record. */
+  /** The size of the tombstones that ending the lease would write. Each key leaves two: its own, and that of its index record. */
   tombstoneBytesOf(id: number): number {
     let bytes = 0;
     for (const { length } of this.#keys.leased.namesOf(id)) bytes += 2 * tombstoneBytes(length);
@@ -148,7 +156,7 @@ export class LeaseTable implements Table {
     return keys.length;
   }
 
-  /** Reports nothing: no waiter may be told that it holds a lock while the queue is being emptied. */
+  /** Ends all leases without reporting changes: no waiter may be told that it holds a lock while the queue is being emptied. */
   endAll(revision: Version): void {
     // In the order of the ids, because an unfinished restore records deletes in the order in which they happen.
     for (const lease of this.inOrder()) {
@@ -224,6 +232,7 @@ export class LeaseTable implements Table {
     this.#byId.set(lease.id, lease);
     this.#deadlines.set(lease.id, lease.deadlineMs);
     this.#links += lease.links.length - (before?.links.length ?? 0);
+    this.#claimBytes += bytesOf(lease.claim) - bytesOf(before?.claim);
     if (lease.claim !== undefined && before?.claim === undefined) this.#locks.append(lease.claim);
   }
 
@@ -233,6 +242,11 @@ export class LeaseTable implements Table {
     this.#byId.delete(id);
     this.#deadlines.delete(id);
     this.#links -= links.length;
+    this.#claimBytes -= bytesOf(claim);
     return claim && this.#locks.remove(claim);
   }
+}
+
+function bytesOf(claim: Claim | undefined): number {
+  return claim === undefined ? 0 : PART_BYTES + claim.name.length + claim.value.length;
 }

@@ -1,5 +1,5 @@
 import type { Command } from '@kvorum/common';
-import { bytesToMapKey, decodeChanges, Arena, keysWith } from '@kvorum/common';
+import { bytesToMapKey, decodeChanges, Arena, keysWith, NO_EXPIRY } from '@kvorum/common';
 import type { HistoryQuery, PastChange } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -9,7 +9,7 @@ import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.
 import { HistoryReader } from '../../../../src/core/watch/history-reader.ts';
 import { abort, commit, intentOf, prepare } from '../../transactions/commands.ts';
 import { b, historyOf, put, remove, setHistory, text } from '../../values.ts';
-import { deleteRange, execute, grant, GROUP, leased, putWith, revoke, Rig, step, ttl } from './rig.ts';
+import { atomic, deleteRange, execute, grant, GROUP, leased, putWith, revoke, Rig, step, ttl } from './rig.ts';
 
 const HOUR_MS = 3_600_000;
 const STAMP = { wallMs: 5, shares: 1, spareBytes: undefined };
@@ -133,15 +133,137 @@ it('keeps the previous values of the largest batch of a delete by prefix', () =>
   expect(changesOf(rig).map(({ previous }) => previous?.value.length)).toEqual([1_048_576, 1_048_000, undefined]);
 });
 
+describe('from cluster version 4', () => {
+  const at = (wallMs: number, more = {}) => ({ ...STAMP, wallMs, clusterVersion: 4, ...more });
+  const detailed = historyOf('', undefined, { isDetailed: true });
+  const sinceOf = (rig: Rig): number => tableOf(rig).reachOf(keysWith(b(''))).sinceMs;
+  const hold = (isHeld: boolean, id = 1): Command => ({ type: 'history-hold', key: b(''), end: undefined, id, isHeld });
+
+  function undoing(): Rig {
+    const rig = new Rig();
+    rig.stamp = at(5);
+    return rig;
+  }
+
+  it('lets only the plain puts of a busy entry skip what they replace', () => {
+    const rig = undoing();
+    rig.runAll([put('a', '1'), putWith('b', ttl(900), '1'), put('c', '1'), setHistory({ prefixes: [b('c')] })]);
+    rig.reopen().stamp = at(5, { isBusy: true });
+    rig.runAll([put('a', '2'), put('c', '2'), putWith('a', ttl(700), '3'), remove('b')]);
+    const replaced = changesOf(rig.reopen(), detailed).map(({ previous, details }) => [
+      previous ? text(previous.value) : details?.wasAbsent ? 'absent' : 'missing',
+      details?.previousExpiry ?? details?.expiry,
+    ]);
+    expect(replaced.reverse().map((each) => each.join(' ').trim())).toEqual([
+      'absent',
+      'absent 900',
+      'absent',
+      'missing',
+      '1',
+      '2 700',
+      '1 900',
+    ]);
+  });
+
+  it("gives an intent its transaction's time and id, and no later change an earlier time", () => {
+    const rig = undoing();
+    const revision = intentOf(rig.run(prepare([step.put('a', 'v'.repeat(200_000), ttl(900))])));
+    expect(tableOf(rig).segment(tableOf(rig).openNumber)?.bytes).toHaveLength(0);
+    rig.reopen().run({ ...commit(revision), decisions: [{ revision, decidedAt: 77, timeMs: 5000 }] } as Command);
+    rig.reopen().run(remove('a'));
+    expect(changesOf(rig, { ...detailed, sinceWallMs: 5000 })).toMatchObject([
+      { wallMs: 5000, details: { previousExpiry: 900, home: 0 } },
+      { wallMs: 5000, details: { decidedAt: 77 } },
+    ]);
+  });
+
+  it('follows a clock that steps far back, and offers no moment among the changes before that', () => {
+    const rig = undoing();
+    rig.stamp = at(1000 * HOUR_MS);
+    rig.run(put('a', ''));
+    rig.stamp = at(9);
+    rig.run(put('a', ''));
+    expect([changesOf(rig)[0]?.wallMs, sinceOf(rig.reopen())]).toEqual([9, 1000 * HOUR_MS]);
+    rig.tick(24 * HOUR_MS);
+    expect(tableOf(rig).reachOf(keysWith(b('')))).toMatchObject({ sinceMs: 9, bornMs: 9 });
+  });
+
+  it('tells a permanent value from one whose TTL is not known', () => {
+    const rig = recording();
+    rig.run(putWith('upgraded', ttl(900)));
+    rig.stamp = at(5);
+    rig.runAll([put('touched', ''), putWith('persisted', ttl(900))]);
+    rig.run(atomic([step.touch('touched', ttl(900)), step.touch('persisted', NO_EXPIRY)]));
+    rig.runAll(['persisted', 'touched', 'upgraded'].map((key) => remove(key)));
+    const deletes = changesOf(rig.reopen(), detailed).slice(0, 3);
+    expect(deletes.map(({ details }) => details?.previousExpiry)).toEqual(['unknown', 'unknown', undefined]);
+  });
+
+  it('lets no number of other holds end a hold', () => {
+    const rig = undoing();
+    rig.runAll([setHistory({ bytes: 100_000 }), hold(true)], 1);
+    for (const isHeld of [true, false]) {
+      for (let id = 0; id < 40; id += 1) rig.run(hold(isHeld, id), 2);
+      rig.reopen();
+    }
+    for (let count = 0; count < 200; count += 1) rig.run(put(`${count}`, 'v'.repeat(1000)));
+    expect(bytesOf(rig)).toBeGreaterThan(200_000);
+    rig.tick(HOUR_MS);
+    expect(bytesOf(rig)).toBeLessThanOrEqual(100_000);
+  });
+
+  it('offers no moment among the changes that a slow clock has stamped', () => {
+    const rig = undoing();
+    for (const hours of [12, 11.5, 12.75, 13]) {
+      rig.stamp = at(hours * HOUR_MS);
+      rig.reopen().run(put('a', ''));
+    }
+    expect(sinceOf(rig)).toBe(12.75 * HOUR_MS);
+  });
+
+  it('resets only the watches that would miss a change of an excluded prefix', () => {
+    const rig = undoing();
+    const exclude = (...prefixes: string[]) => rig.run(setHistory({ isDetailed: true, excluded: prefixes.map(b) }));
+    exclude('app/cache/', 'app/idle/');
+    rig.runAll([put('app/cache/a', ''), put('app/mode', '')]);
+    exclude();
+    rig.run(put('app/cache/a', ''));
+    rig.reopen();
+    expect(['', 'app/', 'app/cache/a'].map((prefix) => resume(rig, prefix, 1, 1))).toEqual([
+      undefined,
+      undefined,
+      undefined,
+    ]);
+    expect(['app/m', 'app/idle/'].map((prefix) => resume(rig, prefix, 0, 1))).toEqual([['3 put app/mode='], []]);
+    expect(resume(rig, 'app/', 2, 1)).toEqual(['3 put app/mode=', '5 put app/cache/a=']);
+  });
+
+  it.each<[string, (rig: Rig) => unknown]>([
+    ['it is ended', (rig) => rig.run(hold(false))],
+    ['it lapses', (rig) => rig.tick(HOUR_MS)],
+    ['a disk runs short', (rig) => (rig.stamp = at(5, { spareBytes: 90_000 }))],
+    ['a purge', (rig) => rig.run(setHistory({ purges: true }))],
+  ])('lets a hold triple the size, until %s', (_, end) => {
+    const rig = undoing();
+    rig.runAll([setHistory({ bytes: 100_000 }), hold(true)]);
+    for (let count = 0; count < 400; count += 1) rig.run(put(`${count}`, 'v'.repeat(1000)));
+    rig.reopen().tick(0);
+    expect(bytesOf(rig)).toSatisfy((bytes: number) => bytes > 280_000 && bytes <= 300_000);
+    end(rig);
+    rig.tick(0);
+    expect(bytesOf(rig)).toBeLessThanOrEqual(100_000);
+  });
+});
+
 describe('trimming', () => {
   it('keeps a change for its age, and has an idle group tick until the history is gone', () => {
     const rig = recording();
     rig.run(put('a', ''));
     let ticks = 0;
     for (; ticks < 100 && bytesOf(rig) > 0; ticks += 1)
-      rig.tick(tableOf(rig).tickInMs(rig.state.applied.logMs, 0, undefined));
+      rig.tick(tableOf(rig).tickInMs(rig.state.applied.logMs, 0, undefined, 1));
     expect([ticks, rig.state.applied.logMs]).toEqual([64, 24 * HOUR_MS]);
-    expect([tableOf(rig).tickInMs(24 * HOUR_MS, 0, undefined), storedOf(rig, sideKinds.historySegment)]).toEqual([
+    expect([tableOf(rig).tickInMs(24 * HOUR_MS, 0, undefined, 1), storedOf(rig, sideKinds.historySegment)]).toEqual([
       Infinity,
       [],
     ]);
@@ -162,7 +284,7 @@ describe('trimming', () => {
     const rig = recording();
     for (let count = 0; count < 100; count += 1) rig.runAll([put('k', 'v'.repeat(1000))], 0, HOUR_MS / 10);
     const short = { ...STAMP, spareBytes: 50_000 };
-    expect(tableOf(rig).tickInMs(rig.state.applied.logMs, 100, short.spareBytes)).toBeLessThan(0);
+    expect(tableOf(rig).tickInMs(rig.state.applied.logMs, 100, short.spareBytes, 1)).toBeLessThan(0);
     rig.stamp = short;
     rig.tick(0);
     expect(bytesOf(rig)).toSatisfy((bytes: number) => bytes > 40_000 && bytes <= 50_000);
@@ -172,6 +294,19 @@ describe('trimming', () => {
     rig.stamp = STAMP;
     rig.run(put('a', ''));
     expect([resume(rig, '', 100, 1), resume(rig, '', 101, 1)]).toEqual([undefined, ['102 put a=']]);
+  });
+
+  it('has an idle group tick to start recording, unless history is off', () => {
+    const rig = new Rig();
+    rig.run(put('before', ''));
+    const isDue = (spareBytes: number | undefined, shares: number) =>
+      tableOf(rig).tickInMs(0, 100, spareBytes, shares) <= 0;
+    expect([isDue(undefined, 0), isDue(0, 1), isDue(undefined, 1)]).toEqual([false, false, true]);
+    rig.stamp = STAMP;
+    rig.tick(0);
+    expect(isDue(undefined, 1)).toBe(false);
+    rig.run(setHistory({ isEnabled: false }));
+    expect(isDue(undefined, 1)).toBe(false);
   });
 
   it('removes a purged history over several entries, and hides it at once', () => {

@@ -22,6 +22,9 @@ import { b, text } from '../../values.ts';
 
 export const GROUP = 1;
 
+/** A hidden key is no UTF-8. */
+const nameOf = (key: Uint8Array): string => Buffer.from(key).toString();
+
 export const VERSION_4: Stamp = { wallMs: 0, shares: 1, spareBytes: undefined, clusterVersion: 4 };
 
 /** The id of a lease whose home is {@link GROUP}. */
@@ -126,9 +129,10 @@ export class Replica<Storage extends AppliedStateStorage> {
     const changes: ChangeSink = {
       prepared: () => undefined,
       finished: () => undefined,
+      purged: () => undefined,
       put: (key, keyStart, keyEnd, revision, value, start, end) =>
-        note(revision, `put ${text(key.subarray(keyStart, keyEnd))}=${text(value.subarray(start, end))}`),
-      delete: (key, revision) => note(revision, `delete ${text(key)}`),
+        note(revision, `put ${nameOf(key.subarray(keyStart, keyEnd))}=${text(value.subarray(start, end))}`),
+      delete: (key, revision) => note(revision, `delete ${nameOf(key)}`),
       expired: (key, revision) => note(revision, `expired ${text(key)}`),
       // The lease feed, whose name is empty, is tested through the client.
       granted: (name, revision, token) => name.length > 0 && note(revision, `granted ${text(name)} ${token}`),

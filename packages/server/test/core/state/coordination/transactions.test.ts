@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { KeptReplies } from '../../../../src/core/state/kept-replies.ts';
 import { restoreMarkerOf } from '../../../../src/core/state/key-value/restore-table.ts';
 import { add, b, cas, put, remove } from '../../values.ts';
-import { atomic, deleteRange, execute, names, putAll, Rig, step, ttl } from './rig.ts';
+import { atomic, deleteRange, execute, names, putAll, Rig, VERSION_4, step, ttl } from './rig.ts';
 
 const MIB = 'x'.repeat(1024 * 1024);
 const hasVersion = (key: string, version: number): TransactionCheck => ({ type: 'version', key: b(key), version });
@@ -85,6 +85,13 @@ describe('a transaction', () => {
       [],
       Infinity,
     ]);
+  });
+
+  it('says which bound a counter would cross from cluster version 4 on', () => {
+    const rig = new Rig();
+    rig.stamp = VERSION_4;
+    const breach = { key: Uint8Array.of(0x6e), value: 0n, delta: 3n, bound: 2n };
+    expect(rig.run(atomic([step.add('n', 3n, { max: 2n })]))).toEqual({ type: 'failed', code: 'out-of-range', breach });
   });
 
   it('leaves values out of a rejection that has no room, and reads a bounded amount', () => {

@@ -30,7 +30,7 @@ describe('the record of a key', () => {
   });
 
   it('with a flag that this version does not know is damage, never a value', () => {
-    for (const flags of [4, 8, 0x80, 0xff]) {
+    for (const flags of [8, 16, 0x80, 0xff]) {
       const record = seal(1, (writer) => writer.u8(flags).uint(1).raw(b('v')));
       expect(() => decodeKeyRecord(record)).toThrow(CorruptRecord);
       expect(() => decodeKeyRecord(record)).toThrow(`a value is corrupt: unknown flags ${flags}`);

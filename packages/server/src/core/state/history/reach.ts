@@ -1,0 +1,50 @@
+/** Which changes a group's history is guaranteed to have: all above its floor, except for those in its gaps. Stateless. */
+import type { KeyRange, Version } from '@kvorum/common';
+import { equalBytes } from '@kvorum/common';
+import type { HistoryReach } from '@kvorum/common/internal';
+import { isHidden, NEVER } from '@kvorum/common/internal';
+import { compareKey } from '../../storage/key-order.ts';
+import type { Summary } from './summary.ts';
+import { Timeline } from './timeline.ts';
+
+/** The first of the prefixes with which the key between these offsets begins. */
+export function prefixOf(
+  key: Uint8Array,
+  start: number,
+  end: number,
+  prefixes: readonly Uint8Array[],
+): Uint8Array | undefined {
+  return prefixes.find((prefix) => compareKey(prefix, key, start, Math.min(end, start + prefix.length)) === 0);
+}
+
+/** Notes that the history lacks a change under the prefix. */
+export function widenGap({ gaps }: Summary, prefix: Uint8Array, through: Version, timeMs: number): void {
+  const gap = gaps.find((each) => equalBytes(each.prefix, prefix));
+  if (gap === undefined) return void gaps.push({ prefix, through, timeMs });
+  gap.through = through;
+  gap.timeMs = timeMs;
+}
+
+export function hasGapAfter({ gaps }: Summary, range: KeyRange, revision: Version): boolean {
+  return gaps.some(({ prefix, through }) => through > revision && overlaps(range, prefix));
+}
+
+export function reachOf(summary: Summary, range: KeyRange): HistoryReach {
+  const { floor, isRecording, policy } = summary;
+  const { bornMs, sinceMs, nowMs } = summary.timeline ?? timelineAfterUpgrade(summary);
+  const open = (policy.excluded ?? []).map((prefix) => ({ prefix, through: NEVER, timeMs: NEVER }));
+  const gaps = [...open, ...summary.gaps].flatMap((gap) => (overlaps(range, gap.prefix) ? { ...gap } : []));
+  return { floor, sinceMs: isRecording ? sinceMs : NEVER, bornMs, nowMs, gaps };
+}
+
+/** The times of cluster version 3 are no consistent cuts, so the timeline begins after them. */
+export function timelineAfterUpgrade({ stamp, spans }: Summary): Timeline {
+  return new Timeline(0, Math.max(stamp.wallMs, ...spans.map(({ wallMsMax }) => wallMsMax)));
+}
+
+function overlaps({ start, end }: KeyRange, prefix: Uint8Array): boolean {
+  if (isHidden(prefix) !== isHidden(start)) return false;
+  if (prefixOf(start, 0, start.length, [prefix]) !== undefined) return true;
+  const order = (key: Uint8Array): number => compareKey(key, prefix, 0, prefix.length);
+  return order(start) < 0 && (end === undefined || order(end) > 0);
+}

@@ -1,0 +1,33 @@
+/** Erases purged changes from the closed segments of a history, some segments at a time. Stateless. */
+import type { ApplyContext } from '../state-machine.ts';
+import type { HistoryTable } from './history-table.ts';
+import { SegmentCursor } from './segment.ts';
+
+const STEP_BYTES = 512 * 1024;
+/** A smaller segment counts as this much, because of its lookup. */
+const SEGMENT_BYTES_MIN = 4096;
+
+/** The segments that a step visits, newest first from below the number `end`. Throws `COLD`. */
+export function segmentsToSweep(history: HistoryTable, end: number): Uint8Array[] {
+  const found: Uint8Array[] = [];
+  for (let number = end - 1, bytes = 0; bytes < STEP_BYTES; number -= 1) {
+    const segment = history.segment(number);
+    if (segment === undefined) break;
+    found.push(segment.bytes);
+    bytes += Math.max(segment.bytes.length, SEGMENT_BYTES_MIN);
+  }
+  return found;
+}
+
+/** Returns the `end` of the next step, or 0 if no segment below it is stored. */
+export function sweepSegments(history: HistoryTable, end: number, context: ApplyContext): number {
+  for (const bytes of segmentsToSweep(history, end)) {
+    end -= 1;
+    context.workBytes += bytes.length;
+    let copy: Uint8Array | undefined;
+    for (const change = new SegmentCursor(bytes); change.next(true);)
+      if (!change.isErased && history.isPurged(change))
+        change.eraseIn((copy ??= history.editSegment(end) as Uint8Array));
+  }
+  return end > history.firstStored ? end : 0;
+}

@@ -1,0 +1,166 @@
+/**
+ * The purges of a group. A purge hides its values at once. A sweep then erases them from the stored history and from the idempotency
+ * results, newest first, in steps that log time paces. Each node then erases them from its files (eraser.ts).
+ *
+ * State: the purges whose sweep has not ended, and its two cursors. Invariants: a new purge restarts the sweep, which serves all of
+ * them; a purge is completed only when no live record holds one of its values.
+ */
+import type { KeyRange, Version } from '@kvorum/common';
+import { copyBytes, FRAME_BYTES_MAX } from '@kvorum/common';
+import type { Flush } from '../storage/record-span.ts';
+import type { HistoryTable } from './history/history-table.ts';
+import type { Purge } from './history/segment.ts';
+import { segmentsToSweep, sweepSegments } from './history/sweep.ts';
+import type { ResultPurge, ResultTable } from './idempotency/result-table.ts';
+import type { IntentTable } from './intents/intent-table.ts';
+import type { GroupStorage, RecordKind } from './side-records.ts';
+import { SIDE_RECORD, sideKinds, SingleRecord } from './side-records.ts';
+import type { ApplyContext, Table } from './state-machine.ts';
+
+type OpenPurge = Purge & ResultPurge;
+
+interface Sweep {
+  /** The open purges, oldest first. */
+  readonly purges: readonly OpenPurge[];
+  /** The segments and the results below these numbers are still to be swept. */
+  readonly segment: number;
+  readonly result: number;
+  /** The log time of the last purge or step. */
+  readonly logMs: number;
+  /** The revision of the last completed purge. */
+  readonly completed: Version;
+}
+
+interface Swept {
+  readonly history: HistoryTable;
+  readonly results: ResultTable;
+  readonly intents: IntentTable;
+}
+
+/** The most open purges. Each change of the history is compared with every one. */
+const PURGES_MAX = 64;
+const STEP_MS = 25;
+
+const NO_SWEEP: Sweep = { purges: [], segment: 0, result: 0, logMs: 0, completed: 0 };
+
+const sweepRecord: RecordKind<Sweep> = {
+  prefix: [SIDE_RECORD, sideKinds.purges],
+  what: (group) => `the purges of group ${group}`,
+  write: (writer, { purges, segment, result, logMs, completed }) => {
+    // An empty `end` encodes an unbounded range, because no range ends before the empty key.
+    writer.list(purges, (w, { revision, resultsEnd, start, end = new Uint8Array() }) =>
+      w.uint(revision).uint(resultsEnd).bytes(start).bytes(end),
+    );
+    writer.uint(segment).uint(result).uint(logMs).uint(completed);
+  },
+  read: (reader) => ({
+    purges: reader.list(PURGES_MAX, (r) => {
+      const [revision, resultsEnd] = [r.uint(), r.uint()];
+      return purgeOf({ start: r.bytes(FRAME_BYTES_MAX), end: r.bytes(FRAME_BYTES_MAX) }, revision, resultsEnd);
+    }),
+    segment: reader.uint(),
+    result: reader.uint(),
+    logMs: reader.uint(),
+    completed: reader.uint(),
+  }),
+};
+
+function purgeOf({ start, end }: KeyRange, revision: Version, resultsEnd: number): OpenPurge {
+  return {
+    revision,
+    resultsEnd,
+    start: copyBytes(start),
+    end: end === undefined || end.length === 0 ? undefined : copyBytes(end),
+  };
+}
+
+export class PurgeTable implements Table {
+  readonly #record: SingleRecord<Sweep>;
+  readonly #swept: Swept;
+
+  constructor(place: GroupStorage, swept: Swept) {
+    this.#record = new SingleRecord(place, sweepRecord, NO_SWEEP);
+    this.#swept = swept;
+    swept.history.purges = this.open;
+  }
+
+  /** The purges whose values may still be stored. */
+  get open(): readonly OpenPurge[] {
+    return this.#record.value.purges;
+  }
+
+  get isSweeping(): boolean {
+    return this.open.length > 0;
+  }
+
+  get isFull(): boolean {
+    return this.open.length === PURGES_MAX;
+  }
+
+  /** The revision of the last purge; 0 if there was none. */
+  get latest(): Version {
+    return this.open.at(-1)?.revision ?? this.completed;
+  }
+
+  get completed(): Version {
+    return this.#record.value.completed;
+  }
+
+  get logMs(): number {
+    return this.#record.value.logMs;
+  }
+
+  /** Without a range, the purge covers all keys and so replaces the open ones. With a range, the table must not be full. */
+  add(range: KeyRange | undefined, revision: Version, { logMs }: ApplyContext): Purge {
+    const { history, results } = this.#swept;
+    const purge = purgeOf(range ?? { start: new Uint8Array(), end: undefined }, revision, results.end);
+    const purges = range === undefined ? [purge] : [...this.open, purge];
+    history.closeSegment();
+    this.#set({ purges, segment: history.openNumber, result: results.end, logMs, completed: this.completed });
+    return purge;
+  }
+
+  /** The time until the group needs an entry for a step. The last entry was `elapsedMs` ago. */
+  tickInMs(elapsedMs: number): number {
+    return this.isSweeping && !this.#awaitsIntents ? STEP_MS - elapsedMs : Infinity;
+  }
+
+  /** Reads what the step of this entry reads. Throws `COLD`. */
+  probeStep(context: ApplyContext): void {
+    if (!this.#isStepDue(context)) return;
+    const { segment, result } = this.#record.value;
+    segmentsToSweep(this.#swept.history, segment);
+    this.#swept.results.resultsToSweep(result);
+  }
+
+  /** Called before the commands of every entry. */
+  step(context: ApplyContext): void {
+    if (!this.#isStepDue(context)) return;
+    const { history, results } = this.#swept;
+    const { logMs } = context;
+    const sweep = this.#record.value;
+    const segment = sweepSegments(history, sweep.segment, context);
+    const result = results.sweep(sweep.result, sweep.purges, context);
+    const isCompleted = segment === 0 && result === 0;
+    this.#set(isCompleted ? { ...NO_SWEEP, logMs, completed: this.latest } : { ...sweep, segment, result, logMs });
+  }
+
+  startFlush(): Flush {
+    return this.#record.startFlush();
+  }
+
+  #isStepDue({ logMs }: ApplyContext): boolean {
+    return this.isSweeping && logMs - this.logMs >= STEP_MS && !this.#awaitsIntents;
+  }
+
+  /** An intent from before the purge holds values, which are past ones if it aborts. */
+  get #awaitsIntents(): boolean {
+    const [oldest] = this.#swept.intents.all;
+    return oldest !== undefined && oldest.revision < this.latest;
+  }
+
+  #set(sweep: Sweep): void {
+    this.#record.set(sweep);
+    this.#swept.history.purges = sweep.purges;
+  }
+}

@@ -1,0 +1,31 @@
+import { expect, it } from 'vitest';
+import { PutLoad } from '../../../src/core/replication/put-load.ts';
+import { execute } from '../state/coordination/rig.ts';
+import { put, text } from '../values.ts';
+
+const history = {
+  hasExclusions: true,
+  excludes: (key: Uint8Array, start: number, end: number) => text(key.subarray(start, end)) === 'cache',
+};
+
+it.each([
+  ['one writer at any rate', 'k', 1, 0.1, false],
+  ['a moderate load', 'k', 16, 20, false],
+  ['a heavy load on an excluded prefix', 'cache', 16, 1, false],
+  ['a heavy load', 'k', 16, 1, true],
+])('judges %s', (_, key, pending, intervalMs, isBusy) => {
+  const load = new PutLoad({ pendingRequests: () => pending, history: () => history, storage: {} });
+  const queued = [{ command: execute([put(key, 'v')]) }];
+  const verdicts = Array.from({ length: 3000 }, (_, count) => load.isBusyWith(queued, 12, count * intervalMs));
+  expect([verdicts[900], verdicts.at(-1), load.isBusyWith(queued, 12, 3000 * intervalMs + 250)]).toEqual([
+    false,
+    isBusy,
+    false,
+  ]);
+});
+
+it('gives each of many partitions the share that it would have among 12', () => {
+  const load = new PutLoad({ pendingRequests: () => 16, history: () => history, storage: {} });
+  const queued = [{ command: execute([put('k', 'v')]) }];
+  expect(Array.from({ length: 3000 }, (_, count) => load.isBusyWith(queued, 64, count * 20))).not.toContain(true);
+});

@@ -1,0 +1,42 @@
+/** How a node bounds the changes that wait for a flush, and those that snapshots keep. */
+import { settingsWith } from '@kvorum/common';
+import { expect, it, vi } from 'vitest';
+import { isStep, SnapshotRig } from './snapshot-rig.ts';
+
+const rigWith = (unwrittenBytesPerNodeMax: number): SnapshotRig =>
+  new SnapshotRig(3, { settings: settingsWith({ limits: { unwrittenBytesPerNodeMax } }) });
+
+it('applies no further entry until a flush has ended', () => {
+  const rig = rigWith(10_000);
+  const { stateStorage } = rig.cluster.server(rig.leaderOf(1));
+  const commit = vi.spyOn(stateStorage, 'commit').mockImplementation(() => undefined);
+  const touch = () => rig.transact({ type: 'touch', key: rig.key(1), expiry: { type: 'ttl', ttlMs: 60_000 } });
+  rig.put(1, 'v'.repeat(3000)).wait();
+  touch().wait();
+  touch().wait();
+  const waiting = touch();
+  rig.cluster.run(300);
+  expect(waiting.isDone).toBe(false);
+
+  const held = [...commit.mock.calls];
+  commit.mockRestore();
+  for (const call of held) stateStorage.commit(...call);
+  expect(waiting.wait()).toMatchObject({ result: { type: 'committed' } });
+});
+
+it('delays a snapshot until a flush while the open ones keep too much, and closes none', () => {
+  const rig = rigWith(1_000_000);
+  const value = 'v'.repeat(200_000);
+  let refusals = 0;
+  rig.hold = (message) => {
+    if (isStep(message, 'refused')) refusals += 1;
+    return false;
+  };
+  rig.put(2, value).wait();
+  const open = (count: number) => Array.from({ length: count }, () => rig.open().wait());
+  const first = open(5);
+  expect(refusals).toBe(0);
+  const second = open(1);
+  expect(refusals).toBeGreaterThan(0);
+  for (const snapshot of [...first, ...second]) expect(rig.values(snapshot)).toBe(`- ${value}`);
+});

@@ -1,0 +1,86 @@
+/** Purges on real servers, judged by searching every file of their data directories. */
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { createIdempotencyKey } from '@kvorum/client';
+import { expect, it } from 'vitest';
+import { testBench } from './support/bench.ts';
+import type { ClusterNode } from './support/cluster-node.ts';
+import { Cluster } from './support/cluster.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
+
+const SECRET = 'correct-horse-battery';
+
+/** A running node renames and deletes files. The search then starts over, so that it misses no renamed one. */
+function filesWithSecret(node: ClusterNode): string[] {
+  try {
+    return readdirSync(node.directory, { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map(({ parentPath, name }) => path.join(parentPath, name))
+      .filter((file) => readFileSync(file).includes(SECRET));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || !existsSync(node.directory)) throw error;
+    return filesWithSecret(node);
+  }
+}
+
+async function listed<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
+it('erases a prefix on every node, and names a node that is down until it has erased too', async () => {
+  const cluster = await Cluster.form(testBench(), 3, { partitions: 3 });
+  const client = await cluster.connect({ timeoutMs: WAIT_MS_MAX / 2 });
+  await client.put('other', '1');
+  await client.put('other', '2');
+  await client.put('secret/small', SECRET);
+  await client.put('secret/large', SECRET.repeat(20_000));
+  await client.cas('secret/small', { expected: 'wrong' }, 'next');
+  await client.cas('secret/large', { expected: 'wrong' }, 'next', { idempotencyKey: createIdempotencyKey() });
+  await client.put('secret/small', 'redacted');
+  await client.delete('secret/large');
+  await cluster.caughtUp();
+  const [first, second, down] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
+  await down.server.end('SIGTERM');
+  expect(filesWithSecret(down).join()).toMatch(/segment-.*values-/);
+
+  const purged = await first.kvorum('cluster', 'purge', 'history', 'secret/', '--prefix', '--yes');
+  expect(purged).toMatchObject({
+    status: 3,
+    output: expect.stringContaining(`(${down.endpoint}): it does not answer`),
+  });
+  expect([first, second].flatMap(filesWithSecret)).toEqual([]);
+
+  down.start();
+  await until('erasure', WAIT_MS_MAX, () => filesWithSecret(down).length === 0);
+  expect(await listed(client.history({ prefix: 'secret/' }))).toEqual([]);
+  expect((await listed(client.history({ key: 'other' }))).map(({ text }) => text)).toEqual(['2', '1']);
+  expect((await client.get('secret/small'))?.text).toBe('redacted');
+});
+
+it('goes on after a crash, and names an open snapshot and a folder that was set aside', async () => {
+  const cluster = await Cluster.form(testBench(), 1, { partitions: 2, formation: ['--replication', '1'] });
+  const node = cluster.node(0);
+  const client = await cluster.connect({ timeoutMs: WAIT_MS_MAX / 2 });
+  await client.put('key', SECRET);
+  await client.put('key', 'redacted');
+  await client.cluster.purgeHistory();
+  await node.kill();
+  node.start();
+  await until('erasure', WAIT_MS_MAX, () => filesWithSecret(node).length === 0);
+
+  await client.put('key', SECRET);
+  for (let page = 0; page < 12; page += 1) await client.put(`pad/${page}`, 'x'.repeat(1_000_000));
+  const scan = client.scan({ snapshot: true });
+  await scan.next();
+  await client.delete('key');
+  mkdirSync(path.join(node.directory, 'damaged-1'));
+  const { holders } = await client.cluster.purgeHistory({ key: 'key', wait: true });
+  expect(holders).toMatchObject([
+    { kind: 'snapshot' },
+    { kind: 'set-aside', reason: expect.stringContaining('damaged-1') },
+  ]);
+  expect(filesWithSecret(node)).toEqual([]);
+  await scan.return?.();
+});
