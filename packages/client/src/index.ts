@@ -48,8 +48,11 @@ export type {
   BucketEntry,
   BucketEvent,
   BucketExpectation,
+  BucketHistoryEntry,
+  BucketHistoryOptions,
   BucketMirror,
   BucketOptions,
+  BucketRangeOptions,
   BucketResult,
   Buckets,
   BucketScanOptions,
@@ -58,7 +61,7 @@ export type {
   UpdateOptions,
 } from './api/buckets/buckets.ts';
 export type { Codec } from './api/buckets/codecs.ts';
-export { bytes, json, text } from './api/buckets/codecs.ts';
+export { bytes, json, richJson, text } from './api/buckets/codecs.ts';
 export { InvalidValueError } from './api/buckets/invalid-value-error.ts';
 export type { SchemaIssue, SchemaResult, StandardSchema } from './api/buckets/standard-schema.ts';
 export type {
@@ -71,14 +74,16 @@ export type {
 } from './api/access/access.ts';
 export type {
   History,
-  HistoryAdministration,
-  HistoryChange,
   HistoryEntry,
   HistoryOptions,
-  HistorySettings,
+  RevertedKey,
   RevertOptions,
+  RevertPrefixOptions,
+  RevertPrefixResult,
+  RevertProgress,
   RevertResult,
-} from './api/history/history.ts';
+} from './api/history-calls.ts';
+export type { HistoryAdministration, HistoryChange, HistorySettings, PurgeResult } from './api/history/history.ts';
 export { handOverLease } from './api/leases/lease-handle.ts';
 export { hideTokens } from './api/secret.ts';
 export type { BackupKind, BackupOptions, BackupTokenOptions, TakeBackupOptions } from './api/backup.ts';
@@ -97,10 +102,12 @@ export type {
   StopBlocker,
   StopVerdict,
 } from './api/cluster/cluster.ts';
+export type { PurgeHolder, PurgeOptions } from './api/cluster/purge.ts';
 export type { GroupState, GroupView } from './api/cluster/group-views.ts';
 export { viewGroups } from './api/cluster/group-views.ts';
 export type { NodeAnswer } from './api/cluster/survey.ts';
 export { askNode } from './api/cluster/survey.ts';
+export type { CallTrace } from './api/tracing.ts';
 export type { Difference, Verification } from './api/verify.ts';
 export type { FinalizeResult } from './api/cluster/cluster.ts';
 export type {

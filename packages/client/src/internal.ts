@@ -7,8 +7,10 @@ export { stuckIntentText, viewTransactions } from './api/cluster/transaction-vie
 export { checkBackup, warningOf } from './api/backup.ts';
 export type { Caller, PooledClient } from './api/client-pool.ts';
 export { ClientPool } from './api/client-pool.ts';
+export type { Turn } from './api/gate.ts';
+export { Gate } from './api/gate.ts';
 export type { NodeClients } from './api/cluster/survey-clients.ts';
-export { accessTokenOf, clientsOf, transactionPartsOf } from './api/connect.ts';
+export { accessTokenOf, clientsOf, scanWholeOf, transactionPartsOf } from './api/connect.ts';
 export type { RecordRead, TransactionParts } from './api/transactions/transaction-parts.ts';
 export type { Reservation } from './core/procedures/reservation.ts';
 export { isSnapshot } from './core/procedures/snapshot-read.ts';

@@ -134,9 +134,9 @@ describe('operations', () => {
       expect(JSON.parse(JSON.stringify(entry))).toMatchObject({ keyText: 'a' });
   });
 
-  test('results share the getter of their text: with one of its own each would outlive its caller', async () => {
+  test('long results share the getter of their text: with one of its own each would outlive its caller', async () => {
     const { client } = await start();
-    await client.put('a', 'Göteborg');
+    await client.put('a', 'Göteborg'.repeat(100));
     const getterOf = (found: object = {}): unknown =>
       Reflect.get(Object.getOwnPropertyDescriptor(found, 'text') ?? {}, 'get');
     const getters = [getterOf(await client.get('a')), getterOf(await client.get('a'))];

@@ -1,6 +1,8 @@
+import type { PastChange } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { HistoryChange, HistoryOptions } from '../src/index.ts';
+import { GroupHistory } from '../src/api/history/read-history.ts';
 import { collect, refusal, sharedCluster } from './shared-cluster.ts';
 
 const { client } = await sharedCluster();
@@ -8,6 +10,20 @@ const shown = async (options: HistoryOptions): Promise<string[]> =>
   (await collect(client.history(options))).map(({ type, keyText, text }) => `${type} ${keyText} ${text ?? '-'}`);
 
 describe('history', () => {
+  it.each([undefined, { wasAbsent: false, expiry: undefined, previousExpiry: undefined, home: 0, decidedAt: 0 }])(
+    'does not call the previous value of a change from before cluster version 4 missing: %j',
+    async (details) => {
+      await client.put('upgraded', 'v');
+      const take = vi.spyOn(GroupHistory.prototype, 'take').mockImplementation(function (this: GroupHistory) {
+        return { ...(this.newest as PastChange), previous: undefined, details };
+      });
+      onTestFinished(() => take.mockRestore());
+      expect(await collect(client.history({ key: 'upgraded', limit: 1 }))).toMatchObject([
+        { isPreviousMissing: false },
+      ]);
+    },
+  );
+
   it('lists the puts, deletions and expiries of a key, newest first', async () => {
     const startMs = Date.now();
     const { version } = await client.put('one', 'a');
@@ -99,6 +115,13 @@ describe('revert', () => {
     expect(await client.get('raced')).toMatchObject({ version: third.version });
   });
 
+  it('lists the versions that exist when it is given another', async () => {
+    const { version } = await client.put('listed', '1');
+    const deleted = await client.delete('listed');
+    const message = new RegExp(`its versions are ${deleted.version} \\(deleted\\), ${version} `);
+    await expect(client.revert('listed', 999_999)).rejects.toMatchObject(refusal('not-in-history', message));
+  });
+
   it('lets one of several concurrent calls win', async () => {
     const { version } = await client.put('contended', '1');
     await client.put('contended', '2');
@@ -111,7 +134,7 @@ describe('the settings', () => {
   it('keep previous values, purge, and turn the history off and on', async () => {
     await using cluster = await startTestCluster({ nodes: 1, partitions: 2 });
     const own = cluster.client;
-    const [kept, lost] = [await own.put('config/a', 'old'), await own.put('other', 'old')];
+    const [kept, other] = [await own.put('config/a', 'old'), await own.put('other', 'old')];
     const defaults = { enabled: true, ageMs: 86_400_000, bytes: 2 ** 30, isUniform: true };
     expect(await own.cluster.setHistory({ keepPrevious: ['config/'] })).toMatchObject({
       ...defaults,
@@ -124,7 +147,8 @@ describe('the settings', () => {
     ]);
     await own.revert('config/a', kept.version);
     expect((await own.get('config/a'))?.text).toBe('old');
-    await expect(own.revert('other', lost.version)).rejects.toMatchObject(refusal('not-in-history'));
+    await own.revert('other', other.version);
+    expect((await own.get('other'))?.text).toBe('old');
 
     expect(await own.cluster.setHistory({ enabled: false })).toMatchObject({ enabled: false, retainedBytes: 0 });
     await own.put('other', 'unrecorded');
@@ -149,6 +173,7 @@ describe('the settings', () => {
     { bytes: NaN },
     { enabled: 'no' },
     { keepPrevious: 'a/' },
+    { exclude: [''] },
     { size: 1 },
   ])('refuse %j', async (change) => {
     await expect(client.cluster.setHistory(change as HistoryChange)).rejects.toMatchObject(refusal('bad-request'));

@@ -43,6 +43,22 @@ it('repeats a revert whose version has left the history', async () => {
   );
 });
 
+it.each(['price', 'w', 'x', 'y', 'z'])(
+  'keeps a result until its key %s is purged, and then reports an unknown outcome',
+  async (key) => {
+    const options = { idempotencyKey: createIdempotencyKey() };
+    await client.atomic().put('price', '5').delete('x').commit();
+    const pay = () =>
+      ['w', 'x', 'y', 'z'].reduce((atomic, each) => atomic.add(each, 1), client.atomic().get('price')).commit(options);
+    const first = await pay();
+    await client.cluster.purgeHistory({ key: 'unrelated' });
+    expect({ ...(await pay()), served: 0 }).toEqual({ ...first, served: 0 });
+    await client.cluster.purgeHistory({ key });
+    await expect(pay()).rejects.toMatchObject(EXPIRED);
+    expect((await client.get('x'))?.text).toBe('1');
+  },
+);
+
 it('refuses other arguments, a key without a date or from the future, and a call that cannot be repeated', async () => {
   const options = { idempotencyKey: createIdempotencyKey() };
   await client.add('n', 1, options);

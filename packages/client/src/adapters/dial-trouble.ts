@@ -1,26 +1,24 @@
-/**
- * Why a server could not be reached, in words that help a person.
- */
+/** Turns a failure to reach a server into a readable explanation. */
 import { CLIENT_SUBPROTOCOL, clientProtocols } from '@kvorum/common';
 import type { Symptom } from '@kvorum/common/internal';
 
 export interface DialTrouble {
   readonly reason: string;
-  /** Something answered with a definite no: trying again right away will hardly change that. */
+  /** The other end refused the connection explicitly, so an immediate retry is unlikely to succeed. */
   readonly refused: boolean;
-  /** It is a server, and speaks another version of the protocol: trying again does not change that. */
+  /** The other end is a Kvorum server with an incompatible protocol version, so retries cannot succeed. */
   readonly otherVersion?: true;
   /** The server refused the credentials, or their absence. */
   readonly isDenied?: true;
   /** Only one side speaks TLS, or the server's certificate is not acceptable. */
   readonly isTlsFailure?: true;
-  /** It was asked to relay, and cannot reach the target. */
+  /** The server was asked to relay the connection, and cannot reach the target node. */
   readonly targetIsDown?: true;
   /** @internal */
   readonly symptom?: Symptom | undefined;
 }
 
-/** What ws says when the other end does not speak websocket as it should. */
+/** Matches the errors that ws reports when the other end does not complete a valid WebSocket handshake. */
 const foreignHandshake = /^(?:Parse Error|Invalid Upgrade header|Invalid Sec-WebSocket|Server sent|Unexpected server)/;
 
 export const TIMED_OUT: DialTrouble = { reason: 'timed out', refused: false, symptom: 'no-server' };
@@ -97,7 +95,7 @@ export function explainStatus(status: number, body: string, isBusy = false): Dia
   return { reason: `not a Kvorum server (HTTP status ${status})`, refused: true };
 }
 
-/** An answer that no Kvorum server gives. The title of an HTML page often has the cause. */
+/** Explains a response that no Kvorum server sends, such as a proxy's. The title of an HTML page often names the cause. */
 function explainProxy(status: number, body: string): DialTrouble {
   const title = /<(?:title|h1)>(?:\d{3} )?([\w .,'-]{1,100})</i.exec(body)?.[1];
   const answered = `answered with HTTP status ${status}${title === undefined ? '' : ` (${title})`}`;
@@ -111,7 +109,7 @@ function explainProxy(status: number, body: string): DialTrouble {
   };
 }
 
-/** A server that refuses a version says which one it speaks. */
+/** Explains a refused protocol version, from the server's text, which names the versions that it speaks. */
 function explainOtherVersion(said: string): DialTrouble {
   const spoken = /\bspeaks client protocol (\d{1,9}(?: to \d{1,9})?)\b/.exec(said)?.[1];
   if (/\bspeaks kvorum\.client\.1\b/.test(said)) {

@@ -1,5 +1,5 @@
 /**
- * Timers that the fake timers of a test framework do not affect. A client that set a timer on a fake clock would wait for it for ever.
+ * Timers that the fake timers of a test framework do not affect. A client that set a timer on a fake clock would wait for it forever.
  *
  * The functions of `node:timers` are captured when this module loads. Sinon, Vitest and `node:test` replace those too, so if they are
  * already fake, substitutes use the timers that Node.js keeps for itself.
@@ -39,11 +39,11 @@ function isFake(timer: { readonly name: string }): boolean {
   return 'clock' in timer || timer.name.startsWith('bound ');
 }
 
-/** The substitutes that keep the process alive, which the timeout of a socket does not. The port does that for them. */
+/** The substitute timers that must keep the process alive. A socket's timeout does not do that, so an open message port does it for them. */
 const referenced = new Set<Socket>();
 let port: MessagePort | undefined;
 
-/** The idle timeout of a socket that never connects. */
+/** A substitute timer, built on the idle timeout of a socket that never connects. */
 function socketTimeout(callback: () => void, delayMs: number): RealTimer {
   const socket = new Socket();
   const unref = (): void => {

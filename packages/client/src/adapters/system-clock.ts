@@ -1,13 +1,11 @@
-/**
- * The Clock port on the timers of Node.
- */
-// The global one is a getter, which takes as long as to read the clock.
+/** Implements the Clock port with the timers of Node.js. */
+// The global `performance` is a getter, which costs as much as reading the clock.
 import { performance } from 'node:perf_hooks';
 import type { CancelTimer, Clock } from '@kvorum/common';
 import type { RealTimer } from './real-timers.ts';
 import { realTimers, realWallMs } from './real-timers.ts';
 
-/** What setTimeout can hold; a longer delay would fire at once. */
+/** The longest delay that setTimeout supports. A longer one would fire at once. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
 /** The `Clock` port, implemented with Node.js timers. Fake timers do not affect it. */
@@ -53,7 +51,7 @@ export class SystemClock implements Clock {
   }
 }
 
-/** For timers that never keep the process alive. */
+/** A clock whose timers never keep the process alive. */
 export const backgroundClock = new SystemClock();
 backgroundClock.release();
 

@@ -1,6 +1,4 @@
-/**
- * The Random port on the operating system's generator, drawn in blocks because each call into it costs.
- */
+/** Implements the Random port with the operating system's generator. It fetches numbers in blocks, because each call is expensive. */
 import { webcrypto } from 'node:crypto';
 import type { Random } from '@kvorum/common';
 

@@ -8,7 +8,7 @@ const NO_TLS =
 const UNTRUSTED =
   "the server's certificate is not signed by a trusted CA; give the cluster's ca.crt with --ca-file, KVORUM_CA_FILE or tls.caFile";
 
-/** By the error codes of Node.js and OpenSSL. */
+/** The explanations, by the error codes of Node.js and OpenSSL. */
 const reasons: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "the server's certificate or its CA has expired; renew it, or correct this machine's clock",
   CERT_NOT_YET_VALID: "the server's certificate or its CA is not valid yet; compare the clocks of the two machines",

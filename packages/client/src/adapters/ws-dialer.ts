@@ -1,8 +1,8 @@
 /**
- * The Dialer port over websockets.
+ * Implements the Dialer port with WebSockets.
  *
- * Invariants: handlers are never called before `dial` has returned, `onClose` is called once, nothing after it. A
- * connection is always given up for good in the end: whoever does not answer a close is cut off.
+ * Invariants: no handler is called before `dial` has returned; `onClose` is called once, and nothing after it. Every close completes,
+ * because a socket whose other end does not answer the close frame is destroyed.
  */
 import dns from 'node:dns';
 import type { LookupFunction, Socket } from 'node:net';
@@ -65,13 +65,13 @@ export interface WsDialerOptions {
   readonly credentials?: (() => DialCredentials) | undefined;
 }
 
-/** A close frame has room for so many bytes of reason. */
+/** The longest reason that fits into a close frame. */
 const CLOSE_REASON_BYTES_MAX = 123;
 const TEXT_FRAME_REASON = 'protocol error: the server sent a text frame';
 
 const clock = new SystemClock();
 const records = new PartialRecords(clock, CLIENT_RECORD_POLL_MS);
-/** One for all clients of the process, like the threads that run the lookups. */
+/** All clients of the process share one resolver, because they share the threads that run the lookups. */
 const resolver = new HostResolver(clock, (host, options, done) => dns.lookup(host, options, done));
 
 /** The `Dialer` port, implemented with WebSockets. */
@@ -79,7 +79,7 @@ export class WsDialer implements Dialer {
   readonly #options: WsDialerOptions;
   readonly #createdMs = clock.monotonicMs();
   readonly #sockets = new Set<WebSocket>();
-  /** Of addresses that could not be reached the last time. One entry per address of the cluster. */
+  /** Why the last dial failed, for each address where it did. The cluster's addresses bound the size of this map. */
   readonly #troubles = new Map<string, DialTrouble>();
   /** The addresses whose latest dials have had no outcome yet. A distant server may be dialled again before it has answered. */
   readonly #connecting = new Set<string>();
@@ -211,7 +211,7 @@ function socketOptions({ localPort, closeTimeoutMs }: WsDialerOptions): ClientOp
     followRedirects: false,
     closeTimeout: closeTimeoutMs,
   };
-  // ws hands its options on to net.connect; its types do not know.
+  // ws forwards its options to net.connect, although its types do not list `localPort`.
   return localPort === undefined ? options : Object.assign(options, { localPort });
 }
 
@@ -219,13 +219,13 @@ class WsConnection implements Connection {
   readonly remote: string;
   readonly socket: WebSocket;
   identity: NodeIdentity | undefined;
-  /** Why it never opened. */
+  /** Why the connection never opened. */
   dialTrouble: DialTrouble | undefined;
   readonly #handlers: ConnectionHandlers;
   /** Undefined until the host name is resolved. */
   #cancelHandshakeTimer: CancelTimer | undefined;
   #cancelLookup: (() => void) | undefined;
-  /** What the WebSocket runs on, if its frames have a mask of zero. */
+  /** The underlying socket, if the connection's frames have a mask of zero. */
   #unmaskedStream: Socket | undefined;
   #opened = false;
   #closeReason: string | undefined;
@@ -322,7 +322,7 @@ class WsConnection implements Connection {
     this.socket.close(1003, 'text frames are not part of the protocol');
   }
 
-  /** The first reason is the one that tells. */
+  /** Records a failure. Only the first one is kept, because later ones are its consequences. */
   #giveUp(trouble: DialTrouble): void {
     this.#closeReason ??= trouble.reason;
     if (!this.#opened) this.dialTrouble ??= trouble;

@@ -3,6 +3,7 @@
  */
 import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
+import { HIDDEN_KEYS_VERSION, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import { defaultClientTimings } from '../core/index.ts';
 import { asking } from '../core/procedures/requests.ts';
 import type { TokenReport } from './access/access.ts';
@@ -21,6 +22,7 @@ import type { ClientContext } from './context.ts';
 import { exportRetries } from './export-group.ts';
 import { finalizeUpgrade } from './finalize.ts';
 import type { CallOptions } from './key-value.ts';
+import { currentLayout, requireVersion } from './current-layout.ts';
 import { historyAdministration } from './history/administer-history.ts';
 import type { NodeStatus } from './node-status.ts';
 import { parseNodeStatus } from './node-status.ts';
@@ -39,7 +41,7 @@ const doNothing = (): void => undefined;
 export function clusterCalls(context: ClientContext): Client['cluster'] {
   return {
     ...clusterChanges((options) => clusterContext(context, options)),
-    ...historyAdministration(context),
+    ...historyAdministration(context, (options) => clusterContext(context, options)),
     enforceSecurity: async (options = {}) => {
       refuseRiskyOptions('cluster.enforceSecurity', options, known.wait);
       return enforceSecurity(await clusterContext(context, options));
@@ -65,7 +67,9 @@ export async function* backUp(
   warnOfUnknownOptions('backup', options, { ...RESTORE_OPTIONS, snapshot: true });
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
   const needsSnapshot = checkFlag('snapshot', options.snapshot);
-  const layout = context.core.layout ?? (await context.ready(options));
+  const cached = context.core.layout ?? (await context.ready(options));
+  // A layout from before the finalize would leave out the hidden keys.
+  const layout = await currentLayout(context, cached, options, HIDDEN_KEYS_VERSION);
   const settings = { ...backupSettings(context, options), needsSnapshot, onKind: options.onKind ?? warnOfKind };
   yield* backupOf(context.core, layout, settings, async () => {
     const save = async () => saveTokens(await clusterContext(context, options), wantsTokens);
@@ -91,11 +95,15 @@ export async function restore(
   const prepare = async () => prepareTokenRestore(await clusterContext(context, options), backup.tokens, wantsTokens);
   const tokens = await retryAsync(exportRetries(settings), prepare, signal);
   core.goBeyond(backup.revision);
+  if (backup.hasHiddenKeys === true)
+    await requireVersion(context, HIDDEN_KEYS_VERSION, 'a backup with hidden keys', { timeoutMs, signal });
   await withCommands(core, { timeoutMs, signal }, (execute) => {
     const target: RestoreTarget = {
       layout,
       execute,
       countKeys: () => countKeys(context, { timeoutMs, signal }),
+      countHiddenKeys: () =>
+        countKeys(context, { from: SAVED_HIDDEN_KEYS.start, to: SAVED_HIDDEN_KEYS.end, timeoutMs, signal }),
       fence: (groups) => fenceForRestore(execute, groups, backup, context.clock.wallMs()),
       mergeTokens: () => tokens.merge(),
     };

@@ -45,7 +45,7 @@ export function valueBytes(value: Bytes, what = 'the value'): Uint8Array {
   return checkSize(toBytes(value, what), what, limits.valueBytesMax);
 }
 
-/** The keys from `from` on and below `to` that begin with `prefix`. */
+/** Returns the range of the keys in [from, to) that begin with `prefix`. */
 export function keyRange({ prefix = '', from = '', to }: RangeOptions): KeyRange {
   const named = keysWith(rangeBytes(prefix, 'the prefix'));
   const start = rangeBytes(from, 'from');
@@ -56,7 +56,7 @@ export function keyRange({ prefix = '', from = '', to }: RangeOptions): KeyRange
   };
 }
 
-/** What of the range follows the cursor. */
+/** Returns the part of the range that follows the cursor, in the direction of the scan. */
 export function scanRange({ cursor, reverse, ...options }: ScanOptions): KeyRange {
   const range = keyRange(options);
   if (cursor === undefined) return range;
@@ -84,17 +84,17 @@ export function checkLimit(limit: unknown = Infinity): number {
   throw badArgument('limit must be a non-negative integer', limit);
 }
 
-/** Of keys and values while their operations are under way. */
+/** Holds the copies of keys and values while their operations are in flight. */
 const arena = new Arena();
-/** Text up to that is quicker to copy than to hand to Node.js. */
+/** Text up to this length is faster to copy in a loop than to encode with Buffer. */
 const SHORT_TEXT = 48;
 
-/** Bytes are copied: the caller may change its array while the operation is still under way. */
+/** Converts a key or value to bytes. It copies an array, because the caller may change it while the operation is in flight. */
 function toBytes(value: unknown, what: string): Uint8Array {
   if (typeof value === 'string') {
     const ascii = value.length <= SHORT_TEXT ? asciiBytes(value) : undefined;
     if (ascii !== undefined) return ascii;
-    // Different texts with halves of pairs would become the same bytes.
+    // Different strings with lone surrogates would encode to the same bytes.
     if ((value as { isWellFormed?(): boolean }).isWellFormed?.() === false)
       throw badRequest(`${what} contains a lone surrogate, which UTF-8 cannot encode; pass a Uint8Array`);
     return plain(Buffer.from(value, 'utf8'));
@@ -103,7 +103,7 @@ function toBytes(value: unknown, what: string): Uint8Array {
   throw badArgument(`${what} must be a string or a Uint8Array`, value);
 }
 
-/** Undefined for text with other letters. */
+/** Returns undefined unless the text is all ASCII. */
 function asciiBytes(text: string): Uint8Array | undefined {
   const bytes = arena.allocate(text.length);
   for (let i = 0; i < text.length; i += 1) {
@@ -114,7 +114,7 @@ function asciiBytes(text: string): Uint8Array | undefined {
   return bytes;
 }
 
-/** A Buffer is made in memory that Node.js has ready: some of its own for each key and value would cost more than all else about it. */
+/** Returns a plain Uint8Array view of a Buffer. Buffers come from a pool; a separate allocation per key or value would dominate a call's cost. */
 function plain({ buffer, byteOffset, length }: Buffer): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length);
 }
@@ -124,7 +124,7 @@ export function checkOptions<Options>(options: Options): Options {
   throw badArgument('options must be an object', options);
 }
 
-/** Of a call with these options; null is none, as for `fetch`. */
+/** Validates a call's options and returns their signal. Null counts as no signal, as in `fetch`. */
 export function checkSignal(options: unknown): AbortSignal | undefined {
   const signal: unknown = (checkOptions(options) as CallOptions).signal ?? undefined;
   if (signal === undefined || signal instanceof AbortSignal) return signal;
@@ -137,7 +137,7 @@ export function checkTimeout(timeoutMs: unknown): number {
   throw badArgument('timeoutMs must be a number above 0', timeoutMs);
 }
 
-/** Undefined for a linearizable read. */
+/** Validates `level` and `fallback`. Returns undefined for a linearizable read from the leader. */
 export function checkLevel({ level = 'linearizable', fallback }: GetOptions): Freshness | undefined {
   if (fallback !== undefined && !fallbacks.includes(fallback))
     throw badArgument(`fallback must be one of ${fallbacks.join(', ')}`, fallback);
@@ -175,7 +175,7 @@ export function parseSeed(text: string): Seed | undefined {
   return address && { address, scheme: scheme?.toLowerCase().replace('http', 'ws') as Scheme | undefined };
 }
 
-/** A list of addresses, or one text with commas between them. */
+/** Parses the `servers` option: an array of addresses, or one comma-separated string. */
 export function checkSeeds(servers: unknown = DEFAULT_SERVER): Seed[] {
   const names: unknown[] = Array.isArray(servers) ? servers : [servers];
   const texts = names.flatMap((name) => {
@@ -223,7 +223,7 @@ export function describe(value: unknown): string {
   return `a ${typeof value}`;
 }
 
-/** A whole number of 64 bits, signed. */
+/** Validates a signed 64-bit integer, and returns it as a bigint. */
 export function counterDelta(delta: number | bigint, what = 'delta'): bigint {
   const isWhole = typeof delta === 'bigint' || Number.isSafeInteger(delta);
   if (!isWhole) throw badArgument(`${what} must be a safe integer or a bigint`, delta);

@@ -14,7 +14,7 @@ export { ALL_GROUPS, type BackupEntry, type Block, encodeBlock } from '../core/b
 const TEXT_SAMPLE_BYTES = 256;
 const WHITESPACE = [0x09, 0x0a, 0x0d];
 
-/** Throws a KvorumError for what is no backup, or a damaged one, with the place. */
+/** Throws a KvorumError, which names the offset, if the input is not a backup or is corrupt. */
 export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Block, void, undefined> {
   let rest: Uint8Array = new Uint8Array();
   let offset = 0;
@@ -54,7 +54,7 @@ function otherFileProblem(start: Uint8Array): string | undefined {
   return 'the input is text, not a backup; "kvorum client import FILE" loads an export, JSON or CSV, and its --dry-run checks one';
 }
 
-/** A backup has control characters in its first length. Text in UTF-16 has them too, and begins with a byte order mark. */
+/** Tells a text file from a backup, whose first length field has control characters. UTF-16 text has them too, but begins with a byte order mark. */
 function isText(sample: Uint8Array): boolean {
   const [first = 0, second] = sample;
   if (second === undefined) return false;

@@ -1,12 +1,12 @@
 /**
- * Writes and checks backups. A backup is a snapshot of the whole cluster or, on request and on a cluster without snapshots, one snapshot
- * of each group after the other. A key is saved with its remaining TTL. Leased keys are left out. The tokens are read last, so that a revocation during the backup
- * counts.
+ * Writes and checks backups. A backup is a cluster snapshot. On request, or if the cluster cannot take snapshots, it exports the groups one
+ * after another instead. A key is saved with its remaining TTL, and leased keys are left out. The tokens are read last, so that a
+ * revocation during the backup is included.
  */
 import type { GroupId, Layout, Version } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
+import { clusterVersionOf, KvorumError } from '@kvorum/common';
 import type { TokenSet } from '@kvorum/common/internal';
-import { dataGroups } from '@kvorum/common/internal';
+import { dataGroups, HIDDEN_KEYS_VERSION, isHidden } from '@kvorum/common/internal';
 import { hasDistributed } from '../core/admission.ts';
 import type { ClientCore } from '../core/index.ts';
 import type { RetryPolicy } from '../core/procedures/retry.ts';
@@ -44,8 +44,8 @@ export interface BackupTokenOptions extends BackupOptions {
   /** Whether to include the tokens and revocations, which needs the role `admin` or a node certificate. Default: true. */
   readonly tokens?: boolean | undefined;
   /**
-   * Called once, near the end, unless neither the cluster nor the backup has tokens. Default: emits a process warning if tokens
-   * were left out unasked.
+   * Called once, near the end, with what was done about tokens, unless neither the cluster nor the backup has any. Default: emits a process
+   * warning if tokens were left out although `tokens` was not `false`.
    */
   readonly onTokens?: ((report: TokenReport) => void) | undefined;
   /**
@@ -58,8 +58,8 @@ export interface BackupTokenOptions extends BackupOptions {
 /** Options of `backup`. */
 export interface TakeBackupOptions extends BackupTokenOptions {
   /**
-   * What to do if no snapshot of the whole cluster can be taken: `true` fails, and `false` saves the partitions one by one. By default
-   * the backup fails, unless the cluster has no snapshots at all, as before cluster version 3.
+   * What to do if no cluster snapshot can be taken: with `true` the backup fails, and with `false` it saves the partitions one by one. By
+   * default it fails, unless the cluster does not support cluster snapshots at all, as before cluster version 3.
    */
   readonly snapshot?: boolean | undefined;
 }
@@ -75,8 +75,8 @@ interface Settings extends ExportSettings {
 type Blocks<Result> = AsyncGenerator<Uint8Array, Result, undefined>;
 
 /**
- * An attempt that ends in `conflict` has paused the writers in vain, so a backup stops after a few. A lost snapshot gets the usual
- * attempts, because a rolling restart takes one with each node.
+ * An attempt that ends in `conflict` has paused the writers for nothing, so a backup stops after a few of them. A lost cluster snapshot
+ * gets the usual number of attempts, because a rolling restart may lose one with each node.
  */
 const CONFLICTS_MAX = 3;
 
@@ -94,8 +94,12 @@ export async function* backupOf(
   let totals: { readonly groups: number; readonly keys: number } | undefined;
   let obstacle: KvorumError | undefined;
   try {
-    // The export of an only group is a snapshot already, on every server.
-    if (groups.length > 1) totals = { groups: 1, keys: yield* snapshotSection(core, settings) };
+    // With a single data group, its export is already consistent, whatever the server's release.
+    if (groups.length > 1)
+      totals = {
+        groups: 1,
+        keys: yield* snapshotSection(core, settings, clusterVersionOf(layout) >= HIDDEN_KEYS_VERSION),
+      };
   } catch (error) {
     if (!isObstacle(error)) throw error;
     if (settings.needsSnapshot ?? !hasNoSnapshots(error, core.layout ?? layout)) throw noSnapshot(error);
@@ -108,13 +112,13 @@ export async function* backupOf(
 }
 
 /** Returns the number of keys. */
-function snapshotSection(core: ClientCore, settings: Settings): Blocks<number> {
+function snapshotSection(core: ClientCore, settings: Settings, hasHiddenKeys: boolean): Blocks<number> {
   async function* read(): AsyncGenerator<Part, void, undefined> {
     const { clock, signal, timeoutMs } = settings;
     const opening: Action<ClusterSnapshot> = (ms, done) => run(openSnapshot(core), () => clock.monotonicMs(), ms, done);
     const snapshot = await toPromise(opening, signal, undefined, timeoutMs);
     try {
-      for (const group of snapshot.groups) yield* exportSnapshotGroup(snapshot, group, settings);
+      for (const group of snapshot.groups) yield* exportSnapshotGroup(snapshot, group, settings, hasHiddenKeys);
     } finally {
       snapshot.release();
     }
@@ -167,7 +171,7 @@ async function* section(
   }
 }
 
-/** Whether the failure of a snapshot leaves hope for the groups one by one. Very slow links can look like an outage. */
+/** Whether a failed cluster snapshot allows a fallback to exporting the groups one by one. Very slow links can look like an outage. */
 function isObstacle(error: unknown): error is KvorumError {
   return error instanceof KvorumError && error.code !== 'cancelled' && (error.retryable || hasNoInstant(error));
 }
@@ -188,7 +192,7 @@ function fallbackWarning({ detail }: KvorumError, layout: Layout): string {
   return `${NO_SNAPSHOT}${hasDistributed(layout) ? ', and part of a transaction' : ''}. Cause: ${detail}`;
 }
 
-/** The warning about a stored backup, which does not say what its cluster supported. */
+/** Returns the warning for a stored backup of this kind. The file does not record whether its cluster had transactions across partitions. */
 export function warningOf(kind: BackupKind): string | undefined {
   return kind === 'snapshot'
     ? undefined
@@ -208,6 +212,8 @@ export interface BackupFacts {
   readonly keys: number;
   /** Present if a key has a TTL. */
   readonly hasTtls?: true;
+  /** Present if a key is hidden. */
+  readonly hasHiddenKeys?: true;
   readonly tokens?: TokenSet;
   /** The highest revision of all groups. Versions after a restore must be above it. */
   readonly revision: Version;
@@ -228,6 +234,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
   let ofSection = 0;
   let revision = 0;
   let hasTtls = false;
+  let hasHiddenKeys = false;
   for await (const block of readBlocks(chunks)) {
     if (end !== undefined) refuse('data after the end marker');
     if (begin === undefined && block.type !== 'begin') refuse('missing header');
@@ -242,6 +249,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
       case 'entries':
         ofSection += block.entries.length;
         hasTtls ||= block.entries.some(({ expiresInMs }) => expiresInMs !== undefined);
+        hasHiddenKeys ||= block.entries.some(({ key }) => isHidden(key));
         break;
       case 'group-end':
         if (ofSection !== block.keys) refuse(`a group has ${ofSection} keys, expected ${block.keys}`);
@@ -267,6 +275,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
     revision,
     sections,
     ...(hasTtls && { hasTtls }),
+    ...(hasHiddenKeys && { hasHiddenKeys }),
     ...(end.tokens && { tokens: end.tokens }),
   };
 }

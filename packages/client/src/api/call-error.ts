@@ -7,19 +7,20 @@
 import { isUtf8 } from 'node:buffer';
 import { defaultLimits, KvorumError } from '@kvorum/common';
 import { backgroundClock } from '../adapters/system-clock.ts';
+import { failure } from '../core/tasks.ts';
 import { hideTokens } from './secret.ts';
 
 const SHOWN_KEY_LENGTH_MAX = 100;
 /** Control characters that JSON leaves unescaped, line separators and bidirectional overrides. */
 const INVISIBLE = /[\x7f-\x9f\u2028-\u202e\u2066-\u2069]/g;
 
-/** A stack costs more than a call. When many calls fail together, as in an outage, the further ones of a turn get none. */
+/** Capturing a stack costs more than a call. When many calls fail in one turn, as in an outage, those beyond this number get no stack. */
 const STACKS_PER_TURN_MAX = 1024;
 let stacksInTurn = 0;
-/** A call of several steps copies its error once for each, which counts once. */
+/** The copies that already have a stack. A call of several steps copies its error at each step, but counts only once against the limit. */
 const copiesWithStack = new WeakSet<object>();
 
-/** The messages of these calls name a server and its state, and are shown as that server's status. */
+/** The errors of these calls already name a server and its state, and are displayed as that server's status. */
 const ABOUT_SERVERS = new Set(['connect', 'ready', 'inspect']);
 
 /** Errors that a function of the application has thrown. */
@@ -59,13 +60,18 @@ export function callError(error: unknown, operation: string, key?: unknown): unk
   return withCallerStack(copy, error.stack);
 }
 
+/** Adds the counter's key to the message. A transaction may have several counters, and the command line and HTTP show only an error's `detail`. */
+export function namingCounter({ code, detail, outcome, key }: KvorumError): KvorumError {
+  return failure(code, `counter ${quote(boundedKey(key) ?? '')}: ${detail}`, outcome === 'unknown');
+}
+
 function mayCaptureStack(): boolean {
   if (stacksInTurn === 0) backgroundClock.defer(() => (stacksInTurn = 0));
   stacksInTurn += 1;
   return stacksInTurn <= STACKS_PER_TURN_MAX;
 }
 
-/** For a failure that a callback reports: resolve the caller's promise with the result. */
+/** Rejects with the caller's stack. For a failure that a callback reports, resolve the caller's promise with this function's result. */
 export async function rejectInCaller(error: unknown, operation: string, key?: unknown): Promise<never> {
   // The caller's promise adopts this one in the second microtask from now.
   await Promise.resolve();
@@ -73,7 +79,7 @@ export async function rejectInCaller(error: unknown, operation: string, key?: un
   throw callError(error, operation, key);
 }
 
-/** The frames of `origin` come first. Those of an invalid argument lead even to a caller that does not await. */
+/** Adds the caller's stack after the frames of `origin`. For an invalid argument, those frames show even a caller that does not await. */
 function withCallerStack(error: KvorumError, origin: unknown): KvorumError {
   const before = framesOf(origin);
   Error.captureStackTrace(error, callError);
@@ -86,7 +92,7 @@ function framesOf(stack: unknown): string[] {
   return typeof stack === 'string' ? stack.split('\n').filter((line) => line.startsWith('    at ')) : [];
 }
 
-/** Text, unless the bytes are not UTF-8. Undefined for an argument that is no key. */
+/** Truncates a key for an error, and decodes it unless it is not UTF-8. Returns undefined for an argument that is not a key. */
 function boundedKey(key: unknown): string | Uint8Array | undefined {
   if (typeof key === 'string') return key.slice(0, defaultLimits.keyBytesMax);
   if (!(key instanceof Uint8Array)) return undefined;

@@ -1,6 +1,6 @@
 /**
- * The boundary between the application and the client: admits calls, counts those in progress for a graceful close, and names their
- * errors. The steps within a call do not pass through here, so a call that has started can finish while new ones are refused.
+ * The boundary between the application and the client: admits calls, counts those in progress for a graceful close, traces them, and
+ * names their errors. The steps within a call do not pass through here, so a call that has started can finish while new ones are refused.
  *
  * State: the calls in progress, the iterators that are being read, the drain, and the bodies of `run` that wait for it. Invariant: each `begin` is followed by one `end`.
  */
@@ -9,6 +9,7 @@ import { clientClosed } from '../core/procedures/errors.ts';
 import { callError, rejectInCaller } from './call-error.ts';
 import type { RunningBody } from './nested-runs.ts';
 import { enclosingBodies } from './nested-runs.ts';
+import { isTracing, traceCall, traceIteration } from './tracing.ts';
 
 /**
  * How a call relates to `close`. `finite`: refused afterwards, and awaited. `waiting`: may wait indefinitely, so it is not awaited.
@@ -24,10 +25,10 @@ export interface Boundary {
   iterate<Items extends AsyncIterator<unknown>>(operation: string, key: unknown, items: Items, kind?: CallKind): Items;
 }
 
-/** `close` takes an iterator for abandoned if its consumer has not asked for another item within this time. */
+/** `close` treats an iterator as abandoned if its consumer has not asked for another item within this time. */
 const READING_PAUSE_MS_MAX = 250;
 
-/** For the steps of a call that has passed the boundary. */
+/** A boundary that does nothing, for the steps of a call that has already been admitted. */
 export const withinCall: Boundary = {
   isRefusing: false,
   run: (_operation, _key, start) => start(),
@@ -57,7 +58,7 @@ export class Calls implements Boundary {
     return this.#isDraining;
   }
 
-  /** A body of `run` may need the client to finish its work. So may a listener of a holder's signal, which a hook aborts. */
+  /** Calls from a body of `run` are still admitted, so that it can finish. So are calls from the listeners of a signal that a drain hook aborts. */
   get isRefusing(): boolean {
     return this.#isDraining && !this.#isInHooks && enclosingBodies(this).length === 0;
   }
@@ -85,6 +86,11 @@ export class Calls implements Boundary {
     start: () => Promise<Result>,
     kind: CallKind = 'finite',
   ): Promise<Result> {
+    if (isTracing()) return traceCall(operation, () => this.#run(operation, key, start, kind));
+    return this.#run(operation, key, start, kind);
+  }
+
+  #run<Result>(operation: string, key: unknown, start: () => Promise<Result>, kind: CallKind): Promise<Result> {
     // The caller may reuse its array.
     const named = key instanceof Uint8Array ? new Uint8Array(key) : key;
     let result: Promise<Result>;
@@ -127,10 +133,11 @@ export class Calls implements Boundary {
       };
     let nextKind = kind;
     items.next = () => {
-      const result = this.run(operation, key, next, nextKind);
+      const result = this.#run(operation, key, next, nextKind);
       if (kind === 'finite' && !this.isRefusing) nextKind = 'cleanup';
       return result;
     };
+    if (isTracing()) traceIteration(operation, items);
     return items;
   }
 
@@ -189,7 +196,7 @@ export class Calls implements Boundary {
     return result;
   };
 
-  /** Runs a turn after the last call has ended. */
+  /** Checks whether the drain is complete. It runs one turn after the last call has ended. */
   readonly #checkIdle = (): void => {
     this.#cancelIdleCheck?.();
     const pauseLeftMs = this.#pauseLeftMs;

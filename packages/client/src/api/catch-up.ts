@@ -21,7 +21,7 @@ export async function catchUp(
   const reach = async (group: GroupId, wanted: Version): Promise<void> => {
     if (wanted <= (own?.get(group) ?? 0)) return;
     let revision = 0;
-    // Any member that has come as far will do; only the leader can say that none has.
+    // Any member that has reached the revision proves it. Only the leader can prove that the group has not reached it.
     for (const freshness of [{ level: 'eventual' } as const, undefined]) {
       ({ revision } = (await context.submit(EMPTY_PAGE, options, freshness, group)).reply.served);
       if (revision >= wanted) return;

@@ -1,8 +1,10 @@
-/**
- * A bucket: passes each call to the client, with keys and values translated by its `BucketFormat`.
- */
+/** Implements a bucket: forwards each call to the client, with keys and values translated by its `BucketFormat`. */
+import type { Version } from '@kvorum/common';
 import { badArgument, badRequest, checkLimit, checkOptions } from './arguments.ts';
 import type { Client } from './client.ts';
+import type { RevertOptions, RevertResult } from './history-calls.ts';
+import type { BucketRevertOptions } from './history/revert.ts';
+import { BUCKET_RULES } from './history/revert.ts';
 import type {
   CallOptions,
   DeleteResult,
@@ -17,13 +19,14 @@ import type {
   WriteOptions,
 } from './key-value.ts';
 import type { UpdateQueue } from './transactions/update-queue.ts';
-import { known, refuseUnknownOptions } from './unknown-options.ts';
+import { isRecord, known, refuseUnknownOptions } from './unknown-options.ts';
 import type { MirrorOptions, Watch } from './watch/watch.ts';
 import type { TouchResult, TtlResult } from './writes/key-expiry.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from './writes/prefix-deletion.ts';
 import { checkCounterExpiry, checkExpiry } from './writes/write-options.ts';
 import type { FormatOptions } from './buckets/bucket-format.ts';
 import { BucketFormat, registerFormat } from './buckets/bucket-format.ts';
+import { decodeChange } from './buckets/bucket-history.ts';
 import { DecodedMirror } from './buckets/bucket-mirror.ts';
 import { BucketWatch } from './buckets/bucket-watch.ts';
 import type {
@@ -31,7 +34,10 @@ import type {
   BucketCasResult,
   BucketEvent,
   BucketExpectation,
+  BucketHistoryEntry,
+  BucketHistoryOptions,
   BucketMirror,
+  BucketRangeOptions,
   BucketResult,
   BucketScanOptions,
   BucketWatchOptions,
@@ -149,7 +155,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     const range = this.#rangeOf(options);
     let left = checkLimit(options.limit);
     // A skipped value does not count against the limit, so the scan continues after the last key until the limit is reached.
-    // A second scan would be another snapshot, so a snapshot is read without a limit.
+    // A second scan would be another cluster snapshot, so a snapshot scan is read without a limit.
     const isOneScan = options.snapshot === true;
     for (let cursor = range.cursor, hasSkipped = true; hasSkipped && left > 0;) {
       hasSkipped = false;
@@ -175,18 +181,33 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
       yield { key: this.#format.shortKey(keyText), version, served };
   }
 
+  async count(options: BucketRangeOptions = {}): Promise<number> {
+    refuseUnknownOptions("a bucket's count", options, known.range);
+    return this.#client.count(this.#rangeOf(options));
+  }
+
+  async *history(options: BucketHistoryOptions = {}): AsyncGenerator<BucketHistoryEntry<Output>, void, undefined> {
+    for await (const entry of this.#client.history(this.#withTarget('history', options)))
+      yield await decodeChange(this.#format, entry);
+  }
+
+  async revert(key: string, version: Version, options: RevertOptions = {}): Promise<RevertResult> {
+    if (!isRecord(options)) throw badArgument('the options of revert must be an object', options);
+    const format = this.#format;
+    const check = (value: Uint8Array) => format.entryOf(key, { version, value });
+    const ruled: BucketRevertOptions = {
+      ...options,
+      [BUCKET_RULES]: { check, ttlMs: this.#withDefaultTtl<ExpiryOptions>({}).ttlMs },
+    };
+    return this.#client.revert(format.fullKey(key), version, ruled);
+  }
+
   clear(options?: Omit<DeletePrefixOptions, 'all'>): Promise<DeletePrefixResult> {
     return this.#client.deletePrefix(this.#format.prefix, options);
   }
 
   watch(options: BucketWatchOptions = {}): Watch<BucketEvent<Output>> {
-    const format = this.#format;
-    const { key, prefix, ...rest } = checkOptions(options);
-    if (key !== undefined && prefix !== undefined)
-      throw badRequest('watch takes either { key } or { prefix }, or neither for the whole bucket');
-    const target =
-      key === undefined ? { prefix: format.fullBound(prefix ?? '', 'prefix') } : { key: format.fullKey(key) };
-    return new BucketWatch(this.#client.watch({ ...rest, ...target }), format);
+    return new BucketWatch(this.#client.watch(this.#withTarget('watch', options)), this.#format);
   }
 
   async mirror(options?: MirrorOptions): Promise<BucketMirror<Output>> {
@@ -209,6 +230,17 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     return expected === undefined
       ? (expectation as Expectation)
       : { ...expectation, expected: this.#format.encode(key, expected) };
+  }
+
+  #withTarget<Options extends Pick<BucketWatchOptions, 'key' | 'prefix'>>(method: string, options: Options) {
+    const format = this.#format;
+    if (!isRecord(options)) throw badArgument(`${method} takes options such as { key } or { prefix }`, options);
+    const { key, prefix, ...rest } = options;
+    if (key !== undefined && prefix !== undefined)
+      throw badRequest(`${method} takes either { key } or { prefix }, or neither for the whole bucket`);
+    const target =
+      key === undefined ? { prefix: format.fullBound(prefix ?? '', 'prefix') } : { key: format.fullKey(key) };
+    return { ...rest, ...target };
   }
 
   #rangeOf(options: BucketScanOptions): ScanOptions {

@@ -12,8 +12,10 @@ import type { Client } from './client.ts';
 export interface Caller {
   /** Equal for callers with the same credential, and only for those. */
   readonly id: string;
-  /** The account of the connection that the caller came on. */
+  /** The account of the caller's connection. */
   readonly account?: ClientAccount;
+  /** Creates an account for the work that the connections of this credential do together. */
+  sharedAccount?(): ClientAccount;
   /** Creates a client that has the caller's rights and no others. */
   connect(): Client;
 }
@@ -35,7 +37,7 @@ export class ClientPool {
     this.#idleMs = idleMs;
   }
 
-  /** `release` must follow. Throws `busy` if the pool is full of clients in use. */
+  /** Returns the caller's client, which must be released afterwards. Throws `busy` if the pool is full of clients in use. */
   acquire(caller: Caller): PooledClient {
     const entry = this.#entries.get(caller.id) ?? this.#add(caller);
     entry.users += 1;

@@ -9,7 +9,8 @@ import type { Buckets } from './buckets/buckets.ts';
 import type { ClusterChanges, ClusterOptions, FinalizeResult } from './cluster/cluster.ts';
 import type { Verification } from './verify.ts';
 import type { ConnectionEvent } from '../core/index.ts';
-import type { History, HistoryAdministration } from './history/history.ts';
+import type { History } from './history-calls.ts';
+import type { HistoryAdministration } from './history/history.ts';
 import type {
   AddResult,
   Bytes,
@@ -63,7 +64,7 @@ export type Servers = string | { readonly href: string } | readonly (string | { 
 
 /** Options of `connect` and `createClient`. */
 export interface ConnectOptions {
-  /** Default: "127.0.0.1:45678". */
+  /** The addresses of one or more nodes. Default: "127.0.0.1:45678". */
   readonly servers?: Servers;
   /**
    * `true` or an object makes every connection use TLS and verify the server's certificate and host name; there is no
@@ -79,8 +80,8 @@ export interface ConnectOptions {
    */
   readonly tokenFile?: string | undefined;
   /**
-   * Names the program in `kvorum cluster clients`, the dashboard and the servers' logs. At most 128 characters, without control
-   * characters. Default: `KVORUM_CLIENT_NAME`, or none.
+   * Names the program in `kvorum cluster clients`, the dashboard and the servers' logs. It is cut to 128 characters, and control
+   * characters become spaces. Default: `KVORUM_CLIENT_NAME`, or none.
    */
   readonly name?: string | undefined;
   /** The timeout of `connect`, and the default timeout of each operation, in milliseconds. Default: 5000. */
@@ -105,7 +106,7 @@ export interface ConnectOptions {
 export interface CloseOptions {
   /** How long started calls and the bodies of `run` may take to finish, in milliseconds; may be 0. Default: 3000. */
   readonly timeoutMs?: number | undefined;
-  /** Closes at once: started calls reject with `closed`, and leases and locks expire instead of being released. */
+  /** If true, the client closes at once: started calls reject with `closed`, and leases and locks expire instead of being released. */
   readonly force?: boolean | undefined;
 }
 
@@ -155,13 +156,13 @@ export interface Client
    *
    * @returns One result per key, in input order; `undefined` for an absent key.
    * @throws With `snapshot`: `unsupported` under a protocol without a log; `conflict` if keys in several partitions
-   *   keep changing and the cluster cannot take a snapshot, as before `cluster finalize`.
+   *   keep changing and the cluster cannot take a cluster snapshot, as before `cluster finalize`.
    */
   getMany(keys: readonly Bytes[], options?: GetManyOptions): Promise<(GetResult | undefined)[]>;
   /**
    * Iterates over a range of keys and their values in byte order, fetching pages on demand. Each page is a separate
    * read of one group, at the requested level and at the revision in `served`, so later pages may include concurrent
-   * writes. With `snapshot`, all pages are of one instant. `timeoutMs` applies to each page.
+   * writes. With `snapshot`, all pages show the same instant. `timeoutMs` applies to each page.
    *
    * @example
    * ```ts
@@ -171,7 +172,7 @@ export interface Client
   scan(options?: ScanOptions): AsyncIterableIterator<ScanResult>;
   /** Like {@link scan}, but transfers no values. */
   keys(options?: ScanOptions): AsyncIterableIterator<KeyResult>;
-  /** Counts the keys in a range. Like {@link scan}, it reads page by page, and of one instant only with `snapshot`. */
+  /** Counts the keys in a range. Like {@link scan}, it reads page by page, so the count is exact for one instant only with `snapshot`. */
   count(options?: RangeOptions): Promise<number>;
   /**
    * Sets the value of a key. Without `ttlMs`, `keepTtl` or `lease` the key no longer expires.
@@ -206,14 +207,15 @@ export interface Client
    */
   add(key: Bytes, delta: number | bigint, options?: WriteOptions): Promise<AddResult>;
   /**
-   * Streams a backup of all keys while the cluster keeps serving. It is one instant of the whole cluster, includes every
-   * write acknowledged before the call, and holds no part of a transaction. Where no such snapshot can be taken, it saves
-   * the partitions one after another and warns. Keys keep their remaining TTL; leased keys and locks are left out. An
-   * admin's backup also holds the tokens' hashes and the revocations.
+   * Streams a backup of all keys while the cluster keeps serving. The backup is a cluster snapshot: it shows one instant, includes every
+   * write acknowledged before the call, and never holds only part of a transaction. If the cluster does not support cluster snapshots, or
+   * if none can be taken and `snapshot` is `false`, it saves the partitions one after another and warns.
+   *
+   * Keys keep their remaining TTL; leased keys and locks are left out. An admin's backup also holds the tokens' hashes and the revocations.
    *
    * @returns The chunks of a backup file, for {@link restore}.
-   * @throws `unavailable` if a group stays unreachable after retries. With `snapshot`, also `unsupported-version`,
-   *   `unsupported`, `conflict` or `snapshot-expired` instead of the warning.
+   * @throws `unavailable` if a group stays unreachable after retries. `unsupported-version`, `unsupported`, `conflict` or
+   * `snapshot-expired` if no cluster snapshot can be taken and the backup does not fall back.
    */
   backup(options?: TakeBackupOptions): AsyncIterableIterator<Uint8Array>;
   /**
@@ -245,21 +247,20 @@ export interface Client
    */
   status(): AsyncIterableIterator<ConnectionEvent>;
   /**
-   * Closes gracefully. It ends watches and waits for locks, aborts the signals of leases and locks, and lets started
-   * calls and the bodies of `run` finish within `timeoutMs`. Then it releases leases and locks, and disconnects. A lock
-   * whose body is still running is not released; its lease expires.
+   * Closes the client gracefully. First it ends all watches, stops the calls that wait for a lock, and aborts the signals of leases and
+   * locks. Started calls and the bodies of `run` then get `timeoutMs` to finish. Finally it releases leases and locks, and disconnects. A
+   * lock whose body is still running is not released; its lease expires.
    *
-   * New calls reject with `closed`, except those of a body of `run`. Inside such a body, it resolves once all other
-   * calls have ended, and the client disconnects after the body. Safe to call more than once; the options of a later
-   * call can shorten the wait.
+   * New calls reject with `closed`, unless a body of `run` makes them. If `close` is called inside such a body, it resolves once all other
+   * calls have ended, and the client disconnects after the body. It is safe to call more than once; the options of a later call can shorten
+   * the wait.
    */
   close(options?: CloseOptions): Promise<void>;
 
   readonly session: {
     /**
-     * Returns a token for everything this client has written or read. Pass it as `after` to another client, in any
-     * process, to continue the session. Returns `undefined` until the client has connected, unless it started from a
-     * token.
+     * Returns a session token that covers everything this client has written or read. Pass it as `after` to another client, in any process,
+     * to continue the session. Returns `undefined` until the client has connected, unless it started from a token.
      */
     token(): string | undefined;
   };

@@ -2,7 +2,7 @@
  * Creates clients: validates the options and constructs the network client.
  */
 import type { Address, Dialer, GroupId } from '@kvorum/common';
-import { clientNameProblem } from '@kvorum/common/internal';
+import { toClientName } from '@kvorum/common/internal';
 import type { Seen } from '../core/index.ts';
 import type { ClientTimings } from '../core/index.ts';
 import { badRequest, checkLocalPort, checkSeeds, checkTimeout, DEFAULT_TIMEOUT_MS } from './arguments.ts';
@@ -11,6 +11,7 @@ import type { CallOptions, Client, ConnectOptions, Servers } from './client.ts';
 import type { ClientsRequest, NodeClients } from './cluster/survey-clients.ts';
 import { ClientContext } from './context.ts';
 import { resolveCredentials } from './credentials.ts';
+import type { RangeOptions, ScanResult } from './key-value.ts';
 import { NetworkClient } from './network-client.ts';
 import { connectRisk } from './risky-options.ts';
 import { parseToken } from './session-token.ts';
@@ -92,6 +93,11 @@ export function accessTokenOf(client: Client): string | undefined {
   return (client as NetworkClient).accessToken();
 }
 
+/** Like `scan`, with the hidden keys that an export needs. */
+export function scanWholeOf(client: Client, options: RangeOptions): AsyncIterableIterator<ScanResult> {
+  return (client as NetworkClient).scanWhole(options);
+}
+
 /** Lists or disconnects the clients of the cluster's nodes. */
 export function clientsOf(client: Client, request: ClientsRequest, options: CallOptions): Promise<NodeClients[]> {
   return (client as NetworkClient).surveyClients(request, options);
@@ -143,12 +149,8 @@ function newClient(options: ConnectOptions): Client {
 }
 
 function nameOf(options: ConnectOptions): string {
-  // Before 0.4, options could have a `name` of any type, which was ignored.
-  const name = typeof options.name === 'string' ? options.name : (process.env[NAME_VARIABLE] ?? '');
-  const problem = clientNameProblem(name);
-  if (problem !== undefined)
-    throw badRequest(`${name === options.name ? "the client's name" : NAME_VARIABLE} ${problem}`);
-  return name;
+  // Releases before 0.4 ignored `name`, so no value may be refused.
+  return toClientName(typeof options.name === 'string' ? options.name : (process.env[NAME_VARIABLE] ?? ''));
 }
 
 function clientOf(

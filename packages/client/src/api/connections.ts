@@ -43,7 +43,7 @@ export class Connections {
     this.events.push(event);
   }
 
-  /** Calls back when the seeds have failed in a way that waiting does not mend. Returns a function that stops watching. */
+  /** Calls back when the seeds have failed in a way that waiting will not fix. Returns a function that stops watching. */
   watchSeeds(onFailure: (error: KvorumError) => void): () => void {
     const check = (): void => {
       const error = lastingFailure(this.seeds, (seed) => this.transport.trouble(seed));

@@ -18,7 +18,7 @@ import type {
   OperationResult,
   Seen,
 } from '../core/index.ts';
-import { ClientCore, defaultClientTimings } from '../core/index.ts';
+import { defaultClientTimings } from '../core/index.ts';
 import { clientClosed } from '../core/procedures/errors.ts';
 import type { Submitted } from '../core/procedures/requests.ts';
 import { submitting } from '../core/procedures/requests.ts';
@@ -26,13 +26,14 @@ import type { Action, Stop } from '../core/procedures/steps.ts';
 import { waiting } from '../core/procedures/steps.ts';
 import { checkLevel, checkSignal, checkTimeout } from './arguments.ts';
 import { toPromise } from './bridge.ts';
-import { callError, rejectInCaller } from './call-error.ts';
+import { callError, namingCounter, rejectInCaller } from './call-error.ts';
 import { Calls } from './calls.ts';
 import { Connections } from './connections.ts';
 import { KeyQueue } from './key-queue.ts';
 import type { CallOptions, GetOptions, ServedBy } from './key-value.ts';
 import type { Convert } from './results.ts';
 import { servedBy } from './results.ts';
+import { TracedCore } from './tracing.ts';
 import type { OpenTransport } from './transport.ts';
 
 export interface ContextOptions {
@@ -50,7 +51,7 @@ export type PrepareLease = (lease: number, group: GroupId, options: CallOptions)
 /** Runs when the client closes. A hook that returns a promise may still submit operations, and must bound its own time. */
 export type CloseHook = () => Promise<void> | void;
 
-/** Node.js fires a longer timer at once. */
+/** The longest timer delay that Node.js supports. A longer timer fires at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 const NAMED_BUSY_ERRORS_MAX = 32;
@@ -58,7 +59,7 @@ const NAMED_BUSY_ERRORS_MAX = 32;
 const doNothing = (): void => undefined;
 
 export class ClientContext {
-  readonly core: ClientCore;
+  readonly core: TracedCore;
   readonly connections: Connections;
   readonly random: Random = new SystemRandom();
   /** The default timeout of an operation. */
@@ -67,8 +68,12 @@ export class ClientContext {
   prepareLease: PrepareLease = () => Promise.resolve();
   readonly #clock = new SystemClock();
   readonly calls = new Calls(this.#clock);
-  /** The transactions that have had a conflict. Only the first at a key reserves it, so a client gets one place in the leader's queue. */
+  /**
+   * The queue of this client's transactions that have had a conflict. Only the first at a key reserves it, so a client takes one place in the leader's queue.
+   */
   readonly turns = new KeyQueue();
+  /** How many more turns begin with a reservation. It is reset when another writer causes a conflict during a turn. */
+  reservingTurns = 0;
   readonly #giveUpRefusedMs: number;
   readonly #closeHooks = new Set<CloseHook>();
   /** Runs from the first layout until `close`, and never keeps the process alive. */
@@ -88,7 +93,7 @@ export class ClientContext {
     const { dialer, connectTimeoutMs } = this.connections.transport;
     const timings = { ...defaultClientTimings, connectTimeoutMs, dialMsMax, ...overrides };
     const ports = { clock: this.#clock, random: this.random, dialer, timings };
-    this.core = new ClientCore(ports, servers, (event) => this.#onEvent(event), after);
+    this.core = new TracedCore(ports, servers, (event) => this.#onEvent(event), after);
   }
 
   get clock(): Clock {
@@ -152,8 +157,8 @@ export class ClientContext {
   }
 
   /**
-   * Runs an operation that is routed by its key, with a single promise. What `create` or `convert` throws rejects it. `method` and `key`
-   * name an error that precedes the operation.
+   * Runs an operation that is routed by its key, and allocates only one promise. An exception from `create` or `convert` rejects that
+   * promise. `method` and `key` label an error that occurs before the operation exists.
    */
   call<Result>(
     create: () => Operation,
@@ -195,15 +200,15 @@ export class ClientContext {
   }
 
   /**
-   * The hook runs when the started calls have had their time; `calls.onDrain` runs before that. Returns a function that removes the hook.
-   * A hook that is added once `isClosing` is true never runs.
+   * Adds a hook that runs after the grace period of started calls; the hooks of `calls.onDrain` run before that period. Returns a function
+   * that removes the hook. A hook that is added once `isClosing` is true never runs.
    */
   onClose(hook: CloseHook): () => void {
     this.#closeHooks.add(hook);
     return () => this.#closeHooks.delete(hook);
   }
 
-  /** The earliest end of a grace period applies; only the first call has a default. */
+  /** Closes the client. With several calls, the grace period that ends first applies. Only the first call has a default grace period. */
   close(graceMs: number | undefined, isForced: boolean): Promise<void> {
     const isFirst = this.#closed === undefined;
     const closed = (this.#closed ??= new Promise((resolve) => (this.#onClosed = resolve)));
@@ -290,5 +295,7 @@ export class ClientContext {
 }
 
 function failureOf({ type, key }: Operation, error: unknown): Promise<never> {
+  if (error instanceof KvorumError && error.code === 'out-of-range' && error.key !== undefined)
+    return rejectInCaller(namingCounter(error), type, error.key);
   return rejectInCaller(error, type === 'cas-version' ? 'cas' : type, key);
 }

@@ -49,7 +49,7 @@ export function resolveCredentials(
   if ((cert === undefined) !== (key === undefined))
     throw badRequest('a certificate and its key must be given together');
   const ca = ownCa ?? fromVariable(CA, CA_VARIABLE, env);
-  // A node certificate is the way in when the usual token has been lost or revoked.
+  // With a node certificate, the token variable is ignored: the certificate is the way to connect when that token is lost or revoked.
   const token = ownToken ?? (cert === undefined ? fromVariable(TOKEN, TOKEN_VARIABLE, env) : undefined);
 
   const reasonForTls = [
@@ -101,7 +101,10 @@ function fromVariable({ noun, parse }: Kind, variable: string, env: Environment)
   return file ? watchCredentialFile(file, `the ${noun} file ${hideTokens(file)} (${variable})`, parse) : undefined;
 }
 
-/** Builds a new context only when a file has changed. A certificate and a key are replaced one after the other, so a mismatch waits. */
+/**
+ * Builds a new TLS context only when a file has changed. A certificate and its key are replaced one after the other, so while they
+ * mismatch, the last context stays in use.
+ */
 function secureContextOf(ca?: Source, cert?: Source, key?: Source): () => SecureContext {
   let current: { readonly pems: string; readonly context: SecureContext } | undefined;
   const refresh = (): SecureContext => {

@@ -1,4 +1,4 @@
-/** What the layout allows a transaction. Invariant: none is refused for the cluster version of a cached layout. */
+/** Checks what the cluster's version and protocol support. Invariant: no call is refused merely because the cached layout is stale. */
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf, hasLeader, KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import { waiting } from '../core/procedures/steps.ts';
@@ -7,18 +7,31 @@ import { toPromise } from './bridge.ts';
 import type { ClientContext } from './context.ts';
 import type { CallOptions } from './key-value.ts';
 
-/** Asks all nodes, and takes the first answer. Returns the cached layout if it is final, or if no node answers. */
-export async function currentLayout(context: ClientContext, cached: Layout, options: CallOptions): Promise<Layout> {
-  if (clusterVersionOf(cached) >= 3) return cached;
+/**
+ * Returns the cached layout if it has the cluster version. Otherwise asks all nodes, until one has that version or a majority has
+ * answered, because the first to answer may not have seen a finalize.
+ */
+export async function currentLayout(
+  context: ClientContext,
+  cached: Layout,
+  options: CallOptions,
+  version = 3,
+): Promise<Layout> {
+  if (clusterVersionOf(cached) >= version) return cached;
   const { core } = context;
   const timeoutMs = context.timeoutOf(options);
   const refresh = waiting<void>((finish) => {
     let left = cached.nodes.length;
+    let answers = 0;
     for (const { address } of cached.nodes) {
       core.ask(address, { type: 'layout' }, Math.min(timeoutMs, core.patienceMs(address)), (reply) => {
         left -= 1;
-        if (!(reply instanceof KvorumError)) core.adoptLayout(address, reply);
-        if (!(reply instanceof KvorumError) || left === 0) finish();
+        if (!(reply instanceof KvorumError)) {
+          answers += 1;
+          core.adoptLayout(address, reply);
+        }
+        const hasVersion = clusterVersionOf(core.layout ?? cached) >= version;
+        if (hasVersion || answers > cached.nodes.length / 2 || left === 0) finish();
       });
     }
     return [];
@@ -27,7 +40,22 @@ export async function currentLayout(context: ClientContext, cached: Layout, opti
   return core.layout ?? cached;
 }
 
-/** For features that only read, which the servers would not refuse. The protocols with a leader have a log. */
+/** The current layout. Throws unless it has the cluster version, because an older node could not decode the feature's requests. */
+export async function requireVersion(
+  context: ClientContext,
+  version: number,
+  feature: string,
+  options: CallOptions,
+): Promise<Layout> {
+  const cached = context.core.layout ?? (await context.ready(options));
+  requireLog(cached, feature);
+  const layout = await currentLayout(context, cached, options, version);
+  if (clusterVersionOf(layout) >= version) return layout;
+  const cause = `${feature} needs cluster version ${version}, and the cluster has ${clusterVersionOf(layout)}`;
+  throw new KvorumError('unsupported-version', `${cause}; upgrade every member, then run "kvorum cluster finalize"`);
+}
+
+/** Throws unless every group has a log, as the protocols with a leader do. Features that only read need this check, because servers would not refuse them. */
 export function requireLog({ groups }: Layout, feature: string): void {
   const register = groups.find(({ protocol }) => !hasLeader(protocol));
   if (register === undefined) return;

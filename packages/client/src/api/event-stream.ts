@@ -1,6 +1,6 @@
 /**
- * A client's connection events, for any number of readers. Each reader has a buffer of its own; one that does not keep up
- * loses the oldest events, so memory is bounded. Nobody listening is fine, and nothing here can throw at the client.
+ * Broadcasts a client's connection events to any number of readers, including none. Each reader has its own bounded buffer, and loses the
+ * oldest events if it falls behind. Nothing here throws into the client.
  */
 import { timeSlice } from './time-slices.ts';
 
@@ -8,7 +8,7 @@ const BUFFERED_EVENTS_MAX = 256;
 
 interface Reader<Event> {
   readonly buffer: Event[];
-  /** The calls of `next` that wait. */
+  /** The pending calls of `next`. */
   readonly waiting: (() => void)[];
   readonly onEnd: (() => void) | undefined;
 }

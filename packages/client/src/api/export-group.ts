@@ -1,8 +1,7 @@
-/**
- * Streams a snapshot of a group, at the pace of its consumer. Backup and verify share it and its retry policy.
- */
-import type { Clock, GroupId, NodeId, ScanQuery, Version } from '@kvorum/common';
+/** Streams the keys of a group as of one revision, at the pace of the consumer. Backup and verify share this code and its retry policy. */
+import type { Clock, GroupId, KeyRange, NodeId, ScanQuery, Version } from '@kvorum/common';
 import { KvorumError, NO_KEY, PAGE_KEYS_MAX } from '@kvorum/common';
+import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import type { ClientCore, ClientTimings } from '../core/index.ts';
 import type { RetryPolicy } from '../core/procedures/retry.ts';
 import type { ClusterSnapshot } from '../core/procedures/snapshot.ts';
@@ -15,7 +14,7 @@ import { timeSlice } from './time-slices.ts';
 export interface ExportSettings {
   readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>;
   readonly timings: ClientTimings;
-  /** How long the member may send nothing. */
+  /** The longest time that the member may stay silent. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }
@@ -29,38 +28,42 @@ export function exportRetries({ timings }: ExportSettings): RetryPolicy {
   return { pauseMsMin, pauseMsMax, mayRetry: ({ retryable }, attempt) => retryable && attempt < backupAttemptsMax };
 }
 
-/** Yields the group's entries in a snapshot of the cluster, in key order. The next page is read while the consumer takes this one. */
+/** Yields the group's entries in a cluster snapshot, the hidden ones last. The next page is read while the consumer takes this one. */
 export async function* exportSnapshotGroup(
   snapshot: ClusterSnapshot,
   group: GroupId,
   { timeoutMs, signal }: Pick<ExportSettings, 'timeoutMs' | 'signal'>,
+  hasHiddenKeys: boolean,
 ): AsyncGenerator<Part, void, undefined> {
-  const pageFrom = (key: Uint8Array) => {
+  const pageFrom = ({ start: key, end }: KeyRange) => {
     const query: ScanQuery = {
       type: 'scan',
       key,
-      end: undefined,
+      end,
       reverse: false,
       detail: 'values',
       keysMax: PAGE_KEYS_MAX,
     };
     const page = toPromise(snapshot.page(group, query), signal, undefined, timeoutMs);
-    // The consumer may never ask for it.
+    // The consumer may never await this page, so its rejection must not be unhandled.
     page.catch(() => undefined);
     return page;
   };
   let keys = 0;
-  for (let reading = pageFrom(NO_KEY); ;) {
+  let range: KeyRange | undefined = { start: NO_KEY, end: undefined };
+  const later = hasHiddenKeys ? [SAVED_HIDDEN_KEYS] : [];
+  for (let reading = pageFrom(range); ;) {
     const {
       entries,
       next,
       served: { revision },
     } = await reading;
-    if (next !== undefined) reading = pageFrom(next);
+    range = next === undefined ? later.shift() : { start: next, end: range.end };
+    if (range !== undefined) reading = pageFrom(range);
     keys += entries.length;
     await timeSlice();
     yield { type: 'entries', entries: entries as readonly BackupEntry[], revision };
-    if (next === undefined) return yield { type: 'group-end', revision, keys };
+    if (range === undefined) return yield { type: 'group-end', revision, keys };
   }
 }
 

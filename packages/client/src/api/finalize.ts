@@ -14,7 +14,7 @@ import { parseNodeStatus } from './node-status.ts';
 
 type Answer = ReplyBody | KvorumError;
 
-/** How long a member that its peers suspect is waited for. */
+/** How long to wait for a member that its peers suspect. */
 const ATTEMPT_MS = 2000;
 
 export async function finalizeUpgrade(context: ClusterContext): Promise<FinalizeResult> {

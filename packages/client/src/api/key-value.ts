@@ -42,9 +42,9 @@ export interface ExpiryOptions {
 /** Options of a write that can be repeated safely. */
 export interface IdempotencyOptions {
   /**
-   * A key from `createIdempotencyKey`. All calls with this key and the same arguments and token apply the write once,
-   * and get the same result. Five minutes after its creation the key is refused with `idempotency-expired`. Needs
-   * cluster version 2 and a protocol with a log.
+   * A key from `createIdempotencyKey`. Calls with the same key, arguments and access token apply the write only once, and all get the same
+   * result. Five minutes after its creation, the key is refused with `idempotency-expired`. Needs cluster version 2 and a protocol with a
+   * log.
    */
   readonly idempotencyKey?: string | undefined;
   /** No other call has used `idempotencyKey`, so this one may retry for its whole timeout. @internal */
@@ -56,9 +56,8 @@ export interface IdempotencyOptions {
 /** Options of a write that a lock may guard. */
 export interface GuardOptions extends CallOptions, IdempotencyOptions {
   /**
-   * Applies the write only while this token holds the lock; otherwise the write rejects with `lock-lost`. Any lock can
-   * guard any key. `undefined`, as from a failed `tryAcquire`, is refused with `bad-request`; omit the option to write
-   * without a guard.
+   * Applies the write only while this fencing token holds the lock; otherwise the write rejects with `lock-lost`. Any lock can guard any
+   * key. An explicit `undefined`, as from a failed `tryAcquire`, is refused with `bad-request`; omit the option to write without a guard.
    */
   readonly guard?: Guard;
 }
@@ -87,8 +86,8 @@ export interface GetOptions extends CallOptions {
 /** Options of `getMany`. */
 export interface GetManyOptions extends GetOptions {
   /**
-   * Returns the values that all keys had at one instant during the call, in whichever partitions they are. It needs
-   * only the right to read, and takes no other `level` than `linearizable`. Default: false.
+   * If true, returns the values that all keys had at one instant during the call, even across partitions. It needs only the right to read,
+   * and allows no `level` other than `linearizable`. Default: false.
    */
   readonly snapshot?: boolean | undefined;
 }
@@ -102,9 +101,9 @@ export interface RangeOptions extends GetOptions {
   /** The upper bound, exclusive. */
   readonly to?: Bytes | undefined;
   /**
-   * Reads all partitions at one instant, so the result never holds part of a transaction. It takes no other `level` than `linearizable`.
-   * Opening the snapshot pauses writers briefly. It rejects with `snapshot-expired` if the consumer takes no key for a
-   * minute, after six hours, or if a node that holds it stops or becomes unreachable. Default: false.
+   * If true, reads from a cluster snapshot: all partitions at one instant, so the result never holds part of a transaction. It allows no
+   * `level` other than `linearizable`. Opening the snapshot pauses writers briefly. The read rejects with `snapshot-expired` if the
+   * consumer takes no key for a minute, after six hours, or if a node that holds the snapshot stops or becomes unreachable. Default: false.
    */
   readonly snapshot?: boolean | undefined;
 }
@@ -135,7 +134,7 @@ export interface ServedBy extends Served {
 /** The value of an existing key. */
 export interface GetResult {
   readonly value: Uint8Array;
-  /** The value decoded as UTF-8 on access. Invalid sequences become U+FFFD; use `value` for binary data. */
+  /** The value decoded as UTF-8. Invalid sequences become U+FFFD; use `value` for binary data. */
   readonly text: string;
   /** The version of the key's last write. */
   readonly version: Version;
@@ -145,7 +144,7 @@ export interface GetResult {
 /** A key returned by `keys`. */
 export interface KeyResult {
   readonly key: Uint8Array;
-  /** The key decoded as UTF-8 on access. Invalid sequences become U+FFFD. */
+  /** The key decoded as UTF-8. Invalid sequences become U+FFFD. */
   readonly keyText: string;
   /** The version of the key's last write. */
   readonly version: Version;
@@ -154,7 +153,7 @@ export interface KeyResult {
 
 /** A key and its value, returned by `scan`. */
 export interface ScanResult extends GetResult, KeyResult {
-  /** The key's remaining TTL or its lease in the snapshot, if it has either. @internal */
+  /** The key's remaining TTL or its lease in the cluster snapshot, if it has either. @internal */
   readonly lifetime?: { readonly expiresInMs: number | undefined; readonly lease: number | undefined };
 }
 

@@ -8,7 +8,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { textDecoder } from './results.ts';
 
 interface LockIdentity {
-  /** Stands for the client. */
+  /** Identifies the client. */
   readonly context: { readonly calls: object };
   readonly name: Uint8Array;
   readonly permits: number;
@@ -59,7 +59,7 @@ export function warnIfNested({ context, name, permits }: LockIdentity): void {
   process.emitWarning(message, { type: 'KvorumWarning', code: 'KVORUM_NESTED_LOCK' });
 }
 
-/** The bodies of `run` that the caller is in, of the client with these `calls`. */
+/** Returns the bodies of `run` that enclose the caller and belong to the client with these `calls`. */
 export function enclosingBodies(calls: object): readonly RunningBody[] {
   return (enclosing.getStore() ?? []).filter(({ lock, held }) => lock.context.calls === calls && held !== undefined);
 }

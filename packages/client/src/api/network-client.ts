@@ -22,8 +22,16 @@ import type { Client, CloseOptions } from './client.ts';
 import type { ClientsRequest, NodeClients } from './cluster/survey-clients.ts';
 import { surveyClients } from './cluster/survey-clients.ts';
 import type { ClientContext } from './context.ts';
-import type { HistoryEntry, HistoryOptions, RevertOptions, RevertResult } from './history/history.ts';
+import type {
+  HistoryEntry,
+  HistoryOptions,
+  RevertOptions,
+  RevertPrefixOptions,
+  RevertPrefixResult,
+  RevertResult,
+} from './history-calls.ts';
 import { readHistory } from './history/read-history.ts';
+import { revertPrefix } from './history/revert-prefix.ts';
 import { revert } from './history/revert.ts';
 import type {
   AddResult,
@@ -59,6 +67,7 @@ import { deleteRisk } from './risky-options.ts';
 import { formatToken } from './session-token.ts';
 import { getSnapshot, wantsSnapshot } from './snapshot-reads.ts';
 import { statusEvents } from './status-events.ts';
+import { isTracing, traceCall } from './tracing.ts';
 import { AtomicBuilder } from './transactions/atomic-builder.ts';
 import { runTransaction } from './transactions/run-transaction.ts';
 import { TransactionParts } from './transactions/transaction-parts.ts';
@@ -76,6 +85,7 @@ import { openMirror } from './watch/open-mirror.ts';
 import { OpenWatch } from './watch/open-watch.ts';
 import { waitFor } from './watch/wait-for.ts';
 import type { Mirror, MirrorOptions, Watch, Watching, WatchOptions } from './watch/watch.ts';
+import { scanWhole } from './whole-scan.ts';
 import { deletePrefix } from './writes/delete-prefix.ts';
 import type { TouchResult, TtlResult } from './writes/key-expiry.ts';
 import {
@@ -135,7 +145,7 @@ export class NetworkClient implements Client {
       if (!isList) throw badRequest('getMany takes an array of keys');
       if (wantsSnapshot(options)) return getSnapshot(this.#context, keys, options);
       return Promise.all(
-        keys.map((key) => this.#call('get', key, () => ({ type: 'get', key: keyBytes(key) }), options, getResult)),
+        keys.map((key) => this.#send('get', key, () => ({ type: 'get', key: keyBytes(key) }), options, getResult)),
       );
     });
   }
@@ -231,8 +241,20 @@ export class NetworkClient implements Client {
     );
   }
 
-  /** The context counts a single operation and names its error, without a second promise. */
   #call<Result>(
+    method: string,
+    key: Bytes,
+    create: () => Operation,
+    options: GetOptions,
+    convert: Convert<Result>,
+  ): Promise<Result> {
+    if (!isTracing() || this.#boundary === withinCall) return this.#send(method, key, create, options, convert);
+    // A closure would cost untraced calls an allocation too.
+    return traceCall(method, (this.#send<Result>).bind(this, method, key, create, options, convert));
+  }
+
+  /** The context counts a single operation and names its error, without a second promise. */
+  #send<Result>(
     method: string,
     key: Bytes,
     create: () => Operation,
@@ -257,7 +279,9 @@ export class NetworkClient implements Client {
         else refuseRiskyOptions(method, options, WRITE_OPTIONS, extra);
       }
     } catch (error) {
-      return rejectInCaller(error, method, key);
+      return this.#boundary.run(method, key, () => {
+        throw error;
+      });
     }
     if (isPlainWrite(options)) return this.#call(method, key, create, options, convert);
     return this.#boundary.run(method, key, () => writeWithOptions(this.#context, create, options, convert));
@@ -276,11 +300,21 @@ export class NetworkClient implements Client {
     });
   }
 
+  revertPrefix(prefix: Bytes, options: RevertPrefixOptions, extra?: unknown): Promise<RevertPrefixResult> {
+    return this.#boundary.run('revertPrefix', prefix, () => {
+      refuseExtra('revertPrefix', extra);
+      return revertPrefix(this.#context, prefix, options);
+    });
+  }
+
   // ---- coordination ----
 
   watch(options: WatchOptions): Watch {
     refuseUnknownOptions('watch', options, { key: true, prefix: true, from: true, start: true, signal: true });
-    return new OpenWatch(this.#context, options);
+    const watch = new OpenWatch(this.#context, options);
+    // The watch reports its own errors.
+    if (isTracing()) traceCall('watch', () => watch.ready).catch(() => undefined);
+    return watch;
   }
 
   mirror(prefix: Bytes, options: MirrorOptions = {}): Promise<Mirror> {
@@ -371,6 +405,10 @@ export class NetworkClient implements Client {
     return new TransactionParts(this.#context);
   }
 
+  scanWhole(options: RangeOptions): AsyncIterableIterator<ScanResult> {
+    return this.#boundary.iterate('scan', startOf(options), scanWhole(this.#context, options));
+  }
+
   async surveyClients(request: ClientsRequest, options: CallOptions): Promise<NodeClients[]> {
     return surveyClients(await clusterContext(this.#context, options), request);
   }
@@ -393,7 +431,7 @@ export class NetworkClient implements Client {
   }
 
   close(options?: CloseOptions): Promise<void> {
-    // As an event listener, this method receives arguments that are no options.
+    // When it is used as an event listener, this method receives arguments that are not options.
     const { timeoutMs, force } = options ?? {};
     warnOfUnknownOptions('close', options, { timeoutMs: true, force: true });
     if (timeoutMs === undefined || (typeof timeoutMs === 'number' && timeoutMs >= 0))

@@ -123,7 +123,7 @@ function restoreStatus(restore: Unchecked<RestoreStatus>): RestoreStatus {
   };
 }
 
-/** Those of the named fields that are numbers. */
+/** Returns the named fields whose values are numbers. */
 function numbersAt<T>(record: T, names: readonly (keyof T & string)[]): Record<string, number> {
   return Object.fromEntries(
     names.flatMap((name) => (optionalNumber(record[name]) === undefined ? [] : [[name, number(record[name])]])),

@@ -14,6 +14,8 @@ type KeyOf = (first: unknown) => unknown;
 /** The methods that wait for other processes, or for data to move. */
 const WAITING = new Set(['acquire', 'tryAcquire', 'run', 'campaign', 'mirror', 'change', 'recover']);
 
+const ITERATING = new Set(['scan', 'keys', 'history', 'observe']);
+
 /** The methods that write, by their number of arguments, including the options. */
 const WRITING = [
   [],
@@ -32,7 +34,7 @@ const WRITING = [
     'recover',
     'setHistory',
   ],
-  ['put', 'update', 'touch'],
+  ['put', 'update', 'touch', 'revert'],
   ['cas'],
 ];
 
@@ -55,9 +57,10 @@ export function publicLock<Lock extends object>(boundary: Boundary, prefix: stri
 export function publicBucket<Output, Input>(boundary: Boundary, bucket: Bucket<Output, Input>): Bucket<Output, Input> {
   const prefix = `${bucket.name}/`;
   const fullKey: KeyOf = (key) => (typeof key === 'string' ? prefix + key : undefined);
-  for (const name of ['get', 'getMany', 'put', 'cas', 'update', 'delete', 'touch', 'persist', 'ttl'])
+  for (const name of ['get', 'getMany', 'put', 'cas', 'update', 'delete', 'touch', 'persist', 'ttl', 'revert'])
     wrap(boundary, 'bucket', bucket, name, fullKey);
-  for (const name of ['scan', 'keys', 'clear', 'mirror']) wrap(boundary, 'bucket', bucket, name, () => prefix);
+  for (const name of ['scan', 'keys', 'count', 'history', 'clear', 'mirror'])
+    wrap(boundary, 'bucket', bucket, name, () => prefix);
   return bucket;
 }
 
@@ -77,8 +80,7 @@ function wrap(boundary: Boundary, prefix: string, target: object, name: string, 
       if (argumentCount > 0) refuseExtra(operation, args[argumentCount]);
       return method.apply(target, name === 'run' || name === 'update' ? args.map(keepingErrors) : args);
     };
-    if (name !== 'scan' && name !== 'keys' && name !== 'observe')
-      return boundary.run(operation, keyOf(args[0]), start, kind);
+    if (!ITERATING.has(name)) return boundary.run(operation, keyOf(args[0]), start, kind);
     const items = start() as unknown as AsyncIterator<unknown>;
     return boundary.iterate(operation, keyOf(args[0]), items, name === 'observe' ? 'waiting' : 'finite');
   };

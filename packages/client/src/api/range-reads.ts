@@ -1,6 +1,4 @@
-/**
- * `scan`, `keys` and `count`: validates their options and reads pages from every group, or from a snapshot of the cluster.
- */
+/** `scan`, `keys` and `count`: validates their options and reads pages from every group, or from a cluster snapshot. */
 import type { GroupId, ScanDetail } from '@kvorum/common';
 import type { ClusterSnapshot } from '../core/procedures/snapshot.ts';
 import { openSnapshot } from '../core/procedures/snapshot.ts';
@@ -19,12 +17,14 @@ export async function* scanValues(
   options: ScanOptions,
 ): AsyncGenerator<ScanResult, void, undefined> {
   warnOfUnknownOptions('scan', options, known.scan);
-  for await (const { key, version, value, served, expiresInMs, lease } of scan(context, options, 'values')) {
-    if (value === undefined) throw unexpected({ type: 'page without values' });
-    const entry = { key: new Uint8Array(key), value: new Uint8Array(value), version, served };
-    const hasLifetime = (expiresInMs ?? lease) !== undefined;
-    yield withKeyText(withText(hasLifetime ? { ...entry, lifetime: { expiresInMs, lease } } : entry));
-  }
+  for await (const entry of scan(context, options, 'values')) yield scanResultOf(entry);
+}
+
+export function scanResultOf({ key, version, value, served, expiresInMs, lease }: Scanned): ScanResult {
+  if (value === undefined) throw unexpected({ type: 'page without values' });
+  const entry = { key: new Uint8Array(key), value: new Uint8Array(value), version, served };
+  const hasLifetime = (expiresInMs ?? lease) !== undefined;
+  return withKeyText(withText(hasLifetime ? { ...entry, lifetime: { expiresInMs, lease } } : entry));
 }
 
 export async function* scanKeys(
@@ -56,7 +56,7 @@ async function* scan(
   const { groups, ask, snapshot } = await sourceOf(context, options);
   try {
     for await (const entry of scanGroups(groups, ask, wanted, detail)) {
-      // A slow consumer may need longer for the buffered pages than a snapshot may be idle.
+      // A slow consumer may take longer over the buffered pages than a cluster snapshot may stay idle.
       snapshot?.keepAlive();
       yield entry;
     }
@@ -65,13 +65,13 @@ async function* scan(
   }
 }
 
-interface Source {
+export interface Source {
   readonly groups: readonly GroupId[];
   readonly ask: AskForPage;
   readonly snapshot?: ClusterSnapshot;
 }
 
-async function sourceOf(context: ClientContext, options: RangeOptions): Promise<Source> {
+export async function sourceOf(context: ClientContext, options: RangeOptions): Promise<Source> {
   if (wantsSnapshot(options)) return snapshotSource(context, options);
   const freshness = checkLevel(options);
   const ask: AskForPage = async (group, query) => {

@@ -13,7 +13,7 @@ import type { Execute } from './restore-markers.ts';
  */
 const REVISIONS_PER_MS = 500;
 
-/** Fences the groups of an empty cluster. That needs the role admin only where a group is in use all the same. */
+/** Fences the groups of an empty cluster. The role admin is needed only if a group turns out to have keys or leases of other principals. */
 export async function fenceForRestore(
   execute: Execute,
   groups: readonly GroupId[],

@@ -8,7 +8,7 @@ import type { Command, CommandResult, GroupId, RestoreMarker, Version } from '@k
 import { decodeRestoreMarker, encodeRestoreMarker, KvorumError, RESTORE_MARKER_KEY } from '@kvorum/common';
 import { badRequest } from './arguments.ts';
 
-/** Without `group`, the key decides the group. */
+/** Executes a command in `group`, or else in the group of its key. */
 export type Execute = (command: Command, group?: GroupId) => Promise<CommandResult>;
 
 export interface Marked {
@@ -33,7 +33,7 @@ export class RestoreMarkers {
   /** The groups that have a marker; undefined below cluster version 2, where none can. */
   async read(): Promise<MarkedGroups | undefined> {
     try {
-      // Clearing an absent marker changes nothing, and any other is returned.
+      // This probes for a marker: clearing an absent one changes nothing, and a present one is returned as a mismatch.
       return await this.#collect(async (group) => markedIn(await this.#swap(group, 0, NO_MARKER)));
     } catch (error) {
       // Servers of b16603c refuse the empty key as a bad request.
@@ -45,7 +45,7 @@ export class RestoreMarkers {
   /** Marks every group that is not `known` to be marked. Rejects if one has the marker of another backup. */
   async set(marker: RestoreMarker, known: MarkedGroups): Promise<MarkedGroups> {
     const mark = async (group: GroupId): Promise<Marked> => {
-      // A new marker in its place would have forgotten the deletes.
+      // An existing marker must stay, because a new one would forget which keys have been deleted since.
       const present = known.get(group);
       if (present !== undefined) return present;
       const result = await this.#swap(group, 0, encodeRestoreMarker(marker));

@@ -24,6 +24,8 @@ export interface RestoreTarget {
   readonly layout: Layout;
   readonly execute: Execute;
   countKeys(): Promise<number>;
+  /** Counts the hidden keys that backups carry. */
+  countHiddenKeys?(): Promise<number>;
   fence(groups: readonly GroupId[]): Promise<void>;
   /** Runs after the last key and before the markers are cleared, so that a rerun repeats it. */
   mergeTokens?(): Promise<void>;
@@ -85,7 +87,7 @@ export async function restoreInto(
     if (found.size === 0) await target.fence(groups);
     const { digest, clusterId, madeMs, keys } = backup;
     const marked = await markers.set({ digest, clusterId, madeMs, keys, restored: 0, resumable: true }, found);
-    // The run that this one resumes may have been running still.
+    // The run that this one resumes may still have been writing.
     let obstacle = found.size > 0 ? whyIncomplete(marked, await markers.read()) : undefined;
     if (obstacle === undefined) {
       await write(marked);
@@ -102,13 +104,14 @@ export async function restoreInto(
   }
 }
 
-/** Rejects unless the cluster is empty or can resume this backup. Returns the markers to go on from; undefined if it supports none. */
+/** Rejects unless the cluster is empty or can resume this backup. Returns the markers to resume from; undefined if it supports none. */
 async function admit(
   target: RestoreTarget,
   markers: RestoreMarkers,
   { digest, hasTtls }: VerifiedBackup,
 ): Promise<MarkedGroups | undefined> {
-  const present = await target.countKeys();
+  const hidden = (await target.countHiddenKeys?.()) ?? 0;
+  const present = hidden + (await target.countKeys());
   const marked = await markers.read();
   if (marked === undefined && hasTtls === true) {
     const remedy = 'upgrade every member, then run "kvorum cluster finalize"';
@@ -120,14 +123,19 @@ async function admit(
   if (present === 0) {
     if (marked === undefined || marked.size === 0) return marked;
     await markers.abandon(marked);
-    // The abandoned restore may have been running still.
-    const late = await target.countKeys();
+    // The abandoned restore may still have been writing.
+    const late = (await target.countKeys()) + ((await target.countHiddenKeys?.()) ?? 0);
     if (late > 0) throw notEmpty(late, 'another restore was writing to it');
     return new Map();
   }
   if (marked === undefined)
     throw notEmpty(present, `below cluster version 2 an interrupted restore cannot be resumed, so ${START_OVER}`);
   const unfinished = [...marked.values()].map(({ marker }) => marker);
+  if (unfinished.length === 0 && hidden === present)
+    throw notEmpty(
+      present,
+      'they belong to the Redis port: send FLUSHALL there and wait a minute, or use a new cluster',
+    );
   if (unfinished.length === 0) throw notEmpty(present, 'it has no unfinished restore to complete');
   const other = unfinished.find((marker) => marker.digest !== digest);
   if (other !== undefined)
@@ -146,7 +154,7 @@ function describe({ clusterId, keys, digest }: RestoreMarker): string {
   return `another backup (${keys} keys of cluster ${clusterId}, SHA-256 ${digest})`;
 }
 
-/** A write that was fenced off looks like one that was skipped, so the markers must have stood until the end. */
+/** Returns why the restore may be incomplete. A fenced write looks like a skipped one, so every marker must have stayed in place until the end. */
 function whyIncomplete(before: MarkedGroups, after: MarkedGroups | undefined): string | undefined {
   for (const [group, { version }] of before) {
     const now = after?.get(group);
@@ -183,7 +191,7 @@ async function writeKeys(
   await previous;
 }
 
-/** Rule 2 of restore-marker.ts. */
+/** Builds the conditional write of one key, by rule 2 of restore-marker.ts. */
 function restoring({ key, value, expiresInMs }: BackupEntry, version: Version): Command {
   if (expiresInMs === undefined) return { type: 'cas-version', key, expectedVersion: version, next: value };
   const ttlMs = Math.min(Math.max(expiresInMs, KEY_TTL_MS_MIN), KEY_TTL_MS_MAX);

@@ -1,10 +1,11 @@
-/** What callers get, made of what the engine hands out. Bytes are copied: those of the engine are views into a whole frame. */
+/** Converts the core's replies into the results that callers get. Bytes are copied, because the core's are views that retain a whole frame. */
+import { inspect } from 'node:util';
 import type { CommandResult, GroupId } from '@kvorum/common';
 import { hasLeader, KvorumError, plainLevel } from '@kvorum/common';
 import type { OperationResult } from '../core/index.ts';
 import type { AddResult, CasResult, DeleteResult, GetOptions, GetResult, PutResult, ServedBy } from './key-value.ts';
 
-/** Throws for a reply of another kind. */
+/** Converts a reply into a result. Throws for a reply of an unexpected type. */
 export type Convert<Result> = (reply: OperationResult, served: ServedBy) => Result;
 
 export function getResult(reply: OperationResult, served: ServedBy): GetResult | undefined {
@@ -61,7 +62,7 @@ export function servedBy(
     const message = `group ${group} runs ${protocol}, whose reads are ${plain}; use the level eventual or omit the level`;
     throw new KvorumError('unsupported', message);
   }
-  // Without a leader every member answers alike.
+  // Under a leaderless protocol, every member serves the same level.
   const isPlain = fellBack === 'leader' || !hasLeader(protocol);
   const given = isPlain ? plain : fellBack === 'weaker' ? 'eventual' : (asked ?? plain);
   if (given === 'linearizable') return { node, ballot, revision, index: revision, group, level: given, ageMs: 0 };
@@ -69,16 +70,12 @@ export function servedBy(
   return ageMs === undefined ? by : { ageMs, ...by };
 }
 
-/** One for all results: V8 gives each object with a getter of its own a shape of its own, which outlives it for long. */
+/** All results share this getter. V8 gives each object with its own getter function a new hidden class, which outlives the object for long. */
 function text(this: { readonly value: Uint8Array | undefined }): string | undefined {
   return this.value && textDecoder.decode(this.value);
 }
 
-function keyText(this: { readonly key: Uint8Array }): string {
-  return textDecoder.decode(this.key);
-}
-
-/** An enumerable one, in a third of the time of `Object.defineProperty`, which was a tenth of a get. */
+/** Defines an enumerable getter. This is three times as fast as `Object.defineProperty`, which would cost a tenth of a get. */
 export function withGetter<T extends object>(result: T, name: string, get: (this: T) => unknown): T {
   (result as T & { __defineGetter__(name: string, get: () => unknown): void }).__defineGetter__(name, get);
   return result;
@@ -95,16 +92,44 @@ export function withCounterJson<T extends { readonly value: bigint }>(result: T)
   return Object.defineProperty(result, 'toJSON', counterJson);
 }
 
-/** A value need not be text: what is none has U+FFFD for it. */
+/** A value need not be text. Invalid UTF-8 is decoded as U+FFFD. */
 export const textDecoder: { decode(bytes: Uint8Array): string } = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** Adds `text`: the object's own, so that JSON and copies have it, and decoded only when asked for. */
-export function withText<T extends { readonly value: Uint8Array | undefined }>(result: T) {
-  return withGetter(result, 'text', text) as T & {
-    readonly text: T['value'] extends Uint8Array ? string : string | undefined;
-  };
+/** Decoding this many bytes costs about as much as defining a getter. */
+const SHORT_BYTES_MAX = 128;
+const SHOWN_TEXT_LENGTH_MAX = 1000;
+
+type Valued = { readonly value: Uint8Array | undefined };
+type WithText<T extends Valued> = T & { readonly text: T['value'] extends Uint8Array ? string : string | undefined };
+
+/** Adds `text` as an own property, so that JSON and copies have it. A short value needs no inspection hook, which would slow a get. */
+export function withText<T extends Valued>(result: T): WithText<T> {
+  const { value } = result;
+  if (value !== undefined && value.length > SHORT_BYTES_MAX) return withLazyText(result);
+  (result as { text?: string | undefined }).text = value && textDecoder.decode(value);
+  return result as WithText<T>;
 }
 
-export function withKeyText<T extends { readonly key: Uint8Array }>(result: T) {
-  return withGetter(result, 'keyText', keyText) as T & { readonly keyText: string };
+/** Adds a `text` that is decoded on access. The inspection hook is not enumerable, so copies and comparisons ignore it. */
+export function withLazyText<T extends Valued>(result: T): WithText<T> {
+  return Object.defineProperty(withGetter(result, 'text', text), inspect.custom, inspection) as WithText<T>;
+}
+
+export function withKeyText<T extends { readonly key: Uint8Array }>(result: T): T & { readonly keyText: string } {
+  (result as { keyText?: string }).keyText = textDecoder.decode(result.key);
+  return result as T & { keyText: string };
+}
+
+const inspection = {
+  value(this: object): object {
+    return shown({ ...this });
+  },
+};
+
+/** What `console.log` prints for the fields of an entry: a long text is cut, so that the other fields stay in view. */
+export function shown(fields: { readonly text?: string }): object {
+  const { text = '' } = fields;
+  const restLength = text.length - SHOWN_TEXT_LENGTH_MAX;
+  if (restLength <= 0) return fields;
+  return { ...fields, text: `${text.slice(0, SHOWN_TEXT_LENGTH_MAX)}... ${restLength} more characters` };
 }

@@ -94,7 +94,7 @@ const DEFAULT_SETTING =
 /** These versions are the calling program's, not the key's. */
 const PROGRAM_VERSION = /^(?:app|api|client|service|sdk)_?version$/i;
 
-/** A condition, a bound, a lifetime, or anything else that decides what is written. */
+/** Flags an option that looks like a condition, a bound, a lifetime, or anything else that decides what is written. */
 export const writeRisk: Risk = (name, { [name]: value }) => {
   const isDefault =
     (typeof value === 'boolean' || typeof value === 'string') && DEFAULT_SETTING.test(`${name}=${value}`);
@@ -105,7 +105,7 @@ export const writeRisk: Risk = (name, { [name]: value }) => {
 export const deleteRisk: Risk = (name, options) =>
   name === 'ttlMs' || name === 'keepTtl' ? undefined : writeRisk(name, options);
 
-/** A credential, a setting that decides what is written, or an address under any name if the default would replace it. */
+/** Flags a credential or a setting that decides what is written. Without `servers`, also flags an address under any name, since the default would be used. */
 export const connectRisk: Risk = (name, { [name]: value, servers }) => {
   if (servers !== undefined) return remedyIn(connectFamilies, name);
   const hasAddress = [value].flat().some((each) => each instanceof URL || isAddress(each));

@@ -1,6 +1,6 @@
 /**
- * Keys in order, over all groups: each has its part of every range, because keys are placed by their hash. The pages of the groups are
- * merged as they come, so that memory holds one page of each group, however long the range is.
+ * Scans a range across all groups. Keys are placed by their hash, so every group holds part of every range. The groups' pages are merged in
+ * key order as they arrive, and memory holds one page per group, however long the range is.
  */
 import type { GroupId, KeyRange, Page, PageEntry, ScanDetail, ScanQuery } from '@kvorum/common';
 import { bytesToMapKey, PAGE_KEYS_MAX } from '@kvorum/common';
@@ -10,25 +10,25 @@ import { timeSlice } from './time-slices.ts';
 export interface PartOfRange {
   readonly range: KeyRange;
   readonly reverse: boolean;
-  /** How many keys are wanted at most. */
+  /** The maximum number of keys to return. */
   readonly limit: number;
 }
 
-/** A page of one group, and who gave it. */
+/** A page of one group, with the node that served it. */
 export interface GroupPage extends Page {
   readonly served: ServedBy;
 }
 
 export type AskForPage = (group: GroupId, query: ScanQuery) => Promise<GroupPage>;
 
-/** Keys of one page at first: most ranges are short, and each group is asked. */
+/** The size of each group's first page. It is small, because most ranges are short and every group is asked. */
 const FIRST_PAGE_KEYS = 100;
 
 export interface Scanned extends PageEntry {
   readonly served: ServedBy;
 }
 
-/** What one group has of the range, page by page. */
+/** A cursor over one group's keys in the range, which fetches them page by page. */
 class Part {
   readonly #group: GroupId;
   readonly #ask: AskForPage;
@@ -48,7 +48,7 @@ class Part {
     this.#keysMax = Math.min(wanted.limit, detail === 'count' ? PAGE_KEYS_MAX : FIRST_PAGE_KEYS);
   }
 
-  /** Whether the next page has to be asked for before `first` tells anything. */
+  /** Whether the next page must be fetched before `first` is meaningful. */
   get isEmpty(): boolean {
     return this.#left !== undefined && this.#place >= (this.#page?.entries.length ?? 0);
   }
@@ -57,7 +57,7 @@ class Part {
     return this.#page?.entries[this.#place];
   }
 
-  /** Undefined when there is none left. */
+  /** Fetches the next page. Returns undefined after the last one. */
   async nextPage(): Promise<GroupPage | undefined> {
     if (this.#left === undefined) return undefined;
     const { start, end } = this.#left;
@@ -85,7 +85,7 @@ class Part {
   }
 }
 
-/** The keys of the range in their order, each once. */
+/** Yields each key of the range once, in order. */
 export async function* scanGroups(
   groups: readonly GroupId[],
   ask: AskForPage,
@@ -113,7 +113,7 @@ export async function* scanGroups(
   }
 }
 
-/** How many keys the range has: each group counts its own at the same time as the others. */
+/** Counts the keys in the range. The groups count concurrently. */
 export async function countGroups(groups: readonly GroupId[], ask: AskForPage, wanted: PartOfRange): Promise<number> {
   const counts = groups.map(async (group) => {
     const part = new Part(group, ask, wanted, 'count');

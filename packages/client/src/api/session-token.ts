@@ -1,15 +1,16 @@
 /**
- * What a session has seen, as a text that another client can go on from, in whatever process. The text is base64url of: a byte 1,
- * the cluster's id (its length, then UTF-8), and for each group its number and the latest revision seen, all numbers as LEB128.
+ * Encodes and decodes session tokens, with which a client in any process can continue another client's session. A token is the base64url
+ * of: the format byte 1; the cluster id (its length, then UTF-8); and for each group its number and the latest revision seen. Numbers are
+ * LEB128.
  */
 import { decodeAll, DecodeError, KvorumError, OtherFormat, PARTITIONS_MAX, Writer } from '@kvorum/common';
 import type { Seen } from '../core/index.ts';
 import { badRequest } from './arguments.ts';
 
 const FORMAT = 1;
-/** Formats grow one by one: what names a higher one is no token, but any text. */
+/** Formats are numbered consecutively. A first byte above this indicates arbitrary text, not a token of a newer release. */
 const NEWER_FORMAT_MAX = 15;
-/** No group comes so far. */
+/** No group reaches a revision this high. */
 const REVISION_MAX = 2 ** 52;
 const CLUSTER_ID_BYTES_MAX = 64;
 const TOKEN_CHARACTERS_MAX = 32 * 1024;
@@ -21,12 +22,12 @@ export function formatToken({ clusterId, revisions }: Seen): string {
   return Buffer.from(writer.finish()).toString('base64url');
 }
 
-/** Throws a KvorumError for what is no token. @internal */
+/** Throws a KvorumError if the argument is not a valid session token. @internal */
 export function parseToken(token: unknown): Seen {
   if (typeof token !== 'string' || token.length > TOKEN_CHARACTERS_MAX || !/^[\w-]+$/.test(token)) throw noToken();
   try {
     const bytes = Buffer.from(token, 'base64url');
-    // What does not fill a byte is dropped otherwise.
+    // The decoder silently drops trailing bits that do not fill a byte, so check the round trip.
     if (bytes.toString('base64url') !== token) throw noToken();
     return decodeAll(new Uint8Array(bytes), (reader) => {
       const format = reader.u8();

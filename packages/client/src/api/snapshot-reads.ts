@@ -11,7 +11,7 @@ import { requireLog } from './current-layout.ts';
 import type { Bytes, CallOptions, GetManyOptions, GetResult } from './key-value.ts';
 import { getResult } from './results.ts';
 
-/** Throws if the option is no boolean, or comes with a weaker level. */
+/** Returns the option `snapshot`. Throws if it is not a boolean, or is combined with a weaker level. */
 export function wantsSnapshot(options: GetManyOptions | null): boolean {
   if (options === null || checkFlag('snapshot', options?.snapshot ?? false) === false) return false;
   if (checkLevel(options) !== undefined)

@@ -13,7 +13,7 @@ const clock = new SystemClock();
 const settled = Promise.resolve();
 
 let incoming: (() => void)[] = [];
-/** In reverse order. */
+/** The next steps to run, in reverse order. */
 let outgoing: (() => void)[] = [];
 /** Undefined until the first step of a turn. */
 let sliceEndMs: number | undefined;

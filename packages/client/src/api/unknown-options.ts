@@ -11,7 +11,7 @@ import { writeRisk } from './risky-options.ts';
 /** Options of the HTTP API and the command line. Some calls accept them, and no message lists them. */
 const internal = { idempotency: true, isFirstAttempt: true } as const;
 
-/** The names that a call accepts, in the order of its messages. A call does not compile if its options have a name without an entry. */
+/** The option names that a call accepts, in the order in which error messages list them. A call does not compile if one of its options has no entry. */
 type Names<Options> = NoInfer<{
   readonly [
     Name in Exclude<keyof Options, keyof typeof internal> as Options[Name] extends undefined ? never : Name

@@ -1,5 +1,5 @@
 /**
- * Checks that the members of each group agree, by merging their snapshots in key order while writes continue. The snapshots have
+ * Checks that the members of each group agree, by merging their exports in key order while writes continue. The exports are taken at
  * different revisions, and a key's version tells which of them must contain it.
  */
 import type { GroupId, GroupLayout, NodeId, Version } from '@kvorum/common';
@@ -30,7 +30,7 @@ export interface Verification {
 
 const DIFFERENCES_MAX = 100;
 
-/** A cursor over one member's snapshot. */
+/** A cursor over one member's export. */
 class MemberState {
   readonly node: NodeId;
   readonly #parts: ReturnType<typeof exportGroup>;
@@ -53,7 +53,7 @@ class MemberState {
     this.#place += 1;
   }
 
-  /** Reads until `first` is defined or the snapshot has ended. */
+  /** Reads until `first` is defined or the export has ended. */
   async fill(): Promise<void> {
     while (this.first === undefined && !this.#ended) {
       const { value: part } = await this.#parts.next();

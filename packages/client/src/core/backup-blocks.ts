@@ -1,6 +1,6 @@
 /**
  * The bytes of a backup: blocks, each with its length and checksum, between a header and a trailer with the totals. The keys come in
- * sections. A section is one instant of one group, or of the whole cluster, and counts only if it is complete. So a backup is a snapshot
+ * sections. A section is one instant of one group, or of the whole cluster, and counts only if it is complete. So a backup is a cluster snapshot
  * exactly if it has one complete section, and every release can restore it.
  *
  * Format 2 adds blocks of entries with TTLs. Such a block starts like a header of format 2, while the file's header stays at format 1.
@@ -24,7 +24,7 @@ export type Block =
 
 export type BackupEntry = PageEntry & { readonly value: Uint8Array };
 
-/** No group with keys has this id. */
+/** Marks a section that covers all groups. No data group has this id. */
 export const ALL_GROUPS: GroupId = 0;
 
 const MAGIC = 'kvorum backup';

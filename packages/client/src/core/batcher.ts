@@ -1,12 +1,13 @@
 /**
- * Stage 1 of the data path: the commands of a turn become one block for each group, its gets another one, and the turn ends with one frame for each node.
+ * Stage 1 of the data path: batching. The commands of one turn become one block per group, and so do its gets. The turn ends with one frame per node.
  *
- * Callers who write again as soon as they have their answer would drift apart: each node's answer is spread over all nodes anew, until frames and commits
- * are much smaller than they could be. So what they ask lingers for the answers that are still under way, and leaves with what those lead to. Gets never
- * linger, nor do very many bytes, and a few callers only while the servers are congested; only an answer begins the wait.
+ * Callers that write again as soon as they get a reply would drift out of step: each node's reply triggers writes to all nodes, so frames
+ * and commits would keep shrinking. Their commands therefore linger for the replies that are still in flight, and leave together with the
+ * commands that those trigger. Only a reply starts this delay. Gets and large batches never linger, and few callers linger only while the
+ * servers are congested.
  *
- * State: the blocks that have not left, and how many are awaited. Invariants: the blocks of a group leave in the order of their commands; none lingers
- * longer than the answer before it took; a block that was awaited in vain holds up no other one.
+ * State: the unsent blocks, and the number of awaited ones. Invariants: a group's blocks are sent in the order of their commands; no block
+ * lingers longer than the preceding reply took; a block that outlasts one delay is not awaited again.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
 import type { Destination } from './blocks.ts';
@@ -16,7 +17,7 @@ import type { Freshness } from './levels.ts';
 import type { Block, Call } from './task.ts';
 import type { ClientTimings } from './timings.ts';
 
-/** A few callers wait only if their deadlines leave so many times the longest delay. */
+/** With few callers, commands linger only if their deadlines are at least this many times the longest delay away. */
 const DEADLINE_MARGIN = 10;
 
 export class Batcher {
@@ -26,20 +27,20 @@ export class Batcher {
   readonly #congestion = new Congestion();
   #commands: Blocks;
   #gets: Blocks;
-  /** Blocks of commands that have left since that moment, and have not ended, and their commands. */
+  /** The blocks of commands in flight that were sent since `#awaitedFromMs`, and the number of their commands. */
   #awaited = 0;
   #awaitedCommands = 0;
   #awaitedFromMs = -Infinity;
-  /** Commands that have ended in this turn, and when and over which link the last of them had left. */
+  /** The number of commands that have completed in this turn, and the send time and link of the last of them. */
   #ended = 0;
   #endedLeftMs = 0;
   #endedLink: object | undefined;
   /** Undefined while nothing lingers. */
   #cancelLinger: CancelTimer | undefined;
-  /** Undefined while the end of this turn is not waited for. */
+  /** The callbacks for the end of this turn; undefined if that is not scheduled. */
   #flushes: (() => void)[] | undefined;
 
-  /** `begin` takes a block that leaves, and sees to it that `onEnded` is told of it. */
+  /** `begin` sends a block, and must ensure that `onEnded` is called for it. */
   constructor(clock: Clock, timings: ClientTimings, begin: (block: Block) => void) {
     this.#clock = clock;
     this.#timings = timings;
@@ -48,7 +49,7 @@ export class Batcher {
     this.#gets = new Blocks(timings);
   }
 
-  /** Those that have not left. */
+  /** The number of calls that have not been sent yet. */
   get calls(): number {
     return this.#commands.calls + this.#gets.calls;
   }
@@ -70,12 +71,12 @@ export class Batcher {
     this.#awaitEndOfTurn();
   }
 
-  /** Calls back when the blocks of this turn are requests, so that one frame takes those and all others. */
+  /** Calls `flush` after this turn's blocks have become requests, so that they share a frame with all other requests. */
   atEndOfTurn(flush: () => void): void {
     this.#awaitEndOfTurn().push(flush);
   }
 
-  /** All blocks leave now. */
+  /** Sends all blocks now. */
   release(): void {
     this.#releaseCommands();
     this.#releaseGets();
@@ -122,7 +123,7 @@ export class Batcher {
     this.#flushes = undefined;
     this.#ended = 0;
     this.#endedLink = undefined;
-    // Callers of what ended at once have asked again.
+    // Callers whose calls completed synchronously may have submitted new ones.
     if (this.#gets.calls > 0 || (!lingers && this.#commands.calls > 0)) this.#awaitEndOfTurn();
     for (const flush of flushes) flush();
   }

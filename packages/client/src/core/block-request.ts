@@ -3,17 +3,20 @@ import { Arena, encodeCommands, encodeGets } from '@kvorum/common';
 import type { Call } from './task.ts';
 import { openOf, reservationOf } from './task.ts';
 
-/** Of blocks, which go when they are answered. */
+/** Holds encoded blocks, which become garbage roughly in order as their replies arrive. */
 const arena = new Arena({ inOrder: true });
 
-/** What reads ask for: several are gets. */
+/** Returns the query for a batch of reads. A batch of several calls has only gets. */
 export function queryOf(calls: readonly Call[]): Query | GetBlock {
   if (calls.length === 1) return (calls[0] as Call).operation as Query;
   const keys = calls.map(({ operation }) => operation.key);
   return encodeGets(keys, arena);
 }
 
-/** One attempt at a block of commands. It is encoded when it leaves, which may be after a connection was made: what is cancelled until then is never sent. */
+/**
+ * One attempt to send a block of commands. It is encoded only when it is sent, which may be after connecting, so a call that is cancelled
+ * before then is left out.
+ */
 export class BlockRequest implements ExecuteRequest {
   readonly type = 'execute';
   readonly group: number;
@@ -21,7 +24,7 @@ export class BlockRequest implements ExecuteRequest {
   readonly floor: number;
   readonly after: number;
   readonly reservation: number | undefined;
-  /** Once it has left, those that it has: the results come in their order. */
+  /** The calls of the block. After encoding, only those that were sent, in the order of the reply's results. */
   calls: readonly Call[];
   #commands: CommandBlock | undefined;
 

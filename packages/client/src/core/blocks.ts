@@ -1,4 +1,4 @@
-/** Calls that wait for the end of a turn, in the blocks that they will leave in. Invariant: the blocks of a group are in the order of their calls. */
+/** Collects the calls of a turn into the blocks in which they will be sent. Invariant: a group's blocks are in the order of their calls. */
 import type { GroupId } from '@kvorum/common';
 import { COMMAND_BYTES_PER_REQUEST_MAX, COMMANDS_PER_REQUEST_MAX, unwrapped } from '@kvorum/common';
 import type { Freshness } from './levels.ts';
@@ -7,16 +7,16 @@ import { bytesInWindow } from './window.ts';
 
 export interface Destination {
   readonly group: GroupId;
-  /** What a block of several may take of the group's window. */
+  /** The most bytes of the group's window that a block of several calls may take. */
   readonly blockBytesMax: number;
 }
 
 export class Blocks {
   readonly all: Block[] = [];
-  /** Of all together. */
+  /** The number of calls in all blocks, and their total weight. */
   calls = 0;
   weight = 0;
-  /** By group. */
+  /** The latest block of each group, indexed by group id. */
   readonly #latest: (Block | undefined)[] = [];
   readonly #sharedDeadlineMsMax: number;
 

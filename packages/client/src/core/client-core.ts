@@ -170,7 +170,7 @@ export class ClientCore {
   }
 
   /**
-   * Streams a snapshot of a group from one member, as pages, within the granted credit. `done` receives the final reply or the failure.
+   * Streams a group's keys as of one revision from one member, in pages, within the granted credit. `done` receives the final reply or the failure.
    * After a failure the next export uses another member, unless `member` names one.
    */
   export(
@@ -244,7 +244,7 @@ export class ClientCore {
     this.sayBusy((error) => this.#tasks.end(call, error));
   }
 
-  /** Finding out that a connection is dead would take an attempt's timeout for each node. */
+  /** Replaces all connections after the process was frozen. Otherwise each dead one would cost an attempt timeout to detect. */
   #checkForFreeze(): void {
     if (this.#inactivity.restart() >= this.#ports.timings.frozenAfterMs) this.#routes.replaceConnections();
   }

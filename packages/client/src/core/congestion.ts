@@ -2,10 +2,10 @@
  * Tells from the latency of writes whether they wait in a server's queues, as TCP Vegas does for packets (Brakmo and Peterson, 1995).
  * A distant server or a slow disk makes all of that server's writes slow, and does not count.
  *
- * State: about the shortest latency of each link. It drifts towards later ones, so that an outlier is forgotten.
+ * State: an estimate of each link's minimum latency. It drifts towards recent samples, so that an outlier is forgotten.
  */
 const FACTOR = 3;
-/** Shorter latencies vary that much without any queue. */
+/** A latency below this never counts as congestion, because short ones vary by that factor without any queue. */
 const LATENCY_MS_MIN = 10;
 const DRIFT = 1 / 256;
 /** Congestion can last for minutes, but a server that has become permanently slower must cease to count. */

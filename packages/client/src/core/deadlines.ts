@@ -43,8 +43,8 @@ export class Deadlines {
   }
 
   /**
-   * No limit of the task is reached before this time. A read of any member may be hedged at once.
-   * A node that was silent before, and refused credentials, are also noticed only then.
+   * Returns the earliest time at which a limit of the task can be reached. A read that any member may serve can be hedged at once. A node
+   * that was already silent, and refused credentials, are also not noticed before this time.
    */
   #firstLimitMs({ startMs, deadlineMs, freshness }: Task): number {
     const { overdueMsMin, attemptTimeoutMs } = this.#ports.timings;

@@ -1,6 +1,6 @@
 /**
  * Decides when the cluster as a whole refuses the client's credentials. One node's refusal is not enough, because its token table may
- * lag; a node that is down has no say.
+ * lag; a node that is down does not count.
  */
 import type { NodeLink } from './node-link.ts';
 

@@ -1,8 +1,8 @@
 /**
- * What the client knows about one group: who seems to lead it, and its session there.
+ * The client's state for one group: its presumed leader, and the client's session there.
  *
- * Invariants: a sequence is given to one command of the session and never again; the floor is the lowest sequence whose
- * command is not settled, so the group never forgets a reply that may still be asked for.
+ * Invariants: a sequence number is used for only one command of a session; the floor is the lowest sequence number whose command is not
+ * settled, so the group never discards a reply that a retry may still need.
  */
 import type { GroupId, NodeId, Problem, Served, Version } from '@kvorum/common';
 import type { Stopwatch } from './stopwatch.ts';
@@ -17,29 +17,29 @@ export type SessionState =
 
 export class GroupChannel {
   readonly group: GroupId;
-  /** Who led the group when it was last heard of; 0 for not known. */
+  /** The group's last known leader; 0 if unknown. */
   leader: NodeId = 0;
-  /** The member that reads are asked of which need no leader; 0 for none yet. */
+  /** The member that serves the reads that need no leader; 0 if none has been chosen. */
   reader: NodeId = 0;
-  /** Until then it stays, if it answers. */
+  /** Until this time, `reader` is kept as long as it answers. */
   readerEndsMs = 0;
-  /** The latest revision that this client has written or read: what a read in its session must see. */
+  /** The latest revision that this client has written or read in the group. A read in its session must observe it. */
   seen: Version;
   session: SessionState = { type: 'none' };
-  /** Calls back commands that wait for the session to open, or to be refused. */
+  /** The callbacks of the commands that wait for the session to open or to be refused. */
   readonly waiting = new Set<(refusal?: Problem) => void>();
-  /** Turns among the members while the leader is not known. */
+  /** Selects the member to ask while the leader is unknown. Each retry advances it. */
   rotation: number;
   /** The commands in flight. */
   readonly window: Window<Task>;
   /** Reads and renewals have their own window, because writes may wait long for a transaction. */
   readonly readWindow: Window<Task>;
-  /** What a block of several commands may take of that. */
+  /** The most bytes of a window that a block of several calls may take. */
   readonly blockBytesMax: number;
   #lastSequence = 0;
   /** The lowest sequence whose command is not settled. */
   #floor = 1;
-  /** Those above it whose commands are. */
+  /** The settled sequence numbers above the floor. */
   readonly #settled = new Set<number>();
 
   constructor(group: GroupId, rotation: number, seen: Version, newWindow: () => Window<Task>, blockBytesMax: number) {
@@ -60,20 +60,20 @@ export class GroupChannel {
     return this.#floor > this.#lastSequence;
   }
 
-  /** That node does not answer for the group; `successor` leads it now, 0 for not known. */
+  /** Records that `node` has failed to serve the group. `successor` is the new leader, or 0 if unknown. */
   lost(node: NodeId, successor: NodeId = 0): void {
     if (this.leader === node) this.leader = successor;
     if (this.reader === node) this.reader = 0;
   }
 
-  /** Notes what a reply shows of the group's order. */
+  /** Records the revision that a reply has shown to the client. */
   noteSeen(reply: OperationResult): void {
-    // Where there is no order of all commands, no member is behind another one.
+    // A protocol without a total order has no revisions, so no member can lag behind a session.
     if (reply.served.revision === 0) return;
     this.noteRevision(writtenVersionIn(reply) || revisionSeenBy(reply.served, foundVersionIn(reply)));
   }
 
-  /** All up to there was seen. */
+  /** Records that the client has seen the group up to this revision. */
   noteRevision(revision: Version): void {
     this.seen = Math.max(this.seen, revision);
   }
@@ -83,10 +83,10 @@ export class GroupChannel {
     return this.#lastSequence;
   }
 
-  /** The command was answered or given up: it will not be sent again. */
+  /** Records that a command was answered or abandoned, and will not be sent again. */
   settle(session: number, sequence: number): void {
     if (this.session.type !== 'open' || this.session.id !== session) return;
-    // Most come in their order, and need no place in a table.
+    // Most commands settle in order, and so never enter the set.
     if (sequence === this.#floor) this.#floor += 1;
     else this.#settled.add(sequence);
     while (this.#settled.size > 0 && this.#settled.delete(this.#floor)) this.#floor += 1;
@@ -97,7 +97,7 @@ export class GroupChannel {
     this.#wake();
   }
 
-  /** No session: the next command opens one. */
+  /** Forgets the session. The next command opens a new one. */
   sessionLost(): void {
     this.session = { type: 'none' };
     this.#settled.clear();
@@ -105,7 +105,7 @@ export class GroupChannel {
     this.#wake();
   }
 
-  /** The client may not write. */
+  /** Fails the waiting commands, because the client has no right to write. */
   sessionRefused(refusal: Problem): void {
     this.session = { type: 'none' };
     this.#wake(refusal);
@@ -119,11 +119,12 @@ export class GroupChannel {
 }
 
 /**
- * The revision that a client has seen once it has read a key of this version; 0 for an absent key, which may have been deleted just now.
+ * The revision that a client has seen once it has read a key of this version. `version` is 0 for an absent key, which may have been deleted
+ * just now, so the served revision counts.
  *
- * The version is not enough: a transaction across groups may have written the key, and is decided at a higher revision. Its finish in this
- * group is higher still, so the revision before the served one covers the decision. The served one would make sequential reads advance two
- * groups past each other forever.
+ * The version alone is not enough: a transaction across groups may have written the key, and is decided at a higher revision. Its finish in
+ * this group is higher still, so the revision before the served one covers the decision. Using the served one would make sequential reads
+ * advance two groups past each other forever.
  *
  * @internal
  */
@@ -136,7 +137,7 @@ function writtenVersionIn(reply: OperationResult): Version {
   return reply.type === 'result' && reply.result.type !== 'mismatch' ? (reply.result.version ?? 0) : 0;
 }
 
-/** 0 if the reply does not tell. A key's TTL changes without its version. */
+/** The version that a get has found; 0 for any other reply. A TTL query counts as 0, because a key's TTL can change without its version. */
 function foundVersionIn(reply: OperationResult): Version {
   return reply.type === 'value' ? (reply.found?.version ?? 0) : 0;
 }

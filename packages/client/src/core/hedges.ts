@@ -1,8 +1,8 @@
 /**
- * Reads that any member may answer are asked of another one, too, when the first one takes longer than usual; the first answer counts
- * (Dean and Barroso, "The Tail at Scale", CACM 2013).
+ * Hedged reads: a read that any member may serve is also sent to a second member if the first is slower than usual, and the first reply
+ * wins (Dean and Barroso, "The Tail at Scale", CACM 2013).
  *
- * State: how many may be asked twice. Each read adds a little, so that in the long run no more than a small share is.
+ * State: a token bucket of hedges. Each read adds a fraction of a token, so in the long run only a small share of reads is hedged.
  */
 import type { GroupRequest, NodeId } from '@kvorum/common';
 import { isReadReply } from '@kvorum/common';
@@ -23,7 +23,7 @@ export class Hedges {
     this.#left = ports.timings.secondReadsMax;
   }
 
-  /** A read was asked of that member. */
+  /** Prepares the hedge of a read that was just sent to `node`. */
   begin(channel: GroupChannel, request: GroupRequest, node: NodeId, onAnswer: Hedge['onAnswer']): Hedge {
     const { secondReadsMax, secondReadsPerRead } = this.#ports.timings;
     this.#left = Math.min(secondReadsMax, this.#left + secondReadsPerRead);
@@ -31,7 +31,7 @@ export class Hedges {
     return { channel, request, onAnswer, atMs, pending: undefined };
   }
 
-  /** It takes longer than usual. */
+  /** Sends the hedge, if the budget allows it. Called when the first member is slower than usual. */
   askAnother(task: Task, hedge: Hedge): void {
     hedge.atMs = Infinity;
     // A second reply would compete with the first for a slow link.
@@ -43,14 +43,14 @@ export class Hedges {
     hedge.pending = this.#ask(hedge, target);
   }
 
-  /** Some members may be out of reach, and nobody knows yet; others may be back. */
+  /** Sends the read to all other members, because the client's view of which ones are reachable may be out of date. */
   askAllOthers(task: Task, hedge: Hedge): void {
     for (const target of this.#routes.otherMembersOf(hedge.channel, task.link)) this.#ask(hedge, target);
   }
 
   #ask({ channel, request, onAnswer }: Hedge, { link, node }: Target): PendingRequest {
     return link.request({ type: 'group', forward: false, request }, (answer) => {
-      // What this one does not know the first one may.
+      // Failures are ignored, because the first member may still succeed.
       if (answer.type !== 'reply' || !isReadReply(answer.body)) return;
       channel.reader = node;
       onAnswer(node, answer);

@@ -34,7 +34,7 @@ export function dialAndIdentify(
   return connection;
 }
 
-/** Says who answers instead of the expected node; undefined if it is that node, or if there is nothing to compare. */
+/** Describes the node that answered instead of the expected one. Returns undefined if they match, or if either is unknown. */
 export function mismatchOf(found: NodeIdentity | undefined, expected: NodeIdentity | undefined): string | undefined {
   if (found === undefined || expected === undefined) return undefined;
   if (found.clusterId === expected.clusterId && found.node === expected.node) return undefined;

@@ -1,19 +1,16 @@
-/**
- * How long nodes take to answer reads: which member is asked what any of them may answer, and after what time another one is, too.
- * What is old counts for nothing.
- */
+/** Tracks the read latency of each node, to choose the member for reads that need no leader, and the delay before a hedge. Old measurements expire. */
 import type { NodeId } from '@kvorum/common';
 import { SmoothedTime } from '@kvorum/common';
 import type { ClientTimings } from './timings.ts';
 
 interface Latency {
-  /** About the least: the way there and back. A member that has to ask the leader first is not further away. */
+  /** An estimate of the minimum latency, which is the round-trip time. Reads for which the member first asks the leader hardly raise it. */
   shortestMs: number;
   readonly usual: SmoothedTime;
   notedMs: number;
 }
 
-/** A member is left for one that takes less than half the time, if that is worth anything. */
+/** The client switches to another member only if that is more than twice as fast, by a margin of `SLOWER_MS_MIN`. */
 const SLOWER = 2;
 const SLOWER_MS_MIN = 1;
 
@@ -36,7 +33,7 @@ export class Latencies {
     known.notedMs = nowMs;
   }
 
-  /** It counts as slow for a while, so that others are asked. */
+  /** Makes a node that refused a read count as slow for a while, so that other members are preferred. */
   noteRefusal(node: NodeId, nowMs: number): void {
     const tookMs = this.#timings.attemptTimeoutMs;
     this.#byNode.set(node, { shortestMs: tookMs, usual: new SmoothedTime(tookMs), notedMs: nowMs });
@@ -46,14 +43,15 @@ export class Latencies {
     return nowMs - (this.#byNode.get(node)?.notedMs ?? -Infinity) <= this.#timings.latencyAgeMsMax;
   }
 
-  /** Hardly an answer takes longer. */
+  /** A bound that the node's read latency rarely exceeds. */
   longestMs(node: NodeId): number {
     return this.#byNode.get(node)?.usual.longestMs ?? this.#timings.unknownLatencyMs;
   }
 
   /**
-   * `reader` itself unless another one of `members` is much faster. Else the faster of two that are drawn, lest all clients take the
-   * same one (Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing", 2001). `draw`: a number below that one.
+   * Keeps `reader` unless another of `members` is much faster. Otherwise returns the faster of two random members, so that clients do not
+   * all choose the same one (Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing", 2001). `draw(n)` returns a random
+   * integer below n.
    */
   choose(members: readonly NodeId[], reader: NodeId, draw: (below: number) => number): NodeId {
     const distanceOf = (node: NodeId): number => this.#byNode.get(node)?.shortestMs ?? 0;

@@ -1,7 +1,4 @@
-/**
- * What a read promises, as callers say it: the weaker ones are served by any member of the key's group, in one round trip when that
- * member is fresh enough.
- */
+/** The consistency levels of reads, as callers name them. Any member of the key's group serves the weaker levels, in one round trip if it is fresh enough. */
 import type { GroupId, Version } from '@kvorum/common';
 import { AGE_MS_MAX, readDuration } from '@kvorum/common';
 
@@ -26,14 +23,14 @@ type WeakLevel = (typeof weakLevels)[number];
 /** The names of the read levels, from strongest to weakest, for help texts. */
 export const levelNames = ['linearizable', 'linearizable:any', 'bounded:MS', ...weakLevels] as const;
 
-/** How far a client has seen the groups of a cluster: what reads in its session must see. */
+/** The revisions that a client has observed in the groups of a cluster. Reads in its session must observe them too. */
 export interface Seen {
   readonly clusterId: string;
-  /** The latest revision by group that it has written or read. */
+  /** The latest revision that the client has written or read in each group. */
   readonly revisions: ReadonlyMap<GroupId, Version>;
 }
 
-/** What is asked of any member. */
+/** The freshness requirement of a read that any member may serve. */
 export type Freshness = (
   | { readonly level: 'linearizable'; readonly ageMsMax: 0 }
   | { readonly level: 'bounded'; readonly ageMsMax: number }

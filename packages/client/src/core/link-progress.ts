@@ -33,7 +33,7 @@ export class LinkProgress {
     this.#answeredMs = nowMs;
   }
 
-  /** When the connection last moved slowly, or answered a request while it had answered none after the one with this id. */
+  /** Returns the last time at which a slow frame made progress or, while no request from `id` on has been answered, an earlier request was answered. */
   advancedMs(id = 0): number {
     const queueMs = this.#highestAnswered < id ? this.#answeredMs : -Infinity;
     return Math.max(this.#partial?.lastMs ?? -Infinity, this.#slowMs, queueMs);

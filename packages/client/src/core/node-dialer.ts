@@ -35,7 +35,7 @@ export class NodeDialer implements Dialer {
   readonly #ports: Ports;
   readonly #seeds: readonly Address[];
   readonly #host: NodeDialerHost;
-  /** The most promising first. */
+  /** The known relays, the most promising first. */
   #relays: readonly Relay[] = [];
   /** Addresses whose last dial was not answered or refused in time, and those where another node answered. */
   readonly #silent = new Set<string>();

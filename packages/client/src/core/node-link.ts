@@ -1,7 +1,7 @@
 /**
  * The client's connection to one node: opens on demand, sends the requests of a turn in one frame, matches replies.
  *
- * A dial that exceeds the connect timeout fails its requests, so that they try other nodes, but goes on beside the later dials: the
+ * A dial that exceeds the connect timeout fails its requests, so that they try other nodes, but continues alongside later dials: the
  * node may be distant rather than dead. The first dial that opens becomes the connection, and the timeout adapts to it.
  *
  * Invariants: each request ends once, with its reply or as lost; a lost one may or may not have reached the node; at most one dial is overdue.
@@ -35,7 +35,7 @@ import {
 } from '@kvorum/common';
 import { featureAfterProtocol11 } from '@kvorum/common/internal';
 
-/** How a request ended. `sent` is false when it certainly never left; `successor` leads its group now, where that is known. */
+/** How a request ended. `sent` is false if it certainly was never sent. `successor` is the group's new leader, if known. */
 export type Answer =
   | { readonly type: 'reply'; readonly body: ReplyBody }
   | { readonly type: 'lost'; readonly sent: boolean; readonly reason: string; readonly successor?: NodeId };
@@ -49,11 +49,11 @@ export interface FailedDial {
 }
 
 export interface LinkHost {
-  /** Calls back when nothing more is asked in this turn. */
+  /** Calls back at the end of the turn, when no more requests can join the frame. */
   atEndOfTurn(flush: () => void): void;
   onConnected(address: Address): void;
   onDisconnected(address: Address, reason: string): void;
-  /** A connection did not come about. */
+  /** An attempt to connect has failed. */
   onUnreachable(): void;
   /** A refusal has named the epoch of the node's layout. */
   onEpoch?(epoch: number): void;
@@ -61,17 +61,17 @@ export interface LinkHost {
   nearestConnectMs?(): number;
 }
 
-/** A request under way. */
+/** A request in flight. */
 export interface PendingRequest {
-  /** Grows with each request of a link. */
+  /** Increases with each request on a link. */
   readonly id: number;
   /** Whether it may have reached the node. */
   readonly sent: boolean;
-  /** Stops waiting for the answer; an unsent request is not sent any more. */
+  /** Stops waiting for the reply. A request that is still queued is never sent. */
   cancel(): void;
 }
 
-/** Gets a reply of a stream, and what it took of the credit. */
+/** Receives one reply of a stream, and the credit that it consumed. */
 export type OnPushed = (body: ReplyBody, bytes: number) => void;
 
 interface Outstanding extends PendingRequest {
@@ -81,23 +81,23 @@ interface Outstanding extends PendingRequest {
   sent: boolean;
 }
 
-/** What it takes before more is granted, and who takes it. */
+/** The initial credit of a reply stream, and the receiver of its replies. */
 interface Stream {
   readonly credit: number;
   readonly onPushed: OnPushed;
 }
 
-/** A stream of replies under way. */
+/** An open stream of replies. */
 export interface ReplyStream {
-  /** Lets the node push so many more bytes. */
+  /** Allows the node to push `bytes` more bytes. */
   grant(bytes: number): void;
   /** When its connection last made progress on a slow link. @internal */
   advancedMs?(): number;
-  /** Ends it; nothing is called back any more. */
+  /** Ends the stream. No callback runs afterwards. */
   cancel(): void;
 }
 
-/** Requests are encoded up to here before a frame is cut. */
+/** A frame is sent once its requests reach this size, and the rest go into the next one. */
 const FRAME_BYTES_TARGET = 1024 * 1024;
 
 const NEEDS_TOKEN: ReadonlySet<RequestBody['type'] | undefined> = new Set([
@@ -107,7 +107,7 @@ const NEEDS_TOKEN: ReadonlySet<RequestBody['type'] | undefined> = new Set([
   'watch',
 ] as const);
 
-/** Of the frames that leave. */
+/** Holds the outgoing frames. */
 const arena = new Arena();
 
 export class NodeLink {
@@ -127,15 +127,15 @@ export class NodeLink {
   /** The node has refused the token on an open connection. It still answers for the layout and its status. */
   #avoided: { readonly reason: string; readonly untilMs: number } | undefined;
   #probeMs = 0;
-  /** Since when requests that left, or the wish to connect, are without any answer; undefined while none is. */
+  /** The start of the node's current silence towards a dial or a sent request; undefined while no response is due. */
   #unansweredSinceMs: number | undefined;
-  /** How long it usually takes as the leader of a group: one answer at a time is measured, since the moment that it was asked for. */
+  /** The node's usual latency as a leader. One request at a time is sampled, from the moment that it is sent. */
   readonly #usual = new SmoothedTime(0);
-  /** How long it took to connect, about the way there and back. */
+  /** How long the last connection took to open. It serves as an estimate of the round-trip time. */
   #connectMs = 0;
   #measured: { readonly id: number; readonly askedMs: number } | undefined;
   #outstanding = new NumberMap<Outstanding>();
-  /** No request below it waits for an answer. */
+  /** No request with a lower id is waiting for a reply. */
   #oldest = 1;
   #queue: number[] = [];
   #flushScheduled = false;
@@ -157,7 +157,7 @@ export class NodeLink {
     return this.#open;
   }
 
-  /** Why its last connection failed, or is no use now; undefined while there is no reason to doubt that it is in reach. */
+  /** Why the last connection failed, or why the node is avoided now. Undefined while the node is presumed reachable. */
   get trouble(): string | undefined {
     if (this.#avoided !== undefined && this.#clock.monotonicMs() >= this.#avoided.untilMs) this.#avoided = undefined;
     return this.#trouble ?? this.#avoided?.reason;
@@ -168,12 +168,12 @@ export class NodeLink {
     return this.#failedDial;
   }
 
-  /** For how long it has been asked and has not sent anything; also when those who asked have given up. */
+  /** How long the node has sent nothing although a response is due. Requests that have since been cancelled count too. */
   get silentForMs(): number {
     return this.#unansweredSinceMs === undefined ? 0 : this.#clock.monotonicMs() - this.#unansweredSinceMs;
   }
 
-  /** Whether it is silent for longer than answers usually take, and for so long that it may have a successor. */
+  /** Whether the node has been silent for longer than its replies usually take, and long enough for a new leader to be elected. */
   get isOverdue(): boolean {
     return this.silentForMs > this.#overdueMs;
   }
@@ -182,7 +182,7 @@ export class NodeLink {
     return Math.max(this.#timings.overdueMsMin, this.#usual.longestMs);
   }
 
-  /** How long an answer may take before it is asked for elsewhere: some take three round trips one after the other. */
+  /** How long to wait for a reply before trying another node. Some requests take three consecutive round trips. */
   get patienceMs(): number {
     return Math.max(this.#timings.attemptTimeoutMs, 2 * this.#usual.longestMs, 4 * this.#expectedConnectMs);
   }
@@ -206,12 +206,15 @@ export class NodeLink {
     return this.#progress.advancedMs(request?.id);
   }
 
-  /** Groups of which it was asked something as their leader, and has not answered. */
+  /** The groups for which a request to this node, as their leader, is unanswered. */
   get groupsWaiting(): ReadonlySet<GroupId> {
     return new Set(this.#outstanding.values().flatMap(({ body }) => groupLed(body) ?? []));
   }
 
-  /** It is silent, and another node leads the group: what waits here for its leader is lost, and nothing more is asked before it speaks. */
+  /**
+   * Called when this node is silent and `successor` leads the group. Fails the requests that wait for it as that group's leader, and marks
+   * it as unreachable until it sends a frame.
+   */
   giveUpGroup(group: GroupId, successor: NodeId): void {
     const reason = `${formatAddress(this.address)}: timed out; ${nodeName(successor)} now leads group ${group}`;
     this.#trouble = reason;
@@ -221,7 +224,7 @@ export class NodeLink {
     }
   }
 
-  /** Sends with the other requests of this turn. */
+  /** Sends a request in the same frame as the other requests of this turn. */
   request(body: RequestBody, done: (answer: Answer) => void): PendingRequest {
     return this.#ask(body, done);
   }
@@ -237,10 +240,7 @@ export class NodeLink {
     return outstanding;
   }
 
-  /**
-   * Asks for a stream of replies, of which the node pushes at most `credit` bytes before more are granted; `done` gets the last
-   * reply, or that it was lost with its connection.
-   */
+  /** Opens a stream of replies. The node pushes at most `credit` bytes until more are granted. `done` gets the last reply, or `lost` if the connection ends. */
   openStream(body: RequestBody, credit: number, onPushed: OnPushed, done: (answer: Answer) => void): ReplyStream {
     const outstanding = this.#ask(body, done, { credit, onPushed });
     const { id } = outstanding;
@@ -262,13 +262,13 @@ export class NodeLink {
     return this.#outstanding.values(({ body }) => body.type !== 'watch').length === 0;
   }
 
-  /** The node does not answer though its connection stands. */
+  /** Closes an open connection on which the node has stopped answering. */
   suspect(): void {
     // A dial has a timeout of its own.
     if (this.#open) this.#fail('timed out');
   }
 
-  /** Finds out whether a node out of reach is back, at the expense of no request; not soon again, unless it is urgent. */
+  /** Dials an unreachable node to see whether it is back, without risking a request. Probes are rate-limited unless `urgent`. */
   probe(urgent = false): void {
     if (this.#trouble === undefined || this.#connection !== undefined) return;
     if (urgent || this.#clock.monotonicMs() >= this.#probeMs) this.#connect();
@@ -288,7 +288,7 @@ export class NodeLink {
       this.#failedDial = { startMs, denial, hasTimedOut: code === 'timeout' };
       this.#fail(reason);
     };
-    // A connection that was given up may still call back.
+    // A connection that was abandoned may still call back.
     const connection: Connection = this.#dialer.dial(this.address, {
       onOpen: () => {
         if (connection !== this.#connection && connection !== this.#overdueDial?.connection) return;
@@ -371,7 +371,7 @@ export class NodeLink {
       if (body.type === 'refused') this.#onRefused(body, outstanding?.body);
       outstanding?.done({ type: 'reply', body });
     }
-    // The others have not left if the oldest has not.
+    // Requests are sent in order, so if the oldest is unsent, all are.
     if (this.#findOldest()?.sent === true) this.#unansweredSinceMs = nowMs;
   }
 
@@ -382,7 +382,7 @@ export class NodeLink {
     this.#avoided = { reason: `${formatAddress(this.address)}: ${message}`, untilMs };
   }
 
-  /** Of the requests that wait for an answer, not for a stream of them. */
+  /** Returns the oldest request that waits for a single reply. Streams do not count. */
   #findOldest(): Outstanding | undefined {
     for (; this.#oldest <= this.#lastId; this.#oldest += 1) {
       const outstanding = this.#outstanding.get(this.#oldest);
@@ -391,7 +391,7 @@ export class NodeLink {
     return undefined;
   }
 
-  /** What was given up says how long the node stood still; one answer that was held up by chance says little of the next ones. */
+  /** Records a latency sample. An abandoned request is ignored, because it only measures how long the node was paused. Outliers are capped. */
   #measure(askedMs: number, isAwaited: boolean): void {
     if (isAwaited) this.#usual.note(Math.min(this.#clock.monotonicMs() - askedMs, 2 * this.#overdueMs));
     this.#measured = undefined;
@@ -454,7 +454,7 @@ export class NodeLink {
       }
       outstanding.sent = true;
       requests.push(stream === undefined ? { id, body } : { id, body, credit: stream.credit });
-      // A node says nothing to it, and nothing may be new to a stream for long.
+      // `credit` and `cancel` have no reply, and a stream may be quiet for long, so none of them starts the silence timer.
       if (body.type === 'credit' || body.type === 'cancel') this.#outstanding.delete(id);
       else if (stream === undefined) this.#unansweredSinceMs ??= this.#clock.monotonicMs();
       if (this.#measured === undefined && groupLed(body) !== undefined)
@@ -470,13 +470,13 @@ export class NodeLink {
   }
 }
 
-/** The group whose leader is asked with it; undefined for what any node may answer, or pass on. */
+/** Returns the group whose leader must serve the request; undefined if any node may answer or forward it. */
 function groupLed(body: RequestBody): GroupId | undefined {
   if (body.type !== 'group' || body.forward || body.request.type === 'local-read') return undefined;
   return body.request.group;
 }
 
-/** About how long a request is. */
+/** The approximate size of an encoded request. */
 function requestBytes(body: RequestBody): number {
   // Overstated, so that a frame also stays within its limit of operations, against which each group counts.
   if (body.type === 'watch') return 4096 + 64 * body.groups.length;

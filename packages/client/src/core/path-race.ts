@@ -19,7 +19,7 @@ export interface Paths {
   /** Returns undefined if no relay is available now. */
   readonly relayed: ((handlers: PathHandlers) => Connection | undefined) | undefined;
   readonly headStartMs: number;
-  /** After so long without an answer, another relayed connection is dialled beside the last one. */
+  /** After this long without an answer, another relayed connection is dialled alongside the last one. */
   readonly relayPatienceMs: number;
   onChosen(identity: NodeIdentity | undefined): void;
   /** The relayed path was chosen, and the direct one has turned out to work too. */
@@ -120,7 +120,7 @@ export class PathRace implements Connection {
   #onFailed(path: PathName, reason: string, code: ErrorCode | undefined): void {
     if (this.#chosen !== undefined) return;
     if (path === 'direct') this.#directFailure = { reason, code };
-    // A relay that works has found the node down. A relay passes on the same credentials, so a denial stands too.
+    // A working relay has found the node down, or the credentials were refused. A relay forwards the same credentials, so more attempts cannot help.
     if (code === 'unauthenticated' || (path === 'relayed' && code === 'unavailable')) this.#relayAttemptsLeft = 0;
     this.#tryRelay();
     if (this.#dialling.size === 0 && this.#directFailure !== undefined)

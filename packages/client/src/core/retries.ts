@@ -1,7 +1,7 @@
 /**
- * What follows an attempt that came to nothing: another one, elsewhere or later, a weaker read, or the end.
+ * Decides what follows a failed attempt: a retry at another node or after a pause, a fallback to a weaker read, or an error.
  *
- * State: the tasks that wait for the same pause. Invariant: a task that may have reached a node which did not refuse it is known as `maybeApplied`.
+ * State: the tasks that share a back-off timer. Invariant: `maybeApplied` is set on a task that may have reached a node which did not refuse it.
  */
 import type { NodeId, Problem } from '@kvorum/common';
 import { formatAddress, isQuery, KvorumError } from '@kvorum/common';
@@ -67,14 +67,14 @@ export class Retries {
     switch (refused.code) {
       case 'not-leader':
         if (task.freshness !== undefined) {
-          // It can ask no leader how far it must be, or is no member any more. Another one may.
+          // The member cannot reach a leader to confirm its freshness, or has left the group. Another member may serve the read.
           channel.reader = 0;
           this.#routes.refresh();
           this.retry(task, channel, refused.message);
           return;
         }
         this.#routes.followHint(channel, node, refused.leader ?? 0);
-        // Where the leader is out of this client's reach a member passes the request on.
+        // If this client cannot reach the named leader, the retry asks a member to forward the request.
         if ((refused.leader ?? 0) !== 0) this.#retryAtOnce(task, channel, refused.message);
         else this.retry(task, channel, refused.message);
         return;
@@ -87,11 +87,16 @@ export class Retries {
         channel.lost(node);
         this.retry(task, channel, refused.message);
         return;
+      case 'idempotency-expired':
+        // An earlier call with the key was executed, and a purge has erased its result.
+        task.maybeApplied = true;
+        this.#tasks.fail(task, refused.code, refused.message);
+        return;
       case 'wrong-group':
         this.#routes.refresh();
         this.retry(task, channel, refused.message);
         return;
-      // One node's word is not final: see denial.ts.
+      // One node's refusal of the credentials is not final: see denial.ts.
       case 'unauthenticated':
       case 'unavailable':
         channel.lost(node);
@@ -99,16 +104,16 @@ export class Retries {
         return;
       case 'behind':
         if (task.freshness?.fallback === 'refuse') {
-          // Nobody will ever be as far as a token that is not of this cluster.
+          // Verify the session token first: no member will ever catch up with a token from another cluster, so `behind` would mislead.
           if (this.#host.requireVerifiedToken(task)) this.#tasks.fail(task, 'behind', refused.message);
           return;
         }
         mark('read-fell-back');
-        // For a sequential read, too: the group went as far as its client before its member could be behind.
+        // This also suits a sequential read: the group had advanced to the client's revision before the member could report `behind`.
         this.#askLeader(task, channel);
         return;
       case 'busy':
-        // All at once would find it busy again.
+        // Each task backs off separately, because retrying all at once would overload the node again.
         this.retry(task, channel, refused.message, 'alone', refused.retryAfterMs);
         return;
       default:
@@ -143,7 +148,7 @@ export class Retries {
     this.retry(task, channel, `${formatAddress(link.address)}: request timed out`);
   }
 
-  /** Hints that lead in circles, and clients that push each other's sessions out, are not worth it without a pause. */
+  /** Retries without a pause, but only a few times in a row: leader hints can form a cycle, and clients can keep evicting each other's sessions. */
   #retryAtOnce(task: Task, channel: GroupChannel, trouble: string): void {
     if (task.atOnce >= this.#ports.timings.attemptsAtOnceMax) {
       this.retry(task, channel, trouble);
@@ -154,8 +159,8 @@ export class Retries {
   }
 
   /**
-   * Tries again after a pause that grows and varies, unless the deadline comes first; together with all that wait for the same group. Each for
-   * itself would be a storm of frames while nobody leads it.
+   * Retries after a jittered exponential back-off, unless the deadline comes first. By default, the tasks of a group share one timer,
+   * because separate retries would cause a storm of frames while the group has no leader.
    */
   retry(task: Task, channel: GroupChannel, trouble: string, how: 'together' | 'alone' = 'together', hintMs = 0): void {
     if (this.#ports.clock.monotonicMs() >= task.settlesFromMs) {
@@ -184,7 +189,7 @@ export class Retries {
     if (how === 'together') this.#pausing.set(channel, tasks);
     this.#ports.clock.setTimer(resendDelayMs(this.#ports, task.attempts, hintMs), () => {
       if (how === 'together') this.#pausing.delete(channel);
-      // While nobody is known to lead, each member is asked by some: one of them may stand still.
+      // While the leader is unknown, the tasks are spread over all members, because any one of them may be paused.
       const members = this.#routes.layout?.groups[channel.group]?.members.length ?? 1;
       const share = Math.ceil(tasks.length / members);
       for (const [place, each] of tasks.entries()) {
@@ -194,7 +199,7 @@ export class Retries {
     });
   }
 
-  /** Asks all members for what they have, however old: some may be out of reach, and nobody knows yet. */
+  /** Falls back to an eventual read, and sends it to all members, because some may be unreachable without the client knowing it yet. */
   takeWeaker(task: Task): void {
     task.attempt?.cancel();
     task.weakerAtMs = Infinity;
@@ -204,7 +209,7 @@ export class Retries {
     if (task.hedge !== undefined) this.#hedges.askAllOthers(task, task.hedge);
   }
 
-  /** The leader may be in this client's reach, though not in that of the member that was asked, and has it. */
+  /** Falls back to the leader, which has the latest state. The client may reach it even if the lagging member cannot. */
   #askLeader(task: Task, channel: GroupChannel): void {
     channel.reader = 0;
     task.freshness = undefined;

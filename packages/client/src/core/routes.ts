@@ -32,19 +32,19 @@ export type ConnectionEvent =
 
 export interface RoutesHost extends Pick<LinkHost, 'atEndOfTurn'> {
   onEvent(event: ConnectionEvent): void;
-  /** Why the layout could not be had this time. */
+  /** Reports why an attempt to fetch the layout has failed. */
   onTrouble(trouble: string): void;
   onLayout(layout: Layout): void;
-  /** Every node that answers is of another cluster than the one that this client knows. */
+  /** Every node that answers belongs to a different cluster than the one that this client knows. */
   onForeign(what: string): void;
-  /** Whether somebody waits for the first layout. */
+  /** Whether any caller is waiting for the first layout. */
   isAwaited(): boolean;
 }
 
 export interface Target {
   readonly link: NodeLink;
   readonly node: NodeId;
-  /** Ask the node to pass the request on if it does not lead. */
+  /** Asks the node to forward the request if it does not lead the group. */
   readonly forward: boolean;
 }
 
@@ -53,7 +53,7 @@ export function resendDelayMs({ random, timings }: ClientPorts, attempts: number
   return backoffMs(random, { pauseMsMin: timings.backoffMsMin, pauseMsMax: timings.backoffMsMax }, attempts, hintMs);
 }
 
-/** Where a request to a group goes first, and next. */
+/** The state that selects the node for a request to a group: the known leader, or else the rotation among the members. */
 export type Aim = Pick<GroupChannel, 'group' | 'leader' | 'rotation'>;
 
 type OnReply = (reply: ReplyBody | KvorumError) => void;
@@ -64,7 +64,7 @@ export class Routes {
   readonly #ports: ClientPorts;
   readonly #seeds: readonly Address[];
   readonly #host: RoutesHost;
-  /** Of reads that any member may answer. */
+  /** The latencies of the reads that any member may serve. */
   readonly latencies: Latencies;
   readonly #dialer: NodeDialer;
   readonly #links = new Map<string, NodeLink>();
@@ -79,13 +79,13 @@ export class Routes {
   /** Nodes whose address a later node of the layout has taken over. */
   #superseded: ReadonlySet<NodeId> = new Set();
   #layout: Layout | undefined;
-  /** The addresses where another cluster has answered since the own one last did. */
+  /** The addresses at which another cluster has answered since this client's cluster last did. */
   #foreign: { readonly what: string; readonly sinceMs: number; readonly at: Set<string> } | undefined;
   #refreshing = false;
   #fetching = false;
-  /** When a node last told the layout. */
+  /** When a node last returned the layout. */
   #layoutMs = 0;
-  /** Whose turn it is to be asked for the layout. */
+  /** Selects the next address to ask for the layout, round-robin. */
   #turn = 0;
   #nearestConnectMs = 0;
   #closed = false;
@@ -121,7 +121,7 @@ export class Routes {
     for (const link of [...this.#links.values(), ...this.#draining]) link.close();
   }
 
-  /** Asks one node directly; `done` gets its reply, or why there is none in time. That error's outcome is unknown if the request was sent. */
+  /** Asks one node directly. `done` gets its reply, or an error if none arrives in time. The error's outcome is unknown if the request was sent. */
   ask(address: Address, body: RequestBody, timeoutMs: number, done: OnReply): void {
     if (this.#closed) {
       done(new KvorumError('closed', 'the client is closed'));
@@ -152,7 +152,7 @@ export class Routes {
     return Math.max(...[...this.#links.values()].map((link) => link.advancedMs()));
   }
 
-  /** Over a connection of its own, whose node is not verified. */
+  /** Asks whichever node answers at the address, over a separate connection that does not verify the node's identity. */
   #askAnyNodeAt(address: Address, body: RequestBody, timeoutMs: number, done: OnReply): void {
     const link = new NodeLink(address, this.#ports, {
       atEndOfTurn: (flush) => this.#host.atEndOfTurn(flush),
@@ -183,7 +183,7 @@ export class Routes {
     return [...this.#nodeLinks].filter(([, link]) => link.isOverdue).map(([node, link]) => ({ node, link }));
   }
 
-  /** Of nodes from which nothing at all came for long: whatever waits for them is tried elsewhere, however young it is. */
+  /** Closes the connections of nodes that have been silent for too long. All their requests are retried elsewhere, however recent they are. */
   giveUpSilentNodes(): void {
     for (const link of [...this.#links.values(), ...this.#draining]) {
       if (link.silentForMs < link.patienceMs) continue;
@@ -211,20 +211,20 @@ export class Routes {
     return !this.#nodeUnreachable(node);
   }
 
-  /** Which member a client begins with: the preferred leader; without leaders any of them, so that clients spread. */
+  /** The initial rotation: the preferred leader, or a random member under a leaderless protocol, so that clients spread out. */
   firstRotation(group: GroupId): number {
     return this.isLed(group) ? 0 : this.#ports.random.nextUint32();
   }
 
-  /** Whether one member answers for the group, as far as is known. */
+  /** Whether the group's protocol has a leader. True while the layout is unknown. */
   isLed(group: GroupId): boolean {
     const protocol = this.#layout?.groups[group]?.protocol;
     return protocol === undefined || hasLeader(protocol);
   }
 
   /**
-   * The leader if it is known and in reach; else a member, who may pass the request on; else any node. While all are out of
-   * reach, why: they are tried meanwhile, and no request waits for one of them when another one may be back before it.
+   * Chooses the leader if it is known and reachable; otherwise a member, which may forward the request; otherwise any node. If no node is
+   * reachable, it returns an error and probes them all, so that a request does not wait on one node while another comes back sooner.
    */
   target(aim: Aim): Target | KvorumError {
     if (this.#ports.clock.monotonicMs() - this.#layoutMs > this.#ports.timings.layoutAgeMsMax) this.refresh();
@@ -242,22 +242,22 @@ export class Routes {
       for (const id of candidates) this.#nodeLink(id).probe(true);
       return new KvorumError('unavailable', this.#nodeLink(candidates[0] ?? 0).trouble ?? 'no node is reachable');
     }
-    // A member that answers while another one is out of this client's reach may have better links.
+    // If this client cannot reach some member, the chosen node may still reach it, so it is asked to forward the request.
     const forward = others.includes(node) || members.some((id) => this.#nodeUnreachable(id));
     return { link: this.#nodeLink(node), node, forward };
   }
 
-  /** A member for reads that need no leader: the same one for as long as it answers, and none is much faster. */
+  /** Chooses the member for reads that need no leader. It keeps the same one while that answers and no other is much faster. */
   readerOf(channel: GroupChannel, nowMs: number): Target | KvorumError {
     const members = this.#layout?.groups[channel.group]?.members ?? [];
     const stays = members.includes(channel.reader) && !this.#nodeUnreachable(channel.reader);
     if (stays && nowMs < channel.readerEndsMs) return this.reader(channel.reader);
-    // Those that are not may be back.
+    // Unreachable members may be back.
     for (const id of members) this.#nodeLink(id).probe();
     const inReach = members.filter((id) => !this.#nodeUnreachable(id));
     if (inReach.length === 0) return this.target(channel);
     channel.readerEndsMs = nowMs + this.#ports.timings.readerMsMax;
-    // One read tells how long a member takes that has not been asked lately.
+    // One read measures the latency of a member that has not been asked recently.
     const unknown = stays ? inReach.find((id) => !this.latencies.isKnown(id, nowMs)) : undefined;
     if (unknown !== undefined) return this.reader(unknown);
     const draw = (below: number): number => this.#ports.random.nextUint32() % below;
@@ -265,13 +265,13 @@ export class Routes {
     return this.reader(channel.reader);
   }
 
-  /** The members that have not been asked yet, in reach or not. */
+  /** Returns the group's members other than `asked`, reachable or not. */
   otherMembersOf({ group }: Pick<GroupChannel, 'group'>, asked: NodeLink | undefined): Target[] {
     const members = this.#layout?.groups[group]?.members ?? [];
     return members.map((node) => this.reader(node)).filter(({ link }) => link !== asked);
   }
 
-  /** One of them that is in reach; undefined for none. */
+  /** Returns a reachable member other than `asked`; undefined if there is none. */
   otherReaderOf(channel: Pick<GroupChannel, 'group'>, asked: NodeLink | undefined): Target | undefined {
     const members = this.otherMembersOf(channel, asked);
     for (const { link } of members) link.probe();
@@ -279,7 +279,7 @@ export class Routes {
     return others[this.#ports.random.nextUint32() % others.length];
   }
 
-  /** That node, whether it is in reach or not. */
+  /** Returns the target for a read from `node`, reachable or not. */
   reader(node: NodeId): Target {
     return { link: this.#nodeLink(node), node, forward: false };
   }
@@ -374,7 +374,7 @@ export class Routes {
     });
   }
 
-  /** The node refused to lead; `hint` is who may, 0 for nobody. */
+  /** Handles a `not-leader` from `node`. `hint` is the leader that it named, or 0 for none. */
   followHint(aim: Aim, node: NodeId, hint: NodeId): void {
     if (hint !== 0 && hint !== node && !this.#nodeUnreachable(hint)) aim.leader = hint;
     else if (aim.leader === node) aim.leader = 0;
@@ -382,7 +382,7 @@ export class Routes {
 
   // ---- layout ----
 
-  /** Asks one node after the other, seeds and known nodes, until one knows; for as long as it is awaited, else once around. */
+  /** Asks the seeds and the known nodes in turn until one returns the layout. It stops after one pass, unless a caller waits for the first layout. */
   refresh(): void {
     if (this.#refreshing || this.#closed) return;
     this.#refreshing = true;
@@ -429,7 +429,7 @@ export class Routes {
     });
   }
 
-  /** One reused address is no reason to give up while the other nodes restart. */
+  /** Reports that another cluster has replaced this one. One reused address is not enough, because the other nodes may be restarting. */
   #reportIfReplaced(addresses: readonly Address[]): void {
     if (this.#foreign === undefined) return;
     const { what, sinceMs, at } = this.#foreign;

@@ -1,6 +1,4 @@
-/**
- * Opens the sessions of a client: whoever leads the group is asked, and whoever may, for as long as a command waits for it.
- */
+/** Opens a client's sessions. It asks the group's leader, or the members in turn, and retries for as long as a command waits for the session. */
 import type { GroupRequest } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import type { GroupChannel } from './group-channel.ts';
@@ -33,7 +31,7 @@ export class SessionOpener {
     }
     const target = this.#routes.target(channel);
     const { clock } = this.#ports;
-    // A leader that was named but is out of reach is asked by way of a member.
+    // If the named leader is unreachable, the retry asks a member to forward the request.
     const again = (trouble: string, named = channel.leader): void => {
       this.#onTrouble(trouble);
       channel.rotation += 1;

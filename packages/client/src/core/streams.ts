@@ -1,8 +1,8 @@
 /**
- * Opens credit-based reply streams. One kind is the export of a group, and the other keeps a snapshot of the cluster open.
+ * Opens credit-based reply streams. One kind is the export of a group, and the other keeps a cluster snapshot open.
  *
  * State: for each group, the link of its last unfinished export. Invariants: a stream reads from one member; after an export has failed,
- * the next one prefers another member; a completed export, and each read of a snapshot, counts as a read of its revision.
+ * the next one prefers another member; a completed export, and each read of a cluster snapshot, counts as a read of its revision.
  */
 import type { CancelTimer, ErrorCode, GroupId, GroupRequest, NodeId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
@@ -67,7 +67,7 @@ export class Streams {
     });
   }
 
-  /** Asks one node for a snapshot of the cluster. `done` gets the end of the stream. Returns undefined if it has got that already. */
+  /** Asks one node for a cluster snapshot. `done` gets the end of the stream. Returns undefined if `done` has already been called. */
   snapshot(onOpen: (id: number) => void, done: (answer: Answer) => void): SnapshotStream | undefined {
     const refused = this.#refusal();
     if (refused !== undefined) return void done(refused);
@@ -132,7 +132,7 @@ function refusal(code: ErrorCode, message: string): Answer {
   return { type: 'reply', body: { type: 'refused', code, message, leader: 0, epoch: 0 } };
 }
 
-/** One node's word is not final: see denial.ts. */
+/** Turns `unauthenticated` into a lost request, because one node's refusal is not final: see denial.ts. */
 function withoutDenial(answer: Answer): Answer {
   const isDenial = answer.type === 'reply' && answer.body.type === 'refused' && answer.body.code === 'unauthenticated';
   return isDenial ? { type: 'lost', sent: true, reason: answer.body.message } : answer;

@@ -1,10 +1,11 @@
 /**
- * Who leads a group after a node that has fallen silent. A process that stands still keeps its connections, so that what it was asked
- * would wait until the attempt is over. Another member is asked for the group's revision instead: it passes that on to the leader, which says
- * who it is once a majority has confirmed it. When that is another node, the requests that wait are made there.
+ * Finds a group's new leader when the old one has gone silent. A paused process keeps its connections open, so requests to it would wait
+ * for the attempt timeout. Instead, the client asks another member for the group's revision. That member forwards the request to the
+ * leader, which answers once a majority has confirmed its leadership. If that leader is a different node, the waiting requests are retried
+ * there.
  *
- * State: when each group is asked about again. Invariant: a node is given up for a group only on its successor's own word; if it was merely
- * slow, it is asked about less and less often, and the sessions see to it that nothing is executed twice.
+ * State: when to ask about each group again. Invariant: the client abandons a node as a group's leader only on a reply from its successor.
+ * If the node was merely slow, the checks become less and less frequent, and sessions prevent any duplicate execution.
  */
 import type { GroupId, GroupRequest, NodeId } from '@kvorum/common';
 import type { Answer, NodeLink } from './node-link.ts';
@@ -21,7 +22,7 @@ export class Successors {
     this.#routes = routes;
   }
 
-  /** Asks for every group whose requests wait for a silent leader. */
+  /** Looks for the leader of every group whose requests wait on a silent node. */
   seek(): void {
     const nowMs = this.#ports.clock.monotonicMs();
     for (const { node, link } of this.#routes.overdueNodes()) {
@@ -34,15 +35,15 @@ export class Successors {
   #ask(group: GroupId, silent: NodeId, link: NodeLink): void {
     const other = this.#routes.otherReaderOf({ group }, link);
     if (other === undefined) return;
-    // Whoever is asked may have fallen silent, too.
+    // The member that is asked may be silent too, so the next check is scheduled now.
     this.#nextMs.set(group, this.#ports.clock.monotonicMs() + link.silentForMs);
     const request: GroupRequest = { type: 'revision', group, atLeast: 0 };
     other.link.request({ type: 'group', forward: true, request }, (answer) => {
       const leader = leaderIn(answer);
       if (leader === silent) return;
-      // Without a leader there is an election, which does not take long.
+      // Without a leader an election is running, which is brief, so the next sweep may ask again.
       this.#nextMs.delete(group);
-      // It may have spoken meanwhile.
+      // The silent node may have answered meanwhile.
       if (leader === undefined || !link.isOverdue) return;
       mark('successor-found');
       link.giveUpGroup(group, leader);
@@ -50,7 +51,7 @@ export class Successors {
   }
 }
 
-/** Undefined when nobody has answered who leads. */
+/** Returns the leader that served the request; undefined if none did. */
 function leaderIn(answer: Answer): NodeId | undefined {
   return answer.type === 'reply' && answer.body.type === 'revision' ? answer.body.served.node : undefined;
 }

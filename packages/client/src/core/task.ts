@@ -1,5 +1,6 @@
 /**
- * What is under way, and how far it has come. A call is what one caller waits for; a task is what is routed, timed and tried again: a block of commands, one of gets, or a page.
+ * The state of the operations in flight. A call is what one caller waits for. A task is the unit that is routed, timed and retried: a block
+ * of commands, a block of gets, or one other query, such as a page.
  */
 import type {
   Command,
@@ -22,7 +23,7 @@ import type { Answer, NodeLink, PendingRequest } from './node-link.ts';
 import type { Window } from './window.ts';
 
 export type Operation = Query | Command;
-/** About one key. */
+/** Any operation other than a scan. */
 export type KeyOperation = Exclude<Operation, ScanQuery>;
 
 export type FellBack = Exclude<Fallback, 'refuse'>;
@@ -33,11 +34,11 @@ export type OperationResult =
       GroupReply,
       { type: 'value' | 'page' | 'ttl' | 'lock-state' | 'lock-list' | 'removals' | 'history' | 'record' }
     > & {
-      /** Who was asked could not serve the level: the leader answered instead, or a member with what it had. */
+      /** Set if the first member could not serve the level, so that the leader answered instead, or a member with its possibly stale state. */
       readonly fellBack?: FellBack | undefined;
     });
 
-/** Takes the result, or why there is none, and the group that was asked. */
+/** Receives the result or the error, and the group that was asked. */
 export type Done = (outcome: OperationResult | KvorumError, group: GroupId) => void;
 
 export interface Call {
@@ -46,17 +47,17 @@ export interface Call {
    * progress. @internal
    */
   stallMsMax?: number;
-  /** Admission may replace it. */
+  /** The operation to send. Admission may replace it, as when a transaction spans several groups. */
   operation: Operation;
   /** The group that the caller has named; 0 if the operation's key routes it. */
   readonly group: GroupId;
-  /** What it counts against limits. */
+  /** The size that the call counts against limits. */
   readonly weight: number;
-  /** Undefined once it was called. */
+  /** The caller's callback; undefined once it has been called. */
   done: Done | undefined;
-  /** Undefined until its block leaves. */
+  /** The task that carries the call; undefined while its block is in the batcher. */
   task: Task | undefined;
-  /** In the session of its task. */
+  /** The command's sequence number in the session of its task. */
   sequence: number;
 }
 
@@ -92,50 +93,50 @@ export interface Hedge {
 }
 
 export interface Task {
-  /** Counts those of this client. */
+  /** Increases with each task of this client. */
   readonly id: number;
-  /** Those that are open have been in all its attempts, so that what is known of one is known of all. */
+  /** The task's calls. Every open call has been part of all attempts, so all of them share one `maybeApplied`. */
   calls: readonly Call[];
-  /** How many of them are; it ends with the last. */
+  /** The number of open calls. The task ends with the last one. */
   open: number;
-  /** What it began as; undefined for what did not wait for company. */
+  /** The block that the task began as; undefined if it bypassed the batcher. */
   readonly block: Block | undefined;
-  /** Who is asked: for a page as its caller says, else the group that has the keys. */
+  /** The target group: the one that the caller named, as for a page, or else that of the keys. */
   group: GroupId;
   readonly startMs: number;
   deadlineMs: number;
-  /** What a read asks of any member; undefined: the leader serves it. */
+  /** The freshness requirement of a read that any member may serve; undefined if the leader serves the task. */
   freshness: Freshness | undefined;
-  /** The revision that a read in the session was to see when it was asked of a member; 0 for others. */
+  /** The revision that a session read had to observe when it was sent to a member; 0 for other tasks. */
   minRevision: Version;
-  /** Where its commands have their sequences, once they do; the session must then still be that one. */
+  /** The session in which the commands got their sequence numbers; undefined before that. Every retry must use the same session. */
   place: { readonly channel: TaskChannel; readonly session: number } | undefined;
-  /** A copy of it left for a node that did not refuse it. */
+  /** True if an earlier attempt was sent to a node that did not refuse it. */
   maybeApplied: boolean;
   attempts: number;
-  /** Attempts without a pause before them, since the last one. */
+  /** The number of immediate retries since the last back-off. */
   atOnce: number;
   /** When the latest attempt began. */
   attemptStartMs: number;
-  /** When the attempt under way is given up. */
+  /** When the current attempt times out. */
   attemptEndsMs: number;
   attempt: PendingRequest | undefined;
-  /** Of a read that any member may answer. */
+  /** The hedge of a read that any member may serve. */
   hedge: Hedge | undefined;
   fellBack: FellBack | undefined;
-  /** From then on a read does with less, or with nothing, where it was told to and an attempt comes to nothing. */
+  /** From this time on, a failed attempt triggers the read's `weaker` or `refuse` fallback instead of a retry. */
   readonly settlesFromMs: number;
-  /** When it takes whatever a member has; Infinity for one that does not, or that does so already. */
+  /** When the read falls back to an eventual read; Infinity if it has no such fallback or has already taken it. */
   weakerAtMs: number;
-  /** What it counts for in the window of its group. */
+  /** The bytes that the task takes in its group's window. */
   bytes: number;
   /** The window in which the task is in flight; undefined while it waits for one. */
   window: Window<Task> | undefined;
   /** When the wait for a window ends; Infinity while the task does not wait. */
   waitsUntilMs: number;
-  /** Takes it off the queue for a session. */
+  /** Removes the task from the queue in which it waits, such as that for a session. */
   stopWaiting: () => void;
-  /** The link that the attempt under way uses. */
+  /** The link of the current attempt. */
   link: NodeLink | undefined;
   lastError: string;
 }
@@ -158,7 +159,7 @@ export function isUnderWay({ open }: Task): boolean {
   return open > 0;
 }
 
-/** The first one: the others are of the same group, and read or write as it does. */
+/** Returns the task's first operation. The others have the same group, and are likewise all reads or all writes. */
 export function operationOf({ calls }: Task): Operation {
   return (calls[0] as Call).operation;
 }
@@ -174,7 +175,7 @@ export function groupsOf(task: Task, layout: Layout): Iterable<GroupId> {
   return command.type === 'distributed' ? groupsOfSteps(layout, command) : [task.group];
 }
 
-/** Whether a copy of it may have been executed, or may yet be: the attempt under way may have reached its node. */
+/** Whether the task's commands may have been executed, or still may be. That includes a current attempt that has been sent. */
 export function mayBeApplied(task: Task): boolean {
   const { maybeApplied, attempt } = task;
   return !isQuery(operationOf(task)) && (maybeApplied || attempt?.sent === true);

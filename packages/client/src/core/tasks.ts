@@ -1,7 +1,7 @@
 /**
- * The tasks of a client from their beginning to their end.
+ * Manages the life cycle of a client's tasks.
  *
- * State: those that are under way. Invariants: a call ends once; a task ends with its last call, and then holds no request, sequence or part of a window.
+ * State: the unfinished tasks. Invariants: a call ends once; a task ends with its last call, and then holds no request, sequence number or space in a window.
  */
 import type { GroupId, NodeId, ReplyBody } from '@kvorum/common';
 import { isQuery, KvorumError, nodeName, NumberMap } from '@kvorum/common';
@@ -14,7 +14,7 @@ import { isUnderWay, mayBeApplied, openOf, operationOf, reservationOf } from './
 import type { Window } from './window.ts';
 import { bytesInWindow } from './window.ts';
 
-/** Of its time, how long an operation may wait to be sent: so that it can still be answered. */
+/** The share of its remaining time that a task may wait for a window. The rest is left for the reply. */
 const WAITING_SHARE = 0.8;
 
 export const QUEUE_FULL = 'client queue is full; reduce concurrency or retry later';
@@ -31,7 +31,7 @@ const NO_ANSWER = 'no node has answered yet';
 export class Tasks {
   readonly #ports: ClientPorts;
   readonly #host: TasksHost;
-  /** By their ids. */
+  /** The unfinished tasks, by id. */
   readonly #tasks = new NumberMap<Task>();
   #lastTask = 0;
   #lastError = NO_ANSWER;
@@ -82,7 +82,7 @@ export class Tasks {
       hedge: undefined,
       fellBack: undefined,
       settlesFromMs: now + Math.min(this.#ports.timings.leaderlessMsMax, timeoutMs / 2),
-      // So that a member still has time to answer.
+      // Half the timeout leaves a member enough time to answer.
       weakerAtMs: freshness?.fallback === 'weaker' ? now + timeoutMs / 2 : Infinity,
       bytes: 0,
       window: undefined,
@@ -103,7 +103,7 @@ export class Tasks {
     }
   }
 
-  /** Whether it is under way; else it is attempted again when others have made room. */
+  /** Returns whether the task may be sent now. Otherwise it waits, and is attempted again when its window has space. */
   isLetIn(task: Task, channel: GroupChannel): boolean {
     const operation = operationOf(task);
     if (task.window !== undefined || reservationOf(operation) !== undefined) return true;
@@ -126,7 +126,7 @@ export class Tasks {
     });
   }
 
-  /** Its open calls no longer share a fate: each goes on alone, with its sequence and its part of the window. */
+  /** Splits a task into one task per open call. Each keeps its sequence number and its share of the window. */
   split(task: Task): void {
     const fresh = {
       open: 1,
@@ -137,7 +137,7 @@ export class Tasks {
       hedge: undefined,
     };
     const parts = openOf(task.calls).map((call) => ({ ...task, ...fresh, id: (this.#lastTask += 1), calls: [call] }));
-    // None of them is the old one, for which a pause may still end or a second member answer.
+    // The old task is not reused, because its back-off timer or its hedge may still call back.
     task.open = 0;
     for (const part of parts) {
       this.#register(part);
@@ -184,7 +184,7 @@ export class Tasks {
     );
   }
 
-  /** For operations that have not got as far as being sent. */
+  /** Records an error as the explanation for the tasks that have not had an attempt yet. */
   noteTrouble(trouble: string): void {
     this.#lastError = trouble;
     for (const task of this.#tasks.values(({ attempts }) => attempts === 0)) task.lastError = trouble;
@@ -199,7 +199,7 @@ export class Tasks {
   }
 }
 
-/** Has no stack. Where it is noticed nobody has made a mistake: a stack would tell nothing, and takes longer than an operation. */
+/** Creates an error without a stack. The core's stack would tell a caller nothing, and capturing it takes longer than an operation. */
 export function failure(
   code: KvorumError['code'],
   message: string,

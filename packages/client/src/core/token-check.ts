@@ -1,10 +1,10 @@
 /**
- * Whether a cluster has come as far as a session token says. What a client has seen takes the revisions of other groups along, so a
- * token that was forged, or is older than a restoration, must not count: before the first write or read that it would count for, the
- * group is asked of which it has seen most: any member that has come as far will do, and only the leader can say that none has. For the other
- * groups each read tells.
+ * Verifies that the cluster has reached the revisions of a session token. A client's highest revision advances the revisions of other
+ * groups, so a token that is forged or predates a restore must not be used. Before the first read or write that would use it, the client
+ * checks the group with the token's highest revision. Any member that has reached that revision confirms it, but only the leader can refute
+ * it. For the other groups, each read checks its own revision.
  *
- * State: that group, until it is known; and why the token is refused.
+ * State: that group, until it is verified; and the error, if the token is refused.
  */
 import type { GroupId, GroupRequest, ScanQuery, Version } from '@kvorum/common';
 import { ANY_PAGE, KvorumError } from '@kvorum/common';
@@ -12,7 +12,7 @@ import type { Seen } from './levels.ts';
 import type { Aim, ClientPorts, Routes } from './routes.ts';
 import { resendDelayMs } from './routes.ts';
 
-/** What to do where a client has seen more than there is. */
+/** The remedy for a client that has seen revisions which the cluster lacks. */
 export const OLDER_STATE =
   'if the cluster was recreated or restored from an older state, reconnect without a session token';
 
@@ -29,7 +29,7 @@ export class TokenCheck {
   #isAsking = false;
   #refused: KvorumError | undefined;
 
-  /** `isAwaited` tells whether anybody still wants to know: a client that was closed asks nobody. */
+  /** `isAwaited` tells whether the result is still needed. A closed client sends no more requests. */
   constructor(ports: ClientPorts, routes: Routes, after: Seen | undefined, isAwaited: () => boolean) {
     this.#ports = ports;
     this.#routes = routes;
@@ -40,17 +40,17 @@ export class TokenCheck {
     this.#open = latest && { group: latest[0], seen: latest[1] };
   }
 
-  /** It is known; or there is no token. */
+  /** True if the session token is verified, or if there is none. */
   get isSound(): boolean {
     return this.#open === undefined;
   }
 
-  /** Why the token is refused; undefined as long as it is not. */
+  /** The error for a refused session token; otherwise undefined. */
   get refused(): KvorumError | undefined {
     return this.#refused;
   }
 
-  /** Calls back when it is known. Returns how to cancel that. */
+  /** Calls `retry` once the session token is verified or refused. Returns a function that cancels the wait. */
   wait(retry: () => void): () => void {
     this.#waiting.add(retry);
     if (!this.#isAsking && this.#open !== undefined) {

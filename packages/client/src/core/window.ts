@@ -1,29 +1,29 @@
 /**
- * Bounds what a client has under way in one group. What is too much waits here, in order, where it costs nothing: in the queues of servers it would be
- * given up before its turn, and sent again, so that they do more and more for less and less.
+ * Bounds the bytes that a client has in flight to one group. The excess waits here, in order, where it costs nothing. In a server's queue
+ * it would time out before its turn and be sent again, which leads to congestion collapse.
  *
- * Invariant: something waits only while something else is under way.
+ * Invariant: an item waits only while another is in flight.
  */
 import type { Clock } from '@kvorum/common';
 import type { ClientTimings } from './timings.ts';
 
-/** What an operation counts for besides its command: a connection has a limit of unanswered operations, too. */
+/** The overhead that each operation counts besides its command, because a connection also limits the number of unanswered operations. */
 const OPERATION_BYTES = 768;
 
-/** Of so many operations, whose commands weigh so much together. */
+/** Returns the window space that `operations` operations take if their commands have this total `weight`. */
 export function bytesInWindow(operations: number, weight: number): number {
   return operations * OPERATION_BYTES + weight;
 }
 
 /**
- * What waits in all groups together. What comes all at once may wait for as long as it can. Where more is asked for than can be done all the while,
- * to keep it all would take more time than the operations: there nothing more is taken while much waits.
+ * Counts the operations that wait in all windows. A burst may wait for as long as its deadlines allow. Under sustained overload, queueing
+ * everything would cost more time than the operations themselves, so new ones are refused while the backlog is large.
  */
 export class Backlog {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #timings: ClientTimings;
   #count = 0;
-  /** Since when something has waited all the time. */
+  /** When the backlog last became non-empty. */
   #sinceMs = 0;
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, timings: ClientTimings) {
@@ -31,7 +31,7 @@ export class Backlog {
     this.#timings = timings;
   }
 
-  /** `coming`: operations of this turn, which are in no window yet. */
+  /** Whether new operations must be refused. `coming` is the number of operations of this turn, which are not in a window yet. */
   isTooMuch(coming = 0): boolean {
     const { backlogMax, backlogMsMax } = this.#timings;
     if (this.#count === 0 || this.#count + coming <= backlogMax) return false;
@@ -59,7 +59,7 @@ export class Window<Item> {
   readonly #backlog: Backlog;
   #bytes = 0;
   #waiting: Waiting<Item>[] = [];
-  /** Place of the first that waits. */
+  /** The index of the first waiting item. */
   #first = 0;
   #isLettingIn = false;
 
@@ -68,7 +68,7 @@ export class Window<Item> {
     this.#backlog = backlog;
   }
 
-  /** Whether the item is under way now; else it waits until `leave` lets it in. */
+  /** Returns true if the item may be sent now. Otherwise it waits until `leave` admits it. */
   enter(item: Item, bytes: number, operations = 1): boolean {
     if (this.#first === this.#waiting.length && this.#hasRoomFor(bytes)) {
       this.#bytes += bytes;
@@ -79,7 +79,7 @@ export class Window<Item> {
     return false;
   }
 
-  /** An item of that size is under way no more: `begin` is called with those that are now, and may call `leave` itself. */
+  /** Frees the space of a finished item, and calls `begin` for each waiting item that now fits. `begin` may call `leave` itself. */
   leave(bytes: number, begin: (item: Item) => void): void {
     this.#bytes -= bytes;
     if (this.#isLettingIn) return;

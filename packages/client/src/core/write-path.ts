@@ -7,6 +7,7 @@
  */
 import type { Clock, CommandResult, GroupReply, NodeId, Problem, Served } from '@kvorum/common';
 import { failureText, nodeName, operationTypes } from '@kvorum/common';
+import { breachText } from '@kvorum/common/internal';
 import { BlockRequest } from './block-request.ts';
 import { travelsAlone } from './blocks.ts';
 import type { Channels } from './channels.ts';
@@ -159,6 +160,8 @@ export class WritePath {
     if (result.type !== 'failed') return this.#tasks.end(call, reply);
     // Only protocols with a log run the other commands, and there a retry gets the result of the first execution.
     const isUnknown = task.maybeApplied && operationTypes.has(call.operation.type);
-    this.#tasks.end(call, failure(result.code, failureText(result.code), isUnknown));
+    const { code, breach } = result;
+    const error = failure(code, breach === undefined ? failureText(code) : breachText(breach), isUnknown);
+    this.#tasks.end(call, breach === undefined ? error : Object.assign(error, { key: breach.key.slice() }));
   }
 }

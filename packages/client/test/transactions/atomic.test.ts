@@ -51,6 +51,24 @@ it('writes nothing if a counter leaves its bounds', async () => {
   expect(await client.count({ prefix: '{c}' })).toBe(0);
 });
 
+it('names the counter, its value and the bound that it would cross', async () => {
+  await client.put('seats', '2');
+  const spread = ['a', 'b', 'c', 'd'].reduce(
+    (atomic, key) => atomic.add(`bounded/${key}`, 1, { max: 9 }),
+    client.atomic(),
+  );
+  await expect(spread.add('seats', -3, { min: 0, max: 5 }).commit()).rejects.toMatchObject({
+    key: 'seats',
+    detail: 'counter "seats": adding -3 to 2 gives -1, which is below min 0; nothing was changed',
+  });
+  const key = Uint8Array.of(0xff);
+  const twice = client.transaction((tx) => [1, 2].forEach(() => tx.add(key, 4, { max: 5 })));
+  await expect(twice).rejects.toMatchObject({
+    key,
+    ...refusal('out-of-range', /"\\xff": adding 4 to 4 gives 8, which is above max 5/),
+  });
+});
+
 it('copies its bytes, and commits once', async () => {
   const [key, value] = [Buffer.from('{d}/k'), Buffer.from('v')];
   const atomic = client.atomic().put(key, value).add('{d}/n', 1);

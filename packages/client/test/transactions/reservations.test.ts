@@ -1,10 +1,37 @@
 /** Transactions whose every run meets another write, against a real cluster. */
 import { encodeUtf8 } from '@kvorum/common';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { Reservation } from '../../src/core/internal.ts';
+import type { Transaction } from '../../src/index.ts';
 import { transactionPartsOf } from '../../src/internal.ts';
 import { refusal, sharedCluster } from '../shared-cluster.ts';
 
-const { client } = await sharedCluster();
+const cluster = await sharedCluster();
+const { client } = cluster;
+
+it('reserves rarely while a client contends only with itself', async () => {
+  const own = await cluster.connect();
+  const acquire = vi.spyOn(Reservation.prototype, 'acquire');
+  onTestFinished(() => acquire.mockRestore());
+  const increment = async (tx: Transaction) => tx.put('self', `${Number((await tx.get('self'))?.text ?? 0) + 1}`);
+  await Promise.all(Array.from({ length: 100 }, () => own.transaction(increment)));
+  expect((await own.get('self'))?.text).toBe('100');
+  expect(acquire.mock.calls.length).toBeGreaterThan(0);
+  expect(acquire.mock.calls.length).toBeLessThan(50);
+});
+
+it('reports the reads and commits to onServed, and no reservation', async () => {
+  const onServed = vi.fn();
+  await client.transaction(
+    async (tx) => {
+      await tx.get('served');
+      if (tx.attempt === 1) await client.put('served', 'outside');
+      tx.put('served', 'inside');
+    },
+    { onServed },
+  );
+  expect(onServed).toHaveBeenCalledTimes(4);
+});
 
 it.each([[['one']], [['a', 'b', 'c', 'd', 'e']]])('commits although %j is written during every run', async (keys) => {
   const writes: Promise<unknown>[] = [];

@@ -45,7 +45,7 @@ export type TokenReport =
   | {
       readonly status: 'omitted';
       readonly reason: 'not-requested' | 'not-admin' | 'not-secured' | 'not-finalized' | 'not-in-backup';
-      /** The reason and its consequence, for people. */
+      /** A readable explanation of why the tokens were left out, and of the consequence. */
       readonly message: string;
     };
 

@@ -13,7 +13,7 @@ const POLLS = { pauseMsMin: 25, pauseMsMax: 100 };
 /** A node that takes longer to learn a change is cut off from the metadata group. */
 const SPREAD_MS_MAX = 2000;
 
-/** Resolves when every node that answers has this version of the token table, or has had its time. Never rejects: the change is made. */
+/** Resolves once every node that answers has this version of the token table, or has timed out. Never rejects, because the change is already committed. */
 export async function awaitSpread(context: ClusterContext, version: number): Promise<void> {
   const addresses = [...context.seeds, ...membersOf(context).map(({ address }) => address)];
   const hasVersion = (status: NodeStatus | undefined): boolean =>

@@ -1,5 +1,5 @@
 /**
- * The tokens' part in a backup and in a restore. Stateless.
+ * Saves and restores the access tokens as part of a backup. Stateless.
  *
  * Invariant: tokens are left out only for a reason that the report names. Any other failure fails the backup or the restore.
  */

@@ -38,7 +38,7 @@ export function tokenManagement(contextOf: (options: ClusterOptions) => Promise<
       refuseRiskyOptions('tokens.revoke', options, known.wait);
       checkName(name);
       const context = await contextOf(options);
-      // The reply to a revocation cannot tell, because the request may have been retried.
+      // The reply to a revocation cannot tell whether the token existed, because the request may have been retried.
       const { tokens } = await submitAccess(context, { type: 'list' });
       if (!tokens.some((token) => token.name === name)) return { existed: false };
       await awaitSpread(context, (await submitAccess(context, { type: 'revoke', name })).version);
@@ -79,7 +79,7 @@ function checkGrant(request: unknown): Omit<TokenInfo, 'createdAtMs'> {
   return grant;
 }
 
-/** Names are logged, so a secret must not be taken for one. */
+/** Token names are logged, so a secret must never be accepted as a name. */
 function checkName(name: unknown): void {
   if (typeof name === 'string' && hideTokens(name) !== name)
     throw badRequest('give the name of the token, not its secret; "kvorum token list" shows the names');

@@ -24,7 +24,7 @@ export interface Prepared {
 export class BucketFormat<Output> {
   readonly name: string;
   readonly prefix: string;
-  /** Of a write whose options say nothing about expiry. */
+  /** The expiry of a write whose options specify none. */
   readonly expiry: Expiry;
   readonly onInvalid: NonNullable<BucketOptions['onInvalid']>;
   readonly #codec: Codec<unknown>;
@@ -41,7 +41,7 @@ export class BucketFormat<Output> {
     if (typeof name !== 'string' || name === '' || name.endsWith('/'))
       throw badArgument('the name of a bucket must be a non-empty string that does not end with "/"', name);
     if (typeof codec?.encode !== 'function' || typeof codec.decode !== 'function')
-      throw badArgument('codec must be json(), text(), bytes() or an object with encode and decode', codec);
+      throw badArgument('codec must be json(), richJson(), text(), bytes() or an object with encode and decode', codec);
     if (
       schema !== undefined &&
       (schema?.['~standard']?.version !== 1 || typeof schema['~standard'].validate !== 'function')
@@ -98,7 +98,7 @@ export class BucketFormat<Output> {
     return { key, value, version: stored.version };
   }
 
-  /** Like `entryOf`, for a reader that outlives an invalid value. */
+  /** Like `entryOf`, but returns the error instead of rejecting, for a reader that continues past invalid values. */
   entryOrError(key: string, stored: Versioned): Promise<BucketEntry<Output> | InvalidValueError> {
     return this.entryOf(key, stored).catch((error: unknown) =>
       error instanceof InvalidValueError ? error : this.#thrown(key, stored, error),

@@ -3,6 +3,7 @@
  * The public interface of typed buckets.
  */
 import type { KvorumError, Version } from '@kvorum/common';
+import type { HistoryEntry, HistoryOptions, RevertOptions, RevertResult } from '../history-calls.ts';
 import type {
   CallOptions,
   DeleteResult,
@@ -10,6 +11,7 @@ import type {
   GetOptions,
   GuardOptions,
   PutResult,
+  RangeOptions,
   ScanOptions,
   ServedBy,
   WriteOptions,
@@ -23,13 +25,13 @@ import type { StandardSchema } from './standard-schema.ts';
 
 /** Options of `Client.bucket`. */
 export interface BucketOptions<Value = unknown> {
-  /** Default: `json()`. */
+  /** Converts between values and stored bytes. Default: `json()`. */
   readonly codec?: Codec<Value> | undefined;
   /** The TTL of each write that gives none of `ttlMs`, `keepTtl` and `lease`. Default: none. */
   readonly ttlMs?: number | undefined;
   /**
    * What `scan` does with an invalid stored value: `throw` (default) ends the scan, `skip` omits the key, and a function
-   * is called with the error before the key is omitted. Watches and mirrors always continue, and call the function too.
+   * is called with the error before the key is omitted. Watches, mirrors and `history` always continue, and call the function too.
    * Reads of single keys always reject, so that an invalid value is never mistaken for an absent one.
    */
   readonly onInvalid?: 'throw' | 'skip' | ((error: InvalidValueError) => void) | undefined;
@@ -59,6 +61,13 @@ export interface BucketResult<Value> extends BucketEntry<Value> {
 }
 
 /** A range of a bucket's keys, given without the bucket's prefix. */
+export interface BucketRangeOptions extends RangeOptions {
+  readonly prefix?: string | undefined;
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+}
+
+/** Options of a bucket's `scan` and `keys`. Keys are given without the bucket's prefix. */
 export interface BucketScanOptions extends ScanOptions {
   readonly prefix?: string | undefined;
   readonly from?: string | undefined;
@@ -84,7 +93,7 @@ export type BucketCasResult<Value> =
 
 /** Options of `Bucket.update`. `timeoutMs` limits the wait for earlier updates and all attempts together. */
 export interface UpdateOptions extends Omit<WriteOptions, 'idempotencyKey' | 'isFirstAttempt'> {
-  /** As for `Client.transaction`. */
+  /** The maximum number of attempts, as for `Client.transaction`. */
   readonly attempts?: number | undefined;
 }
 
@@ -103,6 +112,29 @@ export type BucketEvent<Value> =
       ))
   | WatchStatusEvent;
 
+/** Options of a bucket's `history`: a key, a prefix, or neither for the whole bucket. */
+export interface BucketHistoryOptions extends HistoryOptions {
+  readonly key?: string | undefined;
+  readonly prefix?: string | undefined;
+}
+
+/** A past change of a bucket's key. `invalid` takes the place of a `put` whose value fails the codec or schema. */
+export type BucketHistoryEntry<Value> = Omit<
+  HistoryEntry,
+  'type' | 'key' | 'keyText' | 'value' | 'text' | 'previous'
+> & {
+  readonly key: string;
+  /** What the change replaced, if the history has it. */
+  readonly previous:
+    | { readonly version: Version; readonly value: Value; readonly error?: undefined }
+    | { readonly version: Version; readonly value?: undefined; readonly error: InvalidValueError }
+    | undefined;
+} & (
+    | { readonly type: 'put'; readonly value: Value }
+    | { readonly type: 'invalid'; readonly value?: undefined; readonly error: InvalidValueError }
+    | { readonly type: 'delete' | 'expired'; readonly value?: undefined }
+  );
+
 /** A change of a bucket's mirror. */
 export interface BucketChange<Value> {
   readonly type: 'put' | 'delete' | 'expired' | 'invalid';
@@ -119,7 +151,7 @@ export interface BucketMirror<Value> extends AsyncDisposable {
   readonly size: number;
   /** Returns the current entries in byte order of their keys. */
   entries(): IterableIterator<[string, BucketEntry<Value>]>;
-  /** The keys whose current value is invalid. The other members treat them as absent. */
+  /** The keys whose current value is invalid. The mirror's other methods treat them as absent. */
   readonly invalid: ReadonlyMap<string, InvalidValueError>;
   /** True while the copy may be out of date: during an outage or a reload, and once the mirror has ended. */
   readonly isStale: boolean;
@@ -168,17 +200,26 @@ export interface Bucket<Output = unknown, Input = Output> {
   touch(key: string, ttlMs: number, options?: GuardOptions): Promise<TouchResult>;
   persist(key: string, options?: GuardOptions): Promise<TouchResult>;
   ttl(key: string, options?: CallOptions): Promise<TtlResult | undefined>;
-  /** `limit` counts the entries returned, not the invalid values skipped. */
+  /** Iterates over the bucket's entries, like `Client.scan`. `limit` counts the entries returned, not the invalid values skipped. */
   scan(options?: BucketScanOptions): AsyncIterableIterator<BucketResult<Output>>;
-  /** Reads no values, so it also returns the keys of invalid ones. */
+  /** Iterates over the bucket's keys. It reads no values, so it includes the keys whose values are invalid. */
   keys(options?: BucketScanOptions): AsyncIterableIterator<Omit<BucketResult<Output>, 'value'>>;
+  /** Counts the bucket's keys. It reads no values, so it includes the keys whose values are invalid. */
+  count(options?: BucketRangeOptions): Promise<number>;
+  /** Iterates over the retained changes, newest first. It continues past invalid values, such as those of an earlier schema. */
+  history(options?: BucketHistoryOptions): AsyncIterableIterator<BucketHistoryEntry<Output>>;
+  /**
+   * Writes the value of an earlier version again, like `Client.revert`, unless that value is invalid now. An absent key gets the
+   * bucket's TTL, unless `restoreTtl` is set.
+   */
+  revert(key: string, version: Version, options?: RevertOptions): Promise<RevertResult>;
   /** Deletes every key of the bucket, like `Client.deletePrefix`. */
   clear(options?: Omit<DeletePrefixOptions, 'all'>): Promise<DeletePrefixResult>;
   watch(options?: BucketWatchOptions): Watch<BucketEvent<Output>>;
   mirror(options?: MirrorOptions): Promise<BucketMirror<Output>>;
 }
 
-/** The call of a client that opens buckets. */
+/** The part of `Client` that opens buckets. */
 export interface Buckets {
   /**
    * Returns a typed view of the keys under `name/`. It sends nothing: a bucket exists only in the client.

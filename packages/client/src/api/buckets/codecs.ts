@@ -1,13 +1,14 @@
 /**
  * The built-in codecs of buckets. Each one refuses a value that it could not read back unchanged.
  */
+import { types } from 'node:util';
 import { KvorumError } from '@kvorum/common';
 import { describe } from '../arguments.ts';
 import type { Bytes } from '../key-value.ts';
 
 /** Converts between values and stored bytes. An exception of either method becomes an `invalid-value` error. */
 export interface Codec<Value> {
-  /** A returned string is stored as UTF-8. */
+  /** Encodes a value for storage. A returned string is stored as UTF-8. */
   encode(value: Value): Bytes;
   decode(bytes: Uint8Array): Value;
 }
@@ -21,10 +22,38 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 export function json<Value = unknown>(): Codec<Value> {
   return {
     encode(value) {
-      checkJson(value, [], new Set());
+      typesIn(value, () => undefined, [], new Set());
       return JSON.stringify(value);
     },
     decode: (stored) => JSON.parse(utf8.decode(stored)) as Value,
+  };
+}
+
+/** `JSON.stringify` writes no space after a colon, so nothing that `json()` has stored begins like this. */
+const ENVELOPE_START = '{"$types": ';
+
+type RichType = 'date' | 'bigint' | 'undefined';
+/** The type of a value that JSON lacks, or the types within an object or array by property name or index. */
+type Types = RichType | { readonly [key: string]: Types };
+
+/**
+ * Like {@link json}, but also stores dates, bigints, and `undefined` in objects and arrays. A value without these is stored as plain
+ * JSON, and plain JSON is read as it is, so a bucket can switch to this codec from `json()`.
+ */
+export function richJson<Value = unknown>(): Codec<Value> {
+  return {
+    encode(value) {
+      if (value === undefined) throw refusal('the value is undefined; store null, or delete the key');
+      const found = typesIn(value, richTypeOf, [], new Set());
+      if (found === undefined) return JSON.stringify(value);
+      return `${ENVELOPE_START}${JSON.stringify(found)},"value":${JSON.stringify(value, replaceRich)}}`;
+    },
+    decode(stored) {
+      const source = utf8.decode(stored);
+      if (!source.startsWith(ENVELOPE_START)) return JSON.parse(source) as Value;
+      const { $types, value } = JSON.parse(source) as { $types: unknown; value: unknown };
+      return revive(value, $types) as Value;
+    },
   };
 }
 
@@ -52,21 +81,64 @@ export function bytes(): Codec<Uint8Array> {
   };
 }
 
-/** `path` and `ancestors` lead from the root to `value`; both are restored on return. */
-function checkJson(value: unknown, path: string[], ancestors: Set<object>): void {
-  if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return;
-  if (typeof value !== 'object') throw notJson(describe(value), path);
-  if (ancestors.has(value)) throw notJson('a cycle', path);
+function richTypeOf(value: unknown): RichType | undefined {
+  if (value === undefined) return 'undefined';
+  if (typeof value === 'bigint') return 'bigint';
+  return typeof value === 'object' && types.isDate(value) && Object.keys(value).length === 0 ? 'date' : undefined;
+}
+
+/** Reads the property again, because `JSON.stringify` passes what a `toJSON` method has made of it. */
+function replaceRich(this: Record<string, unknown>, key: string): unknown {
+  const value = this[key];
+  if (typeof value === 'bigint') return value.toString();
+  if (!types.isDate(value)) return value ?? null;
+  return Number.isNaN(value.getTime()) ? null : Date.prototype.toISOString.call(value);
+}
+
+/** Changes only own properties of the parsed value, so a key such as `__proto__` is data like any other. */
+function revive(value: unknown, type: unknown): unknown {
+  if (type === 'undefined' && value === null) return undefined;
+  if (type === 'bigint' && typeof value === 'string' && /^-?\d+$/.test(value)) return BigInt(value);
+  if (type === 'date' && value === null) return new Date(NaN);
+  if (type === 'date' && typeof value === 'string' && !Number.isNaN(Date.parse(value))) return new Date(value);
+  if (!isObject(type) || !isObject(value) || !Object.keys(type).every((key) => isMember(value, key)))
+    throw refusal('the stored JSON does not match its "$types"');
+  for (const key of Object.keys(type)) value[key] = revive(value[key], type[key]);
+  return value;
+}
+
+/**
+ * Returns the types that `typeOf` finds in a value, and throws for anything else that JSON would change. `path` and `ancestors` lead
+ * from the root to `value`; both are restored on return.
+ */
+function typesIn(value: unknown, typeOf: typeof richTypeOf, path: string[], ancestors: Set<object>): Types | undefined {
+  if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
+    return undefined;
+  const type = typeOf(value);
+  if (type !== undefined) return type;
+  if (!isObject(value)) throw notJson(describe(value), path, value);
+  if (ancestors.has(value)) throw notJson('a cycle', path, value);
   const keys = Object.keys(value);
   const flaw = flawOf(value, keys);
-  if (flaw !== undefined) throw notJson(flaw, path);
+  if (flaw !== undefined) throw notJson(flaw, path, value);
   ancestors.add(value);
+  let members: [string, Types][] | undefined;
   for (const key of keys) {
     path.push(key);
-    checkJson((value as Record<string, unknown>)[key], path, ancestors);
+    const found = typesIn(value[key], typeOf, path, ancestors);
+    if (found !== undefined) (members ??= []).push([key, found]);
     path.pop();
   }
   ancestors.delete(value);
+  return members && Object.fromEntries(members);
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null;
+}
+
+function isMember(value: object, key: PropertyKey): boolean {
+  return Object.prototype.propertyIsEnumerable.call(value, key);
 }
 
 /** What JSON would lose of the object itself, apart from its members. */
@@ -74,8 +146,8 @@ function flawOf(value: object, keys: readonly string[]): string | undefined {
   // Prototypes are counted, not compared, so that objects of another realm pass.
   if (prototypeCount(value) > (Array.isArray(value) ? 2 : 1)) return describe(value);
   if ('toJSON' in value && typeof value.toJSON === 'function') return 'an object with a toJSON method';
-  const isEnumerable = (symbol: symbol): boolean => Object.prototype.propertyIsEnumerable.call(value, symbol);
-  if (Object.getOwnPropertySymbols(value).some(isEnumerable)) return 'an object with a symbol key';
+  if (Object.getOwnPropertySymbols(value).some((symbol) => isMember(value, symbol)))
+    return 'an object with a symbol key';
   if (!Array.isArray(value)) return undefined;
   const isDense = keys.length === value.length && (keys.length === 0 || keys.at(-1) === String(value.length - 1));
   return isDense ? undefined : 'an array with holes or named properties';
@@ -86,9 +158,10 @@ function prototypeCount(value: object): number {
   return prototype === null ? 0 : 1 + prototypeCount(prototype);
 }
 
-function notJson(what: string, path: readonly string[]): KvorumError {
+function notJson(what: string, path: readonly string[], value: unknown): KvorumError {
   const place = path.length === 0 ? '' : ` at ${path.join('.')}`;
-  return refusal(`JSON cannot represent ${what}${place}; convert or omit it, or use another codec`);
+  const codec = richTypeOf(value) === undefined ? 'another codec' : 'the codec richJson()';
+  return refusal(`JSON cannot represent ${what}${place}; convert or omit it, or use ${codec}`);
 }
 
 function refusal(message: string): KvorumError {

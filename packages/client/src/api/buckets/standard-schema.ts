@@ -20,6 +20,6 @@ export type SchemaResult<Output> =
 /** One reason why a value is invalid. */
 export interface SchemaIssue {
   readonly message: string;
-  /** The place within the value. */
+  /** The path to the invalid part of the value. */
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }

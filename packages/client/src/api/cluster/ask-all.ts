@@ -1,7 +1,7 @@
 /**
- * Asks many nodes for their status, and tells a distant node from a dead one by the word of its peers. Stateless.
+ * Asks many nodes for their status. The suspicions that their peers report tell a dead node from a distant one. Stateless.
  *
- * Invariant: a silent node that a peer suspects costs the first attempt only. Any other is waited for until the caller's timeout.
+ * Invariant: a silent node that a peer suspects gets only the first attempt. Any other node is awaited until the caller's timeout.
  */
 import { performance } from 'node:perf_hooks';
 import type { NodeId } from '@kvorum/common';
@@ -25,7 +25,7 @@ export async function askAll<Target extends { readonly id?: NodeId | undefined }
   const attempt = async (target: Target, attemptMs: number) => {
     const startMs = performance.now();
     const result = await ask(target, attemptMs);
-    // A refusal comes early. A timer may fire a little early too.
+    // A refusal arrives well before the timeout. The margin allows for a timer that fires a little early.
     return { target, result, isSilent: result.status === undefined && performance.now() - startMs > 0.9 * attemptMs };
   };
   const entries = await Promise.all(targets.map((target) => attempt(target, firstAttemptMs)));

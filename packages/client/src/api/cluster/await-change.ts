@@ -51,7 +51,7 @@ export async function awaitChange(
   });
 }
 
-/** Gives the last layout and the leaderships time to arrive, so that a caller sees the planned state. The change is complete anyway. */
+/** Waits briefly for the final layout and the leaderships to settle, so that the caller sees the planned state. The change is complete either way. */
 function awaitSettled(context: ClusterContext, first: Survey): Promise<void> {
   const deadlineMs = performance.now() + SETTLE_MS_MAX;
   return retryAsync(SETTLE_POLLS, async (poll) => {

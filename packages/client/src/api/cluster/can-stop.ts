@@ -1,5 +1,5 @@
 /**
- * Implements `cluster.canStop`: surveys the nodes until stop-blockers.ts finds nothing, or the followers have had their time. Stateless.
+ * Implements `cluster.canStop`: surveys the nodes until stop-blockers.ts finds nothing, or the followers have had enough time to catch up. Stateless.
  *
  * Invariant: a positive verdict rests on a survey that waited for no silent node and showed no newer layout. Any other survey holds
  * answers that may be as old as a timeout.
@@ -57,7 +57,10 @@ async function askAgain(context: ClusterContext, { layout, statuses }: Survey): 
   };
 }
 
-/** Empty for a spare. A lost node and its successor may share an address. A mistyped name must never look safe to stop. */
+/**
+ * Resolves a name or address to node ids: none for a spare, and two if a lost node and its successor share the address. Throws for an
+ * unknown name, because a typo must never look safe to stop.
+ */
 async function resolveNodes(context: ClusterContext, { nodes, nodeIds }: Layout, text: string): Promise<NodeId[]> {
   const id = Number(/^n?([1-9]\d{0,8})$/i.exec(text)?.[1]);
   if (id <= (nodeIds?.last ?? 0) || nodes.some((node) => node.id === id)) return [id];

@@ -41,7 +41,7 @@ export function hasNode({ nodes }: Layout, node: NodeId): boolean {
   return nodes.some(({ id }) => id === node);
 }
 
-/** Where the cluster is heading. Unlike the epoch, it stays the same while a change proceeds. */
+/** A fingerprint of the cluster's target state. Unlike the epoch, it stays the same while a change proceeds. */
 function intentOf({ nodes, groups, goal }: Layout): string {
   const staying = nodes.filter(({ leaving }) => leaving === undefined).map(({ id }) => id);
   return JSON.stringify([staying, groups.map(intendedMembers), goal?.rebalance, goal?.replication]);

@@ -26,7 +26,7 @@ function describeMove(survey: Survey, group: GroupLayout, { members, state }: Mo
   const copied = newcomers.map(
     (node) => survey.statuses.get(node)?.groups.find((each) => each.group === group.id)?.copiedBytes ?? 0,
   );
-  // The seal needs every newcomer, and a quorum of the next members.
+  // Sealing the old configuration needs every newcomer, and a quorum of the next members.
   const hasQuorum = 2 * members.filter((node) => survey.statuses.has(node)).length > members.length;
   const needed = hasQuorum || state === 'cancelled' ? newcomers : members;
   return {

@@ -120,7 +120,7 @@ function requireAnswer({ layout, statuses }: Survey): void {
   throw new KvorumError('unavailable', `no member of the cluster answers; start one of ${addresses}`);
 }
 
-/** Tolerates any argument: a caller without types may pass none. */
+/** A fingerprint of what a plan abandons. It tolerates a missing plan, which a JavaScript caller may pass. */
 function lossOf({ clusterId, lost, groups }: Partial<RecoveryPlan> = {}): string {
   return JSON.stringify([clusterId, lost?.map(({ id }) => id), groups?.map(({ group }) => group)]);
 }

@@ -61,7 +61,7 @@ export interface ChangePlan {
 export interface MoveProgress extends GroupMove {
   /** A `planned` move waits for its turn. A `cancelled` one is being undone. */
   readonly state: 'planned' | 'copying' | 'cancelled';
-  /** The size of the snapshots that the new members have received so far; 0 once they follow the log. */
+  /** The size of the replica snapshots that the new members have received so far; 0 once they follow the log. */
   readonly copiedBytes: number;
   /** Why the move cannot proceed. */
   readonly blockedBy: string | undefined;
@@ -81,15 +81,15 @@ export interface ChangeProgress {
 /** How one group restarts after the loss of its quorum. */
 export interface GroupRecoveryPlan {
   readonly group: GroupId;
-  /** The voters that it had. */
+  /** The group's voters before the recovery. */
   readonly from: readonly NodeId[];
-  /** The voters that it restarts with. The log of the first one becomes the group's. */
+  /** The voters that the group restarts with. The log of the first one becomes the group's log. */
   readonly to: readonly NodeId[];
   /** Writes after this revision may be lost. `undefined` if no replica survives, so that the group restarts empty. */
   readonly revision: Version | undefined;
 }
 
-/** What `recover` gives up. */
+/** The nodes and data that `recover` abandons. */
 export interface RecoveryPlan {
   readonly clusterId: string;
   /** The nodes that do not answer. They are removed permanently. */
@@ -146,7 +146,7 @@ export interface ClusterChanges {
    */
   canStop(node: NodeId | string, options?: ClusterOptions): Promise<StopVerdict>;
   /**
-   * Returns what {@link recover} would give up. Changes nothing.
+   * Returns the nodes and data that {@link recover} would abandon. Changes nothing.
    *
    * @throws `bad-request` if every group has a live majority.
    */
@@ -157,7 +157,7 @@ export interface ClusterChanges {
    * locks end and watches are reset.
    *
    * @param plan - The result of {@link planRecovery}, as confirmation.
-   * @throws `bad-request` if other nodes or groups are lost by now than the plan says.
+   * @throws `bad-request` if the lost nodes or groups no longer match the plan.
    */
   recover(plan: RecoveryPlan, options?: ChangeOptions): Promise<void>;
 }

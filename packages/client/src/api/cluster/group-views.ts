@@ -66,7 +66,7 @@ function viewGroup(
   };
 }
 
-/** Each member that reaches enough others says that it leads. */
+/** The state of a group under a leaderless protocol. There, each member that reaches enough others reports that it leads. */
 function withoutLeader(reports: GroupView['reports']): { leader: NodeId; state: GroupState } {
   return { leader: 0, state: reports.some(({ status }) => status.leading) ? 'ok' : 'does not serve' };
 }

@@ -14,7 +14,7 @@ export type Recovery = Extract<ClusterChange, { type: 'recover' }>;
 
 type Report = GroupStatus & { readonly node: NodeId };
 
-/** The survey has at least one answer. */
+/** The survey must have at least one answer. */
 export function planRecovery(survey: Survey): RecoveryPlan {
   const { layout, statuses } = survey;
   return {
@@ -54,7 +54,7 @@ function planGroup(
   const source = reports.find(({ logLength = 0 }) => logLength >= decidedIndex);
   const live = [...statuses.keys()];
   const first = source?.node ?? survivors[0] ?? live[id % live.length] ?? 0;
-  // A learner could never finish among so few voters. It returns as a newcomer.
+  // A learner could never catch up among so few voters, so it is left out. It rejoins as a newcomer.
   const to = [first, ...voting.filter((node) => node !== first)];
   return { group: id, from: voters, to, revision: source?.logLength === 0 ? undefined : source?.revision };
 }
@@ -65,7 +65,7 @@ export function learnersOf(statuses: Survey['statuses'], id: GroupId): NodeId[] 
     .map(([node]) => node);
 }
 
-/** The order in which a new leader adopts a log. */
+/** Orders replicas by how recent their logs are, as a new leader does when it adopts a log. */
 function mostRecentFirst(a: Report, b: Report): number {
   const [ofA, ofB] = [rankOf(a), rankOf(b)];
   return ofB.map((value, place) => value - (ofA[place] ?? 0)).find((difference) => difference !== 0) ?? 0;

@@ -16,7 +16,7 @@ const CANCEL = 'or cancel the change';
 export function stallBlocker(survey: Survey): string | undefined {
   const { layout, statuses } = survey;
   const started = layout.groups.filter(({ move, recovery }) => (move && move.state !== 'planned') || recovery?.source);
-  // Only a newcomer sees its snapshot arrive.
+  // Only a newcomer can see the progress of its replica snapshot.
   const receivers = started
     .filter(({ move }) => move?.state !== 'planned')
     .flatMap(newcomersOf)

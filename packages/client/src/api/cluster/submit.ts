@@ -104,7 +104,7 @@ export function submitChange(
       return answer.reply.layout;
     }
     if (answer.type === 'refused') refusal = answer.error;
-    // A refusal says more than a lost connection.
+    // A refusal explains the failure better than a lost connection does.
     throw isFinal(answer.error) ? answer.error : (refusal ?? answer.error);
   });
 }

@@ -24,7 +24,7 @@ export interface NodeClients extends ClientList {
   readonly state: 'ok' | 'older-release' | 'no-answer';
 }
 
-/** How long a node that its peers suspect is waited for. */
+/** How long to wait for a node that its peers suspect. */
 const SUSPECTED_MS = 300;
 
 export async function surveyClients(context: ClusterContext, request: ClientsRequest): Promise<NodeClients[]> {

@@ -1,7 +1,7 @@
 /**
  * Asks every node for its status, and follows the answers to the newest layout. Stateless.
  *
- * Invariant: a survey holds only answers from the very nodes that its layout names.
+ * Invariant: a survey holds only answers from exactly the nodes that its layout names.
  */
 import type { Address, Layout, NodeId, NodeLayout, ReplyBody, RequestBody } from '@kvorum/common';
 import { formatAddress, isSameAddress, KvorumError, nodeName } from '@kvorum/common';
@@ -37,7 +37,7 @@ export interface NodeAnswer {
   readonly trouble: string | undefined;
 }
 
-/** What answered at an address, whichever node that was. Only a server of the surveyed cluster has a `status`. */
+/** The response from an address, whichever node gave it. Only a server of the surveyed cluster has a `status`. */
 interface Finding {
   readonly status: NodeStatus | undefined;
   readonly trouble?: string;
@@ -59,7 +59,7 @@ interface Inspector {
 
 const STATUS_TIMEOUT_MS = 1000;
 
-/** `firstAttemptMs` is how long a node that its peers suspect is waited for. */
+/** `firstAttemptMs` is how long to wait for a node that its peers suspect. */
 export async function survey(context: ClusterContext, firstAttemptMs?: number): Promise<Survey> {
   const { core } = context;
   const surveyor: Surveyor = {

@@ -7,7 +7,7 @@ import type { GroupView } from './group-views.ts';
 import type { NodeAnswer } from './survey.ts';
 
 export interface TransactionView {
-  /** Of the nodes that answer, each since its start. */
+  /** The total over the nodes that answer, each counted since its own start. */
   readonly attempts: TransactionAttempts;
   readonly intents: number;
   readonly commitRecords: number;
@@ -20,7 +20,7 @@ export interface OpenIntent {
   readonly ageMs: number;
 }
 
-/** An election and a resolve take less. */
+/** An intent older than this is stuck: an election followed by a `resolve` takes less time. */
 const STUCK_MS = 5000;
 
 export function viewTransactions(answers: readonly NodeAnswer[], groups: readonly GroupView[]): TransactionView {

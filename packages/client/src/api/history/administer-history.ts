@@ -1,16 +1,27 @@
 /** Implements `cluster.setHistory` and `cluster.purgeHistory`, which send one command to every data group. Stateless. */
-import { KvorumError, NO_KEY, operationProblem, defaultLimits } from '@kvorum/common';
-import type { HistoryPolicyResult, HistorySetCommand } from '@kvorum/common/internal';
-import { HISTORY_BYTES_MAX, HISTORY_BYTES_MIN } from '@kvorum/common/internal';
+import type { KeyRange, Layout } from '@kvorum/common';
+import { clusterVersionOf, keysWith, KvorumError, NO_KEY, operationProblem, defaultLimits } from '@kvorum/common';
+import type { HistoryPolicyResult, HistorySetCommand, PurgeCommand } from '@kvorum/common/internal';
+import { HISTORY_BYTES_MAX, HISTORY_BYTES_MIN, keyAfter } from '@kvorum/common/internal';
 import { withOutcome } from '../../core/procedures/errors.ts';
-import { badArgument, checkFlag, checkInteger, rangeBytes } from '../arguments.ts';
+import type { Submitted } from '../../core/procedures/requests.ts';
+import { badArgument, badRequest, checkFlag, checkInteger, keyBytes, rangeBytes } from '../arguments.ts';
+import { awaitErasure, unsupportedHolders } from '../cluster/await-erasure.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
+import type { PurgeOptions } from '../cluster/purge.ts';
+import type { ClusterContext } from '../cluster/survey.ts';
 import type { ClientContext } from '../context.ts';
+import { currentLayout, requireVersion } from '../current-layout.ts';
+import type { Bytes } from '../key-value.ts';
 import { resultIn, textDecoder, unexpected } from '../results.ts';
 import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
+import { UNDO_VERSION } from './read-history.ts';
 
-export function historyAdministration(context: ClientContext): HistoryAdministration {
+export function historyAdministration(
+  context: ClientContext,
+  clusterOf: (options: ClusterOptions) => Promise<ClusterContext>,
+): HistoryAdministration {
   return {
     async setHistory(change, options = {}) {
       refuseUnknownOptions('cluster.setHistory', change ?? null, {
@@ -18,24 +29,52 @@ export function historyAdministration(context: ClientContext): HistoryAdministra
         ageMs: true,
         bytes: true,
         keepPrevious: true,
+        exclude: true,
       });
       refuseUnknownOptions('cluster.setHistory', options, known.wait);
-      return sendToAll(context, commandOf(change), options);
+      return settingsOf(await sendToAll(context, commandOf(change), options));
     },
     async purgeHistory(options = {}) {
-      refuseUnknownOptions('cluster.purgeHistory', options, known.wait);
-      return sendToAll(context, { ...commandOf({}), purges: true }, options);
+      refuseUnknownOptions('cluster.purgeHistory', options, { key: true, prefix: true, wait: true, ...known.progress });
+      const range = purgedRange(options);
+      const waits = checkFlag('wait', options.wait);
+      const layout = range
+        ? await requireVersion(context, UNDO_VERSION, 'purging a key or a prefix', options)
+        : await latestLayout(context, options);
+      const read = commandOf({});
+      const command: PurgeCommand | HistorySetCommand = range
+        ? { type: 'purge', key: range.start, end: range.end }
+        : { ...read, purges: true };
+      const replies = await sendToAll(context, command, options);
+      const settings = settingsOf(range ? await sendToAll(context, read, options) : replies);
+      if (waits !== true) return settings;
+      if (clusterVersionOf(layout) < UNDO_VERSION) return { ...settings, holders: unsupportedHolders(layout) };
+      const revisions = new Map(replies.map(({ group, reply }) => [group, reply.served.revision]));
+      return { ...settings, holders: await awaitErasure(await clusterOf(options), revisions, options.onProgress) };
     },
   };
 }
 
-function commandOf({ enabled, ageMs, bytes, keepPrevious }: HistoryChange): HistorySetCommand {
+/** Returns undefined for the whole history. A key or prefix that is given as `undefined` is refused, so that a mistake cannot widen the purge. */
+function purgedRange(options: PurgeOptions): KeyRange | undefined {
+  if ('key' in options && 'prefix' in options) throw badRequest('purgeHistory() takes a key or a prefix, not both');
+  if ('key' in options) {
+    const start = keyBytes(options.key).slice();
+    return { start, end: keyAfter(start) };
+  }
+  if (!('prefix' in options)) return undefined;
+  const prefix = rangeBytes(options.prefix, 'the prefix').slice();
+  if (prefix.length === 0) throw badRequest('the prefix is empty; omit it to purge the whole history');
+  return keysWith(prefix);
+}
+
+function commandOf({ enabled, ageMs, bytes, keepPrevious, exclude }: HistoryChange): HistorySetCommand {
   checkFlag('enabled', enabled);
-  const isList: boolean = Array.isArray(keepPrevious ?? []);
-  if (!isList) throw badArgument('keepPrevious must be an array', keepPrevious);
   if (bytes !== undefined)
     checkInteger('the size of the history in bytes', bytes, HISTORY_BYTES_MIN, HISTORY_BYTES_MAX);
-  const prefixes = keepPrevious?.map((prefix) => rangeBytes(prefix, 'a prefix').slice());
+  const [prefixes, excluded] = [prefixesOf('keepPrevious', keepPrevious), prefixesOf('exclude', exclude)];
+  if (excluded?.some(({ length }) => length === 0))
+    throw badRequest('the empty prefix would exclude every key; turn the history off instead');
   const command = {
     type: 'history-set',
     key: NO_KEY,
@@ -44,37 +83,70 @@ function commandOf({ enabled, ageMs, bytes, keepPrevious }: HistoryChange): Hist
     ageMs,
     bytes,
     prefixes,
+    excluded,
   } as const;
   const problem = operationProblem(command, defaultLimits);
   if (problem !== undefined) throw new KvorumError(problem.code, problem.message);
   return command;
 }
 
+function prefixesOf(name: string, list: readonly Bytes[] | undefined): Uint8Array[] | undefined {
+  const isList: boolean = Array.isArray(list ?? []);
+  if (!isList) throw badArgument(`${name} must be an array`, list);
+  return list?.map((prefix) => new Uint8Array(rangeBytes(prefix, 'a prefix')));
+}
+
+async function latestLayout(context: ClientContext, options: ClusterOptions): Promise<Layout> {
+  return currentLayout(context, context.core.layout ?? (await context.ready(options)), options, UNDO_VERSION);
+}
+
+/** Asks for the excluded prefixes too, if the cluster can have any. */
+async function detailed(
+  context: ClientContext,
+  command: HistorySetCommand | PurgeCommand,
+  options: ClusterOptions,
+): Promise<HistorySetCommand | PurgeCommand> {
+  if (command.type === 'purge') return command;
+  const layout = command.excluded?.length
+    ? await requireVersion(context, UNDO_VERSION, 'excluding a prefix from the history', options)
+    : await latestLayout(context, options);
+  return clusterVersionOf(layout) >= UNDO_VERSION ? { ...command, isDetailed: true } : command;
+}
+
 async function sendToAll(
   context: ClientContext,
-  command: HistorySetCommand,
+  given: HistorySetCommand | PurgeCommand,
   options: ClusterOptions,
-): Promise<HistorySettings> {
-  const sending = (await context.dataGroups(options)).map(async (group): Promise<HistoryPolicyResult> => {
-    const result = resultIn((await context.submit(command, options, undefined, group)).reply);
-    if (result.type !== 'history-policy') throw unexpected(result);
-    return result;
-  });
+): Promise<Submitted[]> {
+  const command = await detailed(context, given, options);
+  const sending = (await context.dataGroups(options)).map((group) =>
+    context.submit(command, options, undefined, group),
+  );
   const reached = (await Promise.allSettled(sending)).filter(({ status }) => status === 'fulfilled').length;
-  const results = await Promise.all(sending).catch((cause: unknown) => {
+  return Promise.all(sending).catch((cause: unknown) => {
     if (reached === 0 || !(cause instanceof KvorumError)) throw cause;
     const message = `${cause.message}; only ${reached} of ${sending.length} partitions have answered, so repeat the call`;
     throw withOutcome(new KvorumError(cause.code, message, { cause }), 'unknown');
   });
-  const policies = results.map(({ isEnabled, ageMs, bytes, prefixes }) => ({
+}
+
+function settingsOf(replies: readonly Submitted[]): HistorySettings {
+  const results = replies.map(({ reply }): HistoryPolicyResult => {
+    const result = resultIn(reply);
+    if (result.type !== 'history-policy') throw unexpected(result);
+    return result;
+  });
+  const policies = results.map(({ isEnabled, ageMs, bytes, prefixes, excluded = [] }) => ({
     enabled: isEnabled,
     ageMs,
     bytes,
     keepPrevious: prefixes.map((prefix) => textDecoder.decode(prefix)),
+    exclude: excluded.map((prefix) => textDecoder.decode(prefix)),
   }));
   return {
     ...(policies[0] as (typeof policies)[number]),
     retainedBytes: results.reduce((sum, { retainedBytes }) => sum + retainedBytes, 0),
+    heldForMs: Math.max(...results.map(({ heldForMs = 0 }) => heldForMs)),
     isUniform: new Set(policies.map((policy) => JSON.stringify(policy))).size === 1,
   };
 }

@@ -1,36 +1,39 @@
 /** Implements `client.history`: merges the pages of the groups by time, and holds one page of each. */
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
-import { encodeUtf8, fnv1a, groupOfKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
+import { clusterVersionOf, encodeUtf8, fnv1a, groupOfKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
-import { dataGroups } from '@kvorum/common/internal';
+import { dataGroups, keyAfter } from '@kvorum/common/internal';
 import { badArgument, badRequest, checkLimit, keyBytes, keyRange } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
 import { unexpected, withGetter, withKeyText, withText } from '../results.ts';
 import { timeSlice } from '../time-slices.ts';
 import { known, refuseUnknownOptions } from '../unknown-options.ts';
-import type { HistoryEntry, HistoryOptions } from './history.ts';
+import type { HistoryEntry, HistoryOptions } from '../history-calls.ts';
 
-/** Where a group's remaining changes end. */
+/** The position before which a group's remaining changes lie. */
 type Place = HistoryPosition & { readonly group: GroupId };
 type Start = Pick<Place, 'group'> & Partial<Place>;
 type Filter = Omit<HistoryQuery, 'before'>;
+
+/** The cluster version from which the history records replaced values, TTLs, transactions and excluded prefixes. */
+export const UNDO_VERSION = 4;
 
 /** One group's part of the history, page by page. */
 export class GroupHistory {
   /** Undefined if no change is left. It is known after the first `fill`. */
   place: Place | undefined;
+  readonly group: GroupId;
   readonly #context: ClientContext;
   readonly #options: CallOptions;
-  readonly #group: GroupId;
   #query: HistoryQuery | undefined;
-  /** The oldest first. */
+  /** The fetched changes that have not been returned yet, oldest first. */
   #changes: PastChange[] = [];
 
   constructor(context: ClientContext, options: CallOptions, filter: Filter, { group, segment, offset = 0 }: Start) {
     this.#context = context;
     this.#options = options;
-    this.#group = group;
+    this.group = group;
     this.#query = { ...filter, before: segment === undefined ? undefined : { segment, offset } };
   }
 
@@ -41,18 +44,18 @@ export class GroupHistory {
   /** Reads pages until it has a change, or none is left. */
   async fill(): Promise<void> {
     while (this.#changes.length === 0 && this.#query !== undefined) {
-      const { reply } = await this.#context.submit(this.#query, this.#options, undefined, this.#group);
+      const { reply } = await this.#context.submit(this.#query, this.#options, undefined, this.group);
       if (reply.type !== 'history') throw unexpected(reply);
-      this.#changes = reply.changes.toReversed();
+      this.#changes = reply.changes.filter(({ details }) => details?.isPurged !== true).reverse();
       this.#query = reply.next && { ...this.#query, before: reply.next };
     }
     const position = this.newest?.position;
-    this.place = position && { group: this.#group, segment: position.segment, offset: position.offset + 1 };
+    this.place = position && { group: this.group, segment: position.segment, offset: position.offset + 1 };
   }
 
   take(): PastChange {
     const change = this.#changes.pop() as PastChange;
-    this.place = { group: this.#group, ...change.position };
+    this.place = { group: this.group, ...change.position };
     return change;
   }
 }
@@ -62,7 +65,7 @@ export function filterOf({ start, end }: KeyRange, limit: number, sinceWallMs = 
 }
 
 export function rangeOfKey(key: Uint8Array): KeyRange {
-  return { start: key, end: Uint8Array.of(...key, 0) };
+  return { start: key, end: keyAfter(key) };
 }
 
 export async function* readHistory(
@@ -83,8 +86,10 @@ export async function* readHistory(
   const key = givenKey === undefined ? undefined : keyBytes(givenKey).slice();
   const limit = checkLimit(options.limit);
   const range = key ? rangeOfKey(key) : keyRange({ prefix });
-  const filter = filterOf(range, limit, checkSince(since));
+  const sinceWallMs = checkSince(since);
   const layout = context.core.layout ?? (await context.ready(options));
+  const isDetailed = clusterVersionOf(layout) >= UNDO_VERSION || undefined;
+  const filter = { ...filterOf(range, limit, sinceWallMs), isDetailed };
   const subject = `${layout.clusterId} ${range.start.join()} ${key !== undefined}`;
   const parts = startsOf(layout, key, subject, cursor).map(
     (start) => new GroupHistory(context, options, filter, start),
@@ -99,6 +104,7 @@ export async function* readHistory(
     await timeSlice();
     yield entryOf(
       change,
+      next.group,
       subject,
       parts.map(({ place }) => place),
     );
@@ -111,17 +117,18 @@ function checkSince(since: unknown): number {
   throw badArgument('since must be a valid Date, such as new Date(Date.now() - 3_600_000)', since);
 }
 
-/** A cursor lists `group.segment.offset` for each group that has changes left. Its checksum ties it to the listing's `subject`. */
-function cursorOf(subject: string, places: string): string {
-  return `${places}-${fnv1a(encodeUtf8(`${subject} ${places}`)).toString(36)}`;
+/** Appends a checksum that ties the text to its subject. */
+export function withChecksum(subject: string, text: string): string {
+  return `${text}-${fnv1a(encodeUtf8(`${subject} ${text}`)).toString(36)}`;
 }
 
+/** A cursor lists `group.segment.offset` for each group that has changes left. */
 function startsOf(layout: Layout, key: Uint8Array | undefined, subject: string, cursor: unknown): readonly Start[] {
   const groups = key === undefined ? dataGroups(layout) : [groupOfKey(layout, key)];
   if (cursor === undefined) return groups.map((group) => ({ group }));
   const unnamed = new Set(groups);
   const places = typeof cursor === 'string' ? cursor.slice(0, cursor.indexOf('-')) : '';
-  return (cursor === cursorOf(subject, places) ? places.split('_', groups.length + 1) : ['']).map((text) => {
+  return (cursor === withChecksum(subject, places) ? places.split('_', groups.length + 1) : ['']).map((text) => {
     const [group = 0, segment = 0, offset = 0] = text.split('.').map(Number);
     if (/^\d{1,5}\.\d{1,15}\.\d{1,15}$/.test(text) && unnamed.delete(group)) return { group, segment, offset };
     const message = 'the cursor does not belong to this history; pass that of an entry for the same key or prefix';
@@ -129,19 +136,27 @@ function startsOf(layout: Layout, key: Uint8Array | undefined, subject: string, 
   });
 }
 
-function entryOf(change: PastChange, subject: string, places: readonly (Place | undefined)[]): HistoryEntry {
-  const { type, key, revision, wallMs, author, value, previous } = change;
+function entryOf(
+  change: PastChange,
+  group: GroupId,
+  subject: string,
+  places: readonly (Place | undefined)[],
+): HistoryEntry {
+  const { type, key, revision, wallMs, author, value, previous, details } = change;
   const entry = {
     type,
     key: new Uint8Array(key),
     version: revision,
     time: new Date(wallMs),
+    transaction: details?.decidedAt ? `${details.home || group}-${details.decidedAt}` : undefined,
     author: author === '' ? undefined : author,
     value: value && new Uint8Array(value),
+    ttlMs: typeof details?.expiry === 'number' ? details.expiry : undefined,
+    isPreviousMissing: previous === undefined && details?.wasAbsent === false && details.decidedAt > 0,
     previous: previous && withText({ version: previous.version, value: new Uint8Array(previous.value) }),
   };
   const cursor = (): string =>
-    cursorOf(
+    withChecksum(
       subject,
       places.flatMap((place) => (place ? `${place.group}.${place.segment}.${place.offset}` : [])).join('_'),
     );

@@ -41,7 +41,8 @@ export class LeaseContext {
 
   /** Starts an action of the engine, which `options.signal` stops. */
   request<Result>(options: RequestOptions, action: Action<Result>): Promise<Result> {
-    return this.#start(options, options?.timeoutMs === undefined ? this.#pacer.pace(action, 'patient') : action);
+    if (options?.timeoutMs !== undefined) return this.#start(options, action);
+    return this.#start(options, this.#pacer.pace(this.#client.core.keepCaller(action), 'patient'));
   }
 
   async #start<Result>(options: RequestOptions, action: Action<Result>): Promise<Result> {

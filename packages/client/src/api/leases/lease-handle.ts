@@ -12,7 +12,7 @@ import type { Lease, RequestOptions } from './leases.ts';
 import { lossSignal } from './loss-signal.ts';
 
 /**
- * Makes the client forget a lease, or the lease of a lock: it neither renews nor revokes it any more. The lease lives on in the cluster.
+ * Makes the client forget a lease, or the lease of a lock: it no longer renews or revokes it. The lease stays in the cluster.
  *
  * @internal
  */
@@ -50,7 +50,7 @@ export class LeaseHandle implements Lease {
 
   /** Revokes the lease. Resolves with whether it was held until then. */
   end(options: RequestOptions): Promise<boolean> {
-    // The cleanup of cancelled work often passes that work's signal. Refusing would leave the lease renewed for ever.
+    // The cleanup of cancelled work often passes that work's signal. Refusing would leave the lease renewed forever.
     const usable = checkSignal(options)?.aborted === true ? { timeoutMs: options.timeoutMs } : options;
     this.#revocation ??= this.#revoke(usable).catch((error: unknown) => {
       this.#revocation = undefined;
@@ -63,7 +63,7 @@ export class LeaseHandle implements Lease {
     this.#context.engine.handOver(this.#lease.id);
   }
 
-  /** An error would hide that of the block. The engine goes on trying, and the lease expires in any case. */
+  /** Never throws, because that would hide an error of the `using` block. The engine keeps retrying, and the lease expires in any case. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.end({}).catch(() => undefined);
   }

@@ -30,7 +30,7 @@ export interface LeaseOptions extends RequestOptions {
  * `await using` block revokes it, and never throws.
  */
 export interface Lease extends AsyncDisposable {
-  /** Identifies the lease to any client of the same principal. */
+  /** The lease's id. Any client of the same principal, such as one with the same access token, can use it. */
   readonly id: string;
   readonly ttlMs: number;
   /**
@@ -40,14 +40,14 @@ export interface Lease extends AsyncDisposable {
    */
   readonly signal: AbortSignal;
   /**
-   * The time until which the lease cannot expire, on the clock of `performance.now()`. Each renewal moves it. It is in
-   * the past once `signal` has aborted.
+   * The time until which the lease is guaranteed not to expire, on the clock of `performance.now()`. Each renewal extends it. It is in the
+   * past once `signal` has aborted.
    */
   readonly heldUntil: number;
   /**
-   * Ends the lease and deletes its keys. Idempotent, and no error if the lease has already expired. `signal` only ends
-   * the wait, and is ignored if it has already aborted. If it rejects because the cluster is unreachable, the client keeps
-   * trying until it is closed.
+   * Ends the lease and deletes its keys. It is idempotent, and succeeds even if the lease has already expired. `options.signal` only ends
+   * the wait, and is ignored if it has already aborted. If the call rejects because the cluster is unreachable, the client keeps retrying
+   * until it is closed.
    */
   revoke(options?: RequestOptions): Promise<void>;
 }
@@ -66,11 +66,11 @@ export interface LeaseDetails extends LeaseInfo {
   readonly keyCount: number;
 }
 
-/** Leases by id, for processes that hold no {@link Lease}. A lease of another principal gives `forbidden`. */
+/** Manages leases by id, for processes that hold no {@link Lease}. A call on a lease of another principal rejects with `forbidden`. */
 export interface Leases {
   /** Returns the state of a lease, or `undefined` if it has expired or was revoked. */
   get(id: string, options?: RequestOptions): Promise<LeaseDetails | undefined>;
-  /** Returns this principal's leases, including those of its locks. Not a snapshot. */
+  /** Returns this principal's leases, including those of its locks. The partitions are not read at one instant. */
   list(options?: RequestOptions): Promise<LeaseInfo[]>;
   /**
    * Renews a lease once.
@@ -79,7 +79,7 @@ export interface Leases {
    */
   renew(id: string, options?: RequestOptions): Promise<LeaseInfo>;
   /**
-   * Renews a lease now and from now on. `close` stops the renewals, but does not revoke the lease.
+   * Renews a lease, and keeps renewing it in the background. `close` stops the renewals, but does not revoke the lease.
    *
    * @throws `lease-expired` if the lease has expired or was revoked.
    */

@@ -70,7 +70,7 @@ function define(context: LeaseContext, given: Bytes, permits: number, options: L
   };
 }
 
-/** Returns bytes of their own, because they may live long. */
+/** Validates a value and copies it out of the arena, because it may live long. */
 function boundedBytes(value: Bytes, what: string, limit: number): Uint8Array {
   return checkSize(valueBytes(value, what), what, limit).slice();
 }

@@ -5,19 +5,19 @@ import type { RequestOptions } from '../leases/leases.ts';
 
 /** A holder in a listing of locks. */
 export interface LockHolderInfo {
-  /** Its fencing token. */
+  /** The holder's fencing token. */
   readonly token: number;
   /** The value given to `campaign`; empty for a mutex or semaphore. */
   readonly value: Uint8Array;
   /** The value decoded as UTF-8. */
   readonly text: string;
-  /** The `label` of its claim. `undefined` if that is empty, or the claim was made before release 0.3 or its finalize. */
+  /** The `label` of the holder's claim. `undefined` if that is empty, or if the claim was made before release 0.3 or its finalize. */
   readonly label: string | undefined;
-  /** The id of its lease. */
+  /** The id of the holder's lease. */
   readonly lease: string;
   /**
-   * How long it has held the lock, without the time in the queue. `undefined` for a claim without a label once the
-   * server has restarted.
+   * How long the holder has had the lock, in milliseconds, not counting its time in the queue. For a claim without a label, it is
+   * `undefined` once the server has restarted.
    */
   readonly ageMs: number | undefined;
 }
@@ -28,7 +28,7 @@ export interface LockInfo {
   /** The name decoded as UTF-8. */
   readonly nameText: string;
   readonly permits: number;
-  /** In the order of their tokens. */
+  /** The holders, in the order of their fencing tokens. */
   readonly holders: readonly LockHolderInfo[];
   /** The number of claims that wait. */
   readonly waiting: number;
@@ -36,9 +36,9 @@ export interface LockInfo {
 
 /** Options of `locks.list`. */
 export interface ListLocksOptions extends RequestOptions {
-  /** Lists only the names that begin with this. A token that is limited to prefixes must stay within one of them. */
+  /** Lists only the names that begin with this prefix. An access token that is limited to prefixes must stay within one of them. */
   readonly prefix?: string | Uint8Array | undefined;
-  /** The most locks in the page, from 1 to 1,000. Default: 100. A page of long names or many holders ends earlier. */
+  /** The maximum number of locks in the page, from 1 to 1,000. Default: 100. A page with long names or many holders ends earlier. */
   readonly limit?: number | undefined;
   /** The `cursor` of the previous page, which is its last name. */
   readonly cursor?: string | Uint8Array | undefined;
@@ -46,7 +46,7 @@ export interface ListLocksOptions extends RequestOptions {
 
 /** The result of `locks.list`. */
 export interface LockPage {
-  /** In the byte order of their names. */
+  /** The locks, in the byte order of their names. */
   readonly locks: readonly LockInfo[];
   /** Pass it to `list` for the next page. `undefined` on the last page. */
   readonly cursor: Uint8Array | undefined;
@@ -63,7 +63,7 @@ export interface BreakLockOptions extends RequestOptions {
 
 /** Lists and breaks the locks of all clients. Every call fails with `unsupported-version` below cluster version 3. */
 export interface Locks {
-  /** Returns one page of the locks that are held. Each partition is read linearizably, but at its own moment. */
+  /** Returns one page of the locks that are held. Each partition is read linearizably, but not all at the same instant. */
   list(options?: ListLocksOptions): Promise<LockPage>;
   /** Returns one lock, or `undefined` if it is free. Linearizable. */
   get(name: string | Uint8Array, options?: RequestOptions): Promise<LockInfo | undefined>;

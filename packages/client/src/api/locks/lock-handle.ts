@@ -7,6 +7,8 @@
 import { KvorumError } from '@kvorum/common';
 import type { HeldClaim, KeptLease } from '../../core/index.ts';
 import { clientClosed } from '../../core/procedures/errors.ts';
+import type { Boundary } from '../calls.ts';
+import { withinCall } from '../calls.ts';
 import type { Bytes } from '../key-value.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import { LeaseHandle } from '../leases/lease-handle.ts';
@@ -45,7 +47,7 @@ export class LockHandle implements Leadership {
         if (held.#context.calls.isDraining) throw clientClosed();
         return await body(held);
       } finally {
-        await held[Symbol.asyncDispose]();
+        await held.#release(withinCall, {}).catch(() => undefined);
       }
     });
     const { endReason } = held.#kept;
@@ -61,10 +63,14 @@ export class LockHandle implements Leadership {
 
   async release(options: RequestOptions = {}): Promise<void> {
     refuseUnknownOptions('release', options, known.wait);
+    await this.#release(this.#context.calls, options);
+  }
+
+  async #release(boundary: Boundary, options: RequestOptions): Promise<void> {
     const isHeld = this.#kept.isHeld;
     const { heldUntilMs } = this.#kept;
     this.#isReleased ||= isHeld;
-    const existed = await this.#context.calls.run('lock.release', this.name, () => this.lease.end(options), 'cleanup');
+    const existed = await boundary.run('lock.release', this.name, () => this.lease.end(options), 'cleanup');
     // A slow release may find that the claim has expired since, which is no loss.
     this.#wasGone ||= isHeld && !existed && this.#context.nowMs() < heldUntilMs;
   }
@@ -73,7 +79,7 @@ export class LockHandle implements Leadership {
     return this.release(options);
   }
 
-  /** An error would hide that of the block. The engine goes on trying, and the claim expires in any case. */
+  /** Never throws, because that would hide an error of the `using` block. The engine keeps retrying, and the claim expires in any case. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release().catch(() => undefined);
   }

@@ -48,8 +48,8 @@ export interface HeldLock extends AsyncDisposable {
   /** The lease behind the claim. Keys that are written with it are deleted when the lock is released or lost. */
   readonly lease: Lease;
   /**
-   * Releases the lock. Idempotent, and no error if the lock was lost. If it rejects because the cluster is unreachable,
-   * the client keeps trying until it is closed. `signal` only ends the wait, and is ignored if it has already aborted.
+   * Releases the lock. It is idempotent, and succeeds even if the lock was lost. If the call rejects because the cluster is unreachable,
+   * the client keeps retrying until it is closed. `options.signal` only ends the wait, and is ignored if it has already aborted.
    */
   release(options?: RequestOptions): Promise<void>;
 }
@@ -66,16 +66,16 @@ export interface LockHolder {
 
 /** The result of `state`. */
 export interface LockState {
-  /** In the order of their tokens. */
+  /** The holders, in the order of their fencing tokens. */
   readonly holders: readonly LockHolder[];
   /** The number of claims that wait. */
   readonly waiting: number;
 }
 
-/** A mutex or semaphore. Claims are served in the order of their arrival. It is not reentrant: each call is a claim. */
+/** A mutex or semaphore. Each attempt to acquire it queues a claim, and claims are served in order of arrival. It is not reentrant. */
 export interface Lock {
   /**
-   * Waits for the lock, also while the cluster is unavailable.
+   * Waits for the lock, even while the cluster is unavailable.
    *
    * @throws `timeout` or `cancelled`, after which the claim is withdrawn; `permits-mismatch` if the lock's other claims
    *   have a different number of permits.

@@ -155,7 +155,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     return value && withText({ value: new Uint8Array(value), version: writes.length > 0 ? 0 : (found?.version ?? 0) });
   }
 
-  /** A late write throws only if the transaction can no longer report it. */
+  /** Returns whether a write is accepted. A write after the body has returned fails the transaction, or throws if the transaction has already ended. */
   #admitsWrite(): boolean {
     if (this.#phase === 'ended') throw hasEnded();
     if (this.#phase === 'returned') this.#lateFailure ??= { error: unawaited('wrote') };

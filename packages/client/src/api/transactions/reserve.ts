@@ -1,5 +1,4 @@
 /** Waits for a transaction's reservation. Stateless. */
-import type { Submitted } from '../../core/procedures/requests.ts';
 import type { Reservation } from '../../core/procedures/reservation.ts';
 import type { Action } from '../../core/procedures/steps.ts';
 import { run } from '../../core/procedures/steps.ts';
@@ -11,7 +10,7 @@ export function reserve(
   { clock }: ClientContext,
   reservation: Reservation,
   timeoutMs: number,
-  onAnswer: (answer: Submitted) => void,
+  onAnswer: () => void,
   signal?: AbortSignal,
 ): Promise<void> {
   const acquire: Action<void> = (leftMs, done) =>

@@ -5,7 +5,6 @@ import { bytesToMapKey, crossPartition, KvorumError, sharePartition } from '@kvo
 import { hasDistributed } from '../../core/admission.ts';
 import { clientClosed, deadlineMissed } from '../../core/procedures/errors.ts';
 import { readHost } from '../../core/procedures/read-host.ts';
-import type { Submitted } from '../../core/procedures/requests.ts';
 import { Reservation } from '../../core/procedures/reservation.ts';
 import type { KeyRead, KeyReader } from '../../core/procedures/snapshot-read.ts';
 import type { Steps } from '../../core/procedures/steps.ts';
@@ -19,6 +18,7 @@ import { currentLayout, requireLog } from '../current-layout.ts';
 import type { CallOptions } from '../key-value.ts';
 import { getResult } from '../results.ts';
 import { runReads } from '../snapshot-reads.ts';
+import { traceAttempt } from '../tracing.ts';
 import { commit } from '../writes/commit.ts';
 import { guardOf } from '../writes/write-options.ts';
 import { Attempt } from './attempt.ts';
@@ -26,13 +26,18 @@ import { reserve } from './reserve.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
 
 const DEFAULT_ATTEMPTS = 100;
-/** Ends the turn of a body that hangs, or that waits for another transaction. */
+/** A transaction's turn in the client's key queue ends after this time, in case its body hangs or waits for another transaction. */
 const TURN_MS_MAX = 1000;
+/** After a conflict during a turn, this many later turns of the client begin with a reservation. */
+const RESERVING_TURNS = 32;
+
+/** An internal option: called when the cluster answers a request for a reservation, which `onServed` does not report. */
+export const ON_PROGRESS = Symbol('onProgress');
 
 export async function runTransaction<Result>(
   context: ClientContext,
   body: (tx: Transaction) => Result | Promise<Result>,
-  options: TransactionOptions,
+  options: TransactionOptions & { readonly [ON_PROGRESS]?: () => void },
 ): Promise<Result> {
   if (typeof body !== 'function') throw badArgument('transaction takes a function', body);
   const { clock, random, turns } = context;
@@ -87,10 +92,13 @@ export async function runTransaction<Result>(
     reads.length > 0 &&
     writes.some(({ key }) => turns.firstAt(bytesToMapKey(key)) !== undefined);
   // A wait at a leader is progress, for the transactions and updates that queue behind this one.
-  const onAnswer = ({ reply, group }: Submitted): void => {
+  const onAnswer = (): void => {
     turn?.extend();
-    context.servedBy(reply, group, options);
+    options[ON_PROGRESS]?.();
   };
+  // A transaction that had to queue has probably conflicted with this client's own. Its turn then suffices, and needs no request.
+  const mustReserve = ({ attempt }: Attempt<Result>): boolean =>
+    attempt > 1 || attemptsMax === 2 || turn?.hasQueued !== true || (context.reservingTurns -= 1) >= 0;
   // Each step observes the signal itself, and the body cannot be stopped.
   const host: TransactionHost = {
     random,
@@ -98,7 +106,10 @@ export async function runTransaction<Result>(
     attemptsMax,
     leftMs,
     reservation,
-    reserve: () => awaiting(() => reserve(context, reservation, leftMs(), onAnswer, signal)),
+    *reserve() {
+      if (mustReserve(latest as Attempt<Result>))
+        yield* awaiting(() => reserve(context, reservation, leftMs(), onAnswer, signal));
+    },
     isFinalized: hasDistributed(layout),
     read: (keys) => awaiting(() => Promise.all(keys.map(get))),
     removals: (keys) => request(reads.removals(keys)),
@@ -111,6 +122,7 @@ export async function runTransaction<Result>(
       ),
     pause: (delayMs) =>
       awaiting(async () => {
+        if (turn !== undefined) context.reservingTurns = RESERVING_TURNS;
         turn?.end();
         await toPromise(sleep(delayMs), signal, 'the transaction');
         await toPromise(awaitTurn, signal, 'the transaction');
@@ -119,6 +131,7 @@ export async function runTransaction<Result>(
   const steps = transact(host, (number, reader) => {
     if (context.isClosing) throw clientClosed();
     throwIfAborted(signal, 'the transaction');
+    traceAttempt(number);
     latest = new Attempt({ guard, body, nextTurn, read: (key, firstKey) => read(reader, key, firstKey) }, number);
     return latest;
   });
@@ -126,6 +139,8 @@ export async function runTransaction<Result>(
 }
 
 interface OwnTurn {
+  /** Whether another transaction of the client came first. */
+  readonly hasQueued: boolean;
   extend(): void;
   /** Ends the turn, or the wait for it. */
   end(): void;
@@ -146,7 +161,7 @@ function takeTurn({ clock, turns }: ClientContext, keys: readonly string[], onTu
     cancelTimer?.();
     turns.leave(turn);
   };
-  return { extend, end };
+  return { hasQueued: cancelTimer === undefined, extend, end };
 }
 
 function checkAttempts(attempts: number): number {

@@ -1,6 +1,6 @@
 /** The reads and the commit of an optimistic transaction, for a gateway that decides itself what to batch and when to retry. Stateless. */
 import type { TransactionCheck, TransactionOperation } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
+import { groupOfKey, keysWith, KvorumError } from '@kvorum/common';
 import type { PinnedRead } from '../../core/procedures/read-host.ts';
 import { readHost } from '../../core/procedures/read-host.ts';
 import { Reservation } from '../../core/procedures/reservation.ts';
@@ -8,7 +8,11 @@ import type { KeyRead, ReadHost } from '../../core/procedures/snapshot-read.ts';
 import { readSnapshot } from '../../core/procedures/snapshot-read.ts';
 import { awaiting } from '../bridge.ts';
 import type { ClientContext } from '../context.ts';
-import { unexpected } from '../results.ts';
+import { sourceOf } from '../range-reads.ts';
+import { RestoreMarkers } from '../restore-markers.ts';
+import { resultIn, unexpected } from '../results.ts';
+import type { Scanned } from '../scan.ts';
+import { scanGroups } from '../scan.ts';
 import { runReads } from '../snapshot-reads.ts';
 import type { Verdict } from '../writes/commit.ts';
 import { atomicCommand, commit } from '../writes/commit.ts';
@@ -58,11 +62,27 @@ export class TransactionParts {
       },
     };
     const reads: (RecordRead & PinnedRead)[] = await runReads(this.#context, readSnapshot(host, keys), NO_OPTIONS);
-    // A snapshot of the cluster does not have the time that a lease has left.
+    // A cluster snapshot does not record the time that a lease has left.
     for (const [place, read] of reads.entries())
       if (read.lease !== undefined)
         reads[place] = { ...read, expiresInMs: (await this.read(read.key, true)).expiresInMs };
     return reads;
+  }
+
+  /** The entries under a prefix that contains a whole routing tag, and so lies in one group. */
+  async *scanGroup(prefix: Uint8Array): AsyncGenerator<Scanned, void, undefined> {
+    const context = this.#context;
+    const group = groupOfKey(context.core.layout ?? (await context.ready(NO_OPTIONS)), prefix);
+    const { ask } = await sourceOf(context, NO_OPTIONS);
+    yield* scanGroups([group], ask, { range: keysWith(prefix), reverse: false, limit: Infinity }, 'values');
+  }
+
+  async isRestoring(): Promise<boolean> {
+    const context = this.#context;
+    const markers = new RestoreMarkers(await context.dataGroups(NO_OPTIONS), async (command, group) =>
+      resultIn((await context.submit(command, NO_OPTIONS, undefined, group)).reply),
+    );
+    return ((await markers.read())?.size ?? 0) > 0;
   }
 
   newReservation(): Reservation {

@@ -26,12 +26,12 @@ export interface CounterOptions extends StepOptions {
 /** The state of a key within a transaction. An absent key has version 0 and no value. */
 export interface KeyState {
   readonly key: Uint8Array;
-  /** The key decoded as UTF-8 on access. */
+  /** The key decoded as UTF-8. */
   readonly keyText: string;
   readonly version: Version;
-  /** Also undefined for a failed check, once the values of the earlier ones have filled the reply (about 1 MiB). */
+  /** The key's value; `undefined` if it is absent. For a failed check, it is also `undefined` once earlier values have filled the reply (about 1 MiB). */
   readonly value: Uint8Array | undefined;
-  /** The value decoded as UTF-8 on access. */
+  /** The value decoded as UTF-8. */
   readonly text: string | undefined;
 }
 
@@ -87,7 +87,7 @@ export interface Atomic {
 
 /** Adds steps on the keys of one bucket to an {@link Atomic}. An asynchronous schema makes `commit` reject instead of `put`. */
 export interface BucketAtomic<Input> extends Pick<Atomic, 'in' | 'commit'> {
-  /** `{ value }` is encoded and compared byte by byte. */
+  /** Requires a condition, like `Atomic.check`. A `{ value }` is encoded and compared byte by byte. */
   check(key: string, check: Check<Input>): this;
   put(key: string, value: Input, options?: StepOptions): this;
   delete(key: string): this;
@@ -98,7 +98,7 @@ export type TransactionRead = Omit<GetResult, 'served'>;
 
 /** The reads and buffered writes of one attempt of `Client.transaction`. */
 export interface Transaction {
-  /** Counts the attempts, from 1. */
+  /** The number of this attempt, starting at 1. */
   readonly attempt: number;
   /** Reads a key, including this transaction's earlier writes. The commit checks that the key has not changed. */
   get(key: Bytes): Promise<TransactionRead | undefined>;
@@ -122,13 +122,13 @@ export interface BucketTransaction<Output, Input = Output> {
  * client's default timeout.
  */
 export interface TransactionOptions extends Omit<GuardOptions, 'idempotencyKey' | 'isFirstAttempt'> {
-  /** How often the body may run before the call rejects with `conflict`; `Infinity` for no limit. Default: 100. */
+  /** How many times the body may run before the call rejects with `conflict`; `Infinity` for no limit. Default: 100. */
   readonly attempts?: number | undefined;
 }
 
 /**
- * The transactions of a client. They are strictly serializable. One transaction can name any keys and locks, in up to
- * 64 partitions. It is faster within one partition, where keys with the same `{tag}` are.
+ * The part of `Client` that runs transactions. They are strictly serializable, and can name any keys and locks in up to 64 partitions. A
+ * transaction within one partition is faster; keys with the same `{tag}` share a partition.
  */
 export interface Transactions {
   /**
@@ -143,7 +143,7 @@ export interface Transactions {
   /**
    * Runs `body`, and commits its writes if no key that it read has changed. Otherwise it runs `body` again after a
    * random pause, so `body` should have no other side effects. If `body` throws, nothing is written. A `body` that only
-   * reads needs no right to write, and reads from a snapshot of the cluster after four conflicts.
+   * reads needs no right to write, and reads from a cluster snapshot after four conflicts.
    *
    * Reads that `body` leaves pending are awaited. If one of them fails, or a write follows the return of `body`, the
    * call rejects and nothing is written.

@@ -15,8 +15,9 @@ import type { ClientContext } from '../context.ts';
 import type { Turn } from '../key-queue.ts';
 import { KeyQueue } from '../key-queue.ts';
 import type { CallOptions } from '../key-value.ts';
+import { ON_PROGRESS } from './run-transaction.ts';
 
-/** For all keys together. A further update that would have to wait fails with `busy`. */
+/** The limit on waiting updates, for all keys together. A further update that would have to wait fails with `busy`. */
 export const WAITING_UPDATES_MAX = 16_384;
 
 /** Runs the caller's callback. Rejects if the update is cancelled or times out while the callback is pending. */
@@ -63,11 +64,13 @@ export class UpdateQueue {
       // An update that a callback starts would wait for that callback.
       else if (!line.isInCallback) await this.#wait(update);
       const timeoutMs = deadlineMs === undefined ? undefined : Math.max(1, deadlineMs - clock.monotonicMs());
+      const onProgress = (): void => void (line.progressMs = clock.monotonicMs());
       const onServed: CallOptions['onServed'] = (served) => {
-        line.progressMs = clock.monotonicMs();
+        onProgress();
         options.onServed?.(served);
       };
-      return await work({ signal, timeoutMs, onServed }, (callback) => this.#supervise(update, callback));
+      const callOptions = { signal, timeoutMs, onServed, [ON_PROGRESS]: onProgress };
+      return await work(callOptions, (callback) => this.#supervise(update, callback));
     } finally {
       this.#queue.leave(update);
     }

@@ -7,7 +7,7 @@
 import { inspect } from 'node:util';
 import type { Change, GroupId, Version } from '@kvorum/common';
 import type { ChangeItem, Trail, WatchItem } from '../../core/index.ts';
-import { textDecoder, withGetter } from '../results.ts';
+import { shown, textDecoder, withGetter } from '../results.ts';
 import type { WatchEvent, WatchKeyEvent, WatchPutEvent, WatchRemoveEvent } from './watch.ts';
 
 export type FormatTrail = (trail: Trail) => string;
@@ -27,7 +27,7 @@ export function eventOf(item: WatchItem, format: FormatTrail, isShared = false):
   );
 }
 
-/** By the list of their changes. */
+/** The events that watches share, keyed by the list of changes that they were made from. */
 const commonEvents = new WeakMap<readonly Change[], WatchEvent[]>();
 
 /**
@@ -83,7 +83,7 @@ class KeyEvent<Type extends string> implements WatchKeyEvent {
   }
 
   [inspect.custom](): object {
-    return this.toJSON();
+    return shown(this.toJSON());
   }
 }
 

@@ -17,7 +17,7 @@ export class MirroredKeys {
   #transaction: KeyEvent[] = [];
   #isStale = false;
 
-  /** By `bytesToMapKey` of the key. */
+  /** The visible entries, keyed by `bytesToMapKey` of the key. */
   get entries(): ReadonlyMap<string, MirrorEntry> {
     return this.#visible;
   }

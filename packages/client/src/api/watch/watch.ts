@@ -21,7 +21,7 @@ export type WatchOptions = WatchStartOptions &
     | { readonly prefix: string | Uint8Array; readonly key?: undefined }
   );
 
-/** What every event has. */
+/** The field that every event has. */
 export interface WatchPoint {
   /** Opaque text, computed on access. A watch with this as `from` continues with the event after this one. */
   readonly cursor: string;
@@ -34,7 +34,7 @@ export interface WatchKeyEvent extends WatchPoint {
   readonly keyText: string;
   /** The key's version after the change; for a removal, the revision of the removal. */
   readonly version: Version;
-  /** The position of the change in its partition. A transaction has one revision in each partition. */
+  /** The position of the change in its partition. All changes of a transaction in one partition share a revision. */
   readonly revision: Version;
   /** The partition of the key. Revisions of different partitions are not comparable. */
   readonly group: GroupId;
@@ -57,12 +57,12 @@ export interface WatchRemoveEvent extends WatchKeyEvent {
   readonly type: 'delete' | 'expired';
 }
 
-/** The state is complete: the events so far add up to exactly the keys that each partition had at one revision. */
+/** The initial state is complete: the events so far add up to exactly the keys that each partition had at one revision. */
 export interface WatchSyncedEvent extends WatchPoint {
   readonly type: 'synced';
 }
 
-/** Some partitions have not proven their freshness for two seconds. The watch keeps trying, and loses nothing. */
+/** For two seconds, the watch could not confirm that some partitions are up to date. It keeps trying, and loses no changes. */
 export interface WatchStaleEvent extends WatchPoint {
   readonly type: 'stale';
   readonly groups: readonly GroupId[];
@@ -70,7 +70,7 @@ export interface WatchStaleEvent extends WatchPoint {
   readonly ageMs: number;
 }
 
-/** Every partition is fresh again after `stale`. */
+/** After a `stale` event, every partition is confirmed to be up to date again. */
 export interface WatchResumedEvent extends WatchPoint {
   readonly type: 'resumed';
 }
@@ -81,7 +81,7 @@ export interface WatchResumedEvent extends WatchPoint {
  */
 export interface WatchResetEvent extends WatchPoint {
   readonly type: 'reset';
-  /** `compacted`: no replica has the history any more. `recovered`: the cluster was restored or recovered. */
+  /** Why changes were missed. `compacted`: no replica retains them. `recovered`: the cluster was restored or recovered. */
   readonly reason: 'compacted' | 'recovered';
   /** The partition that caused the reset. */
   readonly group: GroupId;

@@ -75,7 +75,7 @@ function prepareAndSend<Result>(
   );
 }
 
-/** A command for the same home that fails with `lease-expired`, because nobody has granted its lease. */
+/** Builds a command for the same home group that can only replay a stored result or fail with `lease-expired`, because its lease was never granted. */
 function failingAsExpired({ random }: ClientContext, command: AtomicCommand): AtomicCommand {
   const key = homeKey(command);
   const expiry = { type: 'lease', lease: drawLeaseId(random, 1) } as const;

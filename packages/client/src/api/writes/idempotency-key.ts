@@ -18,7 +18,7 @@ import { backgroundClock } from '../../adapters/system-clock.ts';
 import { badArgument, badRequest } from '../arguments.ts';
 import type { IdempotencyOptions } from '../key-value.ts';
 
-/** The other half of the retention covers a repeat that the network delays, and clocks that disagree. */
+/** A key is valid for half the retention. The other half covers a retry that the network delays, and clocks that disagree. */
 const LIFETIME_MS = IDEMPOTENCY_RETENTION_MS / 2;
 /** A key from further in the future would outlive its result. */
 const CLOCK_SKEW_MS_MAX = 60_000;

@@ -22,7 +22,7 @@ export interface TtlResult {
   readonly served: ServedBy;
 }
 
-/** The calls of a client that read and change the TTL of a key. */
+/** The part of `Client` that reads and changes the TTL of a key. */
 export interface KeyExpiry {
   /**
    * Makes a key expire `ttlMs` from now, in place of its current TTL or lease. Its value and version stay, and watchers

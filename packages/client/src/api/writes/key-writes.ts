@@ -40,7 +40,7 @@ export function casCommand(key: Bytes, expectation: Expectation, next: Bytes): B
   return { type: 'cas', ...common, expected: absent ? undefined : valueBytes(expected, 'the expected value') };
 }
 
-/** Whether the write is its basic command and nothing else. */
+/** Whether the write has no expiry, guard or idempotency key, and so can be sent as a basic command. */
 export function isPlainWrite(options: WriteOptions): boolean {
   return !hasExpiryOrGuard(options) && options?.idempotency === undefined && options?.idempotencyKey === undefined;
 }

@@ -17,7 +17,7 @@ export interface DeletePrefixResult {
   readonly deleted: number;
 }
 
-/** The call of a client that deletes keys by prefix. */
+/** The part of `Client` that deletes keys by prefix. */
 export interface PrefixDeletion {
   /**
    * Deletes the keys that start with a prefix, in batches of at most 1,000. Not atomic: readers may see some keys

@@ -36,7 +36,7 @@ export class Draft {
     this.#lease = { id, groups: new Set() };
   }
 
-  /** Leaves the lease alone from now on. */
+  /** Forgets the lease, so that `withdraw` does not revoke it. */
   abandon(): void {
     this.#lease = undefined;
   }

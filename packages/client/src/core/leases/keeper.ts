@@ -18,7 +18,7 @@ import type { Steps } from '../procedures/steps.ts';
 
 const RENEWALS_PER_TTL = 3;
 const RETRIES_PER_TTL = 30;
-/** The core retries a background renewal for this long. The keeper then starts a new one, whose acknowledgement proves more. */
+/** The core retries a background renewal for this long. The keeper then starts a new one, whose later send time extends the lease further. */
 const RENEWAL_TIMEOUT_MS = 3000;
 /** A grid point within this share of an interval is skipped. Otherwise a timer that fires early would renew twice. */
 const GRID_SLACK = 0.1;
@@ -154,7 +154,7 @@ export class Keeper {
     this.#requests.run(renewal, Math.max(RENEWAL_TIMEOUT_MS, lease.ttlMs / RENEWALS_PER_TTL), (outcome) => {
       if (!lease.isHeld) return;
       if (outcome instanceof KvorumError) {
-        // Even a refusal may pass, for instance when a token file is rotated.
+        // Even a refusal may be transient, for instance while a token file is rotated.
         lease.lastError = outcome;
         this.#schedule(entry, this.#requests.nowMs(), RETRIES_PER_TTL);
       } else if (outcome) {

@@ -36,7 +36,7 @@ export class KeptLease {
     this.#cancelTimer = setDeadline(clock, leftMs, () => this.end(this.#lapsed()));
   }
 
-  /** On the monotonic clock. After the end it is no later than the end. */
+  /** The time until which the lease cannot expire, on the monotonic clock. Once the lease has ended, it is no later than that end. */
   get heldUntilMs(): number {
     return this.#heldUntilMs;
   }

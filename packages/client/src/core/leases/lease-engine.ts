@@ -63,7 +63,7 @@ export class LeaseEngine {
     return this.#action(grantIdempotently({ requests: this.#requests, keeper: this.#keeper }, ttlMs, idempotency));
   }
 
-  /** Renews an existing lease now and from now on. */
+  /** Renews an existing lease, and keeps renewing it. */
   keep(id: LeaseId): Action<KeptLease> {
     return this.#action(this.#keep(id));
   }
@@ -147,7 +147,7 @@ export class LeaseEngine {
   }
 
   *#renew(id: LeaseId): Steps<number> {
-    // A renewal alone would not tell the TTL, nor a foreign lease from an expired one.
+    // A renewal alone would not return the TTL, nor distinguish another principal's lease from an expired one.
     const { ttlMs } = this.#keeper.find(id) ?? (yield* readHome(this.#requests, id));
     yield* this.#keeper.renew(id);
     return ttlMs;

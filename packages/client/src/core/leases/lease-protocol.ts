@@ -20,7 +20,7 @@ export function leaseExpired(lease: LeaseId): KvorumError {
   return new KvorumError('lease-expired', `lease ${formatLeaseId(lease)} has expired or was revoked; grant a new one`);
 }
 
-/** False for an id that cannot be of this cluster. */
+/** Whether the lease's home group exists. If not, the id cannot belong to this cluster. */
 function* hasHome(requests: Requests, lease: LeaseId): Steps<boolean> {
   return homeOfLease(lease) < (yield* requests.layout()).groups.length;
 }

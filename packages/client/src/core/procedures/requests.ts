@@ -25,7 +25,10 @@ import { Pacer } from './pacer.ts';
 import type { Action, Callback, Steps, Stop } from './steps.ts';
 import { pause, perform, run, waiting } from './steps.ts';
 
-export type RequestCore = Pick<ClientCore, 'submit' | 'cancel' | 'whenReady' | 'watches' | 'layout'>;
+export type RequestCore = Pick<ClientCore, 'submit' | 'cancel' | 'whenReady' | 'watches' | 'layout'> & {
+  /** Wraps an action that may start later, so that the host can still tell which call it belongs to. */
+  keepCaller?<Result>(action: Action<Result>): Action<Result>;
+};
 
 export const REQUESTS_PER_GROUP_MAX = 512;
 const LEASE_FEED_CLUSTER_VERSION = 3;
@@ -78,7 +81,8 @@ export class Requests {
     // A renewal must not be late, and serves many leases.
     if (layout === undefined || definitionOf(operation.type).hasPriority === true) return submit;
     const target = group ?? groupOfKey(layout, operation.key);
-    return (this.#pacers[target] ??= new Pacer(this.clock, REQUESTS_PER_GROUP_MAX)).pace(submit, 'strict');
+    const pacer = (this.#pacers[target] ??= new Pacer(this.clock, REQUESTS_PER_GROUP_MAX));
+    return pacer.pace(this.#core.keepCaller?.(submit) ?? submit, 'strict');
   }
 
   subscribe(target: WatchTarget, start: WatchStart, listener: SubscriptionListener): Subscription {

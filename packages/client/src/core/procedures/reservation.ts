@@ -11,7 +11,7 @@ import type { ReserveCommand } from '@kvorum/common/internal';
 import { definitionOf, groupsOfSteps, RESERVATION_MS, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routes.ts';
 import type { Operation } from '../task.ts';
-import type { RequestCore, Submitted } from './requests.ts';
+import type { RequestCore } from './requests.ts';
 import { submitting } from './requests.ts';
 import type { Action, Steps } from './steps.ts';
 import { performAll } from './steps.ts';
@@ -19,15 +19,15 @@ import { performAll } from './steps.ts';
 interface Share {
   readonly group: GroupId;
   readonly command: ReserveCommand & { readonly reads: Uint8Array[]; readonly writes: Uint8Array[] };
-  /** -Infinity unless it is granted. */
+  /** When the share was granted; -Infinity if it is not granted. */
   grantedMs: number;
-  /** Whether its leader may have it. */
+  /** Whether the group's leader may hold the reservation, so that it must be released. */
   isOpen: boolean;
 }
 
 /** An older grant is renewed before the attempt, which then has most of `RESERVATION_MS` in every group. */
 const FRESH_MS = 100;
-/** Outlasts an election. */
+/** The timeout of one request. It outlasts an election. */
 const REQUEST_MS = 2000;
 
 export class Reservation {
@@ -60,8 +60,8 @@ export class Reservation {
     for (const key of writes) this.#wanted.set(bytesToMapKey(key), { key, isWritten: true });
   }
 
-  /** Returns when the wanted keys are reserved, or cannot be. `release` must follow the attempt. `onAnswer` gets each reply. */
-  *acquire(onAnswer?: (answer: Submitted) => void): Steps<void> {
+  /** Returns when the wanted keys are reserved, or cannot be. `release` must follow the attempt. Each reply calls `onAnswer`. */
+  *acquire(onAnswer?: () => void): Steps<void> {
     const { clock, random } = this.#ports;
     const { layout } = this.#core;
     this.#skips -= 1;
@@ -72,7 +72,7 @@ export class Reservation {
     for (let next = 0; ;) {
       const staleMs = clock.monotonicMs() - FRESH_MS;
       const isStale = ({ grantedMs }: Share): boolean => grantedMs < staleMs;
-      // The closing round renews all or none, because it would leave the others stale in turn.
+      // The final round renews all shares or none, because renewing only some would let the others go stale in turn.
       const due = next < shares.length ? shares.slice(0, next + 1).filter(isStale) : shares.some(isStale) ? shares : [];
       if ((yield* performAll(due.map((share) => this.#ask(share, onAnswer)))).includes(false)) return;
       const first = shares.findIndex(({ grantedMs }) => grantedMs === -Infinity);
@@ -83,7 +83,7 @@ export class Reservation {
     this.#acquiredMs = clock.monotonicMs();
   }
 
-  /** The operation as a part of the current attempt. */
+  /** Returns the operation tagged with the current reservation, if there is one. */
   within<Each extends Operation>(operation: Each): Each {
     return this.#id === undefined ? operation : { ...operation, reservation: this.#id };
   }
@@ -93,6 +93,12 @@ export class Reservation {
     if (this.#id === undefined) return;
     const groups = groupsOfSteps(this.#core.layout as Layout, command);
     for (const share of this.#shares) share.isOpen &&= !groups.has(share.group);
+  }
+
+  /** Extends the reservation, without waiting for the answers. The writes that wait for it pass first. */
+  renew(): void {
+    for (const { command, grantedMs } of this.#shares)
+      if (grantedMs > -Infinity) this.#core.submit(this.within(command), RESERVATION_MS, () => undefined);
   }
 
   release(): void {
@@ -116,7 +122,7 @@ export class Reservation {
   }
 
   /** The result is false if the share cannot be reserved. */
-  #ask(share: Share, onAnswer?: (answer: Submitted) => void): Action<boolean> {
+  #ask(share: Share, onAnswer?: () => void): Action<boolean> {
     return (timeoutMs, done) => {
       share.isOpen = true;
       return submitting(
@@ -127,7 +133,7 @@ export class Reservation {
         const result =
           outcome instanceof KvorumError || outcome.reply.type !== 'result' ? undefined : outcome.reply.result;
         const state = result?.type === 'reserved' ? result.state : 'ended';
-        if (!(outcome instanceof KvorumError)) onAnswer?.(outcome);
+        if (!(outcome instanceof KvorumError)) onAnswer?.();
         share.grantedMs = state === 'granted' ? this.#ports.clock.monotonicMs() : -Infinity;
         done(state !== 'ended');
       });

@@ -1,12 +1,12 @@
 /**
  * Reads named keys as they all were at one instant, with ordinary linearizable gets. Stateless.
  *
- * 1. Reads that one group served at one revision are a snapshot.
+ * 1. Reads that one group served at one revision are consistent.
  * 2. Otherwise the keys are read again. If none has changed, they all had their values between the two rounds.
  * 3. A key that is absent twice may have existed in between, unless its group has removed no key that is newer than the first read.
- * 4. A round is also a snapshot if the keys that changed before or after it are one by rule 1. So one busy group cannot starve a read.
- * 5. After a few rounds the keys are read from a snapshot of the cluster, which briefly pauses writers. Rounds that wait for locks
- *    are slow, so this also happens once they have used a quarter of the time.
+ * 4. A round is also consistent if the keys that changed before or after it satisfy rule 1. So one busy group cannot starve a read.
+ * 5. After a few rounds the keys are read from a cluster snapshot, which briefly pauses writers. Rounds that wait for locks are slow, so
+ *    this also happens once they have used a quarter of the time.
  */
 import type { GroupId, Served, Version, Versioned } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
@@ -25,7 +25,7 @@ export interface KeyReader {
   read(keys: readonly Uint8Array[]): Steps<KeyRead[]>;
 }
 
-/** Reads from one snapshot of the cluster. */
+/** Reads from one cluster snapshot. */
 export interface PinnedReader extends KeyReader {
   release(): void;
 }
@@ -33,11 +33,11 @@ export interface PinnedReader extends KeyReader {
 export interface ReadHost extends KeyReader {
   /** For the group of each key, a bound on the versions of the keys that it has removed. `Infinity` below cluster version 3. */
   removals(keys: readonly Uint8Array[]): Steps<Version[]>;
-  /** Undefined if the cluster cannot take a snapshot. */
+  /** Opens a cluster snapshot. Returns undefined if the cluster cannot take one. */
   pin(): Steps<PinnedReader | undefined>;
 }
 
-/** The rounds, or attempts of a transaction, after which a reader asks for a snapshot of the cluster. */
+/** The rounds, or attempts of a transaction, after which a reader asks for a cluster snapshot. */
 export const TRIES_BEFORE_PIN = 4;
 const ROUNDS_MAX = 32;
 
@@ -86,12 +86,12 @@ export function* steadyBetween(
   );
 }
 
-/** A restart or a broken connection ends a snapshot. Reads of named keys outlast both, so they go on without it. */
+/** A restart or a broken connection ends a cluster snapshot. A snapshot read must survive both, so it continues without one. */
 export function isLostSnapshot(error: unknown): boolean {
   return error instanceof KvorumError && error.code === 'snapshot-expired';
 }
 
-/** Returns undefined if the snapshot was lost. */
+/** Returns undefined if the cluster snapshot was lost. */
 function* readAndRelease(pinned: PinnedReader, keys: readonly Uint8Array[]): Steps<KeyRead[] | undefined> {
   try {
     return yield* pinned.read(keys);

@@ -19,16 +19,16 @@ import { pause, perform, run, setStallDeadline, waiting } from './steps.ts';
 export interface ClusterSnapshot {
   /** The data groups. */
   readonly groups: readonly GroupId[];
-  /** Its entries have their remaining TTLs and their leases. `served.revision` is the group's revision in the snapshot. */
+  /** Reads a page, whose entries include their remaining TTLs and leases. `served.revision` is the group's revision in the snapshot. */
   page(group: GroupId, query: ScanQuery): Action<Page & { readonly served: Served }>;
   get(key: Uint8Array): Action<{ readonly found: Versioned | undefined; readonly served: Served }>;
-  /** Keeps the snapshot from expiring as idle, like a read. It may be called as often as one likes. */
+  /** Keeps the snapshot from expiring as idle, as a read does. It is cheap to call often. */
   keepAlive(): void;
   release(): void;
 }
 
 const PAUSES = { pauseMsMin: 5, pauseMsMax: 250 };
-/** Each of these attempts has paused the writers in vain. */
+/** The limit on attempts that end in `conflict`. Each of them has paused the writers for nothing. */
 const CONFLICTS_MAX = 8;
 const KEEP_ALIVE_MS = 500;
 /** Closing the connection loses the snapshot, so a read waits out a brief pause of the coordinator. */

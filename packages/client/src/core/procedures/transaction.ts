@@ -5,7 +5,7 @@
  * 1. The body runs again only after an attempt that certainly wrote nothing, so at most one attempt commits.
  * 2. Writes commit only if every key that the body has read is unchanged.
  * 3. The result of a body that only reads, and the exception of any body, rest on values that existed at one moment.
- * 4. A body that only reads needs no right to write. After a few conflicts it reads from a snapshot of the cluster, so it finishes.
+ * 4. A body that only reads needs no right to write. After a few conflicts it reads from a cluster snapshot, so it finishes.
  * 5. A body that writes reserves its keys after a conflict, so it finishes too.
  */
 import type { AtomicCommand, TransactionCheck, TransactionOperation } from '@kvorum/common';
@@ -33,7 +33,7 @@ export interface TransactionHost extends RetryHost, ReadHost {
   /** Whether the cluster has version 3. */
   readonly isFinalized: boolean;
   readonly reservation: Reservation;
-  /** Runs `reservation.acquire`. */
+  /** Runs `reservation.acquire`, unless the host has a cheaper remedy for the conflict. */
   reserve(): Steps<void>;
   /** The time until the transaction's deadline. */
   leftMs(): number;
@@ -97,7 +97,7 @@ function* runAndCommit<Result>(
   return isValid ? { result } : undefined;
 }
 
-/** An outage is no consequence of what was read. Any other exception may stem from values that never existed together. */
+/** Whether a conflict may have caused the body's exception. An outage cannot be such a result, but any other error may stem from inconsistent reads. */
 function* mayStemFromConflict(host: TransactionHost, reads: readonly KeyRead[], error: unknown): Steps<boolean> {
   if (error instanceof KvorumError && (error.retryable || error.outcome === 'unknown')) return false;
   try {

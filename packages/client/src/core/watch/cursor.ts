@@ -17,7 +17,7 @@ export interface GroupPosition {
   readonly group: GroupId;
   /** All changes up to here have been delivered. Undefined while the starting point is unknown. */
   readonly revision: Version | undefined;
-  /** So many changes of the next revision have been delivered too. */
+  /** The number of changes of the next revision that have been delivered too. */
   readonly skip: number;
   readonly load: Load | undefined;
 }

@@ -15,7 +15,7 @@ export class FollowedGroup {
   readonly group: GroupId;
   /** Every change up to here has been received. Undefined until a member has named the starting point. */
   revision: Version | undefined;
-  /** False while `revision` is only the caller's claim. */
+  /** False while `revision` comes only from the caller's cursor, and no member has confirmed it. */
   isAccepted = false;
   /** The latest time at which `revision` is known to have been current; at first, the start of the subscription. */
   freshMs: number;
@@ -81,7 +81,7 @@ export class FollowedGroup {
     this.isAccepted = true;
   }
 
-  /** Takes over the freshness that other streams have proven. */
+  /** Adopts the freshness that other streams of the same connection have proven. */
   refresh(): void {
     const freshMs = this.service?.freshMs ?? -Infinity;
     if (freshMs > this.freshMs) this.freshMs = freshMs;

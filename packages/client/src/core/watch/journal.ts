@@ -17,7 +17,7 @@ interface Origin {
 
 interface Segment {
   readonly origin: Origin;
-  /** The positions of the groups that had started before the first step. */
+  /** The positions of the groups that had started before the segment's first step. */
   readonly before: readonly GroupPosition[];
   /** The four fields of each step's position. */
   readonly steps: (number | Load | undefined)[];

@@ -13,7 +13,7 @@ import type { KeySelection } from './key-selection.ts';
 import { targetOf } from './key-selection.ts';
 import type { Subscription, SubscriptionListener } from './subscription.ts';
 
-/** A subscription as one of its watchers sees it. */
+/** A watcher's handle on a subscription that may be shared. */
 export type Seat = Pick<Subscription, 'pause' | 'resume' | 'markStale' | 'requestProgress' | 'close'>;
 
 type Subscribe = (target: WatchTarget, starts: readonly WatchStart[], listener: SubscriptionListener) => Subscription;
@@ -39,7 +39,7 @@ export class SharedSubscriptions {
   readonly #clock: Pick<Clock, 'defer'>;
   readonly #subscribe: Subscribe;
   readonly #topics = new Map<string, Topic>();
-  /** The topics with more than one share. */
+  /** The topics that have more than one share, and so may be merged. */
   readonly #divided = new Set<Topic>();
   #isMergeDue = false;
 

@@ -59,7 +59,7 @@ interface Stream {
   readonly replies: ReplyStream;
   readonly endOpening: (hasSucceeded?: boolean) => void;
   readonly services: Service[];
-  /** Received, and not granted again yet. */
+  /** The bytes that were received and have not been granted again as credit. */
   usedBytes: number;
   heardMs: number;
 }
@@ -82,7 +82,7 @@ export class Subscription {
   readonly #stale = new Set<FollowedGroup>();
   #parked: FollowedGroup[] = [];
   #queued: FollowedGroup[] = [];
-  /** Set at the first progress: until when the subscription may have waited for its turn. */
+  /** The time of the first progress. Until then, the subscription may have been waiting in the pacer's queue. */
   #startedMs: number | undefined;
   #isPaused = false;
   /** When the last pause ended. */
@@ -119,7 +119,7 @@ export class Subscription {
     return this.#groups.every((each) => each.isServed);
   }
 
-  /** Takes over what a subscription at the same positions knows: that its revisions are genuine, and whether it is stale. */
+  /** Copies from a subscription at the same positions whether its revisions are confirmed, and whether it is stale. */
   continueFrom(other: Subscription): void {
     for (const [place, each] of this.#groups.entries()) each.isAccepted = other.#groups[place]?.isAccepted === true;
     if (other.#stale.size > 0) this.markStale();
@@ -160,7 +160,7 @@ export class Subscription {
     for (const each of this.#groups) this.#stale.add(each);
   }
 
-  /** Reopens the streams of the groups that the set still has in the subscription's turn: a new stream reports its progress at once. */
+  /** Reopens the streams of `groups`, because a new stream reports its progress at once. The set is read only when the pacer lets this run. */
   requestProgress(groups: ReadonlySet<GroupId>): void {
     if (groups.size === 0) return;
     this.#traffic.openings.run(() => {
@@ -170,7 +170,7 @@ export class Subscription {
     });
   }
 
-  /** Reports stale groups, and moves groups away from members that are of no use. */
+  /** Reports stale groups, and moves groups away from members that make no progress. */
   check(nowMs: number): void {
     const { watchMoveMs, watchStaleMs } = this.#host.timings;
     let isOverdue = false;
@@ -217,7 +217,7 @@ export class Subscription {
   /** Groups report at different moments, so those that are nearly stale count too: they belong to the same outage. */
   #reportStaleGroups(nowMs: number): void {
     const { watchMoveMs, watchStaleMs } = this.#host.timings;
-    // Waiting for the first turn in a queue that moves is no outage.
+    // Waiting to start in a pacer's queue is not an outage, as long as the queue advances.
     if (nowMs - (this.#startedMs ?? this.#traffic.openings.advancedMs) < watchStaleMs) return;
     const late = this.#groups.filter((each) => this.#waitedMs(each, each.freshMs, nowMs) >= watchMoveMs);
     if (this.#isClosed || !late.some((each) => this.#waitedMs(each, each.freshMs, nowMs) >= watchStaleMs)) return;
@@ -358,7 +358,7 @@ export class Subscription {
     if (code === 'busy') return [...groups.values()].some((each) => each.isLastChanceToStart);
     // A failover can bring more watches to a connection than it takes. Other members may have capacity.
     if (code === 'limit-exceeded') return this.#startedMs === undefined;
-    // One node's word is not final: see denial.ts.
+    // One node's refusal of the credentials is not final: see denial.ts.
     if (code === 'unauthenticated') return false;
     const layout = this.#host.layout();
     // The node has not learned yet that the upgrade was finalized.

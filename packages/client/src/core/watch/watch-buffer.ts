@@ -25,7 +25,7 @@ const ITEM_BYTES = 400;
 export class WatchBuffer {
   readonly #bytesMax: number;
   #incoming: (Run | StatusItem)[] = [];
-  /** In reverse order. */
+  /** The next items to take, in reverse order. */
   #outgoing: (Run | StatusItem)[] = [];
   #bytes = 0;
   #isFull = false;

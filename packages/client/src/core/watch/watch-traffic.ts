@@ -43,12 +43,12 @@ export class WatchTraffic {
     return this.#subscriptions.size >= CROWD_SUBSCRIPTIONS;
   }
 
-  /** When the watches that wait for their turn last came closer to it. */
+  /** When the pacers' queues of waiting watches last advanced. */
   get advancedMs(): number {
     return Math.max(this.openings.advancedMs, ...Array.from(this.#reads.values(), (pacer) => pacer.advancedMs));
   }
 
-  /** Counts an attempt to serve so many groups as in flight, until the returned function is called. */
+  /** Counts an attempt to open a stream for this many groups as in flight, until the returned function is called. */
   beginOpening(groups: number): (hasSucceeded?: boolean) => void {
     return this.openings.occupy(STREAM_WEIGHT + groups);
   }
@@ -61,7 +61,7 @@ export class WatchTraffic {
     return services;
   }
 
-  /** Reads a page in its turn. */
+  /** Reads a page once the group's pacer allows it. */
   readonly read: WatchHost['read'] = (group, query, done) => {
     const pacer = this.#readsOf(group);
     let cancel = (): void => pacer.cancel(start);

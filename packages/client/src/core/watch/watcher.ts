@@ -160,7 +160,7 @@ export class Watcher {
     return item;
   }
 
-  /** Without groups, the layout itself is overdue. */
+  /** Reports that the watch is stale. An empty `groups` means that the layout itself is overdue. */
   onStale(groups: readonly GroupId[], ageMs: number): void {
     if (this.#isStale) return;
     this.#isStale = true;

@@ -18,14 +18,14 @@ import type { WatcherListener, WatcherOwner, WatchSpec } from './watcher.ts';
 import { Watcher } from './watcher.ts';
 import { WriteGate } from './write-gate.ts';
 
-/** Each time that a client has this many more subscriptions, they are checked one tick less often. */
+/** The interval between checks grows by one tick for each multiple of this number of subscriptions. */
 const SUBSCRIPTIONS_PER_CHECK = 2000;
 
 export class Watches {
   readonly gate = new WriteGate();
   readonly #host: WatchHost;
   readonly #denial: () => Denial | undefined;
-  /** Both with their start times. */
+  /** The watchers that wait for the layout, and the subscriptions, each with its start time. */
   readonly #awaitingLayout = new Map<Watcher, number>();
   readonly #subscriptions = new Map<Subscription, number>();
   readonly #shared: SharedSubscriptions;
@@ -43,7 +43,7 @@ export class Watches {
     this.#startingPoints = new StartingPoints(host);
   }
 
-  /** When the watches that wait for their turn last came closer to it. */
+  /** When the pacers' queues of waiting watches last advanced. */
   get advancedMs(): number {
     return this.#traffic.advancedMs;
   }

@@ -1,0 +1,23 @@
+/** Decodes the entries of the history for a bucket. Stateless. */
+import type { Versioned } from '@kvorum/common';
+import type { HistoryEntry } from '../history-calls.ts';
+import type { BucketFormat } from './bucket-format.ts';
+import type { BucketHistoryEntry } from './buckets.ts';
+import { InvalidValueError } from './invalid-value-error.ts';
+
+export async function decodeChange<Value>(
+  format: BucketFormat<Value>,
+  { key: _bytes, text: _text, keyText, type, value, previous, ...rest }: HistoryEntry,
+): Promise<BucketHistoryEntry<Value>> {
+  const key = format.shortKey(keyText);
+  const decode = async (stored: Versioned) => {
+    const entry = await format.entryOrError(key, stored);
+    return entry instanceof InvalidValueError ? { error: entry } : { value: entry.value };
+  };
+  const change = { key, ...rest, previous: previous && { version: previous.version, ...(await decode(previous)) } };
+  if (type !== 'put') return { type, ...change };
+  const decoded = await decode({ version: rest.version, value: value as Uint8Array });
+  if (decoded.error === undefined) return { type, ...change, value: decoded.value };
+  format.report(decoded.error);
+  return { type: 'invalid', ...change, error: decoded.error };
+}

@@ -1,0 +1,158 @@
+/** The types of the calls that read past changes and revert them. */
+import type { Version } from '@kvorum/common';
+import type { Bytes, CallOptions, IdempotencyOptions, ServedBy } from './key-value.ts';
+
+/** Options of `history`. Give either `key` or `prefix`. */
+export interface HistoryOptions extends CallOptions {
+  readonly key?: Bytes | undefined;
+  /** Selects the keys that start with this prefix. The empty prefix selects all keys. */
+  readonly prefix?: Bytes | undefined;
+  /** Omits the changes before this time, as measured by the servers' clocks. */
+  readonly since?: Date | undefined;
+  /** The maximum number of changes to return. Default: no limit. */
+  readonly limit?: number | undefined;
+  /** Continues after the entry that had this `cursor`. */
+  readonly cursor?: string | undefined;
+}
+
+/** One past change of a key. */
+export interface HistoryEntry {
+  readonly type: 'put' | 'delete' | 'expired';
+  readonly key: Uint8Array;
+  /** The key decoded as UTF-8 on access. */
+  readonly keyText: string;
+  /** The version that a put gave the key, or the revision at which the key was removed. `revert` takes either. */
+  readonly version: Version;
+  /** When the change was made, by the servers' clocks. All changes of a transaction have the same time. Within a partition, `version` gives the order. */
+  readonly time: Date;
+  /** The id that all changes of a transaction share. A single write has one of its own. Undefined before cluster version 4. */
+  readonly transaction: string | undefined;
+  /** The name of the access token that made the change. Undefined without a token, and for an expiry. */
+  readonly author: string | undefined;
+  /** The value that a put wrote; `undefined` for a deletion or an expiry. */
+  readonly value: Uint8Array | undefined;
+  /** The value decoded as UTF-8 on access. */
+  readonly text: string | undefined;
+  /** The TTL that a put was written with. */
+  readonly ttlMs: number | undefined;
+  /**
+   * The version and value that the change replaced. It is `undefined` if the key was absent, if `isPreviousMissing` is true, and for most
+   * changes before cluster version 4.
+   */
+  readonly previous: { readonly version: Version; readonly value: Uint8Array; readonly text: string } | undefined;
+  /**
+   * True if the history recorded neither the replaced value nor whether the key existed. An earlier entry of the key may have that value.
+   * Always false for a change before cluster version 4.
+   */
+  readonly isPreviousMissing: boolean;
+  /** Pass it as `cursor`, with the same key or prefix, to get the entries after this one. */
+  readonly cursor: string;
+}
+
+export interface RevertOptions extends CallOptions, IdempotencyOptions {
+  /** The version that the key must still have; 0 if it must be absent. Default: the version that it has when the call begins. */
+  readonly expectedVersion?: Version | undefined;
+  /** If true, the key gets the TTL that the version was written with, counted from now, or no TTL if that version had none. */
+  readonly restoreTtl?: boolean | undefined;
+}
+
+export interface RevertResult {
+  /** `delete` if the version that was reverted to is a deletion or an expiry. */
+  readonly type: 'put' | 'delete';
+  /** The version of the new change. */
+  readonly version: Version;
+  readonly served: ServedBy;
+}
+
+/** Options of `revertPrefix`. Give either `to` or `plan`. `timeoutMs` applies to each page and each transaction. */
+export interface RevertPrefixOptions extends CallOptions {
+  /** The moment to revert to: a `Date`, a time with a zone such as `2030-01-31T09:00:00Z`, or a duration before now such as `10m`. */
+  readonly to?: Date | string | undefined;
+  /** The `plan` of a preview or of an interrupted revert, for the same prefix. */
+  readonly plan?: string | undefined;
+  /** If true, the call only previews the revert and writes nothing. */
+  readonly dryRun?: boolean | undefined;
+  /**
+   * Gives each restored key the TTL that its value was written with, counted from now. A permanent value becomes permanent again even
+   * without it. A `plan` includes this option.
+   */
+  readonly restoreTtl?: boolean | undefined;
+  /** Allows the empty prefix, which reverts every key. */
+  readonly all?: boolean | undefined;
+  /** Called for each key that is reverted or skipped; in a preview, for each that would be. The revert awaits a returned promise. */
+  readonly onKey?: ((key: RevertedKey) => unknown) | undefined;
+  /** Called once the plan is fixed, and after each transaction. */
+  readonly onProgress?: ((progress: RevertProgress) => unknown) | undefined;
+}
+
+export interface RevertedKey {
+  readonly key: Uint8Array;
+  /** The key decoded as UTF-8 on access. */
+  readonly keyText: string;
+  readonly action: 'restore' | 'delete' | 'skip';
+  /** The value that a restored key gets. */
+  readonly value: Uint8Array | undefined;
+  /** The value decoded as UTF-8 on access. */
+  readonly text: string | undefined;
+  /**
+   * Why the key is skipped.
+   *
+   * - `changed`: the key has changed since the preview.
+   * - `missing`: the history lacks the value that the key had at the moment.
+   * - `leased`: the key had a lease at the moment, and has been removed since.
+   * - `excluded`: the key's prefix is excluded from the history.
+   */
+  readonly reason: 'changed' | 'missing' | 'leased' | 'excluded' | undefined;
+}
+
+/** The progress of `revertPrefix`. The counts cover this call only, and omit keys that are already in their target state. */
+export interface RevertProgress {
+  /** The moment that the keys are reverted to. */
+  readonly to: Date;
+  /** An opaque string that records the moment, `restoreTtl` and the state that was previewed. Any client of the cluster can pass it as `plan`. */
+  readonly plan: string;
+  readonly restored: number;
+  readonly deleted: number;
+  readonly skipped: number;
+}
+
+export interface RevertPrefixResult extends RevertProgress {
+  /** Whether all writes fit into one transaction. */
+  readonly isAtomic: boolean;
+  /** The first 100 keys that are restored or deleted, or fewer if their values exceed 1 MiB. `onKey` gets all. */
+  readonly keys: readonly RevertedKey[];
+  /** The first 100 keys that are skipped. */
+  readonly skippedKeys: readonly RevertedKey[];
+  /** The prefixes whose changes the history lacks, decoded as UTF-8. Their keys are left as they are, and most are not counted. */
+  readonly excluded: readonly string[];
+}
+
+export interface History {
+  /**
+   * Iterates over the retained changes of a key or prefix, newest first. Partitions are merged by time. `timeoutMs` applies to each page.
+   *
+   * @example
+   * for await (const { version, time, author, text } of client.history({ key: 'config/limit' }))
+   *   console.log(version, time, author, text);
+   */
+  history(options: HistoryOptions): AsyncIterableIterator<HistoryEntry>;
+  /**
+   * Writes the value of an earlier version again, by compare-and-swap, or deletes the key if that version is a removal. The key keeps its
+   * current TTL or lease, unless `restoreTtl` is set.
+   *
+   * @throws `not-in-history` if the version is not retained; `conflict` if the key changes meanwhile.
+   */
+  revert(key: Bytes, version: Version, options?: RevertOptions): Promise<RevertResult>;
+  /**
+   * Gives the keys under a prefix the values that they had at a moment, and deletes the keys created since. It skips and reports the keys
+   * that it cannot restore, and those that change after the preview. The revert is atomic if all its writes fit into one transaction.
+   *
+   * @example
+   * const { plan, keys } = await client.revertPrefix('config/', { to: '10m', dryRun: true });
+   * await client.revertPrefix('config/', { plan });
+   *
+   * @throws `not-in-history` for a moment before the retained history. Once a key may have been written, every error has the outcome
+   *   `unknown`, and a call with the same `plan` continues the revert.
+   */
+  revertPrefix(prefix: Bytes, options: RevertPrefixOptions): Promise<RevertPrefixResult>;
+}

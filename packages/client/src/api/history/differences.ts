@@ -1,0 +1,193 @@
+/**
+ * Finds the keys of a group that differ from their state at the moment of a revert. A key's first change after the moment gives that state,
+ * as the value that it replaced, and its last change gives the current state. A trace records both for one key.
+ *
+ * The history has no index by key, so each pass reads all changes after the moment, and traces one slice of the range. A slice that
+ * outgrows its memory limit leaves its upper half to the next pass.
+ */
+import type { Expiry, GroupId, Version } from '@kvorum/common';
+import { bytesToMapKey, copyBytes, equalBytes, KEEP_EXPIRY, mapKeyToBytes, NO_EXPIRY } from '@kvorum/common';
+import type { HistoryPosition, HistoryReach, PastChange, PastExpiry } from '@kvorum/common/internal';
+import { keyAfter, linkOf } from '@kvorum/common/internal';
+import type { RevertedKey } from '../history-calls.ts';
+import type { RevertPlan } from './revert-plan.ts';
+
+const SLICE_BYTES_MAX = 16 * 1024 * 1024;
+/** The approximate memory of a trace, without its key and values. */
+const TRACE_BYTES = 800;
+
+export interface KeyState {
+  /** Undefined if the key is absent. */
+  readonly value: Uint8Array | undefined;
+  readonly expiry: PastExpiry;
+}
+
+export interface Write {
+  readonly key: Uint8Array;
+  readonly target: KeyState;
+  readonly expiry: Expiry;
+  /** The version that the key must still have; 0 if it must be absent. */
+  readonly version: Version;
+  readonly presentBytes: number;
+}
+
+export interface Skip {
+  readonly key: Uint8Array;
+  readonly reason: NonNullable<RevertedKey['reason']>;
+}
+
+interface Trace {
+  readonly present: KeyState;
+  readonly lastRevision: Version;
+  /** The first change after the moment. */
+  readonly first: Pick<PastChange, 'type' | 'revision' | 'position'>;
+  /** The state at the moment; undefined while it is unknown. */
+  readonly target: KeyState | undefined;
+}
+
+/** The traces of the lowest keys of a range. */
+class Slice {
+  /** The traces, keyed by `bytesToMapKey` of the key. */
+  readonly traces = new Map<string, Trace>();
+  /** The first key that is left to the next pass. */
+  next: Uint8Array | undefined;
+  #bytes = 0;
+
+  set(name: string, trace: Trace): void {
+    const replaced = this.traces.get(name);
+    this.#bytes += bytesOf(name, trace) - (replaced === undefined ? 0 : bytesOf(name, replaced));
+    this.traces.set(name, trace);
+  }
+
+  /** Drops the highest keys if the slice has outgrown its memory, and returns them. Keeps at least one key. */
+  shrink(): string[] {
+    if (this.#bytes <= SLICE_BYTES_MAX) return [];
+    const dropped: string[] = [];
+    for (const name of [...this.traces.keys()].sort().reverse()) {
+      if (this.#bytes <= SLICE_BYTES_MAX / 2 || this.traces.size === 1) break;
+      this.#bytes -= bytesOf(name, this.traces.get(name) as Trace);
+      this.traces.delete(name);
+      this.next = mapKeyToBytes(name);
+      dropped.push(name);
+    }
+    return dropped;
+  }
+}
+
+const ABSENT: KeyState = { value: undefined, expiry: undefined };
+
+export async function* differencesIn(plan: RevertPlan, group: GroupId): AsyncGenerator<Write | Skip, void, undefined> {
+  const revision = plan.revisionOf(group);
+  for (let start: Uint8Array | undefined = plan.range.start; start !== undefined;) {
+    const slice: Slice = await traceSlice(plan, group, start);
+    await findPredecessors(plan, group, slice);
+    const { traces } = slice;
+    for (const name of [...traces.keys()].sort()) {
+      const difference = differenceOf(plan, name, traces.get(name) as Trace, revision);
+      if (difference !== undefined) yield difference;
+    }
+    start = slice.next;
+  }
+}
+
+/** The earlier writes of an interrupted revert leave no difference, so they do not count as changes after the preview. */
+function differenceOf(plan: RevertPlan, name: string, trace: Trace, previewed: Version): Write | Skip | undefined {
+  const { present, target, lastRevision } = trace;
+  const key = mapKeyToBytes(name);
+  for (const prefix of plan.excluded) if (name.startsWith(prefix)) return { key, reason: 'excluded' };
+  // A link stays the same while its attachments change, and those have no history.
+  if (target?.value !== undefined && linkOf(target.value) !== undefined) return { key, reason: 'missing' };
+  if (target !== undefined && isRestored(present, target, plan.restoreTtl)) return undefined;
+  if (lastRevision > previewed) return { key, reason: 'changed' };
+  if (target === undefined) return { key, reason: 'missing' };
+  // Restored without its lease, the key would never expire.
+  if (target.expiry === 'lease' && present.value === undefined) return { key, reason: 'leased' };
+  const expiry = expiryFor(target, plan.restoreTtl);
+  return { key, target, expiry, version: present.value ? lastRevision : 0, presentBytes: present.value?.length ?? 0 };
+}
+
+/** A permanent value always becomes permanent again. Otherwise a wrong TTL or lease would remove it after the revert. */
+function expiryFor({ expiry }: KeyState, restoreTtl: boolean): Expiry {
+  if (expiry === undefined) return NO_EXPIRY;
+  return restoreTtl && typeof expiry === 'number' ? { type: 'ttl', ttlMs: expiry } : KEEP_EXPIRY;
+}
+
+function isRestored(present: KeyState, target: KeyState, restoreTtl: boolean): boolean {
+  if (present.value === undefined || target.value === undefined) return present.value === target.value;
+  const hasExpiry = target.expiry === present.expiry || expiryFor(target, restoreTtl) === KEEP_EXPIRY;
+  return hasExpiry && equalBytes(present.value, target.value);
+}
+
+async function traceSlice(plan: RevertPlan, group: GroupId, start: Uint8Array): Promise<Slice> {
+  const slice = new Slice();
+  let before: HistoryPosition | undefined;
+  do {
+    const end = slice.next ?? plan.range.end;
+    const page = await plan.page(group, { key: start, end, before, sinceWallMs: plan.toMs + 1 });
+    for (const change of page.changes) {
+      const { type, revision, position } = change;
+      const name = bytesToMapKey(change.key);
+      const later = slice.traces.get(name);
+      slice.set(name, {
+        present: later?.present ?? stateAfter(change),
+        lastRevision: later?.lastRevision ?? revision,
+        first: { type, revision, position },
+        target: stateBefore(change),
+      });
+    }
+    slice.shrink();
+    before = page.next;
+  } while (before !== undefined);
+  return slice;
+}
+
+/** For each key whose first change after the moment lacks the replaced value, looks for the key's last change before the moment. */
+async function findPredecessors(plan: RevertPlan, group: GroupId, slice: Slice): Promise<void> {
+  const open = new Map([...slice.traces].filter(([, { target }]) => target === undefined));
+  const names = [...open.keys()].sort();
+  const [lowest, highest] = [names[0], names.at(-1)];
+  if (lowest === undefined || highest === undefined) return;
+  const range = { key: mapKeyToBytes(lowest), end: keyAfter(mapKeyToBytes(highest)) };
+  const newest = [...open.values()].reduce((a, b) => (a.first.revision >= b.first.revision ? a : b));
+  for (let before: HistoryPosition | undefined = newest.first.position; before !== undefined && open.size > 0;) {
+    const { changes, reach, next } = await plan.page(group, { ...range, before });
+    for (const change of changes) {
+      const name = bytesToMapKey(change.key);
+      const trace = open.get(name);
+      if (trace === undefined || change.revision >= trace.first.revision) continue;
+      const isPurged = change.type === 'put' && change.details?.isPurged === true;
+      if (!isPurged && isCompleteAfter(reach, name, change.revision))
+        slice.set(name, { ...trace, target: stateAfter(change) });
+      open.delete(name);
+    }
+    for (const name of slice.shrink()) open.delete(name);
+    before = next;
+    if (next !== undefined) continue;
+    // If the history has never lost a change, a put without a predecessor created its key.
+    for (const [name, trace] of open)
+      if (trace.first.type === 'put' && isCompleteAfter(reach, name, 0)) slice.set(name, { ...trace, target: ABSENT });
+  }
+}
+
+function isCompleteAfter({ floor, gaps }: HistoryReach, name: string, revision: Version): boolean {
+  return (
+    (revision > floor || floor === 0) &&
+    !gaps.some((gap) => gap.through > revision && name.startsWith(bytesToMapKey(gap.prefix)))
+  );
+}
+
+/** The values are copied, so that a trace does not keep its page in memory. */
+function stateAfter({ value, details }: PastChange): KeyState {
+  if (value === undefined) return ABSENT;
+  return { value: copyBytes(value), expiry: details?.decidedAt ? details.expiry : 'unknown' };
+}
+
+function stateBefore({ previous, details }: PastChange): KeyState | undefined {
+  if (previous !== undefined) return { value: copyBytes(previous.value), expiry: details?.previousExpiry };
+  return details?.wasAbsent === true ? ABSENT : undefined;
+}
+
+/** A target that is still unknown is taken to be as large as the present value. */
+function bytesOf(name: string, { present, target = present }: Trace): number {
+  return TRACE_BYTES + name.length + (present.value?.length ?? 0) + (target.value?.length ?? 0);
+}

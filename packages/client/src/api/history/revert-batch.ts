@@ -1,0 +1,80 @@
+/** The writes of a revert that one transaction can hold. Each checks that its key is still as the preview found it. */
+import type { GroupId, TransactionOperation } from '@kvorum/common';
+import {
+  equalBytes,
+  TRANSACTION_BYTES_MAX,
+  TRANSACTION_OPERATIONS_MAX,
+  TRANSACTION_PARTITIONS_MAX,
+  TRANSACTION_READ_BYTES_MAX,
+} from '@kvorum/common';
+import type { ClientContext } from '../context.ts';
+import type { CallOptions } from '../key-value.ts';
+import { unexpected } from '../results.ts';
+import { atomicCommand, commit } from '../writes/commit.ts';
+import type { Skip, Write } from './differences.ts';
+
+/** The history records every value that a transaction replaces, as long as the transaction's changes stay below this size. */
+const RECORDED_BYTES_MAX = 2 * 1024 * 1024;
+
+export class RevertBatch {
+  readonly writes: Write[] = [];
+  readonly #groups = new Set<GroupId>();
+  #bytes = 0;
+  #readBytes = 0;
+
+  /** Returns false if the batch is full. An empty batch takes any write. */
+  add(write: Write, group: GroupId): boolean {
+    // The check and the operation each name the key, and read its value.
+    const bytes = this.#bytes + 2 * write.key.length + (write.target.value?.length ?? 0);
+    const readBytes = this.#readBytes + 2 * write.presentBytes;
+    const isFull =
+      this.writes.length === TRANSACTION_OPERATIONS_MAX ||
+      bytes > TRANSACTION_BYTES_MAX ||
+      readBytes > TRANSACTION_READ_BYTES_MAX ||
+      (this.#groups.size === TRANSACTION_PARTITIONS_MAX && !this.#groups.has(group));
+    if (isFull && this.writes.length > 0) return false;
+    this.writes.push(write);
+    this.#groups.add(group);
+    this.#bytes = bytes;
+    this.#readBytes = readBytes;
+    return true;
+  }
+}
+
+/** Whether the history would keep every value that these writes replace in one transaction. */
+export function keepsPreviousValues(writes: readonly Write[]): boolean {
+  let bytes = 0;
+  for (const { key, target, presentBytes } of writes) bytes += key.length + (target.value?.length ?? 0) + presentBytes;
+  return bytes <= RECORDED_BYTES_MAX || writes.length === 1;
+}
+
+/** Commits the writes whose keys have not changed. Returns those writes and the skipped keys, and omits keys that are already in their target state. */
+export async function commitWrites(
+  context: ClientContext,
+  planned: readonly Write[],
+  options: CallOptions,
+): Promise<(Write | Skip)[]> {
+  const skipped: Skip[] = [];
+  let writes = planned;
+  while (writes.length > 0) {
+    const checks = writes.map(({ key, version }) => ({ type: 'version', key, version }) as const);
+    const operations = writes.map(operationOf);
+    const verdict = await commit(context, atomicCommand(checks, operations, {}), options, (each) => each);
+    if (verdict.type === 'committed') break;
+    const failed = new Map(verdict.failed.map((check) => [check.index, check]));
+    const rest = writes.filter(({ key, target }, index) => {
+      const found = failed.get(index);
+      if (found === undefined) return true;
+      const isDone = target.value ? found.value && equalBytes(found.value, target.value) : found.version === 0;
+      if (isDone !== true) skipped.push({ key, reason: 'changed' });
+      return false;
+    });
+    if (rest.length === writes.length) throw unexpected(verdict);
+    writes = rest;
+  }
+  return [...writes, ...skipped];
+}
+
+function operationOf({ key, target: { value }, expiry }: Write): TransactionOperation {
+  return value === undefined ? { type: 'delete', key } : { type: 'put', key, value, expiry };
+}

@@ -1,0 +1,199 @@
+/**
+ * Implements `client.revertPrefix`. docs/internals/history.md describes the design.
+ *
+ * Invariants: a batch is committed only when the next write does not fit, so a revert that fits into one transaction is atomic; a revert
+ * that may have written keys leaves its holds in place when it fails, unless it can never continue.
+ */
+import { keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
+import { HISTORY_HOLD_MS, isDiskRefusal } from '@kvorum/common/internal';
+import { throwAsNotApplied } from '../../core/procedures/errors.ts';
+import { badArgument, badRequest, checkFlag, rangeBytes } from '../arguments.ts';
+import type { ClientContext } from '../context.ts';
+import { requireVersion } from '../current-layout.ts';
+import type { Bytes, CallOptions } from '../key-value.ts';
+import { textDecoder, withKeyText, withText } from '../results.ts';
+import { timeSlice } from '../time-slices.ts';
+import { known, refuseUnknownOptions } from '../unknown-options.ts';
+import type { Skip, Write } from './differences.ts';
+import { differencesIn } from './differences.ts';
+import type { RevertedKey, RevertPrefixOptions, RevertPrefixResult, RevertProgress } from '../history-calls.ts';
+import { momentOf } from './moment.ts';
+import { UNDO_VERSION } from './read-history.ts';
+import { commitWrites, keepsPreviousValues, RevertBatch } from './revert-batch.ts';
+import type { Goal } from './revert-plan.ts';
+import { RevertPlan } from './revert-plan.ts';
+
+const LISTED_KEYS_MAX = 100;
+const LISTED_BYTES_MAX = 1024 * 1024;
+const RENEWAL_MS = HISTORY_HOLD_MS / 60;
+
+export async function revertPrefix(
+  context: ClientContext,
+  prefix: Bytes,
+  options: RevertPrefixOptions,
+): Promise<RevertPrefixResult> {
+  refuseUnknownOptions('revertPrefix', options, {
+    to: true,
+    plan: true,
+    dryRun: true,
+    restoreTtl: true,
+    all: true,
+    onKey: true,
+    onProgress: true,
+    ...known.call,
+  });
+  const goal = goalOf(options ?? {}, context.clock.wallMs());
+  const range = keysWith(new Uint8Array(rangeBytes(prefix, 'the prefix')));
+  if (range.start.length === 0 && options.all !== true)
+    throw badRequest('the empty prefix reverts every key; pass { all: true } to confirm that');
+  const call = { signal: options.signal, timeoutMs: options.timeoutMs, onServed: options.onServed };
+  const layout = await requireVersion(context, UNDO_VERSION, 'a revert of a prefix', call).catch(throwAsNotApplied);
+  const plan = new RevertPlan(context, call, layout, range, goal);
+  if (options.restoreTtl !== undefined && options.restoreTtl !== plan.restoreTtl)
+    throw badRequest('the plan was made with another setting for restoring TTLs; omit the setting, or make a new plan');
+  return new PrefixRevert(context, call, plan, options).run();
+}
+
+function goalOf(options: RevertPrefixOptions, nowMs: number): Goal | string {
+  const { to, plan } = options;
+  for (const name of ['dryRun', 'restoreTtl', 'all'] as const) checkFlag(name, options[name]);
+  for (const name of ['onKey', 'onProgress'] as const)
+    if (!['function', 'undefined'].includes(typeof options[name]))
+      throw badArgument(`${name} must be a function`, options[name]);
+  if ((to === undefined) === (plan === undefined))
+    throw badRequest("revertPrefix() needs either to or plan, as in revertPrefix('config/', { to: '10m' })");
+  if (plan === undefined) return { toMs: momentOf(to, nowMs), restoreTtl: options.restoreTtl === true };
+  if (typeof plan !== 'string') throw badArgument('plan must be the text that a preview has returned', plan);
+  return plan;
+}
+
+class PrefixRevert {
+  readonly #context: ClientContext;
+  readonly #call: CallOptions;
+  readonly #plan: RevertPlan;
+  readonly #options: RevertPrefixOptions;
+  readonly #counts = { restore: 0, delete: 0, skip: 0 };
+  readonly #keys: RevertedKey[] = [];
+  readonly #skippedKeys: RevertedKey[] = [];
+  #listedBytes = 0;
+  #batches = 0;
+  #mayHaveWritten = false;
+  #heldAtMs = -Infinity;
+
+  constructor(context: ClientContext, call: CallOptions, plan: RevertPlan, options: RevertPrefixOptions) {
+    this.#context = context;
+    this.#call = call;
+    this.#plan = plan;
+    this.#options = options;
+  }
+
+  get #progress(): RevertProgress {
+    const { restore: restored, delete: deleted, skip: skipped } = this.#counts;
+    return { to: new Date(this.#plan.toMs), plan: this.#plan.text, restored, deleted, skipped };
+  }
+
+  async run(): Promise<RevertPrefixResult> {
+    try {
+      await this.#hold();
+      await this.#plan.fix();
+      await this.#options.onProgress?.(this.#progress);
+      await this.#revertGroups();
+    } catch (error) {
+      // The hold of a given plan may be that of an interrupted revert.
+      const hasBegun = this.#mayHaveWritten || this.#options.plan !== undefined;
+      if (!hasBegun || (error instanceof KvorumError && error.code === 'not-in-history')) await this.#release();
+      if (this.#mayHaveWritten) throw this.#interruption(error);
+      throwAsNotApplied(error);
+    }
+    await this.#release();
+    return {
+      ...this.#progress,
+      isAtomic: this.#batches <= 1,
+      keys: this.#keys,
+      skippedKeys: this.#skippedKeys,
+      excluded: [...this.#plan.excluded].sort().map((prefix) => textDecoder.decode(mapKeyToBytes(prefix))),
+    };
+  }
+
+  async #revertGroups(): Promise<void> {
+    let batch = new RevertBatch();
+    for (const group of this.#plan.groups) {
+      for await (const difference of differencesIn(this.#plan, group)) {
+        if ('reason' in difference) await this.#report(difference);
+        else if (!batch.add(difference, group)) {
+          await this.#commit(batch.writes);
+          batch = new RevertBatch();
+          batch.add(difference, group);
+        }
+      }
+    }
+    if (batch.writes.length > 0) await this.#commit(batch.writes, this.#batches === 0);
+  }
+
+  /** Splits a batch whose replaced values the history would not all record, unless it is the whole revert, which must stay atomic. */
+  async #commit(writes: readonly Write[], isWhole = false): Promise<void> {
+    if (!isWhole && !keepsPreviousValues(writes)) return this.#commitHalves(writes);
+    await this.#hold();
+    const outcomes = this.#options.dryRun === true ? writes : await this.#write(writes);
+    if (outcomes === undefined) return this.#commitHalves(writes);
+    this.#batches += 1;
+    for (const outcome of outcomes) await this.#report(outcome);
+    await this.#options.onProgress?.(this.#progress);
+  }
+
+  async #commitHalves(writes: readonly Write[]): Promise<void> {
+    const half = Math.ceil(writes.length / 2);
+    await this.#commit(writes.slice(0, half));
+    await this.#commit(writes.slice(half));
+  }
+
+  /** Returns undefined if the present values are too large for one transaction, because they have grown or a purge has hidden their size. */
+  async #write(writes: readonly Write[]): Promise<(Write | Skip)[] | undefined> {
+    try {
+      const outcomes = await commitWrites(this.#context, writes, this.#call);
+      this.#mayHaveWritten = true;
+      return outcomes;
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      if (error.code === 'too-large' && !isDiskRefusal(error) && writes.length > 1) return undefined;
+      this.#mayHaveWritten ||= error.outcome === 'unknown';
+      throw error;
+    }
+  }
+
+  async #report(outcome: Write | Skip): Promise<void> {
+    const [value, reason] = 'reason' in outcome ? [undefined, outcome.reason] : [outcome.target.value, undefined];
+    const action = reason !== undefined ? 'skip' : value === undefined ? 'delete' : 'restore';
+    const reverted = withKeyText(withText({ key: outcome.key, action, value, reason } as const));
+    this.#counts[action] += 1;
+    const list = action === 'skip' ? this.#skippedKeys : this.#keys;
+    if (list.length < LISTED_KEYS_MAX && (action === 'skip' || this.#listedBytes < LISTED_BYTES_MAX)) {
+      list.push(reverted);
+      this.#listedBytes += value?.length ?? 0;
+    }
+    await this.#options.onKey?.(reverted);
+    await timeSlice();
+  }
+
+  /** Takes or renews the hold on the history. A preview takes none, so that the role reader suffices for it. */
+  async #hold(): Promise<void> {
+    const nowMs = this.#context.clock.monotonicMs();
+    if (this.#options.dryRun === true || nowMs - this.#heldAtMs < RENEWAL_MS) return;
+    this.#heldAtMs = nowMs;
+    await this.#plan.hold(true);
+  }
+
+  /** Ends the hold. A failure is ignored, because the hold then expires by itself. */
+  async #release(): Promise<void> {
+    if (this.#heldAtMs > -Infinity) await this.#plan.hold(false).catch(() => undefined);
+  }
+
+  /** An exception of the caller's own callback passes unchanged. */
+  #interruption(error: unknown): unknown {
+    if (!(error instanceof KvorumError)) return error;
+    const { restored, deleted, plan } = this.#progress;
+    const remedy = error.code === 'not-in-history' ? 'the rest cannot be' : `continue with the plan ${plan}`;
+    const message = `${error.detail}; at least ${restored + deleted} of the keys are reverted; ${remedy}`;
+    return new KvorumError(error.code, message, { cause: error.cause, outcome: 'unknown' });
+  }
+}
