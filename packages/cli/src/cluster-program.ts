@@ -11,7 +11,7 @@ import type { ChangeFlags } from './cluster/change-commands.ts';
 import { runChange, runRecover } from './cluster/change-commands.ts';
 import type { ClientsFlags } from './cluster/clients-command.ts';
 import { runClients } from './cluster/clients-command.ts';
-import type { HistoryFlags } from './cluster/history-commands.ts';
+import type { HistoryFlags, PurgeFlags } from './cluster/history-commands.ts';
 import { runPurgeHistory, runSetHistory } from './cluster/history-commands.ts';
 import type { ClusterCommandContext } from './cluster/run-command.ts';
 import { runStatus } from './cluster/status-command.ts';
@@ -25,12 +25,12 @@ and --dry-run only prints the plan. Ctrl-C detaches: the change continues in the
 resumes waiting. --timeout does not limit moves.
 
 To upgrade a cluster, restart one node at a time with the new release, then finalize. Until then, any node can return to the
-previous release, and changes are refused. After finalizing, rollback is not possible.
+previous release. After finalizing, rollback is not possible. Changes of the members need cluster version 2 or higher.
 
 Exit status: 0 success; 1 usage error, the change is refused or not confirmed, or the output cannot be written; 2 a node or a
 quorum that the command needs does not answer, or runs an older release; 3 the change was cancelled or rolled back, the node
-cannot be stopped, or there is no client to disconnect; 4 the outcome is unknown, so repeat the command; 5 access denied;
-130 interrupted or detached.
+cannot be stopped, a node still has purged values, or there is no client to disconnect; 4 the outcome is unknown, so repeat the
+command; 5 access denied; 130 interrupted or detached.
 
 Examples:
   kvorum cluster status -s 10.0.0.1:45678
@@ -38,6 +38,7 @@ Examples:
   kvorum cluster add 10.0.0.4:45678 10.0.0.5:45678 -s 10.0.0.1:45678
   kvorum cluster set replication 5 --dry-run
   kvorum cluster set history --age 7d --size 4GiB --keep-previous config/
+  kvorum cluster purge history secrets/ --prefix
   kvorum cluster drain n2 --yes
   kvorum cluster can-stop n3 --wait
   kvorum cluster finalize -s 10.0.0.1:45678
@@ -104,16 +105,27 @@ function addCommands(program: Command, run: RunAction): void {
     .option('--size <SIZE>', 'the size for all partitions together, such as 512MiB or 10GB (initially 1GiB)')
     .option(
       '--keep-previous <PREFIX>',
-      'under this prefix, also keep the value that a change replaces; repeatable; replaces the list; \\xHH is a byte',
+      'under this prefix, even a busy partition keeps the value that a put replaces; repeatable; replaces the list; \\xHH is a byte',
       (text, before?: string[] | false) => [...(before || []), text],
     )
     .option('--no-keep-previous', 'clear the list of those prefixes')
+    .option(
+      '--exclude <PREFIX>',
+      'record no changes under this prefix; repeatable; replaces the list; \\xHH is a byte',
+      (text, before?: string[] | false) => [...(before || []), text],
+    )
+    .option('--no-exclude', 'clear the list of excluded prefixes')
     .action((state: HistoryFlags['state'], flags: HistoryFlags) =>
       run((context) => runSetHistory(context, { ...set.opts(), ...flags, state }), REPEAT),
     );
-  changeCommand('purge', '"purge history" drops all past changes, including deleted values; recording goes on')
+  changeCommand('purge', '"purge history" drops past changes, and erases their values from all files')
     .addArgument(new Argument('<WHAT>', 'what to purge').choices(['history']))
-    .action((_what: string, flags: ChangeFlags) => run((context) => runPurgeHistory(context, flags), REPEAT));
+    .argument('[KEY]', 'only the changes of this key; \\xHH is a byte')
+    .option('--prefix', 'take KEY as a prefix')
+    .option('--no-wait', 'return before the nodes have erased the values from their files')
+    .action((_what: string, key: string | undefined, flags: PurgeFlags) =>
+      run((context) => runPurgeHistory(context, { ...flags, key }), REPEAT),
+    );
   changeCommand('cancel', 'stop the change in progress; completed moves stay').action((flags: ChangeFlags) =>
     change({ type: 'cancel' }, flags),
   );

@@ -26,7 +26,7 @@ describe('history', () => {
     const brief = await client.put('k', 'brief', { ttlMs: 100 });
     await client.waitFor('k', (entry) => entry === undefined);
     expect(rowsOf((await start(['history', 'k'], { client }).done).out)).toEqual([
-      expect.stringMatching(/^\d+\t-\texpired\tk$/),
+      expect.stringMatching(`^\\d+\t-\texpired\tk\t\twas version ${brief.version}: brief$`),
       `${brief.version}\t-\tput\tk\tbrief`,
       expect.stringMatching(`^\\d+\t-\tdelete\tk\t\twas version ${first.version}: old$`),
     ]);
@@ -74,6 +74,11 @@ describe('history', () => {
     ['history k --cursor x', 'Start again without --cursor'],
     ['txn; history k; commit', 'cannot be part of a transaction'],
     ['revert k', 'revert needs VERSION'],
+    ['revert k --to 10m', 'revert --prefix PREFIX --to MOMENT'],
+    ['revert --prefix k', 'revert --prefix PREFIX --to MOMENT'],
+    ['revert --prefix --to 10m', 'add --all'],
+    ['revert --prefix k --to 10', 'a duration such as 10m'],
+    ['revert --prefix k --to 1s --if-version 1', 'not both'],
     ['revert k v2', 'VERSION takes a whole number from 1'],
     ['revert k 2 --if-version x', '--if-version takes a whole number from 0'],
   ])('refuses %s', async (line, message) => {
@@ -90,6 +95,34 @@ describe('revert', () => {
     expect((await run(`revert undo ${version} --if-version 0; get undo`)).out).toMatch(/^OK version \d+\na\n$/);
     expect((await run(`revert undo ${Number(removal?.['version'])}`)).out).toMatch(/^OK deleted, version \d+\n$/);
     expect(await client.get('undo')).toBeUndefined();
+  });
+
+  it('previews the revert of a prefix, and applies that plan except for a key that has changed', async () => {
+    const { client } = cluster();
+    await Promise.all([client.put('app/a', 'old'), client.put('app/b', 'old')]);
+    const to = new Date();
+    await vi.waitUntil(() => Date.now() > to.getTime(), { interval: 1 });
+    await run('delete app/ --prefix; put app/c new');
+    const preview = await run(`revert --prefix app/ --to ${to.toISOString()} --dry-run`);
+    expect(preview.out).toContain('restore\tapp/a\told\n');
+    expect(preview.out).toMatch(/delete\tapp\/c\n.*restore 2 keys, delete 1 and skip 0, in one transaction.*Dry run/s);
+    await client.put('app/b', 'foreign');
+    const applied = await run(/revert --prefix app\/ --plan \S+/.exec(preview.err)?.[0] ?? '');
+    expect(applied).toMatchObject({
+      status: 3,
+      out: expect.stringContaining('skip\tapp/b\tchanged after the preview'),
+    });
+    expect((await client.getMany(['app/a', 'app/b', 'app/c'])).map((entry) => entry?.text)).toEqual([
+      'old',
+      'foreign',
+      undefined,
+    ]);
+    const again = await run(`revert --prefix app/ --to ${to.toISOString()} --json`);
+    expect([again.status, objectsOf(again.out).at(-1)]).toMatchObject([0, { preview: false, restored: 1, skipped: 0 }]);
+    expect(await run('revert --prefix app/ --to 30d')).toMatchObject({
+      status: 3,
+      err: expect.stringContaining('earliest moment'),
+    });
   });
 
   it('changes nothing if the version is not retained or the key has changed', async () => {
@@ -129,13 +162,14 @@ describe('kvorum cluster', () => {
   it('shows the settings, and raises them without asking', async () => {
     const { client, admin } = await setUp();
     expect((await admin(runSetHistory, {})).out).toMatch(
-      /^history +on\nage +1d\nsize +1 GiB\nkeep previous +none\nretained +\d+ B\n$/,
+      /^history +on\nage +1d\nsize +1 GiB\nkeep previous +none\nexclude +none\nretained +\d+ B\n$/,
     );
     await admin(runSetHistory, { age: '7d', dryRun: true });
     expect(await client.cluster.setHistory({})).toMatchObject({ ageMs: 86_400_000 });
     const { out } = await admin(runSetHistory, { age: '366d', size: '1.5GB', keepPrevious: ['a/', '\\x1b'] });
     expect(out).toContain('keep previous  "a/" "\\x1b"');
     expect(await client.cluster.setHistory({})).toMatchObject({ ageMs: 366 * 86_400_000, bytes: 1.5e9 });
+    expect((await admin(runSetHistory, { exclude: ['cache/'] })).out).toMatch(/exclude +"cache\/"/);
     expect((await admin(runSetHistory, { keepPrevious: false })).out).toContain('keep previous  none');
   });
 
@@ -150,6 +184,22 @@ describe('kvorum cluster', () => {
     expect(await hasHistory()).toBe(true);
     expect(await admin(command, flags, 'y')).toMatchObject({ status: 0 });
     expect(await hasHistory()).toBe(false);
+  });
+
+  it('purges one key, and refuses an empty one', async () => {
+    const { client, admin } = await setUp();
+    await client.put('leak', 'secret');
+    for (const flags of [{ key: '' }, { prefix: true }])
+      expect(await admin(runPurgeHistory, { ...flags, yes: true })).toMatchObject({ status: 1 });
+    await expect(client.cluster.purgeHistory({ key: undefined as never })).rejects.toMatchObject({
+      code: 'bad-request',
+    });
+    await client.put('leak2', 'kept');
+    const purged = await admin(runPurgeHistory, { key: 'leak', yes: true } as HistoryFlags);
+    expect(purged).toMatchObject({ status: 0, out: expect.stringContaining('erased on all nodes') });
+    expect(rowsOf((await start('history leak --prefix', { client }).done).out)).toEqual([
+      expect.stringMatching(/kept$/),
+    ]);
   });
 
   it.each([{ age: '1s' }, { size: '1MiB' }])('asks before lowering to %j', async (flags) => {
@@ -171,6 +221,16 @@ describe('kvorum cluster', () => {
     const sent = vi.spyOn(client.cluster, 'setHistory');
     expect(await admin(runSetHistory, flags)).toEqual({ status: 1, out: '', err: expect.stringContaining(message) });
     expect(sent).not.toHaveBeenCalled();
+  });
+
+  it('shows that a revert holds the history', async () => {
+    const { client, admin } = await setUp();
+    const shown: string[] = [];
+    const show = async () => void shown.push((await admin(runSetHistory, {})).out);
+    await client.revertPrefix('unused/', { to: new Date(), onProgress: show });
+    await show();
+    expect(shown[0]).toMatch(/\nheld +by a revert, for up to 60m; /);
+    expect(shown.at(-1)).not.toContain('held');
   });
 
   it('reports an interrupted change, and asks before any limit while the partitions differ', async () => {

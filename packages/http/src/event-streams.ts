@@ -2,10 +2,11 @@
  * Server-sent events: framing, heartbeats and flow control.
  *
  * State: the streams and their shares, their unsent bytes, and the senders that wait for those to fall. Invariants: there are at most
- * `httpEventStreamsMax` streams; a stream has one event in flight; the unsent bytes exceed their budget by at most one event.
+ * `httpEventStreamsMax` streams; a stream has one event in flight; the unsent bytes exceed their budget by at most one event,
+ * and the overdraft of the callers below their share.
  */
 import { once } from 'node:events';
-import type { ServerResponse } from 'node:http';
+import { setImmediate } from 'node:timers/promises';
 import type { Settings } from '@kvorum/common';
 import { Shares } from '@kvorum/common/internal';
 import { transferMsMax } from './downloads.ts';
@@ -32,8 +33,10 @@ export interface EventSource {
   idleId(): string;
 }
 
-/** While memory is short, a reader that leaves an event unread for this long is disconnected. */
+/** While memory is short, a reader of the largest holder is disconnected if it leaves an event unread for this long. */
 const SLOW_AFTER_MS = 1000;
+/** All streams together build one such event per turn of the event loop. Long turns would delay the WAL, which needs several. */
+const LARGE_EVENT_BYTES = 64 * 1024;
 /** JSON escapes CR and LF. Some line readers, such as Python's `splitlines`, also break at these. */
 const UNICODE_LINE_BREAKS = /[\u0085\u2028\u2029]/g;
 const HEADERS = { ...commonHeaders, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
@@ -51,7 +54,8 @@ export class EventStreams {
   readonly #settings: Settings;
   readonly #waiters: (() => void)[] = [];
   readonly #shares = new Shares<Call>();
-  #unsentBytes = 0;
+  readonly #unsent = new Shares<Call>();
+  #lastTurn = Promise.resolve();
 
   constructor(settings: Settings) {
     this.#settings = settings;
@@ -96,22 +100,22 @@ export class EventStreams {
     victim.response.destroy();
   }
 
-  async #pump(source: EventSource, { account, response, signal }: Call): Promise<void> {
-    const { limits, timings } = this.#settings;
+  async #pump(source: EventSource, call: Call): Promise<void> {
+    const { account, response, signal } = call;
     let isIdle = false;
     const heartbeat = setInterval(() => {
       if (!isIdle) return;
       if (response.writableNeedDrain) response.destroy();
       else response.write(`: heartbeat\nid: ${source.idleId()}\n\n`);
-    }, timings.httpHeartbeatMs);
+    }, this.#settings.timings.httpHeartbeatMs);
     try {
       for await (const { bytes = 0, build } of source.events) {
         isIdle = false;
         account.heldBytes = Math.max(bytes, account.heldBytes);
-        while (this.#unsentBytes > limits.httpBufferedBytesMax)
-          await new Promise<void>((wake) => this.#waiters.push(wake));
+        if (bytes >= LARGE_EVENT_BYTES) await (this.#lastTurn = this.#lastTurn.then(() => setImmediate()));
+        while (!this.#makeRoom(call, bytes)) await new Promise<void>((wake) => this.#waiters.push(wake));
         if (signal.aborted) return;
-        if (!response.write(formatEvent(build()))) await this.#drain(response, signal);
+        if (!response.write(formatEvent(build()))) await this.#drain(call);
         account.heldBytes = 0;
         isIdle = true;
       }
@@ -120,22 +124,40 @@ export class EventStreams {
     }
   }
 
+  /** A caller below its share may exceed the budget. Beyond its overdraft, the largest holder loses streams. */
+  #makeRoom({ account: { holder } }: Call, bytes: number): boolean {
+    while (this.#unsent.total > this.#settings.limits.httpBufferedBytesMax * this.#unsent.overdraft(holder, bytes)) {
+      const [victim] = this.#unsent.yielding(holder, bytes);
+      if (victim === undefined) return false;
+      this.#evict(victim);
+    }
+    return true;
+  }
+
+  #evict(call: Call): void {
+    call.account.onRefused('bytes');
+    this.#unsent.delete(call);
+    call.response.destroy();
+  }
+
   /** Waits until the reader has caught up or is gone. Disconnects a reader that takes too long. */
-  async #drain(response: ServerResponse, signal: AbortSignal): Promise<void> {
+  async #drain(call: Call): Promise<void> {
+    const { account, response, signal } = call;
     const { httpTransferMsMax } = this.#settings.timings;
     const bytes = response.writableLength;
     const deadlineMs = performance.now() + transferMsMax(bytes, httpTransferMsMax);
     const check = setInterval(
       () => {
-        if (this.#waiters.length > 0 || performance.now() >= deadlineMs) response.destroy();
+        if (performance.now() >= deadlineMs) response.destroy();
+        else if (this.#waiters.length > 0 && this.#unsent.yielding(account.holder, 0).size === 0) this.#evict(call);
       },
       Math.min(SLOW_AFTER_MS, httpTransferMsMax),
     );
-    this.#unsentBytes += bytes;
+    this.#unsent.set(call, account.holder, bytes);
     // It rejects if the signal aborts, which also ends the source.
     await once(response, 'drain', { signal }).catch(() => undefined);
     clearInterval(check);
-    this.#unsentBytes -= bytes;
+    this.#unsent.delete(call);
     for (const wake of this.#waiters.splice(0)) wake();
   }
 }

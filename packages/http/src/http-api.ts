@@ -7,7 +7,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { DEFAULT_TIMEOUT_MS } from '@kvorum/client';
 import type { Caller, PooledClient } from '@kvorum/client/internal';
-import { ClientPool } from '@kvorum/client/internal';
+import { ClientPool, Gate } from '@kvorum/client/internal';
 import type { Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { unlistedAccount } from '@kvorum/common/internal';
@@ -17,7 +17,6 @@ import type { Refusal } from './errors.ts';
 import { errorReply, isExpected, refusalError } from './errors.ts';
 import { idempotencyOf } from './idempotency.ts';
 import { refuseIgnoredHeaders } from './ignored-headers.ts';
-import { Gate } from './gate.ts';
 import { parseQuery } from './parameters.ts';
 import { parseJson } from './parse-json.ts';
 import type { Reply } from './reply.ts';
@@ -128,6 +127,7 @@ export class HttpApi {
       else reply = reconnectReply(request, error) ?? errorReply(error);
     }
     if (pooled !== undefined) this.#pool.release(pooled);
+    this.#uploads.release(response);
     this.#finish(response, account, route, reply);
   }
 
@@ -142,10 +142,10 @@ export class HttpApi {
   #handle(route: Route, call: RequestCall): ReturnType<Route['handle']> {
     if (route.concurrencyMax === undefined) return route.handle(call);
     const share = this.#options.settings.limits.httpListingsMax / defaultLimits.httpListingsMax;
-    const gate = this.#gates.get(route) ?? new Gate(Math.ceil(route.concurrencyMax * share));
+    const gate = this.#gates.get(route) ?? new Gate(Math.ceil(route.concurrencyMax * share), 'requests of this kind');
     this.#gates.set(route, gate);
     const waitMs = call.options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
-    return gate.run(waitMs, () => (call.response.destroyed ? undefined : route.handle(call)));
+    return gate.run(call.account, waitMs, () => (call.response.destroyed ? undefined : route.handle(call)));
   }
 
   #bodyBytesMax({ body }: Route): number {

@@ -1,9 +1,9 @@
 /**
  * Reads request bodies.
  *
- * State: the bytes that bodies hold, from their arrival until their response closes. Invariants: these exceed the budget only for
- * callers below their share; a body is returned only if it is complete. Small bodies are not counted, since the limit on connections bounds them, so they pass even
- * while large ones have used up the budget.
+ * State: the bytes that bodies hold, from their arrival until their request has been handled, even if its connection closes first.
+ * Invariants: these exceed the budget only for callers below their share; a body is returned only if it is complete. Small bodies are not
+ * counted, since the limit on connections bounds them, so they pass even while large ones have used up the budget.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Limits, Settings } from '@kvorum/common';
@@ -30,6 +30,7 @@ export class Uploads {
   /** An upload must advance by this much in each period. */
   readonly #rateMin: { readonly bytes: number; readonly periodMs: number };
   readonly #shares = new Shares<Upload>();
+  readonly #counted = new Map<ServerResponse, Upload>();
 
   constructor({ limits, timings }: Settings) {
     this.#limits = limits;
@@ -37,6 +38,7 @@ export class Uploads {
     this.#rateMin = { bytes: limits.transferBytesMin, periodMs: timings.httpTransferMsMax };
   }
 
+  /** `release` must follow. */
   read(
     request: IncomingMessage,
     response: ServerResponse,
@@ -90,7 +92,7 @@ export class Uploads {
       };
       let trickle: NodeJS.Timeout | undefined;
       const stall = setTimeout(() => fail(stalled(this.#stallMs)), this.#stallMs);
-      request.on('data', onData);
+      request.on('data', onData).on('data', (chunk: Buffer) => account.onTraffic(chunk.length));
       request.on('error', () => fail(badRequest('the connection closed before the body was complete')));
       request.on('end', () => {
         clearTimeout(stall);
@@ -98,6 +100,12 @@ export class Uploads {
         resolve(length === buffer?.length ? buffer : (buffer?.subarray(0, length) ?? new Uint8Array(0)));
       });
     });
+  }
+
+  release(response: ServerResponse): void {
+    const upload = this.#counted.get(response);
+    this.#counted.delete(response);
+    if (upload !== undefined) this.#hold(upload, 0);
   }
 
   /** When the budget is spent, the largest holder loses its unfinished uploads to a caller that is below its share. */
@@ -114,7 +122,7 @@ export class Uploads {
       if (victim === undefined) return false;
       victim.fail(busy());
     }
-    if (upload.bytes === 0) response.once('close', () => this.#hold(upload, 0));
+    this.#counted.set(response, upload);
     this.#hold(upload, bytes);
     return true;
   }

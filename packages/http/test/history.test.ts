@@ -39,10 +39,18 @@ describe('the history', () => {
     await put('city/longer', 'not listed');
     await cluster.client.delete('city');
     const time = expect.stringMatching(/^\d{4}-\d\d-\d\dT[\d:.]{12}Z$/) as string;
+    const transaction = expect.stringMatching(/^\d+-\d+$/) as string;
     expect(await list('key=city')).toEqual({
       entries: [
-        { type: 'delete', key: 'city', version: expect.any(Number) as number, time },
-        { type: 'put', key: 'city', value: 'Oslo', version, time },
+        {
+          type: 'delete',
+          key: 'city',
+          version: expect.any(Number) as number,
+          time,
+          transaction,
+          previous: { value: 'Oslo', version },
+        },
+        { type: 'put', key: 'city', value: 'Oslo', version, time, transaction },
       ],
     });
     expect(await list('key=never')).toEqual({ entries: [] });
@@ -73,7 +81,7 @@ describe('the history', () => {
   });
 
   it('ends a page after 1 MiB', async () => {
-    for (const letter of 'abc') await put('large', letter.repeat(600_000));
+    for (const letter of 'abc') await put('large', letter.repeat(300_000));
     const first = await list('key=large');
     const pages = [first, await list(`key=large&page=${first.next}`)];
     expect(pages.map(({ entries }) => entries.map(({ value }) => value?.[0]))).toEqual([['c', 'b'], ['a']]);
@@ -159,9 +167,7 @@ describe('a revert', () => {
     const version = await put('purged', 'old');
     await put('purged', 'new');
     await cluster.client.cluster.purgeHistory();
-    expect(await revert(`purged?version=${version}`)).toMatchObject(
-      failure(404, 'not-in-history', "list the key's history"),
-    );
+    expect(await revert(`purged?version=${version}`)).toMatchObject(failure(404, 'not-in-history', 'its versions are'));
     expect(await textOf('purged')).toBe('new');
   });
 
@@ -172,5 +178,46 @@ describe('a revert', () => {
     ['a?version=1', { 'idempotency-key': 'k' }, 'omit the header'],
   ])('refuses %s with the headers %j', async (target, headers, remedy) => {
     expect(await revert(target, headers)).toMatchObject(failure(400, 'bad-request', remedy));
+  });
+});
+
+describe('the revert of a prefix', () => {
+  const post = (query: string, node = api) => node.send('POST', `/v1/revert?${query}`);
+
+  it.each(['+', '%2B'])('takes a time whose offset begins with %s', async (sign) => {
+    await put('zone/a', 'old');
+    const to = new Date();
+    const local = new Date(to.getTime() + 3_600_000).toISOString().replace('Z', `${sign}01:00`);
+    expect((await post(`prefix=zone/&to=${local}&dryRun=true`)).json).toMatchObject({ to: to.toISOString() });
+  });
+
+  it('applies the plan of a preview at another node, and streams its progress', async () => {
+    await put('tree/a', 'old');
+    const to = new Date();
+    await vi.waitUntil(() => Date.now() > to.getTime(), { interval: 1 });
+    await put('tree/a', 'new');
+    const preview = await post(`prefix=tree/&to=${to.toISOString()}&dryRun=true`);
+    expect(preview.json).toMatchObject({
+      restored: 1,
+      atomic: true,
+      keys: [{ action: 'restore', key: 'tree/a', value: 'old' }],
+    });
+    expect(await textOf('tree/a')).toBe('new');
+    const { text } = await post(`prefix=tree/&plan=${(preview.json as { plan: string }).plan}&progress=true`, other);
+    const lines = text.trim().split('\n');
+    expect(lines.map((line) => JSON.parse(line) as unknown)).toMatchObject([
+      { restored: 0 },
+      { restored: 1 },
+      { atomic: true },
+    ]);
+    expect(await textOf('tree/a')).toBe('old');
+  });
+
+  it.each([
+    ['to=1s', failure(400, 'bad-request', 'all=true')],
+    ['prefix=tree/', failure(400, 'bad-request', 'either to or plan')],
+    ['prefix=tree/&to=30d&progress=true', failure(404, 'not-in-history', 'earliest moment')],
+  ])('refuses %s', async (query, expected) => {
+    expect(await post(query)).toMatchObject(expected);
   });
 });

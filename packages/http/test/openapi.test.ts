@@ -208,6 +208,8 @@ it('describes the responses of every route', async () => {
   await check('POST /v1/revert/h?version=1', 412, never);
   vi.spyOn(api.client, 'revert').mockRejectedValueOnce(new KvorumError('conflict', 'the key has changed'));
   await check('POST /v1/revert/h?version=1', 409);
+  await check('POST /v1/revert?prefix=h&to=1ms&dryRun=true', 200);
+  await check('POST /v1/revert?prefix=h&to=30d', 404);
   await check('GET /v1/history?prefix=&since=1h', 200);
   const { next } = await check('GET /v1/history?key=h&limit=1', 200);
   await check(`GET /v1/history?key=h&page=${next}`, 200);

@@ -1,10 +1,15 @@
-/** A token that has used up the memory for large bodies gives way to another token. */
-import { once } from 'node:events';
-import type { ClientRequest, IncomingMessage } from 'node:http';
+/** A token that has used up a resource of the HTTP API gives way to another token. */
+import { EventEmitter, once } from 'node:events';
+import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
 import { request } from 'node:http';
+import { Readable } from 'node:stream';
+import { settingsWith } from '@kvorum/common';
+import { unlistedAccount } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing/cluster';
 import { expect, it, onTestFinished } from 'vitest';
+import { EventStreams } from '../src/event-streams.ts';
 import { route } from '../src/index.ts';
+import type { Call } from '../src/route.ts';
 import { serveApi } from './support/test-api.ts';
 
 const KIB = 1024;
@@ -21,15 +26,30 @@ async function serve(httpBufferedBytesMax: number) {
     responses: {},
     handle: ({ name }) => ({ status: 200, headers: {}, body: new Uint8Array(Number(Buffer.from(name)) * MIB) }),
   });
+  /** Each request waits for the event `finish`. */
+  const handler = new EventEmitter();
+  const slow = route({
+    method: 'PUT',
+    path: '/slow',
+    id: 'slow',
+    summary: '',
+    responses: {},
+    body: 'bytes',
+    async handle({ response }) {
+      handler.emit('start', response);
+      await once(handler, 'finish');
+      return { status: 204, headers: {} };
+    },
+  });
   const credentials = [GREEDY.authorization, MODEST.authorization];
-  const api = await serveApi(cluster, { credentials, routes: [large], limits: { httpBufferedBytesMax } });
+  const api = await serveApi(cluster, { credentials, routes: [large, slow], limits: { httpBufferedBytesMax } });
   onTestFinished(async () => {
     await api.close();
     await cluster.close();
   });
   const start = (method: string, path: string): ClientRequest =>
     request(`${api.url}${path}`, { method, headers: GREEDY }).on('error', () => undefined);
-  return { api, start };
+  return { api, start, handler };
 }
 
 it('takes the memory of unfinished uploads', async () => {
@@ -46,4 +66,85 @@ it('takes the memory of unread replies', async () => {
   const { api, start } = await serve(32 * MIB);
   await once(start('GET', '/large/32').end(), 'response');
   expect((await api.send('GET', '/large/1', { headers: MODEST })).status).toBe(200);
+});
+
+it('counts a body until its handler ends, although its connection has closed', async () => {
+  const { api, start, handler } = await serve(128 * KIB);
+  const body = new Uint8Array(100 * KIB);
+  const put = async () => (await api.send('PUT', '/v1/kv/k', { headers: GREEDY, body })).status;
+  const gone = start('PUT', '/slow').end(body);
+  const [response] = (await once(handler, 'start')) as [ServerResponse];
+  gone.destroy();
+  await once(response, 'close');
+  expect(await put()).toBe(503);
+  handler.emit('finish');
+  expect(await put()).toBe(200);
+});
+
+it('takes the next place for a listing', async () => {
+  await using cluster = await startTestCluster();
+  const arrivals = new EventEmitter();
+  let arrived = 0;
+  const served: unknown[] = [];
+  const listing = route({
+    method: 'GET',
+    path: '/listing',
+    id: 'listing',
+    summary: '',
+    responses: {},
+    query: { arrived: { description: '', schema: {}, parse: () => arrivals.emit(`${(arrived += 1)}`) } },
+    concurrencyMax: 1,
+    async handle({ request }) {
+      served.push(request.headers.authorization);
+      if (arrived < 5) await once(arrivals, '5');
+      return { status: 204, headers: {} };
+    },
+  });
+  const api = await serveApi(cluster, { credentials: [GREEDY.authorization, MODEST.authorization], routes: [listing] });
+  const list = (headers: typeof GREEDY) => api.send('GET', '/listing?arrived=1', { headers });
+  await Promise.all([GREEDY, GREEDY, GREEDY, GREEDY, MODEST].map(list));
+  await api.close();
+  expect(served.slice(0, 2)).toContain(MODEST.authorization);
+});
+
+it.each([
+  ['exceeds the budget of unsent events', 110, []],
+  ['takes the memory of unsent events beyond its overdraft', 200, ['greedy']],
+])('%s', async (_, greedyKib, losers) => {
+  const streams = new EventStreams(settingsWith({ limits: { httpBufferedBytesMax: 100 * KIB } }));
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  const refused: string[] = [];
+  /** Resolves when the stream has been given an event, which it never reads. */
+  const stall = (token: string, bytes: number) =>
+    new Promise<void>((write) => {
+      const stub = { writeHead: () => 0, write, end: () => 0, destroy: () => 0, writableLength: bytes };
+      const response = Object.assign(new EventEmitter(), stub);
+      const account = unlistedAccount([token], () => refused.push(token));
+      const events = Readable.from([{ bytes, build: () => ({ type: 'put', data: {} }) }]);
+      const call = { account, request: {}, response, signal: stop.signal } as unknown as Call;
+      void streams.serve(call, () => Promise.resolve({ events, idleId: () => '' }));
+    });
+  await stall('greedy', greedyKib * KIB);
+  await stall('modest', KIB);
+  expect(refused).toEqual(losers);
+});
+
+it('builds one large event per turn of the event loop, and lets a small one pass', async () => {
+  const streams = new EventStreams(settingsWith({}));
+  let turn = 0;
+  const count = (): void => {
+    turn += 1;
+    counter = setImmediate(count);
+  };
+  let counter = setImmediate(count);
+  onTestFinished(() => clearImmediate(counter));
+  const turnOfEvent = (bytes: number) =>
+    new Promise<number>((resolve) => {
+      const response = { writeHead: () => 0, write: () => (resolve(turn), true), end: () => 0 };
+      const events = Readable.from([{ bytes, build: () => ({ type: 'put', data: {} }) }]);
+      const call = { account: unlistedAccount(['a']), request: {}, response, signal: { aborted: false } };
+      void streams.serve(call as unknown as Call, () => Promise.resolve({ events, idleId: () => '' }));
+    });
+  expect(await Promise.all([MIB, MIB, MIB, KIB].map(turnOfEvent))).toEqual([1, 2, 3, 0]);
 });

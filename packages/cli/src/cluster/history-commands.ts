@@ -3,16 +3,18 @@
  *
  * Invariant: nothing that can drop retained changes is sent without confirmation.
  */
-import type { HistoryChange, HistorySettings } from '@kvorum/client';
-import { encodeUtf8, showDuration } from '@kvorum/common';
+import type { HistoryChange, HistorySettings, PurgeHolder, PurgeOptions } from '@kvorum/client';
+import { encodeUtf8, KvorumError, nodeName, showDuration } from '@kvorum/common';
 import { showSize } from '@kvorum/common/internal';
 import { HISTORY_AGE_MS_MAX, HISTORY_AGE_MS_MIN, HISTORY_BYTES_MAX, HISTORY_BYTES_MIN } from '@kvorum/common/internal';
 import { parseDuration } from '../duration.ts';
+import { exitStatus } from '../exit-status.ts';
 import type { Report } from '../report.ts';
 import { ok } from '../report.ts';
 import { showBytes } from '../show-bytes.ts';
 import { parseSize } from '../size.ts';
 import { alignColumns } from '../table.ts';
+import { escapeControls } from '../terminal-text.ts';
 import { shellWord } from '../words.ts';
 import type { ChangeFlags } from './change-commands.ts';
 import { DRY_RUN, showPlan } from './change-commands.ts';
@@ -25,19 +27,32 @@ export interface HistoryFlags extends ChangeFlags {
   readonly size?: string;
   /** False clears the list. */
   readonly keepPrevious?: readonly string[] | false;
+  readonly exclude?: readonly string[] | false;
 }
+
+export interface PurgeFlags extends ChangeFlags {
+  readonly key?: string | undefined;
+  /** Whether `key` is a prefix. */
+  readonly prefix?: boolean;
+  readonly wait?: boolean;
+}
+
+const PROGRESS_MS = 5000;
 
 /** The library's ranges are checked here too, so that a bad value is refused before the plan. */
 const ageRange = { minMs: HISTORY_AGE_MS_MIN, maxMs: HISTORY_AGE_MS_MAX };
 
 const NOT_UNIFORM = 'the partitions have different settings, because a change was interrupted; repeat that change';
 
-export function parseHistoryChange({ state, age, size, keepPrevious }: HistoryFlags): HistoryChange {
+export function parseHistoryChange({ state, age, size, keepPrevious, exclude }: HistoryFlags): HistoryChange {
+  const prefixesOf = (list: HistoryFlags['exclude']) =>
+    list === false ? [] : list?.map((text) => shellWord(text).bytes);
   return {
     enabled: state && state === 'on',
     ageMs: age === undefined ? undefined : parseDuration('--age', shellWord(age), ageRange),
     bytes: size === undefined ? undefined : parseSize('--size', shellWord(size), HISTORY_BYTES_MIN, HISTORY_BYTES_MAX),
-    keepPrevious: keepPrevious === false ? [] : keepPrevious?.map((text) => shellWord(text).bytes),
+    keepPrevious: prefixesOf(keepPrevious),
+    exclude: prefixesOf(exclude),
   };
 }
 
@@ -59,14 +74,48 @@ export async function runSetHistory(context: ClusterCommandContext, flags: Histo
   return report(after, [ok(output, outcome), ...settingLines(after)]);
 }
 
-export async function runPurgeHistory(context: ClusterCommandContext, flags: ChangeFlags): Promise<Report> {
+export async function runPurgeHistory(context: ClusterCommandContext, flags: PurgeFlags): Promise<Report> {
   const { client, output, signal } = context;
+  const { wait = true, dryRun = false } = flags;
+  const { selection, subject } = purgeTarget(flags);
   const { retainedBytes } = await client.cluster.setHistory({}, { signal });
-  const json = { command: 'purge history', dryRun: flags.dryRun ?? false, purgedBytes: retainedBytes };
-  const plan = `Drop the whole history (${showSize(retainedBytes)}). The current keys and the settings stay.`;
+  const json = { command: 'purge history', dryRun, purgedBytes: subject === undefined ? retainedBytes : undefined };
+  const dropped = subject ?? `the whole history (${showSize(retainedBytes)})`;
+  const plan = `Drop ${dropped}, and erase its values from the nodes' files. The current values and the settings stay.`;
   if (!(await approve(context, flags, [plan]))) return { json, lines: [DRY_RUN] };
-  await client.cluster.purgeHistory({ signal });
-  return { json, lines: [ok(output, 'the history is purged')] };
+
+  let shownMs = performance.now();
+  const onProgress = (holders: readonly PurgeHolder[]): void => {
+    if (performance.now() - shownMs < PROGRESS_MS) return;
+    shownMs = performance.now();
+    for (const holder of holders) output.notice(`waiting for ${holderLine(holder)}`);
+  };
+  const { holders } = await client.cluster.purgeHistory({ ...selection, wait, onProgress, signal });
+  const purged = `${subject ?? 'the history'} is purged`;
+  if (holders === undefined) return { json, lines: [ok(output, `${purged}; the nodes go on erasing its values`)] };
+  if (holders.length === 0)
+    return { json: { ...json, holders }, lines: [ok(output, `${purged}, and its values are erased on all nodes`)] };
+  return {
+    json: { ...json, holders },
+    lines: [`${purged}, but these nodes still have its bytes:`, ...holders.map((holder) => `  ${holderLine(holder)}`)],
+    // Until an upgrade is finalized, the command succeeds as it did in the former release.
+    status: holders.every(({ kind }) => kind === 'unsupported') ? exitStatus.done : exitStatus.mismatch,
+  };
+}
+
+/** The subject is undefined for the whole history. */
+function purgeTarget({ key, prefix }: PurgeFlags): { selection: PurgeOptions; subject?: string } {
+  if (key === undefined && !prefix) return { selection: {} };
+  const { bytes } = shellWord(key ?? '');
+  // An unset shell variable must not widen the purge.
+  if (bytes.length === 0)
+    throw new KvorumError('bad-request', 'the key or prefix is empty; omit it to purge the whole history');
+  const subject = `the history of the ${prefix ? 'prefix' : 'key'} "${showBytes(bytes)}"`;
+  return { selection: prefix ? { prefix: bytes } : { key: bytes }, subject };
+}
+
+function holderLine({ node, address, reason }: PurgeHolder): string {
+  return escapeControls(`${nodeName(node)} (${address}): ${reason}`);
 }
 
 /** What the change can drop. While the partitions' settings differ, `before` describes only one of them. */
@@ -91,12 +140,18 @@ async function approve(context: ClusterCommandContext, flags: ChangeFlags, losse
   return !dryRun;
 }
 
-function settingLines({ enabled, ageMs, bytes, keepPrevious, retainedBytes }: HistorySettings): string[] {
+function settingLines(settings: HistorySettings): string[] {
+  const { enabled, ageMs, bytes, keepPrevious, exclude, retainedBytes, heldForMs } = settings;
+  const held = `by a revert, for up to ${Math.ceil(heldForMs / 60_000)}m; the history may exceed its age and size`;
+  const shown = (prefixes: readonly string[]): string =>
+    prefixes.map((prefix) => `"${showBytes(encodeUtf8(prefix))}"`).join(' ') || 'none';
   return alignColumns([
     ['history', enabled ? 'on' : 'off'],
     ['age', showDuration(ageMs)],
     ['size', showSize(bytes)],
-    ['keep previous', keepPrevious.map((prefix) => `"${showBytes(encodeUtf8(prefix))}"`).join(' ') || 'none'],
+    ['keep previous', shown(keepPrevious)],
+    ['exclude', shown(exclude)],
     ['retained', showSize(retainedBytes)],
+    ...(heldForMs > 0 ? [['held', held]] : []),
   ]);
 }

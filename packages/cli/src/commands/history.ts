@@ -5,7 +5,7 @@ import type { HistoryEntry } from '@kvorum/client';
 import { encodeUtf8 } from '@kvorum/common';
 import type { Given } from '../command-arguments.ts';
 import { checkCount, numberFlag, wholeNumber } from '../command-arguments.ts';
-import { keyArgument, sections } from '../command-spec.ts';
+import { keyArgument, sections, usageOf } from '../command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { connect, connectOnce, defineCommand } from '../command.ts';
 import { parseDuration } from '../duration.ts';
@@ -14,7 +14,10 @@ import { writeOnce } from '../repeat/write-once.ts';
 import type { Message, Report } from '../report.ts';
 import { ok } from '../report.ts';
 import { bytesToJson, showBytes } from '../show-bytes.ts';
+import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
+import type { PrefixRevert } from './revert-prefix.ts';
+import { parsePrefixRevert, prefixRevertFlags, revertPrefix } from './revert-prefix.ts';
 import { idempotencyFlag } from './write-flags.ts';
 
 const history = defineCommand({
@@ -31,7 +34,7 @@ const history = defineCommand({
   example: 'history city --since 1h',
   details: [
     'Each line holds the version, the time, the name of the token or "-", then "put", "delete" or "expired", the key and the value,',
-    'separated by tabs. A last column has the previous value, if that was kept. Partitions are merged by time.',
+    'separated by tabs. A last column has the previous value, or says that it is missing. Partitions are merged by time.',
     'Changes are kept for 24 hours or up to 1 GiB, unless "kvorum cluster set history" has changed that.',
     '',
     'At the prompt, "history" alone lists the commands of this and earlier sessions. "history TEXT" without flags lists those that',
@@ -55,28 +58,51 @@ const history = defineCommand({
   },
 });
 
+interface KeyRevert {
+  readonly key: Word;
+  readonly version: number;
+  readonly expectedVersion: number | undefined;
+  readonly restoreTtl: boolean;
+}
+
 const revert = defineCommand({
   name: 'revert',
   section: sections.watch,
-  summary: 'write an earlier version of a key again',
+  summary: 'write an earlier version of a key again, or revert a prefix to a moment',
   arguments: [keyArgument, { name: 'VERSION', kind: 'text' }],
   flags: [
     { name: '--if-version', value: 'N', summary: 'only if the key has this version now; 0: if it is absent' },
+    { name: '--restore-ttl', summary: 'give a key the TTL that its value was written with, counted from now' },
     idempotencyFlag,
+    ...prefixRevertFlags,
   ],
   example: 'revert city 2',
   details: [
     '"history KEY" lists the versions. Reverting to a deletion or an expiry deletes the key. The key keeps its present TTL or lease.',
     'If VERSION is not retained, or the key changes meanwhile, nothing is written and the exit status is 3.',
+    '',
+    '"revert --prefix config/ --to 10m" also deletes the keys created since. It shows its plan first, and asks on a terminal. It skips',
+    'the keys that it cannot restore or that change after the preview; the exit status is then 3. Up to 1,000 keys, it is atomic.',
   ],
-  parse: ({ flags }, key, version) => ({
-    key,
-    version: wholeNumber('VERSION', version, 1),
-    expectedVersion: numberFlag(flags, '--if-version', 0),
-  }),
-  async run({ key: { bytes: key }, version: revertedTo, expectedVersion, given }, context) {
+  hasForms: true,
+  parse(given, key, version): PrefixRevert | KeyRevert {
+    const { flags, spec } = given;
+    if (prefixRevertFlags.some(({ name }) => flags.has(name))) return parsePrefixRevert(given);
+    checkCount(given, 2, usageOf(spec));
+    const expectedVersion = numberFlag(flags, '--if-version', 0);
+    return {
+      key,
+      version: wholeNumber('VERSION', version, 1),
+      expectedVersion,
+      restoreTtl: flags.has('--restore-ttl'),
+    };
+  },
+  async run(args, context) {
+    if ('prefix' in args) return revertPrefix(args, context);
+    const { version: revertedTo, expectedVersion, restoreTtl, given } = args;
+    const key = args.key.bytes;
     const { type, version } = await writeOnce({ given }, context, (call) =>
-      context.client.revert(key, revertedTo, { ...call, expectedVersion }),
+      context.client.revert(key, revertedTo, { ...call, expectedVersion, restoreTtl }),
     );
     const json = { command: 'revert', ...bytesToJson('key', key), type, version, revertedTo };
     return { key, json, lines: [ok(context.output, `${type === 'put' ? '' : 'deleted, '}version ${version}`)] };
@@ -137,21 +163,25 @@ function whyEmpty({ bytes, isPrefix, sinceMs, cursor }: Listing): string {
   const pattern = isPrefix ? patternHint('history', bytes, '--prefix') : undefined;
   const causes = [
     ...(sinceMs === undefined ? [] : ['they may be older than --since']),
-    'they may have been trimmed or purged, or history is off ("kvorum cluster set history" shows the settings)',
+    'they may have been trimmed or purged, or history is off or excludes them ("kvorum cluster set history" shows the settings)',
     'a disk that is nearly full stops the history',
     ...(isPrefix ? [] : ['for the keys that begin with it, add --prefix']),
   ];
   return pattern ?? `no changes of this ${isPrefix ? 'prefix' : 'key'} were found: ${causes.join('; ')}`;
 }
 
-function showChange({ version, time, author = '-', type, key, value, previous }: HistoryEntry): string {
+function showChange(entry: HistoryEntry): string {
+  const { version, time, author = '-', type, key, value, previous, isPreviousMissing } = entry;
   const columns = [version, time.toISOString(), showBytes(encodeUtf8(author)), type, showBytes(key)];
-  if (value !== undefined || previous !== undefined) columns.push(value === undefined ? '' : showBytes(value));
+  if (value !== undefined || previous !== undefined || isPreviousMissing)
+    columns.push(value === undefined ? '' : showBytes(value));
   if (previous !== undefined) columns.push(`was version ${previous.version}: ${showBytes(previous.value)}`);
+  if (isPreviousMissing) columns.push('previous value missing');
   return columns.join('\t');
 }
 
-function entryToJson({ version, time, author, type, key, value, previous, cursor }: HistoryEntry): object {
+function entryToJson(entry: HistoryEntry): object {
+  const { version, time, transaction, author, type, key, value, ttlMs, previous, isPreviousMissing, cursor } = entry;
   return {
     command: 'history',
     type,
@@ -159,7 +189,10 @@ function entryToJson({ version, time, author, type, key, value, previous, cursor
     ...(value && bytesToJson('value', value)),
     version,
     time: time.toISOString(),
+    transaction,
     author,
+    ttlMs,
+    previousMissing: isPreviousMissing || undefined,
     previous: previous && { ...bytesToJson('value', previous.value), version: previous.version },
     cursor,
   };

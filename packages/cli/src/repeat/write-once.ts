@@ -94,9 +94,13 @@ function withRepeat(error: KvorumError, request: WriteRequest, context: CommandC
   });
 }
 
+/** The words that start `kvorum client` for this session's cluster. */
+export function programOf({ program, client }: CommandContext): readonly string[] {
+  return program ?? ['kvorum', 'client', '-s', client.servers.map(formatAddress).join(',')];
+}
+
 function commandOf(request: WriteRequest, context: CommandContext, key: string): string {
-  const { values, isJson, timeoutMs, keyboard, client } = context;
-  const program = context.program ?? ['kvorum', 'client', '-s', client.servers.map(formatAddress).join(',')];
+  const { values, isJson, timeoutMs, keyboard } = context;
   const flags = [
     ...(isJson ? ['--json'] : []),
     ...(timeoutMs > DEFAULT_TIMEOUT_MS ? ['--timeout', String(timeoutMs)] : []),
@@ -104,5 +108,5 @@ function commandOf(request: WriteRequest, context: CommandContext, key: string):
     key,
   ];
   if (keyboard !== undefined) return [promptLineOf(request, values), ...flags.map(quoteForShell)].join(' ');
-  return [...program, ...argumentsOf(request, values), ...flags].map(quoteForShell).join(' ');
+  return [...programOf(context), ...argumentsOf(request, values), ...flags].map(quoteForShell).join(' ');
 }

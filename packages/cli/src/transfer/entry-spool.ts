@@ -8,6 +8,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import type { Bytes } from '@kvorum/client';
 import { defaultLimits } from '@kvorum/common';
+import { isHidden } from '@kvorum/common/internal';
 import { failToSpool, openSpoolFile } from '../spool.ts';
 import type { Entry } from './entry.ts';
 import { BadInput, quote } from './entry.ts';
@@ -16,6 +17,7 @@ const BLOCK_BYTES = 256 * 1024;
 const HEAD_BYTES = 18;
 
 export class EntrySpool {
+  hasHiddenKeys = false;
   readonly #prefix: Uint8Array;
   #file: FileHandle | undefined;
   readonly #storedLengths: number[] = [];
@@ -45,6 +47,9 @@ export class EntrySpool {
     const keyBytes = this.#prefix.length + Buffer.byteLength(key);
     const valueBytes = Buffer.byteLength(value);
     if (key.length === 0) throw new BadInput(line, 'the key is empty');
+    this.hasHiddenKeys ||= typeof key !== 'string' && isHidden(key);
+    if (this.hasHiddenKeys && this.#prefix.length > 0)
+      throw new BadInput(line, 'a Redis database or large collection cannot get a prefix; import it without one');
     if (keyBytes > keyBytesMax) {
       const size = `${keyBytes} bytes${this.#prefix.length > 0 ? ' with the prefix' : ''}`;
       throw new BadInput(line, `the key ${quote(key)} has ${size}; the limit is ${keyBytesMax} bytes`);

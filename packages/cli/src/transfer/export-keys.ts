@@ -1,10 +1,12 @@
 /**
- * The command `export`: prints one JSON object per key, in key order.
+ * The command `export`: prints one JSON object per key, in key order. The hidden keys of a value follow it.
  *
  * Invariant: the output of an export that fails or is cancelled ends with an error object, which `import` refuses.
  */
 import type { ScanResult } from '@kvorum/client';
+import { scanWholeOf } from '@kvorum/client/internal';
 import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
+import { isOfKind, linkOf } from '@kvorum/common/internal';
 import { counted } from '../cluster/change-text.ts';
 import type { CommandContext } from '../command.ts';
 import { isWritten, layoutOf } from '../command.ts';
@@ -31,17 +33,23 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
   let [exported, leased] = [0, 0];
   let hasTtls = true;
 
-  /** Only a snapshot has lifetimes. Otherwise each is read separately, and belongs to the value if the versions agree. */
+  /**
+   * Only a snapshot has lifetimes. Otherwise each is read separately, and belongs to the value if the versions agree. A link and its
+   * attachments are never replaced by later values, because they must stay those of one instant.
+   */
   async function withLifetime(scanned: ScanResult): Promise<Exported | undefined> {
     if (snapshot || !hasTtls) return scanned;
     const { key } = scanned;
+    if (isOfKind(key, 'attachment') || isOfKind(key, 'owner')) return scanned;
     try {
       let found: Pick<ScanResult, 'value' | 'version'> | undefined = scanned;
       for (let rereads = 0; found !== undefined; rereads += 1) {
         const lifetime = await client.ttl(key, { timeoutMs });
         if (lifetime === undefined) break;
-        if (lifetime.version === found.version || rereads === REREADS_MAX) return { value: found.value, lifetime };
+        const { value, version } = found;
+        if (lifetime.version === version || rereads === REREADS_MAX) return { value, lifetime };
         found = await client.get(key, { timeoutMs });
+        if (found !== undefined && (linkOf(value) ?? linkOf(found.value)) !== undefined) return { value, lifetime };
       }
       return undefined;
     } catch (error) {
@@ -68,7 +76,7 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
 
   try {
     await layoutOf(context);
-    for await (const batch of inBatches(client.scan({ prefix, snapshot, signal, timeoutMs }))) {
+    for await (const batch of inBatches(scanWholeOf(client, { prefix, snapshot, signal, timeoutMs }))) {
       output.writeData((await Promise.all(batch.map(lineOf))).join(''));
       if (!(await isWritten(context))) throw new KvorumError('cancelled', 'the export was cancelled');
     }

@@ -1,7 +1,8 @@
 /**
  * The command `import`: checks the whole input, then writes it.
  */
-import { KvorumError } from '@kvorum/common';
+import { clusterVersionOf, KvorumError } from '@kvorum/common';
+import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
 import { counted } from '../cluster/change-text.ts';
 import type { CommandContext } from '../command.ts';
 import { layoutOf } from '../command.ts';
@@ -16,6 +17,7 @@ import { BadInput, quote } from './entry.ts';
 import { findDuplicates } from './find-duplicates.ts';
 import type { Parsed } from './read-entries.ts';
 import { readEntries } from './read-entries.ts';
+import { relinked } from './relink.ts';
 import { Tally, writeEntries } from './write-entries.ts';
 
 const DUPLICATES_NAMED_MAX = 10;
@@ -36,12 +38,21 @@ export async function importKeys(command: ImportCommand, context: CommandContext
   let isWriting = false;
   try {
     const parsed = await check(command, spool, context);
-    await layoutOf(context);
+    const layout = await layoutOf(context);
+    if (spool.hasHiddenKeys && clusterVersionOf(layout) < HIDDEN_KEYS_VERSION) {
+      const cause = `a Redis database or large collection needs cluster version ${HIDDEN_KEYS_VERSION}`;
+      throw new KvorumError(
+        'unsupported-version',
+        `${cause}; upgrade every member, then run "kvorum cluster finalize"`,
+      );
+    }
     // A cluster without TTLs refuses this read, before any key is written.
     if (spool.keyWithTtl !== undefined)
       await client.ttl(spool.keyWithTtl, { timeoutMs, signal }).catch(unlessForbidden);
     isWriting = !command.dryRun;
-    await writeEntries(client, spool.read(signal), command, { timeoutMs, signal, tally, onProgress });
+    const read = () => spool.read(signal);
+    for (const entries of spool.hasHiddenKeys ? await relinked(read, layout) : [read()])
+      await writeEntries(client, entries, command, { timeoutMs, signal, tally, onProgress });
     return report(command, parsed, tally);
   } catch (error) {
     const cause = signal.aborted ? new KvorumError('cancelled', 'the import was cancelled') : error;

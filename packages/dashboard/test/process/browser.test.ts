@@ -263,6 +263,8 @@ describePage('the dashboard', () => {
       await client.put('h/large', new Uint8Array(1024 * 1024).fill(0xff));
       await client.put('h/large', 'word '.repeat(200_000));
       await openHistory('h/large');
+      // The newest change and the value that it replaced fill a page.
+      await press('Older changes');
       await shows('.changes li', /1 MB, too large to compare.*hex ff ff/);
       expect((await texts('.changes')).join().length).toBeLessThan(2000);
     });
@@ -285,6 +287,23 @@ describePage('the dashboard', () => {
       await shows('dialog [role=alert]', /Nothing was written.*no longer retained/);
       await press('Refresh');
       await shows('dialog', 'No change of this key is retained');
+    });
+
+    it('previews and reverts a prefix', async () => {
+      await client.put('undo/a', 'old');
+      const to = new Date();
+      await expect.poll(() => Date.now()).toBeGreaterThan(to.getTime());
+      await Promise.all([client.delete('undo/a'), client.put('undo/b', 'new')]);
+      await fill(FILTER, 'undo/');
+      await shows('.by-name button', 'Revert the keys under');
+      await page.evaluate(`[...document.querySelectorAll('.by-name button')].at(-1).click()`);
+      await fill('dialog input[name=to]', to.toISOString());
+      await press('Preview');
+      await shows('dialog .changes', /restore\s*undo\/a\s*old/);
+      await press('Confirm revert');
+      await shows('dialog [role=alert]', '1 restored, 1 deleted, 0 skipped');
+      expect([await textOf('undo/a'), await textOf('undo/b')]).toEqual(['old', undefined]);
+      await press('Close');
     });
 
     it('opens for another key before the browser has reported the last dialog closed', async () => {

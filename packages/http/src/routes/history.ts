@@ -8,7 +8,7 @@ import { bytesField, bytesFields } from '../json-bytes.ts';
 import * as parameters from '../parameters.ts';
 import { json } from '../reply.ts';
 import { route } from '../route.ts';
-import { array, described, integer, object, oneOf, string } from '../schema.ts';
+import { array, boolean, described, integer, object, oneOf, string } from '../schema.ts';
 import { LIMIT_DEFAULT, LIMIT_MAX, PAGE_BYTES } from './prefixes.ts';
 
 const SINCE_MS_MAX = 3650 * 86_400_000;
@@ -19,7 +19,7 @@ const change = object(
   {
     type: oneOf(['put', 'delete', 'expired']),
     version: described(integer(), 'The version that a put gave the key, or the revision of the removal.'),
-    time: described(string, "By the clock of the partition's leader, in RFC 3339 format and UTC."),
+    time: described(string, "By the servers' clocks, in RFC 3339 format and UTC."),
   },
   {
     ...bytesFields('key'),
@@ -27,8 +27,11 @@ const change = object(
     author: described(string, "The token's name. Absent without a token, and for an expiry."),
     previous: described(
       object({ version: integer() }, bytesFields('value')),
-      "What the change replaced, if the cluster keeps previous values for the key's prefix.",
+      'What the change replaced. Absent if the key was absent, or with `previousMissing`.',
     ),
+    previousMissing: described(boolean, 'Present if the change has not kept what it replaced.'),
+    transaction: described(string, 'The id that all changes of a transaction share.'),
+    ttlMs: described(integer(), 'The TTL that a put was written with.'),
   },
 );
 
@@ -85,14 +88,18 @@ async function readPage(changes: AsyncIterable<HistoryEntry>, limit: number): Pr
   return { entries };
 }
 
-function entryToJson({ type, key, value, version, time, author, previous }: HistoryEntry): object {
+function entryToJson(entry: HistoryEntry): object {
+  const { type, key, value, version, time, transaction, author, ttlMs, previous, isPreviousMissing } = entry;
   return {
     type,
     ...bytesField('key', key),
     ...bytesField('value', value),
     version,
     time: time.toISOString(),
+    transaction,
     author,
+    ttlMs,
+    previousMissing: isPreviousMissing || undefined,
     previous: previous && { ...bytesField('value', previous.value), version: previous.version },
   };
 }

@@ -9,6 +9,7 @@ import { historyRoute } from './history.ts';
 import { keyRoutes } from './keys.ts';
 import { mgetRoute } from './mget.ts';
 import { prefixRoutes } from './prefixes.ts';
+import { revertPrefixRoute } from './revert-prefix.ts';
 import { revertRoute } from './revert.ts';
 import { transactionRoutes } from './transactions.ts';
 import { ttlRoutes } from './ttl.ts';
@@ -29,6 +30,7 @@ export function apiRoutes(settings: Settings): Route[] {
     watchRoute(settings),
     historyRoute,
     revertRoute,
+    revertPrefixRoute,
   ];
   return [...routes, openApiRoute(routes)];
 }

@@ -20,15 +20,18 @@ const reverted = object({
   version: described(integer(), 'The version of the new change.'),
 });
 
+export const restoreTtl = parameters.flag('Gives a key the TTL that its value was written with, counted from now.');
+
 export const revertRoute = route({
   method: 'POST',
   path: '/v1/revert/{key*}',
   id: 'revertKey',
   summary: 'Write an earlier version of a key again',
   description:
-    '`version` is required. Reverting to a deletion or an expiry deletes the key. The key keeps its present TTL or lease.',
+    '`version` is required. Reverting to a deletion or an expiry deletes the key. The key keeps its present TTL or lease, unless `restoreTtl` is set.',
   query: {
     version: parameters.integer("A version from the key's history.", 1),
+    restoreTtl,
     after,
     timeout: parameters.timeout,
   },
@@ -48,7 +51,8 @@ export const revertRoute = route({
     const conditions = readPreconditions(call.request.headers);
     await beforeWrite(call);
     const expectedVersion = conditions && (await checkedVersion(call, conditions));
-    const { type, version, served } = await client.revert(name, query.version, { ...options, expectedVersion });
+    const revertOptions = { ...options, expectedVersion, restoreTtl: query.restoreTtl };
+    const { type, version, served } = await client.revert(name, query.version, revertOptions);
     return json({ type, version }, 200, new Session(call).note(served, version).headers(type === 'put' ? version : 0));
   },
 });

@@ -77,7 +77,7 @@ export function watchRoute(settings: Settings): Route {
           });
           // A reader that resumes has a position already, and a browser would not retry after an error status.
           if (!isReady && id === undefined) {
-            const message = `the watch did not start within ${timeoutMs} ms, because a partition is unavailable; retry later`;
+            const message = `the watch did not start within ${timeoutMs} ms, because a partition is unavailable or this node is overloaded; retry later`;
             throw new KvorumError('unavailable', message);
           }
           return { events: eventsOf(opened, reset, signal), idleId: () => idOf(opened.cursor) };

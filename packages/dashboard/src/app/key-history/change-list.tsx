@@ -24,6 +24,9 @@ export function ChangeList({ changes, next, controlsOf }: Props): JSX.Element {
           {change.value && <ValueChange before={(change.previous ?? changes[place + 1])?.value} after={change.value} />}
         </li>
       ))}
+      {next === undefined && changes.at(-1)?.previousMissing && (
+        <li class="muted">What this change replaced is missing from the history.</li>
+      )}
       {replaced?.value && (
         <li>
           <div class="row">

@@ -20,6 +20,7 @@ export interface Change extends KeyVersion {
   readonly author: string | undefined;
   /** What the change replaced, if the cluster has kept it. */
   readonly previous: KeyVersion | undefined;
+  readonly previousMissing?: boolean | undefined;
 }
 
 export interface ChangePage {
@@ -37,7 +38,7 @@ interface ListedVersion {
 
 interface Listing {
   readonly entries: readonly (ListedVersion &
-    Pick<Change, 'type' | 'time' | 'author'> & { readonly previous?: ListedVersion })[];
+    Pick<Change, 'type' | 'time' | 'author' | 'previousMissing'> & { readonly previous?: ListedVersion })[];
   readonly next?: string;
 }
 
@@ -45,11 +46,12 @@ export async function listChanges(key: Bytes, page: string | undefined, signal: 
   const query = `key=${percentEncode(key)}&limit=${PAGE_CHANGES}`;
   const path = `/v1/history?${query}${page === undefined ? '' : `&page=${encodeURIComponent(page)}`}`;
   const { entries, next } = await getJson<Listing>(path, TIMEOUT_MS, signal);
-  const changes = entries.map(({ type, time, author, previous, ...listed }) => ({
+  const changes = entries.map(({ type, time, author, previous, previousMissing, ...listed }) => ({
     ...versionOf(listed),
     type,
     time,
     author,
+    previousMissing,
     previous: previous && versionOf(previous),
   }));
   return { changes, next };

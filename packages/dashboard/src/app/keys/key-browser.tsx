@@ -4,6 +4,7 @@ import { useRef, useState } from 'preact/hooks';
 import { explainListError, statusOf } from '../api-errors.ts';
 import { Badge } from '../badge.tsx';
 import { KeyHistory } from '../key-history/key-history.tsx';
+import { PrefixRevert } from '../key-history/prefix-revert.tsx';
 import { PrefixFilter, PrefixPager, usePrefixQuery } from '../prefix-query.tsx';
 import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
@@ -31,6 +32,7 @@ export function KeyBrowser({
   const { typed, prefix, pages } = query;
   const [editing, setEditing] = useState<{ readonly entry?: Entry }>();
   const [historyKey, setHistoryKey] = useState<Bytes>();
+  const [revertedPrefix, setRevertedPrefix] = useState<Bytes>();
   const { page, error, isCurrent } = useKeyPage({ prefix, separator, pageName: pages.at(-1), hasTtls });
   const rows = page && page.folders.length + page.entries.length;
   const next = isCurrent ? page?.next : undefined;
@@ -42,6 +44,7 @@ export function KeyBrowser({
   // A dialog's close event can arrive after the next dialog has opened.
   const closeEditor = (): void => setEditing((open) => (open === editing ? undefined : open));
   const closeHistory = (): void => setHistoryKey((open) => (open === historyKey ? undefined : open));
+  const closeRevert = (): void => setRevertedPrefix((open) => (open === revertedPrefix ? undefined : open));
 
   return (
     <section class="card keys" aria-labelledby="keys-title">
@@ -108,6 +111,13 @@ export function KeyBrowser({
           </button>
         )}
       </p>
+      {typed.length > 0 && !isReadOnly && (
+        <p class="by-name muted">
+          <button class="link" onClick={() => setRevertedPrefix(typed.slice())}>
+            Revert the keys under <BytesText bytes={typed} />
+          </button>
+        </p>
+      )}
       <PrefixPager query={query} next={next} />
       {editing && (
         <KeyEditor
@@ -119,6 +129,7 @@ export function KeyBrowser({
         />
       )}
       {historyKey && <KeyHistory key={historyKey} name={historyKey} isReadOnly={isReadOnly} onClose={closeHistory} />}
+      {revertedPrefix && <PrefixRevert key={revertedPrefix} prefix={revertedPrefix} onClose={closeRevert} />}
     </section>
   );
 }

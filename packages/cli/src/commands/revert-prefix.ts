@@ -1,0 +1,185 @@
+/**
+ * `revert --prefix`: previews the revert, has it confirmed on a terminal, and applies the plan of that preview.
+ *
+ * Invariant: the command that continues a revert of several transactions is printed before the first of them.
+ */
+import type { RevertedKey, RevertPrefixResult, RevertProgress } from '@kvorum/client';
+import { hideTokens } from '@kvorum/client';
+import { encodeUtf8 } from '@kvorum/common';
+import { DRY_RUN } from '../cluster/change-commands.ts';
+import { counted } from '../cluster/change-text.ts';
+import { confirmChange } from '../cluster/confirm.ts';
+import type { Given } from '../command-arguments.ts';
+import { atMostOne } from '../command-arguments.ts';
+import type { FlagSpec } from '../command-spec.ts';
+import type { CommandContext } from '../command.ts';
+import { connect, connectOnce } from '../command.ts';
+import { exitStatus } from '../exit-status.ts';
+import { ownDetail } from '../explain-error.ts';
+import { patternHint } from '../hints.ts';
+import { programOf } from '../repeat/write-once.ts';
+import { quoteForShell } from '../repeat/write-request.ts';
+import type { Message, Report } from '../report.ts';
+import { ok } from '../report.ts';
+import { bytesToJson, showBytes } from '../show-bytes.ts';
+import { isTerminal } from '../style.ts';
+import { UsageError } from '../words.ts';
+import { idempotencyFlag } from './write-flags.ts';
+
+/** Only a dry run lists more of the keys that it would write. */
+const SHOWN_KEYS_MAX = 50;
+const SHOWN_VALUE_BYTES_MAX = 100;
+const PROGRESS_MS = 1000;
+
+const reasons: Record<NonNullable<RevertedKey['reason']>, string> = {
+  changed: 'changed after the preview',
+  missing: 'cannot be restored: the history lacks its value',
+  leased: 'cannot be restored: it had a lease',
+  excluded: 'cannot be restored: the history lacks its changes',
+};
+
+export const prefixRevertFlags: readonly FlagSpec[] = [
+  { name: '--prefix', summary: 'revert every key that begins with KEY; omit VERSION' },
+  { name: '--to', value: 'MOMENT', summary: 'how long ago, such as 10m, or a time such as 2030-01-31T09:00:00Z' },
+  { name: '--dry-run', summary: 'only show what would change' },
+  { name: '--plan', value: 'PLAN', summary: 'in place of --to: apply a dry run, or continue after an interruption' },
+  { name: '--yes', summary: 'do not ask for confirmation' },
+  { name: '--all', summary: 'allow an empty prefix, which reverts every key' },
+];
+
+export type PrefixRevert = ReturnType<typeof parsePrefixRevert>;
+
+export function parsePrefixRevert({ operands, flags }: Given) {
+  const [to, plan] = [flags.get('--to')?.text, flags.get('--plan')?.text];
+  if (!flags.has('--prefix') || operands.length > 1 || (to ?? plan) === undefined)
+    throw new UsageError('give a version or a moment: revert KEY VERSION, or revert --prefix PREFIX --to MOMENT');
+  atMostOne(flags, ['--to', '--plan']);
+  for (const flag of ['--if-version', idempotencyFlag.name]) atMostOne(flags, ['--prefix', flag]);
+  const prefix = operands[0]?.bytes ?? new Uint8Array();
+  if (prefix.length === 0 && !flags.has('--all'))
+    throw new UsageError('an empty prefix would revert every key; add --all to confirm that; nothing was applied');
+  return {
+    prefix,
+    goal: { to, plan, restoreTtl: flags.has('--restore-ttl') || undefined },
+    dryRun: flags.has('--dry-run'),
+    yes: flags.has('--yes'),
+    mode: 'foreground' as const,
+    ifUnknown: ownDetail,
+  };
+}
+
+export async function revertPrefix(args: PrefixRevert, context: CommandContext): Promise<Report> {
+  const { prefix, dryRun } = args;
+  const { client, output, input, signal } = context;
+  await connectOnce(context);
+  const call = { ...(await connect(context)), all: true };
+  let writes = 0;
+  const show = (key: RevertedKey, isPreview: boolean): Promise<unknown> | undefined => {
+    if (key.action !== 'skip') writes += 1;
+    const isShown = key.action === 'skip' || (isPreview && (dryRun || writes <= SHOWN_KEYS_MAX));
+    if (!isShown) return undefined;
+    context.print(keyMessage(key, isPreview));
+    return output.drained();
+  };
+
+  const preview = await client.revertPrefix(prefix, {
+    ...call,
+    ...args.goal,
+    dryRun: true,
+    onKey: (key) => show(key, true),
+  });
+  const total = preview.restored + preview.deleted;
+  const again = commandOf(prefix, preview.plan, context);
+  const plan = { json: summaryJson(prefix, preview, true), lines: planLines(preview, dryRun) };
+  if (total + preview.skipped === 0) context.print({ warning: patternHint('revert', prefix, '--prefix') });
+  if (dryRun)
+    return {
+      ...plan,
+      lines: [...plan.lines, DRY_RUN],
+      notices: total === 0 ? [] : ['To apply this plan:', `  ${again}`],
+    };
+  context.print(plan);
+  if (total > 0 && !args.yes && input !== undefined && isTerminal(input))
+    await confirmChange({ input, output, signal });
+  if (!preview.isAtomic) context.print({ warning: `If the revert is interrupted, this continues it: ${again}` });
+  await output.flushed();
+
+  const result = total === 0 ? preview : await apply(preview.plan);
+  const { restored, deleted, skipped, excluded } = result;
+  const outcome = `${counted(restored, 'key')} restored, ${deleted} deleted`;
+  const isComplete = skipped === 0 && excluded.length === 0;
+  return {
+    json: summaryJson(prefix, result, false),
+    lines: [isComplete ? ok(output, outcome) : `${outcome}, ${skipped} skipped; the prefix is only partly reverted`],
+    status: isComplete ? exitStatus.done : exitStatus.mismatch,
+  };
+
+  function apply(fixed: string): Promise<RevertPrefixResult> {
+    let shownMs = -Infinity;
+    const onProgress = ({ restored, deleted }: RevertProgress): void => {
+      if (preview.isAtomic || restored + deleted === 0 || performance.now() - shownMs < PROGRESS_MS) return;
+      shownMs = performance.now();
+      output.notice(`${restored + deleted} of ${counted(total, 'key')} reverted`);
+    };
+    return client.revertPrefix(prefix, { ...call, plan: fixed, onProgress, onKey: (key) => show(key, false) });
+  }
+}
+
+function keyMessage({ key, action, value, reason }: RevertedKey, isPreview: boolean): Message {
+  const isLong = value !== undefined && value.length > SHOWN_VALUE_BYTES_MAX;
+  const shown = value && `${showBytes(value.subarray(0, SHOWN_VALUE_BYTES_MAX))}${isLong ? '...' : ''}`;
+  const last = reason === undefined ? shown : reasons[reason];
+  return {
+    json: {
+      command: 'revert',
+      preview: isPreview,
+      action,
+      ...bytesToJson('key', key),
+      ...(value && bytesToJson('value', value)),
+      reason,
+    },
+    lines: [[action, showBytes(key), ...(last === undefined ? [] : [last])].join('\t')],
+  };
+}
+
+function planLines(
+  { to, restored, deleted, skipped, excluded, isAtomic }: RevertPrefixResult,
+  listsAll: boolean,
+): string[] {
+  const total = restored + deleted;
+  const how = total === 0 ? '' : isAtomic ? ', in one transaction' : ', in several transactions';
+  return [
+    ...(listsAll || total <= SHOWN_KEYS_MAX ? [] : [`... and ${total - SHOWN_KEYS_MAX} more; --dry-run lists all`]),
+    ...excluded.map(
+      (prefix) =>
+        `The keys under "${showBytes(encodeUtf8(prefix))}" cannot be restored: the history lacks their changes.`,
+    ),
+    `Revert to ${to.toISOString()}: restore ${counted(restored, 'key')}, delete ${deleted} and skip ${skipped}${how}.`,
+  ];
+}
+
+function summaryJson(prefix: Uint8Array, result: RevertPrefixResult, preview: boolean): object {
+  const { to, plan, restored, deleted, skipped, excluded, isAtomic: atomic } = result;
+  const counts = { restored, deleted, skipped };
+  return {
+    command: 'revert',
+    preview,
+    ...bytesToJson('prefix', prefix),
+    to: to.toISOString(),
+    plan,
+    ...counts,
+    excluded,
+    atomic,
+  };
+}
+
+/** Every byte that a shell or the prompt could misread is an escape. */
+function commandOf(prefix: Uint8Array, plan: string, context: CommandContext): string {
+  const word = Buffer.from(prefix)
+    .toString('latin1')
+    .replaceAll(/^-|[^\w/.:-]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
+  const words = ['revert', '--prefix', word === '' ? '--all' : word, '--plan', plan];
+  return context.keyboard === undefined
+    ? hideTokens([...programOf(context), ...words].map(quoteForShell).join(' '))
+    : words.join(' ');
+}
