@@ -9,6 +9,7 @@ import type { Socket } from 'node:net';
 import type { ClientAccount } from '@kvorum/common/internal';
 import type { Step } from './execution/request.ts';
 import { isRequest } from './execution/request.ts';
+import { InputTurn } from './input-turn.ts';
 import {
   ANONYMOUS_REQUEST_BYTES_MAX,
   BATCH_BYTES_MAX,
@@ -20,15 +21,20 @@ import { Outbox } from './outbox.ts';
 import { ReplyError } from './resp/reply.ts';
 import type { Received } from './resp/request-parser.ts';
 import { bytesOf, RequestParser } from './resp/request-parser.ts';
+import { SMALL_BACKLOG_BYTES } from './services/message-hub.ts';
 import type { Session, Task } from './session/session.ts';
+import type { Outlet } from './session/subscriptions.ts';
 import type { Holder } from './shared.ts';
 
 const STEPS_MAX = 512;
+/** A connection with less input is never paused for the sake of others. */
+const SMALL_INPUT_BYTES = 16 * 1024;
 
-export class Connection implements Holder {
+export class Connection implements Holder, Outlet {
   readonly #socket: Socket;
   readonly #session: Session;
   readonly #outbox: Outbox;
+  readonly #turn: InputTurn;
   readonly #closed: Promise<unknown>;
   readonly #parser = new RequestParser((received) => this.#receive(received));
   #inbox: Received[] = [];
@@ -47,7 +53,10 @@ export class Connection implements Holder {
   constructor(socket: Socket, session: Session) {
     this.#socket = socket;
     this.#session = session;
+    session.outlet = this;
     this.#outbox = new Outbox(socket);
+    const isExecuting = (): boolean => this.#isWorking && this.#stepBytes > 0;
+    this.#turn = new InputTurn(session.shared.inputGate, () => this.#advance(), isExecuting);
     this.#closed = new Promise((resolve) => socket.once('close', resolve));
     socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     socket.on('drain', () => {
@@ -64,9 +73,29 @@ export class Connection implements Holder {
     return this.#session.account;
   }
 
+  get backlogBytes(): number {
+    return this.#outbox.bytes;
+  }
+
+  /** Sends what is no reply. Returns false if the client must read before it gets more. */
+  push(text: string): boolean {
+    const socket = this.#socket;
+    if (!socket.writable) return true;
+    // The messages of one turn leave in one write.
+    if (socket.writableCorked === 0) {
+      socket.cork();
+      setImmediate(() => socket.uncork());
+    }
+    this.#outbox.add(text);
+    this.#account();
+    const { isCrowded, crowdedBytes } = this.#session.shared;
+    return this.#outbox.bytes <= Math.max(SMALL_BACKLOG_BYTES, isCrowded ? 0 : crowdedBytes / 2);
+  }
+
   /** Answers the commands that have arrived, and ends the connection. Resolves when the client has ended it too, and so has the replies. */
   async drain(): Promise<void> {
     this.#isEnding = true;
+    this.#session.interrupt();
     this.#advance();
     await this.#closed;
   }
@@ -74,6 +103,7 @@ export class Connection implements Holder {
   /** The commands that have not started get no reply, so a client that resends them repeats nothing. */
   dropWaiting(): void {
     this.#dropCommands();
+    this.#session.interrupt();
     this.#advance();
   }
 
@@ -82,7 +112,7 @@ export class Connection implements Holder {
     if (!this.#isEnding && this.#session.isRefused) this.dropWaiting();
   }
 
-  evict(reason: 'stalled' | 'memory'): void {
+  evict(reason: 'stalled' | 'memory' | 'missed'): void {
     this.#session.shared.metrics.onEvicted(reason);
     this.destroy();
   }
@@ -90,6 +120,9 @@ export class Connection implements Holder {
   destroy(): void {
     this.#socket.destroy();
     clearTimeout(this.#stallTimer);
+    this.#turn.end();
+    this.#session.onSocketClosed();
+    if (this.#isWorking) this.#session.abandon(this.#stepBytes);
     this.#dropCommands();
     this.#outbox.clear();
     this.#session.shared.remove(this);
@@ -98,6 +131,7 @@ export class Connection implements Holder {
   }
 
   #onData(chunk: Buffer): void {
+    this.account?.onTraffic(chunk.length);
     if (this.#isEnding) return;
     try {
       this.#parser.push(chunk);
@@ -145,13 +179,30 @@ export class Connection implements Holder {
     // Input is still read then, because closing a socket with unread bytes can discard the replies.
     if (hasEnded && this.#outbox.bytes === 0 && socket.writable) socket.end();
     const isFull = session.isAuthenticated ? this.#inboxBytes >= INPUT_BYTES_MAX : !isIdle;
-    if (isFull && !this.#isEnding) socket.pause();
+    if ((this.#isSlowed(this.#inputBytes + session.multi.heldBytes, isIdle) || isFull) && !this.#isEnding)
+      socket.pause();
     else if (socket.isPaused()) socket.resume();
     this.#watchForStall(isBlocked || hasEnded);
-    const inputBytes = this.#parser.bufferedBytes + this.#inboxBytes + this.#stepBytes + session.multi.heldBytes;
-    const heldBytes = inputBytes + this.#outbox.bytes;
+    this.#account();
+  }
+
+  get #inputBytes(): number {
+    return this.#parser.bufferedBytes + this.#inboxBytes + this.#stepBytes;
+  }
+
+  #account(): void {
+    const session = this.#session;
+    const heldBytes = this.#inputBytes + session.heldBytes + this.#outbox.bytes;
     if (session.account !== undefined) session.account.heldBytes = heldBytes;
     session.shared.hold(this, heldBytes);
+  }
+
+  /** While the buffers are crowded, a connection with much input first executes what it has, and then reads on in its turn. */
+  #isSlowed(inputBytes: number, isIdle: boolean): boolean {
+    if (inputBytes > SMALL_INPUT_BYTES && this.#session.shared.isCrowded && !this.#isEnding)
+      return !isIdle || !this.#turn.request(this.account?.holder ?? ['']);
+    this.#turn.end();
+    return false;
   }
 
   #watchForStall(waitsForClient: boolean): void {
@@ -169,10 +220,16 @@ export class Connection implements Holder {
       return;
     }
     const job = this.#nextJob();
-    void this.#session.execute(job).then((replies) => {
+    const extend = (): void => {
+      this.#acceptCommands();
+      job.push(...this.#nextJob().slice(job.length));
+    };
+    void this.#session.execute(job, extend).then((replies) => {
       const isSplit = replies.length < job.length;
       this.#window = isSplit ? replies.length : Math.min(2 * this.#window, STEPS_MAX);
       for (const step of this.#steps.splice(0, replies.length)) this.#stepBytes -= isRequest(step) ? step.bytes : 0;
+      // A MULTI keeps the turn until its EXEC.
+      if (job.some(isRequest)) this.#turn.end();
       this.#onReplies(replies, false);
     });
   }
@@ -181,6 +238,7 @@ export class Connection implements Holder {
     let taken = 0;
     for (const received of this.#inbox) {
       if (this.#task !== undefined || this.#steps.length >= STEPS_MAX || this.#stepBytes >= BATCH_BYTES_MAX) break;
+      if ((this.#task = this.#session.prepare(received)) !== undefined) break;
       taken += 1;
       this.#inboxBytes -= bytesOf(received);
       const next = this.#session.accept(received);
@@ -194,10 +252,12 @@ export class Connection implements Holder {
   }
 
   #nextJob(): Step[] {
-    let [keys, bytes] = [0, 0];
+    const keys = new Set<string>();
+    let bytes = 0;
     const end = this.#steps.findIndex((step, index) => {
-      if (isRequest(step)) [keys, bytes] = [keys + step.keys.length, bytes + step.bytes];
-      return index > 0 && (index >= this.#window || keys > BATCH_KEYS_MAX || bytes > BATCH_BYTES_MAX);
+      for (const key of isRequest(step) ? step.keys : []) keys.add(key);
+      bytes += isRequest(step) ? step.bytes : 0;
+      return index > 0 && (index >= this.#window || keys.size > BATCH_KEYS_MAX || bytes > BATCH_BYTES_MAX);
     });
     return this.#steps.slice(0, end < 0 ? undefined : end);
   }

@@ -6,6 +6,9 @@ const MIB = 1024 * KIB;
 
 export const { keyBytesMax: KEY_BYTES_MAX, valueBytesMax: VALUE_BYTES_MAX } = defaultLimits;
 
+/** A channel, or a key of a database other than 0. Their stored keys have a prefix. */
+export const NAME_BYTES_MAX = 1000;
+
 /** About the memory of an argument, besides its bytes. */
 export const ARGUMENT_BYTES = 32;
 /** One command, or all commands of a MULTI, with `ARGUMENT_BYTES` for each argument. */
@@ -18,6 +21,8 @@ export const PATTERN_BYTES_MAX = 4 * KIB;
 
 /** What one transaction reads, and what it replies, at any budget. */
 export const RESULT_BYTES_MAX = 32 * MIB;
+/** About the memory of a page of keys from every partition. A reply of SCAN also ends with the key that reaches this size. */
+export const LISTING_BYTES = MIB;
 /** Requests join a transaction up to these sizes, which the cluster accepts. */
 export const BATCH_KEYS_MAX = 1000;
 export const BATCH_BYTES_MAX = MIB;
@@ -28,6 +33,9 @@ export const RETRY_MS_MAX = 10_000;
 export const INPUT_BYTES_MAX = MIB;
 /** A connection whose commands wait for its unread replies is closed if it reads nothing for so long. */
 export const STALL_MS_MAX = 10_000;
+
+/** Subscribers and blocked clients are disconnected if their watch is not current for so long, so that they can try another node. */
+export const CUT_OFF_MS_MAX = 20_000;
 
 /** One script, or one MULTI. */
 export const RUN_MS_MAX = 2000;

@@ -30,7 +30,7 @@ export class RedisMetrics {
     this.#metrics.counter('redis_errors_total', { code: ERROR_CODE.exec(encoded)?.[1] ?? 'other' }).add(1);
   }
 
-  onEvicted(reason: 'protocol' | 'stalled' | 'memory'): void {
+  onEvicted(reason: 'protocol' | 'stalled' | 'memory' | 'missed'): void {
     this.#metrics.counter('redis_connections_closed_total', { reason }).add(1);
   }
 }

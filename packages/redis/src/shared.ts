@@ -1,27 +1,29 @@
 /**
  * What the connections of a gateway share.
  *
- * State: the callers' clients, the threads, the caches, and the bytes that each connection holds. Invariants: two callers never share an
+ * State: the callers' clients, the threads, the services, and the bytes that each connection holds. Invariants: two callers never share an
  * executor, and so no batch; the connections together hold at most `redisBufferedBytesMax`.
  */
 import type { Worker } from 'node:worker_threads';
 import type { Client } from '@kvorum/client';
 import type { Caller } from '@kvorum/client/internal';
-import { ClientPool } from '@kvorum/client/internal';
+import { ClientPool, Gate } from '@kvorum/client/internal';
 import type { Limits, Metrics, Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { Shares } from '@kvorum/common/internal';
-import { LRUCache } from 'lru-cache';
+import { Shares, unlistedAccount } from '@kvorum/common/internal';
 import { createServerClock } from './data/server-clock.ts';
 import { Executor } from './execution/executor.ts';
 import { ReadBudget } from './execution/read-budget.ts';
 import { Runners } from './execution/runners.ts';
 import { Store } from './execution/store.ts';
+import { REQUEST_BYTES_MAX } from './limits.ts';
 import { RedisMetrics } from './redis-metrics.ts';
-import { ScriptCache } from './session/script-cache.ts';
+import type { GatewayNode } from './services/own-cluster.ts';
+import { Services } from './services/services.ts';
 
 /** @internal */
 export interface RedisGatewayOptions {
+  readonly node: GatewayNode;
   readonly settings: Settings;
   readonly metrics: Metrics;
   /** Kvorum's version. */
@@ -48,43 +50,50 @@ export interface Holder {
   destroy(): void;
 }
 
-/** The cursors' share of `redisCacheBytes`. The scripts have the rest. */
-const CURSOR_SHARE = 1 / 5;
-const CURSOR_BYTES = 256;
-const LOGIN_CHECK_MS = 1000;
+const TICK_MS = 1000;
+/** Beyond this share of `redisBufferedBytesMax`, writers are slowed. The rest is for the commands that have begun to arrive. */
+const CROWDED_SHARE = 1 / 4;
 
 export class Shared {
   readonly metrics: RedisMetrics;
   readonly release: string;
   readonly onError: (error: unknown) => void;
   readonly limits: Limits;
-  readonly scripts: ScriptCache;
-  /** The last key of each page of a SCAN, by caller and cursor. */
-  readonly cursors: LRUCache<string, string>;
+  readonly services: Services;
   /** With the bytes that each holds. */
   readonly connections = new Map<Holder, number>();
+  /** The turns to read a large command while the buffers are crowded. */
+  readonly inputGate: Gate;
   readonly #pool: ClientPool;
   readonly #runners: Runners;
   readonly #executors = new WeakMap<Client, Executor>();
   readonly #budget: ReadBudget;
   readonly #clock = createServerClock();
-  readonly #loginChecks = setInterval(() => {
+  readonly #ticks = setInterval(() => {
     for (const holder of this.connections.keys()) holder.checkLogin();
-  }, LOGIN_CHECK_MS).unref();
+    this.services.tick();
+  }, TICK_MS).unref();
   #bufferedBytes = 0;
 
-  constructor({ settings, metrics, release, startThread, onError }: RedisGatewayOptions, threadProgram: string) {
+  constructor({ node, settings, metrics, release, startThread, onError }: RedisGatewayOptions, threadProgram: string) {
     this.metrics = new RedisMetrics(metrics);
     this.release = release;
     this.limits = settings.limits;
-    const { redisCacheBytes, redisResultBytesMax } = settings.limits;
-    const maxSize = Math.ceil(redisCacheBytes * CURSOR_SHARE);
-    this.cursors = new LRUCache({ maxSize, sizeCalculation: (key) => CURSOR_BYTES + key.length });
-    this.scripts = new ScriptCache(redisCacheBytes - maxSize);
+    const { redisResultBytesMax } = settings.limits;
+    this.services = new Services(node, settings.limits, onError);
     this.#budget = new ReadBudget(redisResultBytesMax);
+    this.inputGate = new Gate(Math.max(1, Math.floor(this.crowdedBytes / REQUEST_BYTES_MAX)), 'large commands');
     this.onError = onError;
     this.#pool = new ClientPool(settings.limits.httpClientsMax, settings.timings.httpIdleMs);
     this.#runners = new Runners(() => startThread(threadProgram), redisResultBytesMax);
+  }
+
+  get crowdedBytes(): number {
+    return this.limits.redisBufferedBytesMax * CROWDED_SHARE;
+  }
+
+  get isCrowded(): boolean {
+    return this.#bufferedBytes > this.crowdedBytes;
   }
 
   /** Throws `busy` if too many callers are connected. */
@@ -94,7 +103,7 @@ export class Shared {
     const executor =
       this.#executors.get(client) ??
       new Executor({
-        store: new Store(client, this.#budget),
+        store: new Store(client, caller.sharedAccount?.() ?? unlistedAccount([caller.id]), this.#budget, this.services),
         runners: this.#runners,
         metrics: this.metrics,
         clock: this.#clock,
@@ -123,7 +132,7 @@ export class Shared {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#loginChecks);
-    await Promise.all([this.#pool.close(), this.#runners.close()]);
+    clearInterval(this.#ticks);
+    await Promise.all([this.#pool.close(), this.#runners.close(), this.services.close()]);
   }
 }

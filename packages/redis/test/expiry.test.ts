@@ -6,8 +6,8 @@ import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { createServerClock } from '../src/data/server-clock.ts';
 import { requestOf } from '../src/execution/request.ts';
 import { runBatch } from '../src/execution/run-batch.ts';
-import { Store } from '../src/execution/store.ts';
 import { serveRedis } from './support/gateway.ts';
+import { FINALIZED } from './support/memory-store.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const gateway = await serveRedis(cluster);
@@ -18,9 +18,13 @@ afterAll(async () => {
 });
 
 function runOn(expiresInMs: number, ...lines: string[]) {
-  const reads = new Map([['hits', { value: '7', version: 1, expiresInMs }]]);
-  const steps = lines.map((line) => requestOf([line.split(' ')], 2));
-  return runBatch({ steps, reads, nowMs: 0, clock: createServerClock() }, { hasTime: () => true });
+  const reads = new Map([
+    ['hits', { value: '7', version: 1, expiresInMs }],
+    ['other', undefined],
+  ]);
+  const steps = lines.map((line) => requestOf([line.split(' ')], { protocol: 2, database: 0 }));
+  const batch = { steps, reads, nowMs: 0, clock: createServerClock(), layout: FINALIZED, resultBytesMax: Infinity };
+  return runBatch(batch, { pageCache: new Map(), hasTime: () => true });
 }
 
 const numberIn = (reply: string): number => Number(reply.slice(1));
@@ -68,10 +72,36 @@ it('a key ends although a script writes its PTTL back', async () => {
 it('PTTL waits for the removal of an overdue key', async () => {
   using redis = await gateway.open();
   await cluster.client.put('overdue', '1');
-  const read = await transactionPartsOf(cluster.client).read(Buffer.from('overdue'), true);
+  const parts = transactionPartsOf(cluster.client);
+  const overdue = [{ ...(await parts.read(Buffer.from('overdue'), true)), expiresInMs: 0 }];
   await cluster.client.delete('overdue');
-  vi.spyOn(Store.prototype, 'read').mockResolvedValueOnce([{ ...read, expiresInMs: 0 }]);
+  const prototype = Object.getPrototypeOf(parts) as typeof parts;
+  const { read } = prototype;
+  vi.spyOn(prototype, 'read').mockImplementation(async function (this: typeof parts, key, ...rest) {
+    return (Buffer.from(key).toString() === 'overdue' && overdue.pop()) || read.call(this, key, ...rest);
+  });
   expect(await redis.call('pttl', 'overdue')).toBe(':-2\r\n');
+  expect(overdue).toEqual([]);
+});
+
+it('a collection keeps its TTL into pages and back, and ends with it', async () => {
+  using redis = await gateway.open();
+  await redis.pipeline([
+    ['rpush', 'paged', 'a'],
+    ['expire', 'paged', 100_000],
+  ]);
+  for (const line of [`rpush paged ${'b'.repeat(5000)}`, 'rpop paged', `rpush paged ${'c'.repeat(5000)}`]) {
+    await redis.call(...line.split(' '));
+    expect(numberIn(await redis.call('ttl', 'paged'))).toBeGreaterThan(90_000);
+  }
+  await redis.call('pexpire', 'paged', 1);
+  await expect.poll(() => redis.call('llen', 'paged')).toBe(':0\r\n');
+  expect(
+    await redis.pipeline([
+      ['rpush', 'paged', 'd'.repeat(5000)],
+      ['ttl', 'paged'],
+    ]),
+  ).toEqual([':1\r\n', ':-1\r\n']);
 });
 
 it('rounds a short TTL up while the cluster version refuses it', async () => {

@@ -1,6 +1,8 @@
 /** Order, contention, limits and runaway scripts, on a gateway in this process. */
+import type { TransactionParts } from '@kvorum/client/internal';
+import { transactionPartsOf } from '@kvorum/client/internal';
 import { startTestCluster } from '@kvorum/testing';
-import { afterAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { shaOf } from '../src/commands/scripts.ts';
 import { serveRedis } from './support/gateway.ts';
 import { frame } from './support/resp-client.ts';
@@ -16,6 +18,18 @@ afterAll(async () => {
 });
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
+
+/** Runs `action` before the gateway's first read of the key. */
+function beforeRead(key: string, action: () => Promise<unknown>): void {
+  const parts = Object.getPrototypeOf(transactionPartsOf(client)) as TransactionParts;
+  const read = Reflect.get(parts, 'read');
+  let acted: Promise<unknown> | undefined;
+  const spy = vi.spyOn(parts, 'read').mockImplementation(async function (this: TransactionParts, ...args) {
+    if (Buffer.from(args[0]).toString() === key) await (acted ??= action());
+    return read.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
+}
 
 describe('keys', () => {
   it('are those of the native client', async () => {
@@ -103,6 +117,18 @@ describe('a connection', () => {
     expect((await client.getMany(keys)).reduce((sum, found) => sum + Number(found?.text), 0)).toBe(added + 18);
   });
 
+  it('shares commits with other pipelines of SETs', async () => {
+    const connections = await Promise.all(upTo(16).map(() => gateway.open()));
+    await Promise.all(connections.map((redis) => redis.call('ping')));
+    const setsOf = (at: number) => upTo(4).map((number) => ['set', `{blind}/${at}/${number}`, '']);
+    await Promise.all(connections.map((redis, at) => redis.pipeline(setsOf(at))));
+    for (const redis of connections) redis[Symbol.dispose]();
+    const versions = [];
+    for await (const { version } of client.keys({ prefix: '{blind}/' })) versions.push(version);
+    expect(versions).toHaveLength(64);
+    expect(new Set(versions).size).toBeLessThan(16);
+  });
+
   it('shares commits with others on a hot key', async () => {
     const connections = await Promise.all(upTo(32).map(() => gateway.open()));
     const script = "return redis.call('incr', KEYS[1])";
@@ -120,15 +146,15 @@ describe('bad input', () => {
     using redis = await gateway.open();
     const half = 'x'.repeat(0.6 * MIB);
     const replies = await redis.pipeline([
-      ['rpush', 'large', half],
-      ['rpush', 'large', half],
+      ['hset', 'large', 'first', half],
+      ['hset', 'large', half, half],
       ['set', 'oversized', 'x'.repeat(MIB + 1)],
       ['get', ''],
-      ['subscribe', 'news'],
-      ['llen', 'large'],
+      ['xreadgroup'],
+      ['hlen', 'large'],
     ]);
     expect(replies.join('')).toMatch(
-      /^:1\r\n-ERR the list would have .*\r\n-ERR an argument has .*\r\n-ERR a key must .*\r\n-ERR .*unsupported.*\r\n:1\r\n$/,
+      /^:1\r\n-ERR an element of the collection would have .*\r\n-ERR an argument has .*\r\n-ERR a key must .*\r\n-ERR .*unsupported.*\r\n:1\r\n$/,
     );
   });
 
@@ -183,6 +209,43 @@ describe('a script', () => {
     expect(await draw()).not.toBe(await draw());
   });
 
+  it('that waits for a read does not hold up another script', async () => {
+    using redis = await gateway.open();
+    using other = await gateway.open();
+    let reply: string | undefined;
+    await client.put('stuck', 'late');
+    beforeRead('stuck', async () => (reply = await other.call('eval', "return redis.call('incr', 'passing')", 0)));
+    expect(await redis.call('eval', "return redis.call('get', 'stuck')", 0)).toBe('$4\r\nlate\r\n');
+    expect(reply).toBe(':1\r\n');
+  });
+
+  it.each(['while a ~= b do end', 'assert(a == b)', ''])(
+    'that sees half a transaction runs again: %j',
+    async (test) => {
+      // On a busy machine, the CPU time until the loop is stopped could outlast the time for retries.
+      const cpu = vi
+        .spyOn(process, 'cpuUsage')
+        .mockImplementation(() => ({ user: 1000 * performance.now(), system: 0 }));
+      onTestFinished(() => cpu.mockRestore());
+      using redis = await gateway.open();
+      const setBoth = (value: string) => client.atomic().put('torn/a', value).put('torn/b', value).commit();
+      await setBoth('1');
+      beforeRead('torn/b', () => setBoth('2'));
+      const script = `local a = redis.call('get', 'torn/a') local b = redis.call('get', 'torn/b') ${test} return a .. b`;
+      expect(await redis.call('eval', script, 0)).toBe('$2\r\n22\r\n');
+    },
+  );
+
+  it('lists the keys of its database, with its own changes', async () => {
+    using redis = await gateway.open();
+    await client.put('listed/zero', '');
+    const script = `redis.call('del', 'listed/gone') redis.call('set', 'listed/new', 1)
+      local names = redis.call('keys', 'listed/*') table.sort(names) return table.concat(names, ' ')`;
+    await redis.call('select', 2);
+    await redis.call('mset', 'listed/gone', 1, 'listed/kept', 1, 'unlisted', 1);
+    expect(await redis.call('eval', script, 0)).toBe('$22\r\nlisted/kept listed/new\r\n');
+  });
+
   it('that was loaded or called by its SHA-1 outlasts any number of EVALs', async () => {
     using redis = await gateway.open();
     const calls = ['return 1', 'return 2'].map((source) => ['evalsha', shaOf(source), 0]);
@@ -197,7 +260,7 @@ describe('a runaway script', () => {
     'while true do pcall(function() while true do end end) end',
     "local t = {} while true do t[#t + 1] = string.rep('x', 1e6) .. #t end",
     'local t = {} t[1] = t return t',
-    "for i = 1, 100 do redis.pcall('rpush', 'grown', string.rep('x', 1e6)) end",
+    "for i = 1, 1e5 do redis.pcall('rpush', 'grown', string.rep('x', 1e6)) end",
   ])('writes nothing, and the next one runs: %s', async (loop) => {
     using redis = await gateway.open();
     const replies = await redis.pipeline([
@@ -209,7 +272,7 @@ describe('a runaway script', () => {
 });
 
 describe('a refused SELECT', () => {
-  const REFUSED = /^-ERR SELECT 1 was refused.* is in database 0/;
+  const REFUSED = /^-ERR SELECT 16 was refused/;
   const words = (lines: string): string[][] => lines.split(', ').map((line) => line.split(' '));
 
   it('blocks the commands on keys, and no others', async () => {
@@ -218,7 +281,7 @@ describe('a refused SELECT', () => {
     const onKeys = words(
       'set db x, get db, del db, flushdb, flushall, scan 0, keys *, dbsize, watch db, eval return 0',
     );
-    const [selected, ...replies] = await redis.pipeline([['select', 1], ...onKeys]);
+    const [selected, ...replies] = await redis.pipeline([['select', 16], ...onKeys]);
     expect(selected).toBe('-ERR DB index is out of range\r\n');
     for (const reply of replies) expect(reply).toMatch(REFUSED);
     for (const reply of await redis.pipeline(words('ping, info, time, client setname a, hello 2')))
@@ -227,15 +290,15 @@ describe('a refused SELECT', () => {
   });
 
   it.each([
-    ['select 1, select 0', true],
-    ['select 1, reset', true],
-    ['select 1, hello 3', false],
-    ['select 1, multi, set db x, exec', false],
-    ['select 1, multi, select 0, set db x, exec', false],
-    ['select 1, multi, select 0, discard', false],
-    ['multi, set db x, select 1, set db x, exec', false],
-    ['multi, select 1, set db x, select 0, exec', true],
-    ['multi, select 1, discard', true],
+    ['select 16, select 0', true],
+    ['select 16, reset', true],
+    ['select 16, hello 3', false],
+    ['select 16, multi, set db x, exec', false],
+    ['select 16, multi, select 0, set db x, exec', false],
+    ['select 16, multi, select 0, discard', false],
+    ['multi, set db x, select 16, set db x, exec', false],
+    ['multi, select 16, set db x, select 0, exec', true],
+    ['multi, select 16, discard', true],
   ])('"%s" writes nothing; keys are served afterwards: %s', async (lines, isServed) => {
     using redis = await gateway.open();
     await client.put('db', 'kept');
@@ -247,7 +310,7 @@ describe('a refused SELECT', () => {
   it('that a script catches blocks the rest of that script', async () => {
     using redis = await gateway.open();
     await client.put('db', 'kept');
-    const start = "redis.pcall('select', 1)";
+    const start = "redis.pcall('select', 16)";
     expect(await redis.call('eval', `${start} return redis.call('del', 'db')`, 0)).toMatch(REFUSED);
     expect(await redis.call('eval', `${start} redis.call('select', 0) return redis.call('exists', 'db')`, 0)).toBe(
       ':1\r\n',

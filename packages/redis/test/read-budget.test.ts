@@ -1,15 +1,17 @@
 /** The bound on what running transactions have read. */
+import { unlistedAccount } from '@kvorum/common/internal';
 import { expect, it } from 'vitest';
 import { ReadBudget } from '../src/execution/read-budget.ts';
 
 const READ_BYTES_MAX = 1024 * 1024;
+const SHOP = unlistedAccount(['shop']);
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
 it('lets large work take turns, and small work pass', async () => {
   const budget = new ReadBudget(READ_BYTES_MAX);
   let [running, most] = [0, 0];
   const large = Array.from({ length: 10 }, (_, index) =>
-    budget.run(Infinity, async (hold) => {
+    budget.run(SHOP, Infinity, async (hold) => {
       hold(READ_BYTES_MAX);
       most = Math.max(most, (running += 1));
       await turn();
@@ -17,17 +19,31 @@ it('lets large work take turns, and small work pass', async () => {
       return index;
     }),
   );
-  expect(await budget.run(0, (hold) => Promise.resolve(hold(1000)).then(() => running))).toBeGreaterThan(0);
+  expect(await budget.run(SHOP, 0, (hold) => Promise.resolve(hold(1000)).then(() => running))).toBeGreaterThan(0);
   expect(await Promise.all(large)).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
   expect(most).toBe(2);
 });
 
 it('refuses work whose turn comes too late, and frees its bytes', async () => {
   const budget = new ReadBudget(READ_BYTES_MAX);
-  const holding = (bytes: number) => budget.run(0, (hold) => turn().then(() => hold(bytes)));
-  const first = budget.run(0, (hold) => Promise.resolve(hold(1)).then(turn).then(turn));
+  const holding = (bytes: number) => budget.run(SHOP, 0, (hold) => turn().then(() => hold(bytes)));
+  const first = budget.run(SHOP, 0, (hold) => Promise.resolve(hold(1)).then(turn).then(turn));
   await expect(holding(READ_BYTES_MAX)).rejects.toMatchObject({ code: 'busy', outcome: 'not-applied' });
   await first;
   await expect(holding(READ_BYTES_MAX + 1)).rejects.toMatchObject({ code: 'too-large' });
   await expect(holding(READ_BYTES_MAX)).resolves.toBeUndefined();
+});
+
+it('gives the next turn to a token that has had none', async () => {
+  const budget = new ReadBudget(READ_BYTES_MAX);
+  let order = '';
+  const large = async (token: string) => {
+    await budget.run(unlistedAccount([token]), Infinity, async (hold) => {
+      hold(READ_BYTES_MAX);
+      order += token;
+      await turn();
+    });
+  };
+  await Promise.all([...'aaaaab'].map(large));
+  expect(order).toBe('aabaaa');
 });

@@ -6,6 +6,13 @@ import type { Words } from '../resp/request-parser.ts';
 /** The words after the name. The arity guarantees those that a command reads without a check. */
 export type Arguments = readonly [string, string, string, ...string[]];
 
+export interface Wait {
+  readonly type: 'list' | 'zset' | 'stream';
+  readonly names: readonly string[];
+  /** Infinity for no limit. */
+  readonly timeoutMs: number;
+}
+
 export interface Command {
   /** The number of words, including the name. A negative one is a minimum. */
   readonly arity: number;
@@ -13,6 +20,10 @@ export interface Command {
   readonly writes: boolean;
   /** Whether it reads none of its keys. A wrong answer costs only time. */
   readonly isBlind?: (args: Arguments) => boolean;
+  /** The queries that it will ask. */
+  readonly queries?: (args: Arguments) => readonly string[];
+  /** Alone, the command waits for a change of its keys while its reply is null. Returns undefined if these arguments do not wait. */
+  readonly wait?: (args: Arguments) => Wait | undefined;
   /** Checks everything before it changes anything. */
   readonly run: (draft: Draft, args: Arguments) => Reply;
 }

@@ -1,25 +1,23 @@
 /**
- * There is only database 0. Some clients go on after a refused SELECT, so a connection that has selected another database cannot access
- * keys until it selects 0 again.
+ * Some clients go on after a refused SELECT, and would then use the keys of another program. So a connection cannot access keys until
+ * it has selected a database that exists.
  */
+import { DATABASES } from '../data/names.ts';
 import { parseInteger } from '../data/numbers.ts';
-import type { Reply } from '../resp/reply.ts';
-import { fail, OK } from '../resp/reply.ts';
+import { fail } from '../resp/reply.ts';
 
-/** The only argument that `select` accepts. */
-export const DATABASE = '0';
-
-export function select(text: string): Reply {
+export function parseDatabase(text: string): number {
   const index = parseInteger(text);
   if (index !== (index | 0)) fail('ERR value is out of range, value must between -2147483648 and 2147483647');
-  return text === DATABASE ? OK : fail('ERR DB index is out of range');
+  return isDatabase(text) ? index : fail('ERR DB index is out of range');
+}
+
+export function isDatabase(text: string): boolean {
+  return /^(?:0|[1-9]\d?)$/.test(text) && Number(text) < DATABASES;
 }
 
 /** `selected` is the argument of the latest SELECT. */
 export function checkDatabase(selected: string): void {
-  if (selected === DATABASE) return;
-  fail(
-    `ERR SELECT ${selected.slice(0, 32)} was refused, because Kvorum has only database 0. Data that was written after a refused SELECT ` +
-      'up to Kvorum 0.3 is in database 0. Use database 0, and keep programs apart with key prefixes',
-  );
+  if (!isDatabase(selected))
+    fail(`ERR SELECT ${selected.slice(0, 32)} was refused; select a database from 0 to ${DATABASES - 1}`);
 }

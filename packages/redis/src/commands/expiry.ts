@@ -61,7 +61,7 @@ function expire(name: string, unit: TimeUnit): Command['run'] {
     const given = new Set(words.map((word) => word.toLowerCase()));
     if (given.has('nx') && given.size > 1) fail('ERR NX and XX, GT or LT options at the same time are not compatible');
     if (given.has('gt') && given.has('lt')) fail('ERR GT and LT options at the same time are not compatible');
-    const ttl = parseTtl(name, time, unit, draft.nowMs);
+    const ttl = parseTtl(name, time, unit, draft.host.nowMs);
     if (!draft.has(key) || !tests.every((test) => test(ttl, draft.ttlOf(key)))) return 0;
     draft.expire(key, ttl);
     return 1;

@@ -2,7 +2,7 @@
 import { typeOf } from '../data/value.ts';
 import { fail, OK, status } from '../resp/reply.ts';
 import type { Commands } from './command.ts';
-import { allKeys, reading, writing } from './command.ts';
+import { allKeys, noKeys, reading, writing } from './command.ts';
 
 const remove = writing(
   -2,
@@ -18,6 +18,7 @@ export const keyCommands: Commands = {
   del: remove,
   unlink: remove,
   exists: reading(-2, (draft, keys) => keys.filter((key) => draft.has(key)).length, allKeys),
+  keys: reading(2, (draft, [pattern]) => draft.names(pattern), noKeys),
   type: reading(2, (draft, [key]) => {
     const value = draft.value(key);
     return status(value === undefined ? 'none' : typeOf(value));

@@ -1,16 +1,17 @@
 /** EVAL and EVALSHA, as far as they do not need the Lua engine. */
 import { createHash } from 'node:crypto';
-import { isValidKey } from '../data/draft.ts';
+import { isValidName } from '../data/names.ts';
 import { parseInteger } from '../data/numbers.ts';
 import { fail } from '../resp/reply.ts';
 import type { Arguments, Command, Commands } from './command.ts';
 import { writing } from './command.ts';
 
 /** Some libraries pass an empty key as a placeholder. */
-const declaredKeys: Command['keys'] = ([, count, ...rest]) => rest.slice(0, Number(count) || 0).filter(isValidKey);
+const declaredKeys: Command['keys'] = (args) =>
+  args.slice(2, 2 + Math.max(0, Number(args[1]) || 0)).filter((name) => isValidName(0, name));
 
 export const scriptCommands: Commands = {
-  // A batch hands `eval` to its engine, so only a script reaches this function.
+  // A batch hands `eval` to its engine, so only a script reaches this function. In a request, the SHA-1 stands for the source.
   eval: writing(-3, notInScripts, declaredKeys),
   // The session turns an `evalsha` of a known script into an `eval`.
   evalsha: writing(
@@ -19,9 +20,14 @@ export const scriptCommands: Commands = {
       if (args[0].length === 40) splitScriptArguments(args);
       return fail('NOSCRIPT No matching script. Please use EVAL.');
     },
-    () => [],
+    declaredKeys,
   ),
 };
+
+export interface Script {
+  readonly sha: string;
+  readonly source: string;
+}
 
 export function shaOf(source: string): string {
   return createHash('sha1').update(source, 'latin1').digest('hex');

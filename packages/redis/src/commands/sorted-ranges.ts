@@ -1,16 +1,13 @@
 /** The ranges of a sorted set: by rank, by score, or by member among equal scores. */
 import { parseInteger, readDouble, sliceBounds } from '../data/numbers.ts';
-import type { Scored, SortedSet } from '../data/sorted-set.ts';
+import type { SortedSet } from '../data/sorted-set.ts';
 import { fail } from '../resp/reply.ts';
 
 /** Finds the ranks that it covers, as the arguments of `slice`. */
 export type Range = (sorted: SortedSet) => [start: number, end: number];
 
-/** Negative for an entry before the bound, and positive for one after it. */
-interface Bound {
-  readonly compare: (entry: Scored) => number;
-  readonly isExclusive: boolean;
-}
+/** Finds the rank at which a range starts or ends. */
+type Bound = (sorted: SortedSet) => number;
 
 /** With `isReversed`, the ranks count from the highest score. */
 export function byRank(first: string, last: string, isReversed = false): Range {
@@ -22,41 +19,32 @@ export function byRank(first: string, last: string, isReversed = false): Range {
 }
 
 export function byScore(min: string, max: string): Range {
-  return between(scoreBound(min), scoreBound(max));
+  return between(scoreBound(min, false), scoreBound(max, true));
 }
 
+/** Redis defines it only for a set whose scores are equal. */
 export function byMember(min: string, max: string): Range {
-  return between(memberBound(min), memberBound(max));
+  return between(memberBound(min, false), memberBound(max, true));
 }
 
 function between(min: Bound, max: Bound): Range {
   return (sorted) => {
-    const start = sorted.countWhile((entry) => min.compare(entry) < (min.isExclusive ? 1 : 0));
-    return [
-      start,
-      Math.max(
-        start,
-        sorted.countWhile((entry) => max.compare(entry) < (max.isExclusive ? 0 : 1)),
-      ),
-    ];
+    const start = min(sorted);
+    return [start, Math.max(start, max(sorted))];
   };
 }
 
-function scoreBound(text: string): Bound {
+function scoreBound(text: string, isEnd: boolean): Bound {
   const isExclusive = text.startsWith('(');
   const number = text.slice(Number(isExclusive));
-  const bound = number === '' ? 0 : readDouble(number.replace(/^[ \t-\r]+/, ''));
-  if (Number.isNaN(bound)) fail('ERR min or max is not a float');
-  return { isExclusive, compare: ({ score }) => order(score, bound) };
+  const score = number === '' ? 0 : readDouble(number.replace(/^[ \t-\r]+/, ''));
+  if (Number.isNaN(score)) fail('ERR min or max is not a float');
+  return (sorted) => (isExclusive === isEnd ? sorted.rankAt(score, '') : sorted.rankAfter(score));
 }
 
-function memberBound(text: string): Bound {
-  if (text === '-' || text === '+') return { isExclusive: true, compare: () => (text === '-' ? 1 : -1) };
+function memberBound(text: string, isEnd: boolean): Bound {
+  if (text === '-' || text === '+') return ({ size }) => (text === '-' ? 0 : size);
   if (!/^[[(]/.test(text)) fail('ERR min or max not valid string range item');
-  const bound = text.slice(1);
-  return { isExclusive: text.startsWith('('), compare: ({ member }) => order(member, bound) };
-}
-
-function order<Item extends string | number>(a: Item, b: Item): number {
-  return a < b ? -1 : a > b ? 1 : 0;
+  const member = text.slice(1) + (text.startsWith('(') === isEnd ? '' : '\0');
+  return (sorted) => sorted.rankAt(sorted.slice(0, 1)[0]?.score ?? 0, member);
 }

@@ -1,50 +1,91 @@
 /** The commands on sorted sets. */
 import type { Draft } from '../data/draft.ts';
 import { formatDouble, parseCount, parseDouble, parseInteger } from '../data/numbers.ts';
-import type { Scored } from '../data/sorted-set.ts';
-import { SortedSet } from '../data/sorted-set.ts';
+import type { Scored, SortedSet } from '../data/sorted-set.ts';
+import { decodeScore, encodeScore } from '../data/sorted-set.ts';
 import { inPairs } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { double, fail, syntaxError } from '../resp/reply.ts';
-import type { Arguments, Commands } from './command.ts';
+import type { Arguments, Command, Commands } from './command.ts';
 import { reading, writing } from './command.ts';
+import type { Pop } from './pops.ts';
+import { blockingMultiPop, blockingPop, multiPop } from './pops.ts';
 import { collectionScan } from './scan-options.ts';
 import type { Range } from './sorted-ranges.ts';
 import { byMember, byRank, byScore } from './sorted-ranges.ts';
 
-const sortedAt = (draft: Draft, key: string): SortedSet => draft.get(key, 'zset') ?? new SortedSet();
+const sortedAt = (draft: Draft, key: string): SortedSet => draft.collection(key, 'zset');
+const pops = {
+  min: (draft, key, count) => inPairs(withScores(remove(draft, key, () => [0, count]))),
+  max: (draft, key, count) =>
+    inPairs(withScores(remove(draft, key, ({ size }) => [Math.max(0, size - count), size]).reverse())),
+} satisfies Record<string, Pop>;
 
 export const sortedSetCommands: Commands = {
   zadd: writing(-4, (draft, [key, ...words]) => add(draft, key, words)),
   zrem: writing(-3, (draft, [key, ...members]) => {
     const sorted = sortedAt(draft, key);
+    sorted.prefetch(members.map((member) => ({ member })));
     const removed = members.filter((member) => sorted.delete(member)).length;
     if (removed > 0) draft.save(key, sorted);
     return removed;
   }),
-  zscore: reading(3, (draft, [key, member]) => {
-    const score = sortedAt(draft, key).scoreOf(member);
-    return score === undefined ? null : double(score);
+  zscore: reading(3, (draft, [key, member]) => scoreReply(sortedAt(draft, key), member)),
+  zmscore: reading(-3, (draft, [key, ...members]) => {
+    const sorted = sortedAt(draft, key);
+    sorted.scores.prefetch(members);
+    return members.map((member) => scoreReply(sorted, member));
   }),
   zcard: reading(2, (draft, [key]) => sortedAt(draft, key).size),
-  zcount: reading(4, (draft, [key, min, max]) => {
-    const [start, end] = byScore(min, max)(sortedAt(draft, key));
-    return end - start;
-  }),
+  zcount: reading(4, (draft, [key, min, max]) => countIn(byScore(min, max), draft, key)),
+  zlexcount: reading(4, (draft, [key, min, max]) => countIn(byMember(min, max), draft, key)),
   zincrby: writing(4, (draft, [key, ...words]) => add(draft, key, ['incr', ...words])),
   zrank: reading(3, (draft, [key, member]) => sortedAt(draft, key).rankOf(member) ?? null),
+  zrevrank: reading(3, (draft, [key, member]) => {
+    const sorted = sortedAt(draft, key);
+    const rank = sorted.rankOf(member);
+    return rank === undefined ? null : sorted.size - 1 - rank;
+  }),
   zrange: reading(-4, (draft, args) => select(draft, args)),
+  zrevrange: reading(-4, (draft, args) => select(draft, args, 'byrank', true)),
   zrangebyscore: reading(-4, (draft, args) => select(draft, args, 'byscore')),
+  zrevrangebyscore: reading(-4, (draft, args) => select(draft, args, 'byscore', true)),
+  zrangebylex: reading(-4, (draft, args) => select(draft, args, 'bylex')),
+  zrevrangebylex: reading(-4, (draft, args) => select(draft, args, 'bylex', true)),
   zremrangebyscore: writing(4, (draft, [key, min, max]) => remove(draft, key, byScore(min, max)).length),
   zremrangebyrank: writing(4, (draft, [key, first, last]) => remove(draft, key, byRank(first, last)).length),
-  zpopmin: writing(-2, (draft, [key, ...rest]) => {
-    if (rest.length > 1) syntaxError();
-    const count = parseCount(rest.at(0) ?? '1');
-    const items = withScores(remove(draft, key, () => [0, count]));
-    return rest.length > 0 ? { type: 'pairs', items } : items;
-  }),
-  zscan: collectionScan('zset', ({ entries }) => entries.map(({ member, score }) => [member, scannedScore(score)])),
+  zremrangebylex: writing(4, (draft, [key, min, max]) => remove(draft, key, byMember(min, max)).length),
+  zpopmin: pop(pops.min),
+  zpopmax: pop(pops.max),
+  zmpop: multiPop(pops),
+  bzpopmin: blockingPop('zset', pops.min),
+  bzpopmax: blockingPop('zset', pops.max),
+  bzmpop: blockingMultiPop('zset', pops),
+  zscan: collectionScan(
+    'zset',
+    ({ scores }) => scores,
+    ([member, score]) => [member, scannedScore(decodeScore(score))],
+    (sorted) => sorted.slice().map(({ member, score }) => [member, encodeScore(score)]),
+  ),
 };
+
+function scoreReply(sorted: SortedSet, member: string): Reply {
+  const score = sorted.scoreOf(member);
+  return score === undefined ? null : double(score);
+}
+
+function countIn(range: Range, draft: Draft, key: string): number {
+  const [start, end] = range(sortedAt(draft, key));
+  return end - start;
+}
+
+function pop(take: Pop): Command {
+  return writing(-2, (draft, [key, ...rest]) => {
+    if (rest.length > 1) syntaxError();
+    const items = take(draft, key, parseCount(rest.at(0) ?? '1')).flat();
+    return rest.length > 0 ? { type: 'pairs', items } : items;
+  });
+}
 
 /** Redis keeps a whole score of a small set as an integer, and only a scan shows that. */
 function scannedScore(score: number): string {
@@ -78,6 +119,7 @@ function add(draft: Draft, key: string, words: readonly string[]): Reply {
   const { flags, entries } = parseAdd(words);
   const sorted = sortedAt(draft, key);
   const { size } = sorted;
+  sorted.prefetch(entries);
   let changed = 0;
   let newScore: Reply = null;
   for (const { member, score: given } of entries) {
@@ -88,8 +130,7 @@ function add(draft: Draft, key: string, words: readonly string[]): Reply {
     if (current !== undefined && (flags.has('gt') ? score <= current : flags.has('lt') && score >= current)) continue;
     newScore = double(score);
     if (score === current) continue;
-    // Redis stores -0 as 0.
-    sorted.set(member, score + 0);
+    sorted.set(member, score);
     changed += 1;
   }
   if (changed > 0) draft.save(key, sorted);
@@ -106,8 +147,8 @@ interface Selection {
 }
 
 /** A command that implies the kind of range takes no `BYSCORE`, `BYLEX` or `REV`. */
-function parseSelection(words: readonly string[], implied: string | undefined): Selection {
-  const selection = { by: implied, isReversed: false, hasScores: false, offset: 0, count: -1 };
+function parseSelection(words: readonly string[], implied: string | undefined, isReversed: boolean): Selection {
+  const selection = { by: implied, isReversed, hasScores: false, offset: 0, count: -1 };
   for (let at = 0; at < words.length; at += 1) {
     const word = words[at]?.toLowerCase();
     if (word === 'withscores') selection.hasScores = true;
@@ -118,20 +159,23 @@ function parseSelection(words: readonly string[], implied: string | undefined): 
       selection.count = parseInteger(words[(at += 1)] as string);
     } else syntaxError();
   }
-  if (selection.count !== -1 && selection.by === undefined)
+  if (selection.count !== -1 && (selection.by ?? 'byrank') === 'byrank')
     fail('ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX');
   if (selection.hasScores && selection.by === 'bylex')
     fail('ERR syntax error, WITHSCORES not supported in combination with BYLEX');
   return selection;
 }
 
-function select(draft: Draft, [key, from, to, ...words]: Arguments, implied?: string): Reply {
-  const { by, isReversed, hasScores, offset, count } = parseSelection(words, implied);
+function select(draft: Draft, [key, from, to, ...words]: Arguments, implied?: string, reverses = false): Reply {
+  const { by = 'byrank', isReversed, hasScores, offset, count } = parseSelection(words, implied, reverses);
   const [min, max] = isReversed ? [to, from] : [from, to];
-  const range = by === undefined ? byRank(from, to, isReversed) : (by === 'bylex' ? byMember : byScore)(min, max);
+  const range = by === 'byrank' ? byRank(from, to, isReversed) : (by === 'bylex' ? byMember : byScore)(min, max);
   const sorted = sortedAt(draft, key);
-  let entries = sorted.entries.slice(...range(sorted));
+  const [start, end] = range(sorted);
+  const skipped = by === 'byrank' ? 0 : offset < 0 ? end - start : Math.min(offset, end - start);
+  const length = Math.min(end - start - skipped, count < 0 ? Infinity : count);
+  const first = isReversed ? end - skipped - length : start + skipped;
+  const entries = sorted.slice(first, first + length);
   if (isReversed) entries.reverse();
-  if (by !== undefined) entries = offset < 0 ? [] : entries.slice(offset, count < 0 ? undefined : offset + count);
   return hasScores ? { type: 'pairs', items: withScores(entries) } : entries.map(({ member }) => member);
 }

@@ -1,6 +1,8 @@
 /** The commands on strings and counters. */
-import type { Draft, Ttl } from '../data/draft.ts';
-import { addInt64, isInt64, parseInt64 } from '../data/numbers.ts';
+import type { Draft } from '../data/draft.ts';
+import type { Ttl } from '../data/draft-host.ts';
+import { addLongDoubles } from '../data/long-double.ts';
+import { addInt64, isInt64, NOT_A_FLOAT, parseInt64 } from '../data/numbers.ts';
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import { inPairs } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
@@ -55,6 +57,11 @@ export const stringCommands: Commands = {
   decr: writing(2, add(deltas.decr)),
   incrby: writing(3, add(deltas.incrby)),
   decrby: writing(3, add(deltas.decrby)),
+  incrbyfloat: writing(3, (draft, [key, amount]) => {
+    const sum = addLongDoubles(draft.get(key, 'string') ?? '0', amount, NOT_A_FLOAT);
+    draft.save(key, sum);
+    return sum;
+  }),
 };
 
 interface Options {
@@ -79,7 +86,7 @@ function parseOptions(words: readonly string[], flags: readonly string[]): Optio
 }
 
 function ttlOf(draft: Draft, name: string, { lifetime, time }: Options): Ttl {
-  if (time !== undefined) return parsePositiveTtl(name, time, lifetime as TimeUnit, draft.nowMs);
+  if (time !== undefined) return parsePositiveTtl(name, time, lifetime as TimeUnit, draft.host.nowMs);
   return lifetime === 'keepttl' ? 'keep' : 'none';
 }
 
@@ -94,7 +101,7 @@ function set(draft: Draft, [key, value, ...words]: Arguments): Reply {
 
 function setWithTtl(name: string, unit: TimeUnit): Command['run'] {
   return (draft, [key, time, value]) => {
-    draft.set(key, value, parsePositiveTtl(name, time, unit, draft.nowMs));
+    draft.set(key, value, parsePositiveTtl(name, time, unit, draft.host.nowMs));
     return OK;
   };
 }

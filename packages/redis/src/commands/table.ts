@@ -1,16 +1,16 @@
 /** All data commands, by their names in lower case. */
 import type { Draft } from '../data/draft.ts';
-import { checkKey } from '../data/draft.ts';
 import type { Reply } from '../resp/reply.ts';
 import type { Arguments, Command } from './command.ts';
 import { expiryCommands } from './expiry.ts';
 import { hashCommands } from './hashes.ts';
-import { keylessCommands } from './keyless.ts';
+import { keylessCommands, publish } from './keyless.ts';
 import { keyCommands } from './keys.ts';
 import { listCommands } from './lists.ts';
 import { scriptCommands } from './scripts.ts';
 import { setCommands } from './sets.ts';
 import { sortedSetCommands } from './sorted-sets.ts';
+import { streamCommands } from './streams.ts';
 import { stringCommands } from './strings.ts';
 
 export const dataCommandGroups = {
@@ -21,6 +21,8 @@ export const dataCommandGroups = {
   Sets: setCommands,
   'Sorted sets': sortedSetCommands,
   Lists: listCommands,
+  Streams: streamCommands,
+  'Pub/sub': { publish },
   Scripts: scriptCommands,
   Connection: keylessCommands,
 };
@@ -31,10 +33,11 @@ export const dataCommands: ReadonlyMap<string, Command> = new Map(
 
 /** Whether the data command reads or writes the selected database. */
 export function usesDatabase(name: string): boolean {
-  return !Object.hasOwn(keylessCommands, name);
+  return !Object.hasOwn(keylessCommands, name) && name !== 'publish';
 }
 
 export function runCommand(draft: Draft, command: Command, args: Arguments): Reply {
-  for (const key of command.keys(args)) checkKey(key);
+  const keys = command.keys(args).map((name) => draft.keyOf(name));
+  if (keys.length > 1 && command.isBlind?.(args) !== true) draft.prefetch(keys);
   return command.run(draft, args);
 }

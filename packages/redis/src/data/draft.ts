@@ -1,89 +1,99 @@
 /**
- * The keys as the commands of one transaction see them: what was read from the cluster, under the changes so far.
+ * The keys as the commands of one transaction see them: what was read from the cluster, under the changes so far. Its methods take the
+ * names of the selected database.
  *
- * A key that was not read appears absent and is noted in `unread`. The caller then discards the draft, reads those keys too, and starts
- * again. Invariant: every stored key that a reply or a change can depend on is in `used` or in `unread`.
+ * Invariant: every stored key that a reply or a change can depend on is in `used`.
  */
 import type { Version } from '@kvorum/common';
-import { KEY_TTL_MS_MAX, KvorumError } from '@kvorum/common';
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts';
+import { KEY_TTL_MS_MAX } from '@kvorum/common';
 import { fail } from '../resp/reply.ts';
-import type { ServerClock } from './server-clock.ts';
-import type { Value, Values, ValueType } from './value.ts';
-import { decodeValue, encodeValue, typeOf } from './value.ts';
-
-export interface Stored {
-  readonly value: string;
-  readonly version: Version;
-  readonly expiresInMs: number | undefined;
-}
-
-/** Undefined stands for an absent key. */
-export type Reads = ReadonlyMap<string, Stored | undefined>;
-
-/** Milliseconds from now. `keep` also keeps a lease. */
-export type Ttl = number | 'none' | 'keep';
-
-export type Change =
-  | { readonly type: 'put'; readonly key: string; readonly value: string; readonly ttl: Ttl }
-  | { readonly type: 'expire'; readonly key: string; readonly ttl: Ttl }
-  | { readonly type: 'delete'; readonly key: string };
+import { cursorOf } from './cursor.ts';
+import type { Change, DraftHost, Stored, Ttl } from './draft-host.ts';
+import { requireFinalized } from './draft-host.ts';
+import { Glob } from './glob.ts';
+import { parseItems } from './items.ts';
+import { checkChannel, databasePrefix, isHiddenKey, keyOf, queryOf } from './names.ts';
+import { headKeyOf } from './pages.ts';
+import type { Collection, Value, Values, ValueType } from './value.ts';
+import { decodeLink, decodeValue, emptyCollection, sizeOf, typeOf } from './value.ts';
+import { Writes } from './writes.ts';
 
 export const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong kind of value';
 
-export function isValidKey(key: string): boolean {
-  return key.length > 0 && key.length <= KEY_BYTES_MAX;
-}
-
-export function checkKey(key: string): void {
-  if (!isValidKey(key)) fail(`ERR a key must have 1 to ${KEY_BYTES_MAX} bytes, not ${key.length}`);
-}
-
 export class Draft {
+  database = 0;
+  /** Whether this is a retry of a blocked command. As in Redis, a retry ignores a key whose type has changed. */
+  isWoken = false;
+  /** The latest long reply to a script, whose items may be parts of the next keys. */
+  listed: readonly unknown[] = [];
+  readonly host: DraftHost;
   readonly used = new Set<string>();
-  readonly unread = new Set<string>();
-  /** The wall-clock time for absolute deadlines, which is the same for all commands of a transaction. */
-  readonly nowMs: number;
-  readonly clock: ServerClock;
-  readonly #reads: Reads;
+  /** The positions of the scans that have not ended, by cursor. */
+  readonly cursors = new Map<string, string>();
+  /** If it is set, it gets each key and each query for receivers that the commands look at. */
+  trace: Set<string> | undefined;
+  readonly #writes: Writes;
   /** The current values of the keys that were decoded or written. */
   readonly #values = new Map<string, Value | undefined>();
   readonly #changed = new Map<string, { readonly isWritten: boolean; readonly ttl: Ttl }>();
   /** What `reportTtl` has returned for the keys whose stored TTL was unchanged. */
   readonly #reportedTtls = new Map<string, number>();
 
-  constructor(reads: Reads, nowMs: number, clock: ServerClock) {
-    this.#reads = reads;
-    this.nowMs = nowMs;
-    this.clock = clock;
+  constructor(host: DraftHost) {
+    this.host = host;
+    this.#writes = new Writes(host);
   }
 
   /** Whether `reportTtl` has given time to a key that has none left. */
   get hasReportedOverdue(): boolean {
-    return [...this.#reportedTtls.keys()].some((key) => this.#reads.get(key)?.expiresInMs === 0);
+    return [...this.#reportedTtls.keys()].some((key) => this.host.reads.get(key)?.expiresInMs === 0);
+  }
+
+  /** Fails for an invalid name. */
+  keyOf(name: string): string {
+    if (this.database > 0) requireFinalized(this.host.layout, 'a database other than 0');
+    return keyOf(this.database, name);
+  }
+
+  /** Reads the keys in one round. */
+  prefetch(keys: readonly string[]): void {
+    const missing = keys.filter((key) => !this.#values.has(key) && !this.host.reads.has(key));
+    if (missing.length > 0) this.host.fetch(missing);
   }
 
   /** A command may change a collection in place, and must then `save` it. */
-  value(key: string): Value | undefined {
-    if (!this.#values.has(key)) {
-      const stored = this.#stored(key);
-      this.#values.set(key, stored && decodeValue(stored.value));
-    }
+  value(name: string): Value | undefined {
+    const key = this.keyOf(name);
+    if (!this.#values.has(key)) this.#values.set(key, this.#decode(key));
     return this.#values.get(key);
   }
 
   /** Fails if the key has another type. */
-  get<Type extends ValueType>(key: string, type: Type): Values[Type] | undefined {
-    const value = this.value(key);
+  get<Type extends ValueType>(name: string, type: Type): Values[Type] | undefined {
+    const value = this.value(name);
     return value === undefined || typeOf(value) === type ? (value as Values[Type]) : fail(WRONG_TYPE);
   }
 
-  has(key: string): boolean {
-    return (this.#values.has(key) ? this.#values.get(key) : this.#stored(key)) !== undefined;
+  /** Whether a blocking command must take the key for absent. */
+  isSkipped(name: string, type: ValueType): boolean {
+    const value = this.isWoken ? this.value(name) : undefined;
+    return value !== undefined && typeOf(value) !== type;
+  }
+
+  /** Like `get`, with an empty collection for an absent key. */
+  collection<Type extends Collection['type']>(name: string, type: Type): Values[Type] {
+    return this.get(name, type) ?? emptyCollection(type);
+  }
+
+  has(name: string): boolean {
+    const key = this.keyOf(name);
+    const stored = this.#values.has(key) ? undefined : this.#stored(key);
+    return (stored !== undefined && decodeLink(stored.value) === undefined) || this.value(name) !== undefined;
   }
 
   /** The remaining milliseconds; Infinity without a TTL. */
-  ttlOf(key: string): number {
+  ttlOf(name: string): number {
+    const key = this.keyOf(name);
     const ttl = this.#changed.get(key)?.ttl ?? 'keep';
     if (ttl === 'keep') return this.#stored(key)?.expiresInMs ?? Infinity;
     return ttl === 'none' ? Infinity : ttl;
@@ -93,62 +103,111 @@ export class Draft {
    * The TTL for a reply. It is at least 1, because rate limiters take 0 for a missing TTL, and would renew an overdue key with its old count.
    * Writing this number back keeps the stored deadline, which would otherwise move by the time that the commit takes.
    */
-  reportTtl(key: string): number {
-    const ms = Math.max(1, this.ttlOf(key));
-    if (this.#keepsTtl(key)) this.#reportedTtls.set(key, ms);
+  reportTtl(name: string): number {
+    const [key, ms] = [this.keyOf(name), Math.max(1, this.ttlOf(name))];
+    if ((this.#changed.get(key)?.ttl ?? 'keep') === 'keep') this.#reportedTtls.set(key, ms);
     return ms;
   }
 
-  /** Whether the key is still as it was at this version, which is 0 for an absent key. */
+  /** Whether the stored key is still as it was at this version, which is 0 for an absent key. */
   isAt(key: string, version: Version): boolean {
     return (this.#stored(key)?.version ?? 0) === version && !this.#changed.has(key);
   }
 
   /** A TTL that has run out deletes the key. */
-  set(key: string, value: Value, ttl: Ttl): void {
-    if (typeof ttl === 'number' && ttl <= 0) return this.delete(key);
+  set(name: string, value: Value, ttl: Ttl): void {
+    if (typeof ttl === 'number' && ttl <= 0) return this.delete(name);
+    const key = this.keyOf(name);
     this.#values.set(key, value);
     this.#changed.set(key, { isWritten: true, ttl: this.#nextTtl(key, ttl) });
   }
 
-  /** Keeps the TTL. An empty collection is deleted. */
-  save(key: string, value: Value): void {
-    const isEmpty = typeof value !== 'string' && (Array.isArray(value) ? value.length : value.size) === 0;
-    if (isEmpty) this.delete(key);
-    else this.set(key, value, 'keep');
+  /** Keeps the TTL. An empty collection is deleted, unless it is a stream. */
+  save(name: string, value: Value): void {
+    if (typeof value !== 'string' && value.type !== 'stream' && sizeOf(value) === 0) this.delete(name);
+    else this.set(name, value, 'keep');
   }
 
   /** The key must exist. */
-  expire(key: string, ttl: Exclude<Ttl, 'keep'>): void {
-    if (ttl !== 'none' && ttl <= 0) return this.delete(key);
+  expire(name: string, ttl: Exclude<Ttl, 'keep'>): void {
+    if (ttl !== 'none' && ttl <= 0) return this.delete(name);
+    const key = this.keyOf(name);
     this.#changed.set(key, { isWritten: this.#changed.get(key)?.isWritten ?? false, ttl: this.#nextTtl(key, ttl) });
   }
 
-  delete(key: string): void {
+  delete(name: string): void {
+    const key = this.keyOf(name);
     this.#values.set(key, undefined);
     this.#changed.set(key, { isWritten: true, ttl: 'none' });
   }
 
-  /** One for each changed key. Throws `too-large`. */
+  /** Returns the number of subscribers. */
+  publish(channel: string, message: string): number {
+    requireFinalized(this.host.layout, 'pub/sub');
+    checkChannel(channel);
+    const query = queryOf('receivers', channel);
+    this.trace?.add(query);
+    const receivers = Number(this.#read(query)?.value);
+    this.#writes.addMessage(channel, message);
+    return receivers;
+  }
+
+  /** The names that match. The commit does not check them. */
+  names(pattern: string): string[] {
+    this.keyOf('any');
+    const [glob, prefix] = [new Glob(pattern), databasePrefix(this.database)];
+    const names = new Set(parseItems(this.#read(queryOf('keys', `${this.database} ${pattern}`))?.value ?? ''));
+    for (const key of this.#changed.keys()) {
+      const name = key.slice(prefix.length);
+      if (prefix === '' ? isHiddenKey(key) : !key.startsWith(prefix)) continue;
+      if (!this.has(name)) names.delete(name);
+      else if (glob.matches(name)) names.add(name);
+    }
+    return [...names];
+  }
+
+  /** Returns the cursor that continues a scan of the collection at this position. */
+  cursorAt(name: string, position: string): string {
+    const cursor = cursorOf(this.keyOf(name), position);
+    this.cursors.set(cursor, position);
+    return cursor;
+  }
+
+  /** Undefined for an unknown cursor, and for one of another key. */
+  positionAt(name: string, cursor: string): string | undefined {
+    const position = this.cursors.get(cursor) ?? this.#read(queryOf('cursor', cursor))?.value;
+    return position !== undefined && cursorOf(this.keyOf(name), position) === cursor ? position : undefined;
+  }
+
+  /** Ends the draft. Throws `too-large`. */
   changes(): Change[] {
-    return Array.from(this.#changed, ([key, { isWritten, ttl }]): Change => {
-      if (!isWritten) return { type: 'expire', key, ttl };
-      const value = this.#values.get(key);
-      if (value === undefined) return { type: 'delete', key };
-      const encoded = encodeValue(value);
-      if (encoded.length <= VALUE_BYTES_MAX) return { type: 'put', key, value: encoded, ttl };
-      const size = `the ${typeOf(value)} would have ${encoded.length} bytes, the limit is ${VALUE_BYTES_MAX}`;
-      throw new KvorumError('too-large', `${size}; spread it over several keys`);
-    });
+    for (const [key, { isWritten, ttl }] of this.#changed) {
+      if (isWritten) this.#writes.add(key, this.#values.get(key), ttl);
+      else this.#writes.changes.push({ type: 'expire', key, ttl });
+    }
+    return this.#writes.finish();
+  }
+
+  #read(need: string): Stored | undefined {
+    if (!this.host.reads.has(need)) this.host.fetch([need]);
+    return this.host.reads.get(need);
   }
 
   #stored(key: string): Stored | undefined {
-    (this.#reads.has(key) ? this.used : this.unread).add(key);
-    return this.#reads.get(key);
+    const stored = this.#read(key);
+    this.used.add(key);
+    this.trace?.add(key);
+    return stored;
   }
 
-  #keepsTtl(key: string): boolean {
-    return (this.#changed.get(key)?.ttl ?? 'keep') === 'keep';
+  /** A link without its head counts as absent. */
+  #decode(key: string): Value | undefined {
+    const stored = this.#stored(key);
+    const link = stored && decodeLink(stored.value);
+    if (link === undefined) return stored && decodeValue(stored.value);
+    const head = this.#read(headKeyOf(link.id));
+    this.used.add(headKeyOf(link.id));
+    return head && this.#writes.open(link, key, head.value);
   }
 
   /** A TTL that is too long for the cluster never ends. */

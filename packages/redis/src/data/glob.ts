@@ -4,7 +4,7 @@
  * State: the steps that are left. Invariant: the work is linear in the length of the texts; a pattern that needs more is refused.
  */
 import { PATTERN_BYTES_MAX } from '../limits.ts';
-import { fail } from '../resp/reply.ts';
+import { fail, ReplyError } from '../resp/reply.ts';
 
 /** A literal character, or a test of one. Undefined is the star. */
 type Part = string | ((character: string) => boolean) | undefined;
@@ -12,6 +12,7 @@ type Part = string | ((character: string) => boolean) | undefined;
 const PART = /\*+|\\.|\[\^?(?:\\.|[^\]]-.|[^\]])*\]?|./gs;
 const CLASS_ITEM = /\\(.)|([^\]])-(.)|([^\]])/gs;
 
+export const TOO_SLOW = 'the pattern takes too long to match; shorten the parts between its stars';
 const STEPS_AT_FIRST = 1_000_000;
 const STEPS_PER_BYTE = 32;
 
@@ -20,6 +21,7 @@ export function checkPattern({ length }: string): void {
 }
 
 export class Glob {
+  readonly pattern: string;
   /** Every match begins with it. */
   readonly prefix: string;
   readonly #parts: readonly Part[];
@@ -31,6 +33,7 @@ export class Glob {
 
   constructor(pattern: string) {
     checkPattern(pattern);
+    this.pattern = pattern;
     this.#parts = (pattern.match(PART) ?? []).map(partOf);
     this.#tail = this.#parts.lastIndexOf(undefined) + 1;
     this.#matchesEmpty = pattern === '' || pattern === '*';
@@ -44,7 +47,7 @@ export class Glob {
     let [next, afterStar, starEnd] = [0, -1, 0];
     this.#steps += STEPS_PER_BYTE * text.length;
     for (let at = 0; at < text.length;) {
-      if ((this.#steps -= 1) < 0) fail('ERR the pattern takes too long to match; shorten the parts between its stars');
+      if ((this.#steps -= 1) < 0) fail(`ERR ${TOO_SLOW}`);
       const [part, character] = [parts[next], text[at] as string];
       // What follows the last star can only match the end of the text.
       if (next + 1 === this.#tail)
@@ -70,4 +73,14 @@ function partOf(source: string): Part {
   const known: Record<string, boolean> = {};
   return (character) =>
     (known[character] ??= ranges.some(([low, high]) => low <= character && character <= high) !== isNegated);
+}
+
+/** Undefined if the pattern takes too long to match. */
+export function matches(glob: Glob, text: string): boolean | undefined {
+  try {
+    return text.startsWith(glob.prefix) && glob.matches(text);
+  } catch (cause) {
+    if (cause instanceof ReplyError) return undefined;
+    throw cause;
+  }
 }

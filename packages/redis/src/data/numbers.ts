@@ -2,6 +2,7 @@
 import { fail } from '../resp/reply.ts';
 
 const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
+export const NOT_A_FLOAT = 'ERR value is not a valid float';
 
 export function isInt64(value: bigint): boolean {
   return BigInt.asIntN(64, value) === value;
@@ -33,9 +34,9 @@ export function sliceBounds(first: number, last: number, length: number): [start
   return [start, Math.max(start, Math.min(length, (last < 0 ? length + last : last) + 1))];
 }
 
-const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
+export const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 const HEXADECIMAL = /^([+-]?)0x(?=\.?[\da-f])([\da-f]{0,64})(?:\.([\da-f]{0,64}))?(?:p([+-]?\d+))?$/i;
-const INFINITY = /^[+-]?inf(?:inity)?$/i;
+export const INFINITY = /^[+-]?inf(?:inity)?$/i;
 
 /** What C's `strtod` makes of the whole text; NaN if it is no number. */
 export function readDouble(text: string): number {
@@ -50,7 +51,7 @@ export function readDouble(text: string): number {
 export function parseDouble(text: string): number {
   const value = readDouble(text);
   const isExact = value === 0 ? !/^[+-]?[0.]*[1-9]/.test(text) : Number.isFinite(value) || INFINITY.test(text);
-  return isExact ? value : fail('ERR value is not a valid float');
+  return isExact ? value : fail(NOT_A_FLOAT);
 }
 
 /** C's `%.17g`. */

@@ -1,61 +1,112 @@
-/** Members with scores. Invariant: `entries` has the members of `#scores`, ordered by score and then by their bytes. */
+/**
+ * Members with scores.
+ *
+ * Invariant: for each member in `scores`, `order` has one key: the encoded score, and then the member.
+ */
+import { Dictionary, sorted } from './dictionary.ts';
+import type { Entry } from './tree.ts';
+import { nodeOf, Tree } from './tree.ts';
 
 export interface Scored {
   readonly member: string;
   readonly score: number;
 }
 
-export class SortedSet {
-  readonly #entries: Scored[] = [];
-  readonly #scores = new Map<string, number>();
+const SCORE_BYTES = 8;
+const scratch = Buffer.alloc(SCORE_BYTES);
 
-  get size(): number {
-    return this.#entries.length;
+export class SortedSet {
+  readonly type = 'zset';
+  readonly scores: Dictionary;
+  readonly order: Tree;
+
+  constructor(scores = new Dictionary(), order = orderOf(scores)) {
+    this.scores = scores;
+    this.order = order;
   }
 
-  get entries(): readonly Scored[] {
-    return this.#entries;
+  get size(): number {
+    return this.order.size;
   }
 
   scoreOf(member: string): number | undefined {
-    return this.#scores.get(member);
+    const encoded = this.scores.get(member);
+    return encoded === undefined ? undefined : decodeScore(encoded);
   }
 
   rankOf(member: string): number | undefined {
-    const score = this.#scores.get(member);
-    return score === undefined ? undefined : this.#placeOf(member, score);
+    const encoded = this.scores.get(member);
+    return encoded === undefined ? undefined : this.order.rankOf(encoded + member);
+  }
+
+  /** The number of members before this place, which need not be a member's. */
+  rankAt(score: number, member: string): number {
+    return this.order.rankOf(encodeScore(score) + member);
+  }
+
+  /** The number of members with at most this score. */
+  rankAfter(score: number): number {
+    scratch.write(encodeScore(score), 'latin1');
+    scratch.writeBigUInt64BE(scratch.readBigUInt64BE() + 1n);
+    return this.order.rankOf(scratch.toString('latin1'));
+  }
+
+  slice(start = 0, end = this.size): Scored[] {
+    return this.order.slice(start, end).map(([key]) => ({ member: key.slice(SCORE_BYTES), score: decodeScore(key) }));
+  }
+
+  /** Loads what `delete` needs for these members, and what `set` needs for those with a score. */
+  prefetch(wanted: readonly { readonly member: string; readonly score?: number }[]): void {
+    if (this.order.top.height === 0 && !this.scores.isSorted) return;
+    this.scores.prefetch(wanted.map(({ member }) => member));
+    const places = wanted.flatMap(({ member, score }) =>
+      [this.scores.get(member), score === undefined ? score : encodeScore(score)].flatMap((encoded) =>
+        encoded === undefined ? [] : encoded + member,
+      ),
+    );
+    this.order.prefetch(places);
   }
 
   set(member: string, score: number): void {
-    this.delete(member);
-    this.#scores.set(member, score);
-    this.#entries.splice(this.#placeOf(member, score), 0, { member, score });
+    const [former, encoded] = [this.scores.get(member), encodeScore(score)];
+    if (former !== undefined) this.order.delete(former + member);
+    this.scores.set(member, encoded);
+    this.order.put(encoded + member, '');
   }
 
   delete(member: string): boolean {
-    const rank = this.rankOf(member);
-    if (rank !== undefined) this.deleteRanks(rank, rank + 1);
-    return rank !== undefined;
+    const encoded = this.scores.get(member);
+    return encoded !== undefined && this.order.delete(encoded + member) && this.scores.delete(member);
   }
 
   deleteRanks(start: number, end: number): Scored[] {
-    const removed = this.#entries.splice(start, end - start);
-    for (const { member } of removed) this.#scores.delete(member);
+    const removed = this.slice(start, end);
+    this.scores.prefetch(removed.map(({ member }) => member));
+    this.order.deleteRanks(start, start + removed.length);
+    for (const { member } of removed) this.scores.delete(member);
     return removed;
   }
+}
 
-  /** The number of leading entries that pass `isBefore`, which no later entry may pass. */
-  countWhile(isBefore: (entry: Scored) => boolean): number {
-    let [low, high] = [0, this.size];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (isBefore(this.#entries[middle] as Scored)) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
+function orderOf(scores: Dictionary): Tree {
+  return new Tree(nodeOf(0, sorted(scores.slice().map(([member, encoded]): Entry => [encoded + member, '']))));
+}
 
-  #placeOf(member: string, score: number): number {
-    return this.countWhile((entry) => entry.score < score || (entry.score === score && entry.member < member));
-  }
+/** Eight bytes that compare as the numbers do. -0 becomes 0. */
+export function encodeScore(score: number): string {
+  scratch.writeDoubleBE(score + 0);
+  flip(score < 0);
+  return scratch.toString('latin1');
+}
+
+/** Ignores what follows the score. */
+export function decodeScore(encoded: string): number {
+  scratch.write(encoded, 'latin1');
+  flip(encoded.charCodeAt(0) < 0x80);
+  return scratch.readDoubleBE();
+}
+
+function flip(isNegative: boolean): void {
+  scratch.writeInt32BE(scratch.readInt32BE(0) ^ (isNegative ? -1 : 1 << 31), 0);
+  if (isNegative) scratch.writeInt32BE(~scratch.readInt32BE(4), 4);
 }

@@ -1,75 +1,119 @@
 /**
- * The types of Redis values, and their stored form, which docs/reference/disk-format.md specifies.
+ * The types of Redis values, and their stored form as one value, which docs/reference/disk-format.md specifies.
  *
  * Invariants: decoding an encoded value returns an equal one; bytes that no encoding yields are a string, so decoding never fails.
  */
+import { ATTACHMENT_ID_BYTES, hiddenKinds } from '@kvorum/common/internal';
 import { inPairs } from '../resp/encode-reply.ts';
-import { SortedSet } from './sorted-set.ts';
+import { Dictionary } from './dictionary.ts';
+import { encodeItems, parseItems } from './items.ts';
+import { encodeScore, SortedSet } from './sorted-set.ts';
+import type { Entry } from './tree.ts';
+import { nodeOf, Tree } from './tree.ts';
 
 export interface Values {
   string: string;
-  hash: Map<string, string>;
-  set: Set<string>;
+  hash: { readonly type: 'hash'; readonly fields: Dictionary };
+  /** The values are empty. */
+  set: { readonly type: 'set'; readonly fields: Dictionary };
   zset: SortedSet;
-  list: string[];
+  /** The keys are empty. */
+  list: { readonly type: 'list'; readonly entries: Tree };
+  /** An id has `STREAM_ID_BYTES`, and compares as a string. A value is an encoded list of fields and values. */
+  stream: { readonly type: 'stream'; readonly entries: Tree; lastId: string };
 }
 
 export type ValueType = keyof Values;
 export type Value = Values[ValueType];
+export type Collection = Exclude<Value, string>;
+
+/** The stored value of a collection that lies in pages. */
+export interface Link {
+  readonly id: string;
+  readonly type: Collection['type'];
+}
+
+export const STREAM_ID_BYTES = 16;
 
 /** No UTF-8 text begins with it. The number is the version of the format. */
 const MARKER = '\xff\0kvorum-redis-1:';
+const LINK_END = hiddenKinds.attachment.length + ATTACHMENT_ID_BYTES;
+const LINK_FORMAT = 'redis-2:';
 
 export function typeOf(value: Value): ValueType {
-  if (typeof value === 'string') return 'string';
-  if (Array.isArray(value)) return 'list';
-  return value instanceof Map ? 'hash' : value instanceof Set ? 'set' : 'zset';
+  return typeof value === 'string' ? 'string' : value.type;
+}
+
+/** Needs none of the pages. */
+export function storedTypeOf(stored: string): ValueType {
+  return decodeLink(stored)?.type ?? typeOf(decodeValue(stored));
+}
+
+export function sizeOf(collection: Collection): number {
+  if (collection.type === 'zset') return collection.size;
+  return 'fields' in collection ? collection.fields.size : collection.entries.size;
+}
+
+export function emptyCollection<Type extends Collection['type']>(type: Type): Values[Type] {
+  if (type === 'zset') return new SortedSet() as Values[Type];
+  if (type === 'hash' || type === 'set') return { type, fields: new Dictionary() } as Values[Type];
+  const entries = new Tree();
+  return (
+    type === 'list' ? { type, entries } : { type, entries, lastId: '\0'.repeat(STREAM_ID_BYTES) }
+  ) as Values[Type];
 }
 
 export function encodeValue(value: Value): string {
-  if (typeof value === 'string' && !value.startsWith(MARKER)) return value;
-  let encoded = `${MARKER}${typeOf(value)}:`;
-  for (const item of itemsOf(value)) encoded += `${item.length}:${item}`;
-  return encoded;
+  if (typeof value === 'string' && !value.startsWith(MARKER) && !value.startsWith(hiddenKinds.attachment)) return value;
+  return `${MARKER}${typeOf(value)}:${encodeItems(itemsOf(value))}`;
 }
 
+/** Takes a link for a string. */
 export function decodeValue(stored: string): Value {
   if (!stored.startsWith(MARKER)) return stored;
   const start = stored.indexOf(':', MARKER.length) + 1;
-  const items = start === 0 ? undefined : parseItems(stored, start);
+  const items = start === 0 || start === stored.length ? undefined : parseItems(stored, start);
   return (items && valueOf(stored.slice(MARKER.length, start - 1), items)) ?? stored;
 }
 
-function itemsOf(value: Value): Iterable<string> {
-  if (typeof value === 'string') return [value];
-  if (value instanceof Map) return [...value].flat();
-  if (!(value instanceof SortedSet)) return value;
-  return value.entries.flatMap(({ member, score }) => [member, String(score)]);
+export function encodeLink({ id, type }: Link): string {
+  return hiddenKinds.attachment + id + LINK_FORMAT + type;
 }
 
-function parseItems(stored: string, start: number): string[] | undefined {
-  const items: string[] = [];
-  const head = /\d{1,7}:/y;
-  for (head.lastIndex = start; head.lastIndex < stored.length;) {
-    const at = head.lastIndex;
-    if (!head.test(stored)) return undefined;
-    const length = Number(stored.slice(at, head.lastIndex - 1));
-    items.push(stored.slice(head.lastIndex, (head.lastIndex += length)));
+export function decodeLink(stored: string): Link | undefined {
+  if (!stored.startsWith(hiddenKinds.attachment) || !stored.startsWith(LINK_FORMAT, LINK_END)) return undefined;
+  const type = stored.slice(LINK_END + LINK_FORMAT.length);
+  if (!/^(?:hash|z?set|list|stream)$/.test(type)) return undefined;
+  return { id: stored.slice(hiddenKinds.attachment.length, LINK_END), type: type as Link['type'] };
+}
+
+function itemsOf(value: Value): string[] {
+  if (typeof value === 'string') return [value];
+  switch (value.type) {
+    case 'hash':
+      return value.fields.slice().flat();
+    case 'set':
+      return value.fields.slice().map(([member]) => member);
+    case 'zset':
+      return value.slice().flatMap(({ member, score }) => [member, String(score)]);
+    case 'list':
+      return value.entries.slice().map(([, item]) => item);
+    case 'stream':
+      return [value.lastId, ...value.entries.slice().flat()];
   }
-  return head.lastIndex === stored.length && items.length > 0 ? items : undefined;
 }
 
 function valueOf(type: string, items: string[]): Value | undefined {
+  const treeOf = (entries: Entry[]): Tree => new Tree(nodeOf(0, entries));
   if (type === 'string') return items.length === 1 ? items[0] : undefined;
-  if (type === 'list') return items;
-  if (type === 'set') return new Set(items);
+  if (type === 'list') return { type, entries: treeOf(items.map((item) => ['', item])) };
+  if (type === 'set') return { type, fields: new Dictionary(new Map(items.map((item) => [item, '']))) };
+  const lastId = type === 'stream' ? items.shift() : undefined;
   if (items.length % 2 !== 0) return undefined;
-  if (type === 'hash') return new Map(inPairs(items));
-  if (type !== 'zset') return undefined;
-  const sorted = new SortedSet();
-  for (const [member, score] of inPairs(items)) {
-    if (Number.isNaN(Number(score))) return undefined;
-    sorted.set(member, Number(score));
-  }
-  return sorted;
+  const pairs = inPairs(items);
+  if (type === 'hash') return { type, fields: new Dictionary(new Map(pairs)) };
+  if (type === 'stream' && lastId?.length === STREAM_ID_BYTES && pairs.every(([id]) => id.length === STREAM_ID_BYTES))
+    return { type, entries: treeOf(pairs), lastId };
+  if (type !== 'zset' || pairs.some(([, score]) => Number.isNaN(Number(score)))) return undefined;
+  return new SortedSet(new Dictionary(new Map(pairs.map(([member, score]) => [member, encodeScore(Number(score))]))));
 }

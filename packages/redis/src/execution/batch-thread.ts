@@ -1,27 +1,31 @@
 /**
- * Runs batches in a worker thread, one after the other, and replaces the thread when a step takes too long or makes it fail.
+ * Runs batches in a worker thread, with tokens taking turns, and replaces the thread when a step takes too long or makes it fail.
+ * The thread blocks while a read is made for it. A batch that has waited long ends as `unread` if others need the thread.
  *
- * State: the thread, which starts on first use, and the end of the queue. Invariant: a thread that was stopped gets no further batch.
+ * State: the thread, which starts on first use, and the batches that wait. Invariant: a thread that was stopped gets no further batch.
  */
 import type { Worker } from 'node:worker_threads';
+import { Gate } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
 import { RUN_MS_MAX } from '../limits.ts';
+import type { Reader } from './reader.ts';
 import type { Batch, Outcome } from './run-batch.ts';
+import type { ReadAnswer, ReadRequest, ThreadOutcome, ThreadTask } from './thread-protocol.ts';
+import { HAS_ASSUMED, IS_WAITING, STEP } from './thread-protocol.ts';
 
-export interface ThreadTask {
-  readonly batch: Batch;
-  /** Shared: the index of the step that is running, or -1 before the first. */
-  readonly running: Int32Array;
-}
-
-/** The deadline is counted in ticks, so that a pause of the whole process stops no script. */
-const TICK_MS = 100;
+/** A tick counts only as far as the process has had CPU time, so that neither a pause nor a busy machine stops a script. */
+const TICK_MS = 50;
+/** The ticks that a batch may wait for reads while other batches wait for it. */
+const WAITING_TICKS_MAX = 3;
 
 export class BatchThread {
   readonly #start: () => Worker;
-  readonly #running = new Int32Array(new SharedArrayBuffer(4));
+  readonly #shared = new Int32Array(new SharedArrayBuffer(12));
+  readonly #gate = new Gate(1, 'slow scripts or transactions');
   #worker: Worker | undefined;
-  #queue: Promise<unknown> = Promise.resolve();
+  /** The running batch, and those that wait. */
+  #batches = 0;
   #isClosed = false;
 
   constructor(start: () => Worker) {
@@ -29,13 +33,19 @@ export class BatchThread {
   }
 
   /** Rejects with `busy` if the batch's turn does not come before `deadlineMs`. */
-  run(batch: Batch, deadlineMs: number): Promise<Outcome> {
-    const outcome = this.#queue.then(() => {
-      if (performance.now() < deadlineMs && !this.#isClosed) return this.#runNow(batch);
-      throw new KvorumError('busy', 'slow scripts or transactions of other connections keep this node busy');
-    });
-    this.#queue = outcome.catch(() => undefined);
-    return outcome;
+  async run(account: ClientAccount, batch: Batch, deadlineMs: number, reader: Reader): Promise<Outcome> {
+    const outcome = await this.#runInTurn(account, batch, deadlineMs, reader);
+    if (outcome.type !== 'assumed') return outcome;
+    reader.mayAssume = false;
+    const areAbsent = await reader.areAbsent(outcome.keys);
+    return (areAbsent ? outcome.outcome : undefined) ?? { type: 'unread', needs: [] };
+  }
+
+  #runInTurn(account: ClientAccount, batch: Batch, deadlineMs: number, reader: Reader): Promise<ThreadOutcome> {
+    this.#batches += 1;
+    return this.#gate
+      .run(account, deadlineMs - performance.now(), () => this.#runNow(batch, deadlineMs, reader))
+      .finally(() => (this.#batches -= 1));
   }
 
   async close(): Promise<void> {
@@ -43,40 +53,99 @@ export class BatchThread {
     await this.#worker?.terminate();
   }
 
-  #runNow(batch: Batch): Promise<Outcome> {
-    const running = this.#running;
+  #runNow(batch: Batch, deadlineMs: number, reader: Reader): Promise<ThreadOutcome> {
+    if (this.#isClosed) throw new KvorumError('busy', 'the node is shutting down');
+    const shared = this.#shared;
     const worker = (this.#worker ??= this.#start().on('error', () => undefined));
     return new Promise((resolve, reject) => {
-      let [watched, ticks] = [-1, 0];
+      let [watched, ticks, waitingTicks] = [-1, 0, 0];
+      /** The read that the thread waits for. */
+      let asked: ReadRequest | undefined;
+      /** The read that it was refused. */
+      let refused: ReadRequest | undefined;
+      const unsent = new Unsent(reader);
+      const answer = (request: ReadRequest, isRead: boolean): void => {
+        if (request !== asked) return;
+        [asked, refused] = [undefined, isRead ? undefined : request];
+        worker.postMessage((isRead ? unsent.take() : false) satisfies ReadAnswer);
+        Atomics.store(shared, IS_WAITING, 0);
+        Atomics.notify(shared, IS_WAITING);
+      };
+      let lastCpuMs = cpuMs();
       const timer = setInterval(() => {
-        const index = Atomics.load(running, 0);
-        [watched, ticks] = [index, index === watched ? ticks + 1 : 1];
-        if (index >= 0 && ticks > RUN_MS_MAX / TICK_MS) stop(`it ran for more than ${RUN_MS_MAX / 1000} s`);
+        const nowCpuMs = cpuMs();
+        const share = Math.min(1, (nowCpuMs - lastCpuMs) / TICK_MS);
+        lastCpuMs = nowCpuMs;
+        if (asked !== undefined) {
+          const holdsOthersUp = (waitingTicks += 1) >= WAITING_TICKS_MAX && this.#batches > 1;
+          if (holdsOthersUp || performance.now() > deadlineMs) answer(asked, false);
+        } else if (Atomics.load(shared, IS_WAITING) === 0) {
+          const index = Atomics.load(shared, STEP);
+          [watched, ticks] = [index, (index === watched ? ticks : 0) + share];
+          if (index >= 0 && ticks > RUN_MS_MAX / TICK_MS) stop(`it ran for more than ${RUN_MS_MAX / 1000} s`);
+        }
       }, TICK_MS);
       const unlisten = (): void => {
         clearInterval(timer);
+        asked = undefined;
         worker.off('message', onMessage).off('error', onError).off('exit', onExit);
       };
       const stop = (reason: string): void => {
         unlisten();
         this.#worker = undefined;
-        const index = Atomics.load(running, 0);
-        // The thread must be gone before the next one shares `running`.
+        const index = Atomics.load(shared, STEP);
+        // The thread must be gone before the next one shares the memory.
         void worker.terminate().then(() => {
           if (this.#isClosed) reject(new KvorumError('unavailable', 'the node is shutting down'));
+          else if (Atomics.load(shared, HAS_ASSUMED) === 1) resolve({ type: 'assumed', keys: [] });
+          else if (refused !== undefined) resolve({ type: 'unread', needs: [...refused.needs] });
           else if (index >= 0) resolve({ type: 'stopped', index, reason });
           else reject(new KvorumError('unavailable', `the thread for scripts did not start: ${reason}`));
         });
       };
-      const onMessage = (outcome: Outcome): void => {
-        unlisten();
-        resolve(outcome);
+      const onMessage = (message: ThreadOutcome | ReadRequest): void => {
+        if (message.type === 'read') {
+          asked = message;
+          reader.load(message.needs, message.guesses).then(
+            () => answer(message, true),
+            () => answer(message, false),
+          );
+        } else {
+          unlisten();
+          resolve(message);
+        }
       };
       const onError = ({ message }: Error): void => stop(message.includes('OOM') ? 'it ran out of memory' : message);
       const onExit = (): void => stop('its thread has ended');
-      Atomics.store(running, 0, -1);
+      Atomics.store(shared, STEP, -1);
+      Atomics.store(shared, IS_WAITING, 0);
+      Atomics.store(shared, HAS_ASSUMED, 0);
       worker.on('message', onMessage).on('error', onError).on('exit', onExit);
-      worker.postMessage({ batch, running } satisfies ThreadTask);
+      worker.postMessage({ batch, mayAssume: reader.mayAssume, shared } satisfies ThreadTask);
     });
+  }
+}
+
+/** Node.js 20 has no such clock for one thread. */
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
+}
+
+/** The reads that have arrived since the thread got its last ones. */
+class Unsent {
+  readonly #reader: Reader;
+  #sent: number;
+
+  constructor(reader: Reader) {
+    this.#reader = reader;
+    this.#sent = reader.arrived.length;
+  }
+
+  take(): Exclude<ReadAnswer, false> {
+    const { arrived, values } = this.#reader;
+    const needs = arrived.slice(this.#sent);
+    this.#sent = arrived.length;
+    return needs.map((need) => [need, values.get(need)]);
   }
 }

@@ -4,8 +4,10 @@
  * A batch that fails because of one request is split until that request fails alone. Of a job that was split only the first part is
  * answered, and the connection submits the rest again when its client has read enough.
  */
-import { KvorumError } from '@kvorum/common';
+import { groupOfHash, keyHash, KvorumError } from '@kvorum/common';
+import { hiddenKinds } from '@kvorum/common/internal';
 import { encodeReply } from '../resp/encode-reply.ts';
+import { toBytes } from '../resp/reply.ts';
 import { failureReply, isExpected } from './failures.ts';
 import type { Queued } from './key-queues.ts';
 import { KeyQueues } from './key-queues.ts';
@@ -21,50 +23,84 @@ export interface ExecutorHost extends TransactionHost {
 
 interface Job extends Queued {
   readonly steps: readonly Step[];
+  readonly extend: (() => void) | undefined;
   readonly answer: (replies: string[]) => void;
 }
 
+const GATHERED_KEYS_MIN = 4;
+/** No request has a key with this prefix. The jobs that queue for one form batches although they have no key in common. */
+const GATHERED = hiddenKinds.temporary;
+
 export class Executor {
   readonly host: ExecutorHost;
+  /** The size of the running jobs whose connections have closed. */
+  abandonedBytes = 0;
   readonly #queues = new KeyQueues<Job>((jobs, takeMore) => this.#run(jobs, takeMore));
 
   constructor(host: ExecutorHost) {
     this.host = host;
   }
 
-  /** Resolves with the encoded replies of the first steps, at least of one. The other steps have had no effect. */
-  execute(steps: readonly Step[]): Promise<string[]> {
+  /**
+   * Resolves with the encoded replies of the first steps, at least of one. The other steps have had no effect. While the job waits for
+   * a reservation, `extend` is called, and may append to `steps`.
+   */
+  execute(steps: readonly Step[], extend?: () => void): Promise<string[]> {
     const [first] = steps as readonly [Step];
-    if (steps.length > 1 || !isRequest(first) || this.#mustQueue(first)) return this.#submit(steps);
+    if (steps.length > 1 || !isRequest(first) || this.#mustQueue(first)) return this.#submit(steps, extend);
     return (
       callNatively(this.host.store.client, first)?.then(
-        (reply) => (reply === undefined ? this.#submit(steps) : [encodeReply(reply, first.protocol)]),
+        (reply) => (reply === undefined ? this.#submit(steps, extend) : [encodeReply(reply, first.protocol)]),
         (cause: unknown) => this.#failures(steps, cause),
-      ) ?? this.#submit(steps)
+      ) ?? this.#submit(steps, extend)
     );
   }
 
-  /** A native write would make the running transaction on its key start again. */
-  #mustQueue({ writes, keys }: Request): boolean {
+  /** A native write would make the running transaction on its key start again. Only a draft checks the cluster version. */
+  #mustQueue({ writes, keys, database }: Request): boolean {
+    if (database > 0 && !this.host.store.services.cluster.isFinalized) return true;
     return writes && keys.length === 1 && this.#queues.isTaken(keys[0] as string);
   }
 
-  #submit(steps: readonly Step[]): Promise<string[]> {
+  #submit(steps: readonly Step[], extend: Job['extend']): Promise<string[]> {
     const requests = steps.filter(isRequest);
-    const keys = requests.flatMap((request) => (request.writes ? request.keys : []));
+    const written = new Set<string>();
+    for (const request of requests) if (request.writes) for (const key of request.keys) written.add(key);
+    const keys = [...written];
     const bytes = requests.reduce((sum, request) => sum + request.bytes, 0);
-    return new Promise((answer) => {
-      const job = { steps, keys, bytes, answer };
+    return new Promise((resolve) => {
+      const answer = (replies: string[]): void => {
+        resolve(replies);
+        // A job lives as long as its batch, and would keep its replies through the promise.
+        resolve = () => undefined;
+      };
+      const job = { steps, keys, bytes, extend, answer };
       if (requests.length === 0) answer(steps as string[]);
       else if (keys.length === 0) void this.#run([job]);
+      // Such a pipeline cannot conflict, and its two-phase commit costs hardly more with the writes of other connections.
+      else if (keys.length >= GATHERED_KEYS_MIN && requests.every(isBlind))
+        this.#queues.add({ ...job, keys: [...keys, GATHERED + this.#onlyPartitionOf(keys)] });
       else this.#queues.add(job);
     });
+  }
+
+  /** Empty if there are several. The writes of one partition need no two-phase commit, and must not wait for other partitions. */
+  #onlyPartitionOf(keys: readonly string[]): string {
+    const { shape } = this.host.store.services.cluster;
+    if (shape === undefined) return '';
+    const groupOf = (key: string): number => groupOfHash(keyHash(shape, toBytes(key)), shape.partitions);
+    const first = groupOf(keys[0] as string);
+    return keys.every((key) => groupOf(key) === first) ? String(first) : '';
   }
 
   async #run(first: readonly Job[], takeMore?: () => Job[]): Promise<void> {
     const jobs = [...first];
     const steps = jobs.flatMap((job) => job.steps);
     const grow = (): void => {
+      // The steps of a job are adjacent in the batch.
+      const [only] = jobs.length === 1 ? jobs : [];
+      only?.extend?.();
+      steps.push(...(only?.steps.slice(steps.length) ?? []));
       for (const job of takeMore?.() ?? []) {
         jobs.push(job);
         steps.push(...job.steps);
@@ -85,7 +121,8 @@ export class Executor {
 
   async #runInHalves(jobs: readonly Job[]): Promise<void> {
     const [job] = jobs as readonly [Job];
-    if (jobs.length === 1) return this.#run([{ ...job, steps: job.steps.slice(0, job.steps.length >> 1) }]);
+    if (jobs.length === 1)
+      return this.#run([{ ...job, extend: undefined, steps: job.steps.slice(0, job.steps.length >> 1) }]);
     await this.#run(jobs.slice(0, jobs.length >> 1));
     await this.#run(jobs.slice(jobs.length >> 1));
   }
@@ -94,6 +131,10 @@ export class Executor {
     if (!isExpected(cause)) this.host.onError(cause);
     return steps.map((step) => (isRequest(step) ? failureReply(cause, step.writes) : step));
   }
+}
+
+function isBlind({ needed, commands }: Request): boolean {
+  return needed.length === 0 && commands[0]?.[0]?.startsWith('eval') !== true;
 }
 
 function isCausedByOne({ code, retryable }: KvorumError): boolean {

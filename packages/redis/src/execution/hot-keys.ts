@@ -12,13 +12,17 @@ const BATCHES = 32;
 export class HotKeys {
   readonly #batchesLeft = new LRUCache<string, number>({ max: KEYS_MAX });
 
+  get isEmpty(): boolean {
+    return this.#batchesLeft.size === 0;
+  }
+
   add(keys: readonly string[]): void {
     for (const key of keys) this.#batchesLeft.set(key, BATCHES);
   }
 
   /** The hot ones among the keys of a new batch. */
   take(keys: Iterable<string>): string[] {
-    const hot = this.#batchesLeft.size === 0 ? [] : [...keys].filter((key) => this.#batchesLeft.has(key));
+    const hot = this.isEmpty ? [] : [...keys].filter((key) => this.#batchesLeft.has(key));
     for (const key of hot) {
       const left = (this.#batchesLeft.get(key) as number) - 1;
       if (left > 0) this.#batchesLeft.set(key, left);

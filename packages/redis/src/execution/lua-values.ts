@@ -1,6 +1,6 @@
 /** Converts between replies and the values of the Lua engine. Stateless. */
 import type { ReplyValue } from 'lua-redis-wasm';
-import { shaOf } from '../commands/scripts.ts';
+import type { Script } from '../commands/scripts.ts';
 import { formatDouble, readDouble } from '../data/numbers.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import { inPairs } from '../resp/encode-reply.ts';
@@ -26,16 +26,20 @@ export function toLua(reply: Reply, protocol: Protocol, toBuffer: (text: string)
       return protocol === 3 ? { set: reply.items.map(convert) } : convert(reply.items);
     case 'pairs':
       return convert(protocol === 3 ? inPairs(reply.items) : reply.items);
+    case 'paired-map':
+      return convert(protocol === 3 ? { type: 'map', items: reply.items } : inPairs(reply.items));
+    case 'push':
+      return convert(reply.items);
     default:
       return { ok: toBytes(reply.text) };
   }
 }
 
-/** Takes what the prelude makes of the result of the script `source`. */
-export function fromLua(value: ReplyValue, source: string): Reply {
+/** Takes what the prelude makes of the result of the script. */
+export function fromLua(value: ReplyValue, script: Script): Reply {
   if (Buffer.isBuffer(value)) return fromBytes(value);
   if (!Array.isArray(value)) return value === false ? null : (value as null | number | bigint);
-  const [marker, ...items] = value.map((item) => fromLua(item, source));
+  const [marker, ...items] = value.map((item) => fromLua(item, script));
   const [text, second] = items as [string, string?];
   switch (marker) {
     case '#':
@@ -45,7 +49,7 @@ export function fromLua(value: ReplyValue, source: string): Reply {
     case '-':
       return error(untilNul(text).replace(/(?<![\r\n])[\r\n]+$/, ''));
     case '!':
-      return error(failureText(untilNul(text), source, second));
+      return error(failureText(untilNul(text), script, second));
     case ',':
       return double(readDouble(text));
     case '(':
@@ -61,9 +65,9 @@ function untilNul(text: string): string {
   return text.split('\0', 1)[0] as string;
 }
 
-function failureText(text: string, source: string, line = firstTailCallLine(source)): string {
+function failureText(text: string, { sha, source }: Script, line = firstTailCallLine(source)): string {
   const placed = text.replace(/^ERR prelude:\d+:/, `ERR user_script:${line}:`);
-  return `${placed} script: ${shaOf(source)}, on @user_script:${line}.`;
+  return `${placed} script: ${sha}, on @user_script:${line}.`;
 }
 
 /** Lua forgets the line of a tail call to the prelude. */

@@ -1,33 +1,33 @@
 /**
  * Runs scripts on a draft. Only the thread's program includes this file, and with it the engine.
  *
- * State: the engine, and the script that is running. Invariant: after `evaluate` has thrown anything but a `ReplyError`, the engine is
- * not used again.
+ * State: the engine, which keeps the compiled scripts, and the script that is running. Invariant: after `evaluate` has thrown a
+ * `RangeError` or an error of the engine, the engine is not used again.
  */
 import { randomInt } from 'node:crypto';
 import type { LuaEngine, ReplyValue } from 'lua-redis-wasm';
 import { load } from 'lua-redis-wasm';
 import type { Arguments } from '../commands/command.ts';
-import { argumentsOf, hasArity } from '../commands/command.ts';
-import { checkDatabase, DATABASE } from '../commands/databases.ts';
-import { notInScripts, splitScriptArguments } from '../commands/scripts.ts';
-import { dataCommands, runCommand, usesDatabase } from '../commands/table.ts';
+import type { Script } from '../commands/scripts.ts';
+import { splitScriptArguments } from '../commands/scripts.ts';
 import type { Draft } from '../data/draft.ts';
 import { ARGUMENT_BYTES, RESULT_BYTES_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail, fromBytes, replyOf, toBytes } from '../resp/reply.ts';
-import { LOADER, preludeOf } from './lua-prelude.ts';
+import { INSTALL, NOT_COMPILED, PRELUDE, RUN, STOP } from './lua-prelude.ts';
 import { fromLua, toLua } from './lua-values.ts';
+import type { Caller } from './script-calls.ts';
+import { callFromScript } from './script-calls.ts';
 
-/** A script that has met an unread key runs on for so many calls, to find the other keys that it needs. */
-const SPECULATIVE_CALLS_MAX = 2000;
 /** The deadline of the thread stops a script, because `pcall` can catch the engine's own limit. */
 const FUEL = 2 ** 32 - 1;
 const ENGINE_BYTES = 64 * 1024 * 1024;
 const ENGINE_BYTES_PER_RESULT_BYTE = 4;
-const NOT_IN_SCRIPTS =
-  /^(?:evalsha|script|multi|exec|discard|(?:un)?watch|auth|hello|quit|reset|client|config|info|command|scan|keys|dbsize|flush(?:db|all))$/;
+/** Each item of a command's reply becomes a buffer on its way into the engine. Only a budget below the default counts it. */
+const REPLY_ITEM_BYTES = 128;
+/** The place of the flag that makes a table read-only, in the engine's struct. */
+const READ_ONLY_OFFSET = 8;
 
 const redisProps = {
   REDIS_VERSION: { value: '7.0.0' },
@@ -41,23 +41,22 @@ const redisProps = {
   set_repl: { returns: null },
 };
 
-interface Allocating {
-  readonly exports: { _alloc(bytes: number): number };
+interface Internals {
+  readonly exports: { readonly HEAPU8: Uint8Array; _alloc(bytes: number): number };
 }
 
-interface Running {
-  readonly draft: Draft;
+interface Running extends Caller {
   protocol: Protocol;
-  /** The argument of the script's latest SELECT, whose error the script can catch. */
-  database: string;
-  speculativeCalls: number;
   /** The arguments of its calls so far, which the draft may hold. */
   argumentBytes: number;
+  /** What ends the script, whatever it catches. */
+  failure?: Error;
 }
 
 export class Lua {
   #engine!: LuaEngine;
-  #running!: Running;
+  /** Undefined while the prelude is installed. */
+  #running: Running | undefined;
   readonly #resultBytesMax: number;
 
   private constructor(resultBytesMax: number) {
@@ -66,61 +65,66 @@ export class Lua {
 
   static async start(resultBytesMax = RESULT_BYTES_MAX): Promise<Lua> {
     const lua = new Lua(resultBytesMax);
-    const call = (words: Buffer[]): ReplyValue => lua.#call(words);
+    const call = (words: Buffer[]): ReplyValue => (lua.#running ? lua.#call(lua.#running, words) : lua.#toggle(words));
     const module = await load({ profile: 'redis-7.0', limits: { maxFuel: FUEL }, redisProps });
     lua.#engine = module.create({
       redisCall: call,
       redisPcall: call,
-      onSetResp: (protocol) => (lua.#running.protocol = protocol),
+      onSetResp: (protocol) => ((lua.#running as Running).protocol = protocol),
       log: () => undefined,
     });
     // The engine has no setting for its memory. A block that is never touched takes a part of it away, and is not resident.
     const unusedBytes = ENGINE_BYTES - ENGINE_BYTES_PER_RESULT_BYTE * resultBytesMax;
-    if (unusedBytes > 0) (lua.#engine as unknown as Allocating).exports._alloc(unusedBytes);
+    if (unusedBytes > 0) (lua.#engine as unknown as Internals).exports._alloc(unusedBytes);
     // Every engine begins with the same seed, so the nodes would hand out the same numbers.
-    lua.#engine.eval(`math.randomseed(${randomInt(2 ** 31)})`);
+    const installed = lua.#engine.evalWithArgs(INSTALL, [], [PRELUDE, String(randomInt(2 ** 31))]);
+    if (installed !== null)
+      throw new Error(`the Lua prelude has failed: ${String((installed as { err: unknown }).err)}`);
     return lua;
   }
 
-  evaluate(draft: Draft, args: Arguments): Reply {
+  evaluate(draft: Draft, script: Script, args: Arguments): Reply {
     const [keys, values] = splitScriptArguments(args);
-    const running = (this.#running = { draft, protocol: 2, database: DATABASE, speculativeCalls: 0, argumentBytes: 0 });
-    const [source] = args;
-    const passed = [...values, source, preludeOf(source)];
-    const result = this.#engine.evalWithArgs(LOADER, keys.map(toBytes), passed.map(toBytes));
-    if (running.argumentBytes > this.#resultBytesMax) throw new RangeError('it passed too much data to commands');
+    const { database } = draft;
+    const running: Running = { draft, protocol: 2, database: String(database), argumentBytes: 0 };
+    const run = (...source: string[]): ReplyValue =>
+      this.#engine.evalWithArgs(RUN, keys.map(toBytes), [...values, ...source, script.sha].map(toBytes));
+    this.#running = running;
+    let result = run('', '');
+    if (result === NOT_COMPILED) result = run(script.source, 'new');
+    draft.database = database;
+    if (running.failure !== undefined) throw running.failure;
     // The prelude catches the script's own errors.
-    if (hasFailed(result)) throw new RangeError('its result is nested too deeply');
-    return fromLua(result, source);
+    if (typeof result === 'object' && result !== null && 'err' in result)
+      throw new RangeError('its result is nested too deeply');
+    return fromLua((result as ReplyValue[])[0] ?? null, script);
   }
 
-  /** The engine turns an exception into an error of the call. */
-  #call(words: Buffer[]): ReplyValue {
-    const running = this.#running;
+  /** The engine has locked its tables, and has no call to change them. The prelude passes their addresses before and after its changes. */
+  #toggle(tables: Buffer[]): null {
+    const { HEAPU8: memory } = (this.#engine as unknown as Internals).exports;
+    for (const table of tables) (memory[Number(String(table).split(' ')[1]) + READ_ONLY_OFFSET] as number) ^= 1;
+    return null;
+  }
+
+  #call(running: Running, words: Buffer[]): ReplyValue {
     for (const { length } of words) running.argumentBytes += ARGUMENT_BYTES + length;
-    if (running.draft.unread.size > 0) running.speculativeCalls += 1;
-    if (running.argumentBytes > this.#resultBytesMax || running.speculativeCalls > SPECULATIVE_CALLS_MAX)
-      fail('ERR the script is being stopped');
+    if (running.argumentBytes > this.#resultBytesMax)
+      running.failure ??= new RangeError('it passed too much data to commands');
+    let reply: Reply = null;
+    try {
+      if (running.failure === undefined) reply = replyOf(() => callFromScript(running, words.map(fromBytes)));
+    } catch (error) {
+      running.failure = error as Error;
+    }
+    if (running.failure !== undefined) return { err: toBytes(STOP) };
+    const itemBytes = this.#resultBytesMax < RESULT_BYTES_MAX ? REPLY_ITEM_BYTES : 0;
     let replyBytes = 0;
-    return toLua(
-      replyOf(() => callCommand(running, words.map(fromBytes))),
-      running.protocol,
-      (text) =>
-        (replyBytes += text.length) > this.#resultBytesMax ? fail('ERR the reply is too large') : toBytes(text),
+    // The engine turns an exception into an error of the call.
+    return toLua(reply, running.protocol, (text) =>
+      (replyBytes += itemBytes + text.length) > this.#resultBytesMax
+        ? fail('ERR the reply is too large')
+        : toBytes(text),
     );
   }
-}
-
-function hasFailed(result: ReplyValue): boolean {
-  return typeof result === 'object' && result !== null && 'err' in result;
-}
-
-function callCommand(running: Running, words: readonly string[]): Reply {
-  const name = words[0]?.toLowerCase() ?? fail('ERR Please specify at least one argument for this redis lib call');
-  if (NOT_IN_SCRIPTS.test(name)) notInScripts();
-  const command = dataCommands.get(name) ?? fail('ERR Unknown Redis command called from script');
-  if (!hasArity(words, command.arity)) fail('ERR Wrong number of args calling Redis command from script');
-  if (name === 'select') running.database = words[1] as string;
-  if (usesDatabase(name)) checkDatabase(running.database);
-  return runCommand(running.draft, command, argumentsOf(words));
 }

@@ -4,14 +4,14 @@ import { KvorumError } from '@kvorum/common';
 import type { Arguments } from '../commands/command.ts';
 import { argumentsOf } from '../commands/command.ts';
 import { deltas } from '../commands/strings.ts';
-import { checkKey, WRONG_TYPE } from '../data/draft.ts';
-import { decodeValue, encodeValue } from '../data/value.ts';
+import { WRONG_TYPE } from '../data/draft.ts';
+import { decodeLink, decodeValue, encodeValue } from '../data/value.ts';
 import { BATCH_KEYS_MAX } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
 import { error, fromBytes, OK, toBytes } from '../resp/reply.ts';
 import type { Request } from './request.ts';
 
-/** Resolves with undefined if it has changed nothing, and a transaction must give the reply. May throw a `ReplyError`. */
+/** Its arguments have stored keys instead of names. Resolves with undefined if it has changed nothing, and a transaction must give the reply. May throw a `ReplyError`. */
 type NativeCall = (client: Client, args: Arguments) => Promise<Reply | undefined>;
 
 const calls = new Map<string, NativeCall>([
@@ -30,13 +30,18 @@ export function callNatively(client: Client, request: Request): Promise<Reply | 
   const words = request.commands[0];
   if (words === undefined || request.watched !== undefined || request.keys.length === 0) return undefined;
   if (words[0] === 'set' && words.length > 3) return undefined;
-  return calls.get(words[0] as string)?.(client, argumentsOf(words));
+  const call = calls.get(words[0] as string);
+  // An invalid name has no key.
+  if (call === remove) return request.keys.length === words.length - 1 ? remove(client, request.keys) : undefined;
+  return call?.(client, argumentsOf(words.with(1, request.keys[0] as string)));
 }
 
-async function get(client: Client, [key]: Arguments): Promise<Reply> {
+async function get(client: Client, [key]: Arguments): Promise<Reply | undefined> {
   const found = await client.get(toBytes(key));
   if (found === undefined) return null;
-  const value = decodeValue(fromBytes(found.value));
+  const stored = fromBytes(found.value);
+  if (decodeLink(stored) !== undefined) return undefined;
+  const value = decodeValue(stored);
   return typeof value === 'string' ? value : error(WRONG_TYPE);
 }
 
@@ -51,7 +56,6 @@ function add(client: Client, key: string, delta: bigint): Promise<Reply | undefi
 }
 
 async function remove(client: Client, keys: readonly string[]): Promise<number> {
-  for (const key of keys) checkKey(key);
   if (keys.length === 1) return Number((await client.delete(toBytes(keys[0] as string))).existed);
   if (keys.length > BATCH_KEYS_MAX) return removeInHalves(client, keys);
   try {

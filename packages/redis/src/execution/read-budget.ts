@@ -1,37 +1,43 @@
 /**
  * Bounds the values that the running transactions of a gateway hold. A value's size is unknown until it arrives, so a large transaction
- * that exceeds the budget drops what it has read, and starts again when the large ones before it have ended.
+ * that exceeds the budget drops what it has read, and starts again alone. Tokens take turns at that.
  *
- * State: the bytes that are held, and the end of that queue.
+ * State: the bytes that are held, and the transactions that wait.
  */
+import { Gate } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
+import { RESULT_BYTES_MAX } from '../limits.ts';
 import { checkResultBytes } from '../resp/encode-reply.ts';
 
 /** Reports the size of the reads so far. If it throws, the work must end with that error, and must not have written. */
 export type Hold = (bytes: number) => void;
 
+/** At the default budget. */
+const READS_AT_ONCE = 512;
 const SMALL_BYTES_MAX = 64 * 1024;
 const EXCEEDED = new KvorumError('busy', 'large requests of other connections keep this node busy');
 
 export class ReadBudget {
-  readonly #bytesMax: number;
+  readonly bytesMax: number;
+  readonly #gate = new Gate(1, 'large requests');
   #bytes = 0;
-  #queue: Promise<unknown> = Promise.resolve();
 
   /** `bytesMax` bounds all transactions together, and also the one that has waited for its turn. */
   constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+    this.bytesMax = bytesMax;
+  }
+
+  /** How many reads a transaction may have in flight. Those that exceed the budget still arrive, and are garbage. */
+  get readsAtOnce(): number {
+    return Math.ceil(READS_AT_ONCE * Math.min(1, this.bytesMax / RESULT_BYTES_MAX));
   }
 
   /** Rejects with `busy` if the work has to wait beyond `deadlineMs`. */
-  run<Result>(deadlineMs: number, work: (hold: Hold) => Promise<Result>): Promise<Result> {
-    return this.#runWithin(this.#bytesMax, work).catch((cause: unknown) => {
+  run<Result>(account: ClientAccount, deadlineMs: number, work: (hold: Hold) => Promise<Result>): Promise<Result> {
+    return this.#runWithin(this.bytesMax, work).catch((cause: unknown) => {
       if (cause !== EXCEEDED) throw cause;
-      const result = this.#queue.then(() =>
-        performance.now() < deadlineMs ? this.#runWithin(Infinity, work) : Promise.reject(EXCEEDED),
-      );
-      this.#queue = result.then(ignore, ignore);
-      return result;
+      return this.#gate.run(account, deadlineMs - performance.now(), () => this.#runWithin(Infinity, work));
     });
   }
 
@@ -40,7 +46,7 @@ export class ReadBudget {
     try {
       return await work((bytes) => {
         if (bytes <= own) return;
-        checkResultBytes(bytes, this.#bytesMax);
+        checkResultBytes(bytes, this.bytesMax);
         this.#bytes += bytes - own;
         own = bytes;
         if (own > SMALL_BYTES_MAX && this.#bytes > bytesMax) throw EXCEEDED;
@@ -51,8 +57,4 @@ export class ReadBudget {
       own = Infinity;
     }
   }
-}
-
-function ignore(): void {
-  return undefined;
 }

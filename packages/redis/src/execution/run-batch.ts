@@ -1,73 +1,81 @@
-/** Runs the steps of a transaction on what was read for them. It does no I/O, and runs alike on the event loop and in a thread. */
+/** Runs the steps of a transaction on what was read for them. It runs alike on the event loop and in a thread. */
+import type { ErrorCode } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { Arguments } from '../commands/command.ts';
 import { argumentsOf } from '../commands/command.ts';
+import type { Script } from '../commands/scripts.ts';
 import { runCommand } from '../commands/table.ts';
-import type { Change, Reads } from '../data/draft.ts';
 import { Draft } from '../data/draft.ts';
-import type { ServerClock } from '../data/server-clock.ts';
-import { RESULT_BYTES_MAX } from '../limits.ts';
+import type { Change, DraftHost } from '../data/draft-host.ts';
 import { checkResultBytes, encodeReply } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { NO_ARRAY, replyOf } from '../resp/reply.ts';
 import type { Request, Step } from './request.ts';
-import { commandOf, isRequest } from './request.ts';
+import { commandOf, isRequest, scriptIn } from './request.ts';
 
-export interface Batch {
+export interface Batch extends Omit<DraftHost, 'fetch' | 'pageCache'> {
   readonly steps: readonly Step[];
-  readonly reads: Reads;
-  readonly nowMs: number;
-  readonly clock: ServerClock;
-  /** The size of all replies. Default: `RESULT_BYTES_MAX`. */
-  readonly resultBytesMax?: number;
 }
 
-export type Outcome =
-  /** The replies hold if the changes are committed while the `used` keys are as they were read. */
-  | {
-      readonly type: 'done';
-      readonly replies: string[];
-      readonly used: string[];
-      readonly changes: Change[];
-      readonly hasReportedOverdue: boolean;
-    }
-  | { readonly type: 'unread'; readonly keys: string[] }
-  | { readonly type: 'too-large'; readonly message: string }
-  | { readonly type: 'out-of-time' }
+/** The replies hold if the changes are committed while the `used` keys are as they were read. */
+export interface Done {
+  readonly type: 'done';
+  readonly replies: string[];
+  readonly used: string[];
+  readonly changes: Change[];
+  readonly cursors: ReadonlyMap<string, string>;
+  readonly hasReportedOverdue: boolean;
+}
+
+/** Without `used`, any key that was read may be the cause. */
+export type Ending =
+  | Done
+  | { readonly type: 'failed'; readonly code: ErrorCode; readonly message: string; readonly used?: string[] }
   /** The step at `index` has exceeded a limit of its thread. */
-  | { readonly type: 'stopped'; readonly index: number; readonly reason: string };
+  | { readonly type: 'stopped'; readonly index: number; readonly reason: string; readonly used?: undefined };
+
+export type Outcome = Ending | { readonly type: 'unread'; readonly needs: string[] } | { readonly type: 'out-of-time' };
 
 export interface Runner {
+  readonly pageCache: DraftHost['pageCache'];
   /** Called before each command, with the index of its step. False ends the batch. */
   hasTime(index: number): boolean;
-  evaluate?(draft: Draft, args: Arguments): Reply;
+  /** Waits until the batch's reads have these too. False ends the batch. */
+  read?(needs: readonly string[]): boolean;
+  evaluate?(draft: Draft, script: Script, args: Arguments): Reply;
 }
 
 /** Several steps are split at this share of the limit, because all connections may get such replies in one turn. */
 const JOINED_SHARE = 1 / 4;
+const UNREAD = new Error('the draft lacks a read');
 
-export function runBatch(
-  { steps, reads, nowMs, clock, resultBytesMax = RESULT_BYTES_MAX }: Batch,
-  runner: Runner,
-): Outcome {
-  const draft = new Draft(reads, nowMs, clock);
+/** A runner that cannot wait goes on after a command that lacks a read, to find what the later commands lack. */
+export function runBatch(batch: Batch, runner: Runner): Outcome {
+  const { steps, resultBytesMax } = batch;
+  const unread = new Set<string>();
+  const fetch = (needs: readonly string[]): void => {
+    if (runner.read?.(needs) === true) return;
+    for (const need of needs) unread.add(need);
+    throw UNREAD;
+  };
+  const draft = new Draft({ ...batch, pageCache: runner.pageCache, fetch });
   const replies: string[] = [];
   let bytes = 0;
   try {
     for (const [index, step] of steps.entries()) {
       const reply = isRequest(step) ? runRequest(draft, step, runner, index) : step;
-      if (reply === undefined) return { type: 'out-of-time' };
+      if (reply === undefined) break;
       checkResultBytes((bytes += reply.length), steps.length > 1 ? resultBytesMax * JOINED_SHARE : resultBytesMax);
       replies.push(reply);
     }
-    if (draft.unread.size > 0) return { type: 'unread', keys: [...draft.unread] };
-    const { hasReportedOverdue } = draft;
-    return { type: 'done', replies, used: [...draft.used], changes: draft.changes(), hasReportedOverdue };
+    if (unread.size > 0) throw UNREAD;
+    if (replies.length < steps.length) return { type: 'out-of-time' };
+    const { hasReportedOverdue, cursors } = draft;
+    return { type: 'done', replies, changes: draft.changes(), used: [...draft.used], cursors, hasReportedOverdue };
   } catch (error) {
+    if (unread.size > 0) return { type: 'unread', needs: [...unread] };
     if (!(error instanceof KvorumError)) throw error;
-    return draft.unread.size > 0
-      ? { type: 'unread', keys: [...draft.unread] }
-      : { type: 'too-large', message: error.message };
+    return { type: 'failed', code: error.code, message: error.message, used: [...draft.used] };
   }
 }
 
@@ -76,13 +84,18 @@ function runRequest(draft: Draft, request: Request, runner: Runner, index: numbe
   const { commands, watched, protocol } = request;
   for (const [key, version] of watched ?? []) if (!draft.isAt(key, version)) return encodeReply(NO_ARRAY, protocol);
   let encoded = watched === undefined ? '' : `*${commands.length}\r\n`;
+  [draft.database, draft.isWoken] = [request.database, request.isWoken === true];
   for (const words of commands) {
     if (!runner.hasTime(index)) return undefined;
-    const args = argumentsOf(words);
-    const reply = replyOf(() =>
-      words[0] === 'eval' && runner.evaluate ? runner.evaluate(draft, args) : runCommand(draft, commandOf(words), args),
-    );
-    checkResultBytes((encoded += encodeReply(reply, protocol)).length);
+    const [script, args] = [scriptIn(request, words), argumentsOf(words)];
+    try {
+      const reply = replyOf(() =>
+        script && runner.evaluate ? runner.evaluate(draft, script, args) : runCommand(draft, commandOf(words), args),
+      );
+      checkResultBytes((encoded += encodeReply(reply, protocol)).length);
+    } catch (error) {
+      if (error !== UNREAD || runner.read !== undefined) throw error;
+    }
   }
   return encoded;
 }

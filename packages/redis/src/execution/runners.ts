@@ -1,32 +1,61 @@
 /**
- * Decides where a batch runs. Scripts have a thread. Other batches run on the event loop, and move to a second thread if they take long,
- * so that they neither delay the node nor wait behind a runaway script.
+ * Decides where a batch runs, and reads what it lacks. Scripts have a thread. Other batches run on the event loop, and move to a second
+ * thread if they take long or keep lacking reads, so that they neither delay the node nor wait behind a runaway script.
  */
 import type { Worker } from 'node:worker_threads';
+import { KvorumError } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
+import type { DraftHost } from '../data/draft-host.ts';
+import { RETRY_MS_MAX } from '../limits.ts';
 import { BatchThread } from './batch-thread.ts';
-import { hasCommand } from './request.ts';
-import type { Batch, Outcome } from './run-batch.ts';
+import { createPageCache } from './page-cache.ts';
+import type { Reader } from './reader.ts';
+import { hasScript } from './request.ts';
+import type { Batch, Ending } from './run-batch.ts';
 import { runBatch } from './run-batch.ts';
 
 const TURN_MS_MAX = 20;
+/** Enough for a change of a sorted set, which descends two trees. */
+const RUNS_ON_LOOP_MAX = 8;
+/** A command cannot be interrupted, so one that decodes more pages than this runs in the thread. */
+const PAGES_ON_LOOP_MAX = 256;
 
 export class Runners {
   readonly #forScripts: BatchThread;
   readonly #forSlowBatches: BatchThread;
   readonly #resultBytesMax: number;
+  readonly #pageCache: DraftHost['pageCache'];
 
   constructor(startThread: () => Worker, resultBytesMax: number) {
     this.#resultBytesMax = resultBytesMax;
+    this.#pageCache = createPageCache(resultBytesMax);
     this.#forScripts = new BatchThread(startThread);
     this.#forSlowBatches = new BatchThread(startThread);
   }
 
-  run({ steps, reads, nowMs, clock }: Batch, deadlineMs: number): Outcome | Promise<Outcome> {
-    const batch = { steps, reads, nowMs, clock, resultBytesMax: this.#resultBytesMax };
-    if (hasCommand(batch.steps, (name) => name === 'eval')) return this.#forScripts.run(batch, deadlineMs);
-    const endMs = performance.now() + TURN_MS_MAX;
-    const outcome = runBatch(batch, { hasTime: () => performance.now() < endMs });
-    return outcome.type === 'out-of-time' ? this.#forSlowBatches.run(batch, deadlineMs) : outcome;
+  async run(
+    account: ClientAccount,
+    given: Omit<Batch, 'reads' | 'resultBytesMax'>,
+    reader: Reader,
+    deadlineMs: number,
+  ): Promise<Ending> {
+    const batch = { ...given, reads: reader.values, resultBytesMax: this.#resultBytesMax };
+    let thread = hasScript(batch.steps) ? this.#forScripts : undefined;
+    for (let runs = 1; ; runs += 1) {
+      const endMs = performance.now() + TURN_MS_MAX;
+      const outcome =
+        thread === undefined
+          ? runBatch(batch, { pageCache: this.#pageCache, hasTime: () => performance.now() < endMs })
+          : await thread.run(account, batch, deadlineMs, reader);
+      if (outcome.type === 'out-of-time' && thread !== undefined)
+        throw new KvorumError('too-large', 'the commands take too long together');
+      if (outcome.type !== 'unread' && outcome.type !== 'out-of-time') return outcome;
+      if (performance.now() > deadlineMs)
+        throw new KvorumError('busy', `reading its keys took more than ${RETRY_MS_MAX / 1000} s`);
+      if (outcome.type === 'unread') await reader.load(outcome.needs);
+      if (outcome.type !== 'unread' || runs === RUNS_ON_LOOP_MAX || outcome.needs.length > PAGES_ON_LOOP_MAX)
+        thread ??= this.#forSlowBatches;
+    }
   }
 
   async close(): Promise<void> {

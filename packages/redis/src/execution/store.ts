@@ -4,37 +4,74 @@ import type { RecordRead, Reservation, TransactionParts } from '@kvorum/client/i
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { Expiry, TransactionOperation, Version } from '@kvorum/common';
 import { KEEP_EXPIRY, KEY_TTL_MS_MIN, KvorumError, NO_EXPIRY } from '@kvorum/common';
-import type { Change, Ttl } from '../data/draft.ts';
+import type { ClientAccount } from '@kvorum/common/internal';
+import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
+import type { Change, Shape, Ttl } from '../data/draft-host.ts';
+import { Glob, matches, TOO_SLOW } from '../data/glob.ts';
+import { encodeItems } from '../data/items.ts';
+import { databasePrefix, isHiddenKey } from '../data/names.ts';
+import { headKeyOf } from '../data/pages.ts';
+import { newIdBeside } from '../data/writes.ts';
+import { ARGUMENT_BYTES, BATCH_BYTES_MAX, BATCH_KEYS_MAX, KEY_BYTES_MAX, LISTING_BYTES } from '../limits.ts';
 import { checkResultBytes } from '../resp/encode-reply.ts';
-import { toBytes } from '../resp/reply.ts';
+import { fromBytes, toBytes } from '../resp/reply.ts';
+import type { Services } from '../services/services.ts';
 import { HotKeys } from './hot-keys.ts';
 import type { Hold, ReadBudget } from './read-budget.ts';
 
-/** The sizes of values are unknown before they arrive, so only so many are asked for at once. */
-const READS_AT_ONCE = 512;
 /** About the memory of a read, besides its value. */
-const READ_BYTES = 256;
+export const READ_BYTES = 256;
 
 export class Store {
   readonly client: Client;
+  readonly account: ClientAccount;
   readonly budget: ReadBudget;
   readonly parts: TransactionParts;
+  readonly services: Services;
   readonly hotKeys = new HotKeys();
 
-  constructor(client: Client, budget: ReadBudget) {
+  constructor(client: Client, account: ClientAccount, budget: ReadBudget, services: Services) {
+    this.services = services;
+    this.account = account;
     this.budget = budget;
     this.client = client;
     this.parts = transactionPartsOf(client);
   }
 
   /** Each key at some time during the call. Rejects with `too-large`. */
-  read(keys: readonly string[], withTtl: boolean, hold: Hold, reservation?: Reservation): Promise<RecordRead[]> {
-    return this.#read(keys.map(toBytes), withTtl, hold, reservation);
+  read(keys: readonly string[], hold: Hold): Promise<RecordRead[]> {
+    return this.#read(keys.map(toBytes), false, hold);
   }
 
-  /** All keys at one instant. */
-  snapshot(keys: readonly string[], withTtl: boolean, hold: Hold, mayPause: boolean): Promise<RecordRead[]> {
-    return this.parts.snapshot(keys.map(toBytes), (each) => this.#read(each, withTtl, hold), { withTtl, mayPause });
+  /** All keys at one instant. `earlier` has a read of each key, which saves a round. */
+  snapshot(
+    keys: readonly string[],
+    earlier: RecordRead[] | undefined,
+    withTtl: boolean,
+    hold: Hold,
+    mayPause: boolean,
+  ): Promise<RecordRead[]> {
+    let rounds = 0;
+    const readAll = (each: readonly Uint8Array[]): Promise<RecordRead[]> =>
+      (rounds += 1) === 1 && earlier !== undefined ? Promise.resolve(earlier) : this.#read(each, withTtl, hold);
+    return this.parts.snapshot(keys.map(toBytes), readAll, { withTtl, mayPause });
+  }
+
+  /** Answers the query for the names that match a pattern. Its argument is a database and the pattern. */
+  async list(argument: string, hold: Hold): Promise<string> {
+    const [database, glob] = [parseInt(argument), new Glob(argument.slice(argument.indexOf(' ') + 1))];
+    const names: string[] = [];
+    let bytes = 0;
+    hold(LISTING_BYTES);
+    for await (const { key } of this.client.keys({ prefix: listedPrefix(database, glob) })) {
+      const name = fromBytes(key).slice(databasePrefix(database).length);
+      const isMatch = matches(glob, name);
+      if (isMatch === undefined) throw new KvorumError('bad-request', TOO_SLOW);
+      if (!isMatch) continue;
+      hold((bytes += ARGUMENT_BYTES + name.length));
+      names.push(name);
+    }
+    return encodeItems(names);
   }
 
   /** Returns the keys that do not have these versions. If there is one, nothing has changed. */
@@ -42,24 +79,21 @@ export class Store {
     versions: readonly (readonly [string, Version])[],
     changes: readonly Change[],
     reservation: Reservation,
+    layout: Shape,
   ): Promise<string[]> {
-    const checks = versions.map(([key, version]) => ({ type: 'version', key: toBytes(key), version }) as const);
+    const checked = [...versions, ...largeMarker(versions.length, changes, layout)];
+    const checks = checked.map(([key, version]) => ({ type: 'version', key: toBytes(key), version }) as const);
     try {
       const verdict = await this.parts.commit(checks, changes.map(operationOf), reservation);
       return verdict.type === 'committed' ? [] : verdict.failed.map(({ index }) => versions[index]?.[0] as string);
     } catch (cause) {
       if (!changes.some(hasShortTtl) || !mayRefuseShortTtl(cause)) throw cause;
       const lengthened = changes.map((change) => (hasShortTtl(change) ? { ...change, ttl: KEY_TTL_MS_MIN } : change));
-      return this.commit(versions, lengthened, reservation);
+      return this.commit(versions, lengthened, reservation, layout);
     }
   }
 
-  async #read(
-    keys: readonly Uint8Array[],
-    withTtl: boolean,
-    hold: Hold,
-    reservation?: Reservation,
-  ): Promise<RecordRead[]> {
+  async #read(keys: readonly Uint8Array[], withTtl: boolean, hold: Hold): Promise<RecordRead[]> {
     const reads: RecordRead[] = [];
     let bytes = 0;
     const count = (read: RecordRead): RecordRead => {
@@ -68,11 +102,25 @@ export class Store {
       return read;
     };
     while (reads.length < keys.length) {
-      const next = keys.slice(reads.length, reads.length + READS_AT_ONCE);
-      reads.push(...(await Promise.all(next.map((key) => this.parts.read(key, withTtl, reservation).then(count)))));
+      const next = keys.slice(reads.length, reads.length + this.budget.readsAtOnce);
+      reads.push(...(await Promise.all(next.map((key) => this.parts.read(key, withTtl).then(count)))));
     }
     return reads;
   }
+}
+
+/** A token that is limited to prefixes may use the patterns that begin with one. No name of database 0 is hidden. */
+export function listedPrefix(database: number, { prefix }: Glob): Buffer {
+  if (database === 0 && isHiddenKey(prefix)) return toBytes(prefix.slice(0, 1));
+  return toBytes((databasePrefix(database) + prefix).slice(0, KEY_BYTES_MAX));
+}
+
+/** Only a transaction that names a hidden key gets the larger limits. So one that may need them checks a hidden key that is absent. */
+function largeMarker(checks: number, changes: readonly Change[], layout: Shape): [string, Version][] {
+  const bytes = changes.reduce((sum, each) => sum + 2 * each.key.length + ('value' in each ? each.value.length : 0), 0);
+  const isLarge = Math.max(checks, changes.length) > BATCH_KEYS_MAX || bytes + checks * KEY_BYTES_MAX > BATCH_BYTES_MAX;
+  if (!isLarge || layout.clusterVersion < HIDDEN_KEYS_VERSION) return [];
+  return [[headKeyOf(newIdBeside((changes[0] as Change).key, layout)), 0]];
 }
 
 function hasShortTtl(change: Change): boolean {

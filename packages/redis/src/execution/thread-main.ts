@@ -3,31 +3,69 @@
  * running, so that the right one is blamed when the thread is stopped.
  */
 import type { MessagePort } from 'node:worker_threads';
-import { parentPort } from 'node:worker_threads';
+import { parentPort, receiveMessageOnPort } from 'node:worker_threads';
+import type { DraftHost, Stored } from '../data/draft-host.ts';
 import { RUN_MS_MAX } from '../limits.ts';
-import type { ThreadTask } from './batch-thread.ts';
+import { Assumptions } from './assumptions.ts';
+import { limitGarbage } from './garbage.ts';
 import { Lua } from './lua.ts';
-import { hasCommand } from './request.ts';
-import type { Outcome } from './run-batch.ts';
+import { createPageCache } from './page-cache.ts';
+import { ReadAhead } from './read-ahead.ts';
+import { hasScript } from './request.ts';
 import { runBatch } from './run-batch.ts';
+import type { ReadAnswer, ReadRequest, ThreadOutcome, ThreadTask } from './thread-protocol.ts';
+import { HAS_ASSUMED, IS_WAITING, STEP } from './thread-protocol.ts';
 
 const port = parentPort as MessagePort;
+const readAhead = new ReadAhead();
 let lua: Lua | undefined;
+let pageCache: DraftHost['pageCache'] | undefined;
 
 // The engine prints why it aborts, which would break the format of the node's log.
 Object.assign(console, { error: () => undefined });
 // An exception ends the thread, and with it an engine that may be broken.
-port.on('message', (task: ThreadTask) => void run(task).then((outcome) => port.postMessage(outcome)));
+port.on('message', (task: ThreadTask) => {
+  void run(task)
+    .then((outcome) => port.postMessage(outcome))
+    .then(() => limitGarbage(task.batch.resultBytesMax));
+});
 
-async function run({ batch, running }: ThreadTask): Promise<Outcome> {
-  if (hasCommand(batch.steps, (name) => name === 'eval')) lua ??= await Lua.start(batch.resultBytesMax);
-  const endMs = performance.now() + RUN_MS_MAX / 2;
-  return runBatch(batch, {
+async function run({ batch, mayAssume, shared }: ThreadTask): Promise<ThreadOutcome> {
+  if (hasScript(batch.steps)) lua ??= await Lua.start(batch.resultBytesMax);
+  const reads = batch.reads as Map<string, Stored | undefined>;
+  const guesser = readAhead.begin(batch.steps);
+  let endMs = performance.now() + RUN_MS_MAX / 2;
+  const assumptions = mayAssume ? new Assumptions() : undefined;
+  const outcome = runBatch(batch, {
+    pageCache: (pageCache ??= createPageCache(batch.resultBytesMax)),
     // Many slow steps end the batch between two of them, so that it is split.
     hasTime: (index) => {
-      const before = Atomics.exchange(running, 0, index);
+      const before = Atomics.exchange(shared, STEP, index);
       return before < 0 || before === index || performance.now() < endMs;
     },
-    evaluate: (draft, args) => (lua as Lua).evaluate(draft, args),
+    read: (needs) => {
+      if (assumptions?.covers(needs) === true) {
+        Atomics.store(shared, HAS_ASSUMED, 1);
+        for (const need of needs) reads.set(need, undefined);
+        return assumptions.add(needs);
+      }
+      const startMs = performance.now();
+      const guesses = guesser.guess(needs, Atomics.load(shared, STEP)).filter((key) => !reads.has(key));
+      assumptions?.onWait(needs, guesses);
+      const answer = ask({ type: 'read', needs, guesses }, shared);
+      endMs += performance.now() - startMs;
+      for (const [need, stored] of answer || []) reads.set(need, stored);
+      return answer !== false;
+    },
+    evaluate: (draft, script, args) =>
+      guesser.observe(draft, script, args, () => (lua as Lua).evaluate(draft, script, args)),
   });
+  return assumptions?.keys.length ? { type: 'assumed', keys: assumptions.keys, outcome } : outcome;
+}
+
+function ask(request: ReadRequest, shared: Int32Array): ReadAnswer {
+  Atomics.store(shared, IS_WAITING, 1);
+  port.postMessage(request);
+  while (Atomics.load(shared, IS_WAITING) === 1) Atomics.wait(shared, IS_WAITING, 1);
+  return receiveMessageOnPort(port)?.message as ReadAnswer;
 }

@@ -2,29 +2,32 @@
  * Runs steps as one optimistic transaction.
  *
  * 1. Read the keys that the steps name.
- * 2. Run the steps on a draft. If they need another key, read it and run them again.
+ * 2. Run the steps on a draft, which reads the other keys and pages that they turn out to need.
  * 3. Commit the changes, with a version check for each key that was used. After a conflict, reserve the keys that have changed,
- *    and start again. After a second conflict, reserve all of them.
- * 4. Without changes there is no commit, so the reads themselves must be those of one instant.
+ *    and start again. After a second conflict, reserve all of them. Scripts that conflict on many keys first take a turn (turn.ts).
+ * 4. Any other outcome, an error or a stopped script too, counts only if its reads are those of one instant. Otherwise the steps run
+ *    again on reads that are. If that keeps happening, the keys are reserved as in step 3.
  * 5. A read of an overdue key's TTL waits briefly for the key's removal. A client could otherwise write that TTL back without end.
  *
  * Invariant: the steps run again only after an attempt that certainly wrote nothing.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { RecordRead, Reservation } from '@kvorum/client/internal';
-import { isSnapshot } from '@kvorum/client/internal';
+import type { Reservation } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
-import type { Stored } from '../data/draft.ts';
+import { hiddenKinds } from '@kvorum/common/internal';
 import type { ServerClock } from '../data/server-clock.ts';
-import { RETRY_MS_MAX } from '../limits.ts';
+import { BATCH_KEYS_MAX, RETRY_MS_MAX } from '../limits.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
-import { error, fromBytes, toBytes } from '../resp/reply.ts';
+import { error, toBytes } from '../resp/reply.ts';
 import type { RedisMetrics } from '../redis-metrics.ts';
 import type { Hold } from './read-budget.ts';
+import { Reader } from './reader.ts';
 import type { Step } from './request.ts';
 import { hasCommand, isRequest } from './request.ts';
+import type { Done, Ending } from './run-batch.ts';
 import type { Runners } from './runners.ts';
 import type { Store } from './store.ts';
+import { Turn, TURN_KEYS_MIN } from './turn.ts';
 
 export interface TransactionHost {
   readonly store: Store;
@@ -33,10 +36,13 @@ export interface TransactionHost {
   readonly clock: ServerClock;
 }
 
+type Result = Ending | { readonly type: 'conflict'; readonly done: Done; readonly changed: string[] };
+
 /** The commands that look at no TTL, and that are common enough for the cheaper read to matter. */
 const WITHOUT_TTL = /^(?:m?get|exists|ping)$/;
 const OVERDUE_WAIT_MS = 10;
 const OVERDUE_WAITS_MAX = 10;
+const UNSETTLED_MAX = 2;
 
 /**
  * Resolves with one encoded reply per step. Rejects with a `KvorumError`. `onWaited` is called while an attempt waits for its keys,
@@ -47,71 +53,152 @@ export function transact(
   steps: readonly Step[],
   onWaited = (): void => undefined,
 ): Promise<string[]> {
-  return host.store.budget.run(performance.now() + RETRY_MS_MAX, (hold) => {
-    const reservation = host.store.parts.newReservation();
-    return repeatUntilDone(host, steps, hold, reservation, onWaited).finally(() => reservation.release());
+  return host.store.budget.run(host.store.account, performance.now() + RETRY_MS_MAX, (hold) => {
+    const transaction = new Transaction(host, steps, hold, onWaited);
+    return transaction.run().finally(() => transaction.end());
   });
 }
 
-async function repeatUntilDone(
-  host: TransactionHost,
-  given: readonly Step[],
-  hold: Hold,
-  reservation: Reservation,
-  onWaited: () => void,
-): Promise<string[]> {
-  const { store, runners, metrics, clock } = host;
-  let deadlineMs = performance.now() + RETRY_MS_MAX;
-  const requests = given.filter(isRequest);
-  const withTtl = hasCommand(given, (name) => !WITHOUT_TTL.test(name));
-  const keys = new Set(neededBy(given));
-  let steps = [...given];
-  let overdueWaits = 0;
-  let isReadOnly = !requests.some(({ writes }) => writes);
-  // While it waited, a watched key would change.
-  if (!isReadOnly && !isWatchedOnly(given)) reservation.want([], store.hotKeys.take(keys).map(toBytes));
-  let mustReserve = reservation.isWanted;
-  do {
-    if (mustReserve) {
-      await store.parts.reserve(reservation, deadlineMs - performance.now(), onWaited);
-      onWaited();
-      const added = given.slice(steps.length);
-      for (const key of neededBy(added)) keys.add(key);
-      [steps, mustReserve] = [[...steps, ...added], false];
+class Transaction {
+  readonly #host: TransactionHost;
+  readonly #given: readonly Step[];
+  readonly #hold: Hold;
+  readonly #reservation: Reservation;
+  readonly #turn: Turn;
+  readonly #onWaited: () => void;
+  #steps: Step[];
+  #deadlineMs = performance.now() + RETRY_MS_MAX;
+  /** What the last attempt has used. */
+  #used: readonly string[] = [];
+  /** The reads that the next attempt begins with. */
+  #reader: Reader | undefined;
+  #mustReserve = false;
+  #overdueWaits = 0;
+  #unsettled = 0;
+
+  constructor(host: TransactionHost, steps: readonly Step[], hold: Hold, onWaited: () => void) {
+    this.#host = host;
+    this.#given = steps;
+    this.#steps = [...steps];
+    this.#hold = hold;
+    this.#reservation = host.store.parts.newReservation();
+    this.#turn = new Turn(host.store, isWatchedOnly(steps) ? [] : steps);
+    this.#onWaited = onWaited;
+  }
+
+  async run(): Promise<string[]> {
+    const steps = this.#steps;
+    // While it waited, a watched key would change.
+    if (steps.some((step) => isRequest(step) && step.writes) && !isWatchedOnly(steps))
+      this.#reserve(this.#host.store.hotKeys.take(neededBy(steps)));
+    do {
+      const done = await this.#attempt();
+      if (done === undefined) continue;
+      if (done.cursors.size > 0) await this.#host.store.services.cursors.save(done.cursors);
+      return done.replies;
+    } while (performance.now() < this.#deadlineMs);
+    throw new KvorumError('busy', `other clients kept changing the keys for ${RETRY_MS_MAX / 1000} s`);
+  }
+
+  end(): void {
+    this.#reservation.release();
+    this.#turn.end();
+  }
+
+  /** Returns undefined if the steps must run again. */
+  async #attempt(): Promise<Done | undefined> {
+    const { store, metrics } = this.#host;
+    if (this.#mustReserve || this.#turn.isDue) {
+      if (this.#turn.isDue) await this.#turn.take(this.#deadlineMs - performance.now(), this.#onWaited);
+      if (this.#mustReserve)
+        await store.parts.reserve(this.#reservation, this.#deadlineMs - performance.now(), this.#onWaited);
+      this.#onWaited();
+      this.#steps.push(...this.#given.slice(this.#steps.length));
+      [this.#mustReserve, this.#reader] = [false, undefined];
     }
-    const names = [...keys];
+    const withTtl = hasCommand(this.#steps, (name) => !WITHOUT_TTL.test(name));
+    const reader = this.#reader ?? new Reader(store, withTtl, this.#hold, this.#reservation);
+    await reader.load([...neededBy(this.#steps, this.#used)]);
+    this.#reader = undefined;
+    const result = await this.#runAndCommit(reader).catch(asFailure);
+    if (result === undefined) return undefined;
+    if (result.type === 'conflict') return this.#onConflict(result.done, result.changed);
+    if (result.type === 'done' && result.changes.length > 0) return result;
+    if (result.type === 'done' && result.hasReportedOverdue && (this.#overdueWaits += 1) <= OVERDUE_WAITS_MAX)
+      return delay(OVERDUE_WAIT_MS, undefined);
+    // The holder of the turn may need the reserved keys.
+    if (reader.hasStalePage && this.#turn.want()) return void this.#reservation.release();
+    // A stopped script has used up much of the time. Only one that is stopped for reads that changed again and again gets no more.
+    if (result.type === 'stopped' && this.#unsettled <= UNSETTLED_MAX)
+      this.#deadlineMs = performance.now() + RETRY_MS_MAX;
+    if (!(await this.#isSettled(reader, result.used ?? reader.keys))) return undefined;
+    if (result.type === 'done') return result;
+    if (result.type === 'failed') throw new KvorumError(result.code, result.message);
+    metrics.stopped.add(1);
+    this.#deadlineMs = performance.now() + RETRY_MS_MAX;
+    const text = `ERR the script or transaction was stopped, and wrote nothing: ${result.reason}`;
+    this.#steps[result.index] = encodeReply(error(text), 2);
+    return undefined;
+  }
+
+  /** Returns undefined if a request was withdrawn. */
+  async #runAndCommit(reader: Reader): Promise<Result | undefined> {
+    const { store, runners, metrics, clock } = this.#host;
+    const layout = store.services.cluster.shape ?? (await store.services.cluster.ready());
+    const batch = { steps: this.#steps, nowMs: Date.now(), clock, layout };
+    const done = await runners.run(store.account, batch, reader, this.#deadlineMs);
+    if (done.type !== 'done' || done.changes.length === 0) return done;
+    if (this.#steps.some(isWithdrawn))
+      return void (this.#steps = this.#steps.map((step) => (isWithdrawn(step) ? '' : step)));
+    const versions = done.used.map((key) => [key, reader.values.get(key)?.version ?? 0] as const);
+    const changed = await store.commit(versions, done.changes, this.#reservation, layout);
+    metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
+    return changed.length === 0 ? done : { type: 'conflict', done, changed };
+  }
+
+  #onConflict({ used, changes }: Done, changed: string[]): undefined {
+    this.#reservation.release();
+    this.#used = used;
+    if (isWatchedOnly(this.#steps, changed)) return;
+    if (changed.length >= TURN_KEYS_MIN && this.#turn.want()) return;
+    // With a turn, the conflict came from a writer that has yet to learn of the turns.
+    if (changed.length < TURN_KEYS_MIN || !this.#turn.isTaken) this.#host.store.hotKeys.add(changed);
+    // Nobody writes a page without its head, and no two transactions share the key of a message.
+    const written = changes.map(({ key }) => key).filter((key) => !isPageOrMessage(key));
+    const all = [...new Set([...used, ...written])];
+    this.#reserve(this.#reservation.isWanted && all.length <= BATCH_KEYS_MAX ? all : changed);
+  }
+
+  async #isSettled(reader: Reader, keys: readonly string[]): Promise<boolean> {
     // A pipeline needs no snapshot as a whole, and is split instead of pausing anybody.
-    const results = await (isReadOnly && names.length > 1
-      ? store.snapshot(names, withTtl, hold, steps.filter(isRequest).length === 1)
-      : store.read(names, withTtl, hold, reservation));
-    const reads = new Map(names.map((name, index) => [name, storedOf(results[index] as RecordRead)]));
-    const outcome = await runners.run({ steps, reads, nowMs: Date.now(), clock }, deadlineMs);
-    if (outcome.type === 'too-large') throw new KvorumError('too-large', outcome.message);
-    if (outcome.type === 'out-of-time') throw new KvorumError('too-large', 'the commands take too long together');
-    if (outcome.type === 'unread') for (const key of outcome.keys) keys.add(key);
-    else if (outcome.type === 'stopped') {
-      metrics.stopped.add(1);
-      deadlineMs = performance.now() + RETRY_MS_MAX;
-      const text = `ERR the script or transaction was stopped, and wrote nothing: ${outcome.reason}`;
-      steps = steps.with(outcome.index, encodeReply(error(text), 2));
-    } else if (outcome.changes.length === 0) {
-      if (outcome.hasReportedOverdue && (overdueWaits += 1) <= OVERDUE_WAITS_MAX) await delay(OVERDUE_WAIT_MS);
-      else if (isReadOnly || outcome.used.length <= 1 || isSnapshot(results)) return outcome.replies;
-      isReadOnly = true;
-    } else {
-      const versions = outcome.used.map((key) => [key, reads.get(key)?.version ?? 0] as const);
-      const changed = await store.commit(versions, outcome.changes, reservation);
-      metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
-      if (changed.length === 0) return outcome.replies;
-      reservation.release();
-      [isReadOnly, mustReserve] = [false, !isWatchedOnly(steps, changed)];
-      if (!mustReserve) continue;
-      store.hotKeys.add(changed);
-      const all = [...outcome.used, ...outcome.changes.map(({ key }) => key)];
-      reservation.want([], (reservation.isWanted ? all : changed).map(toBytes));
-    }
-  } while (performance.now() < deadlineMs);
-  throw new KvorumError('busy', `other clients kept changing the keys for ${RETRY_MS_MAX / 1000} s`);
+    const [next, changed] = (await reader.settle(keys, this.#steps.filter(isRequest).length === 1)) ?? [];
+    if (changed === undefined) return true;
+    [this.#reader, this.#used] = [next, keys];
+    if ((this.#unsettled += 1) <= UNSETTLED_MAX) return false;
+    this.#reservation.release();
+    this.#reserve(changed);
+    return false;
+  }
+
+  #reserve(keys: readonly string[]): void {
+    this.#reservation.want([], keys.slice(0, BATCH_KEYS_MAX).map(toBytes));
+    this.#mustReserve = this.#reservation.isWanted;
+  }
+}
+
+/** An outage is no consequence of what was read. Any other refusal may stem from values that never existed together. */
+function asFailure(cause: unknown): Ending {
+  if (!(cause instanceof KvorumError) || cause.outcome !== 'not-applied') throw cause;
+  if (!['too-large', 'forbidden', 'bad-request'].includes(cause.code)) throw cause;
+  return { type: 'failed', code: cause.code, message: cause.detail };
+}
+
+function isWithdrawn(step: Step): boolean {
+  return isRequest(step) && step.isWithdrawn === true;
+}
+
+function isPageOrMessage(key: string): boolean {
+  return [hiddenKinds.attachment, hiddenKinds.owner, hiddenKinds.event].some((prefix) => key.startsWith(prefix));
 }
 
 /** Whether every request has a WATCH, which one of the `changed` keys breaks if they are given. */
@@ -121,10 +208,8 @@ function isWatchedOnly(steps: readonly Step[], changed?: readonly string[]): boo
     .every(({ watched }) => changed?.some((key) => watched?.has(key)) ?? Boolean(watched?.size));
 }
 
-function neededBy(steps: readonly Step[]): string[] {
-  return steps.flatMap((step) => (isRequest(step) ? step.needed : []));
-}
-
-function storedOf({ found, expiresInMs }: RecordRead): Stored | undefined {
-  return found && { value: fromBytes(found.value), version: found.version, expiresInMs };
+function neededBy(steps: readonly Step[], more: readonly string[] = []): Set<string> {
+  const needs = new Set(more);
+  for (const step of steps) if (isRequest(step)) for (const need of step.needed) needs.add(need);
+  return needs;
 }

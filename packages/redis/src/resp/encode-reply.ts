@@ -32,16 +32,19 @@ export function encodeReply(reply: Reply, protocol: Protocol): string {
       return isTyped ? aggregate(`%${reply.items.length / 2}`, reply.items, protocol) : encodeReply(reply.items, 2);
     case 'set':
       return aggregate(`${isTyped ? '~' : '*'}${reply.items.length}`, reply.items, protocol);
+    case 'push':
+      return aggregate(`${isTyped ? '>' : '*'}${reply.items.length}`, reply.items, protocol);
+    case 'paired-map':
+      return encodeReply(isTyped ? { type: 'map', items: reply.items } : inPairs(reply.items), protocol);
     case 'pairs':
       return encodeReply(isTyped ? inPairs(reply.items) : reply.items, protocol);
   }
 }
 
 export function inPairs<Item>(items: readonly Item[]): [Item, Item][] {
-  return Array.from(
-    { length: items.length / 2 },
-    (_, index) => [items[2 * index], items[2 * index + 1]] as [Item, Item],
-  );
+  const pairs: [Item, Item][] = [];
+  for (let at = 0; at + 1 < items.length; at += 2) pairs.push([items[at] as Item, items[at + 1] as Item]);
+  return pairs;
 }
 
 export function checkResultBytes(bytes: number, bytesMax = RESULT_BYTES_MAX): void {

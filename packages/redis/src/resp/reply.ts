@@ -11,8 +11,10 @@ export type Reply = null | boolean | number | bigint | string | Reply[] | TypedR
 type TypedReply =
   | { readonly type: 'status' | 'error' | 'verbatim' | 'big-number'; readonly text: string }
   | { readonly type: 'double'; readonly value: number }
-  /** In a map and in a list of pairs, two consecutive items belong together. RESP2 has all three as flat arrays. */
-  | { readonly type: 'map' | 'pairs' | 'set'; readonly items: Reply[] }
+  /** In a map and in a list of pairs, two consecutive items belong together. RESP2 has all four as flat arrays. */
+  | { readonly type: 'map' | 'pairs' | 'set' | 'push'; readonly items: Reply[] }
+  /** A map that RESP2 has as an array of pairs. */
+  | { readonly type: 'paired-map'; readonly items: Reply[] }
   | { readonly type: 'no-array' };
 
 export const status = (text: string): Reply => ({ type: 'status', text });
@@ -48,6 +50,8 @@ export function toBytes(text: string): Buffer {
   return Buffer.from(text, 'latin1');
 }
 
-export function fromBytes({ buffer, byteOffset, length }: Uint8Array): string {
-  return Buffer.from(buffer, byteOffset, length).toString('latin1');
+export function fromBytes(bytes: Uint8Array): string {
+  return (bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)).toString(
+    'latin1',
+  );
 }

@@ -45,8 +45,10 @@ export class RequestParser {
     this.#emit = emit;
   }
 
+  /** The memory in use. A word counts as it arrives, not when it is announced. */
   get bufferedBytes(): number {
-    return this.#kept.length + (this.#wordsLeft > 0 && this.#words !== undefined ? this.#requestBytes : 0);
+    const isPartlyRead = this.#wordsLeft > 0 && this.#words !== undefined;
+    return this.#kept.length + (isPartlyRead ? this.#requestBytes - this.#bulkBytes : 0);
   }
 
   /** Throws a `ReplyError` for malformed input, after which the connection must be closed. */
@@ -65,8 +67,8 @@ export class RequestParser {
 
   #keep(bytes: Buffer): Buffer {
     const length = this.#keptBytes + bytes.length;
-    if (length > this.#kept.length)
-      this.#kept = Buffer.concat([this.#kept.subarray(0, this.#keptBytes)], Math.max(length, 2 * this.#keptBytes));
+    const capacity = Math.max(length, Math.min(2 * this.#keptBytes, this.#bulkBytes || Infinity));
+    if (length > this.#kept.length) this.#kept = Buffer.concat([this.#kept.subarray(0, this.#keptBytes)], capacity);
     this.#keptBytes += bytes.copy(this.#kept, this.#keptBytes);
     return this.#kept.subarray(0, length);
   }

@@ -1,4 +1,5 @@
 /** The commands that set up a connection. */
+import { clientsOf } from '@kvorum/client/internal';
 import { parseInteger } from '../data/numbers.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail, map, OK, status, syntaxError } from '../resp/reply.ts';
@@ -43,9 +44,21 @@ export const connectionCommands: SessionCommands = {
     setname: { arity: 3, run: (session, [name]) => setName(session, name) },
     getname: { arity: 2, run: ({ name }) => name || null },
     id: { arity: 2, run: ({ id }) => id },
+    list: { arity: -2, run: listClients },
     setinfo: { arity: 4, run: (_, [what]) => (/^lib-(?:name|ver)$/i.test(what) ? OK : syntaxError()) },
   }),
 };
+
+/** Lists the Redis connections of all nodes that the caller may see. The nodes report groups, so a line has no id and no port. */
+async function listClients({ client }: Session, args: readonly string[]): Promise<Reply> {
+  if (args.length > 0) fail('ERR the filters of CLIENT LIST are unsupported in Kvorum');
+  const groups = (await clientsOf(client, {}, {})).flatMap((node) => node.groups);
+  const lines = groups.map(({ protocol, address, name, ageMs, connections }) => {
+    const line = `id=0 addr=${address}:0 name=${name} age=${Math.floor(ageMs / 1000)} flags=N\n`;
+    return protocol === 'redis' ? line.repeat(connections) : '';
+  });
+  return { type: 'verbatim', text: `txt:${lines.join('')}` };
+}
 
 function setName(session: Session, name: string): Reply {
   if (/[^!-~]/.test(name)) fail('ERR Client names cannot contain spaces, newlines or special characters.');

@@ -5,7 +5,8 @@
  * a refused command or a failed WATCH, the EXEC that follows runs nothing.
  */
 import type { Version } from '@kvorum/common';
-import { checkKey } from '../data/draft.ts';
+import type { Script } from '../commands/scripts.ts';
+import { keyOf } from '../data/names.ts';
 import type { Step } from '../execution/request.ts';
 import { requestOf } from '../execution/request.ts';
 import type { Store } from '../execution/store.ts';
@@ -22,6 +23,7 @@ export class Multi {
   #watchedBytes = 0;
   /** Undefined outside a MULTI. */
   #queued: Words[] | undefined;
+  #scripts: Script[] = [];
   #isRefused = false;
   #watched = new Map<string, Version>();
   #isWatchBroken = false;
@@ -38,9 +40,13 @@ export class Multi {
     this.#queued = [];
   }
 
-  queue(words: Words): void {
+  queue(words: Words, script?: Script): void {
     if (this.#isRefused) return;
     this.#bytes += bytesOf(words);
+    if (script !== undefined && !this.#scripts.includes(script)) {
+      this.#scripts.push(script);
+      this.#bytes += script.source.length;
+    }
     if (this.#bytes > REQUEST_BYTES_MAX)
       fail(`ERR the MULTI exceeds ${REQUEST_BYTES_MAX} bytes; DISCARD it, and split it`);
     this.#queued?.push(words);
@@ -49,24 +55,25 @@ export class Multi {
   /** A command was refused. */
   onRefused(): void {
     if (!this.isOpen) return;
-    [this.#queued, this.#isRefused, this.#bytes] = [[], true, 0];
+    [this.#queued, this.#scripts, this.#isRefused, this.#bytes] = [[], [], true, 0];
   }
 
-  async watch(store: Store, given: readonly string[]): Promise<void> {
+  async watch(store: Store, database: number, names: readonly string[]): Promise<void> {
     const wasBroken = this.#isWatchBroken;
     this.#isWatchBroken = true;
-    const keys = [...new Set(given)].filter((key) => !this.#watched.has(key));
-    keys.forEach(checkKey);
+    const keys = [...new Set(names)].map((name) => keyOf(database, name)).filter((key) => !this.#watched.has(key));
     if (this.#watched.size + keys.length > BATCH_KEYS_MAX) fail(`ERR a connection can watch ${BATCH_KEYS_MAX} keys`);
-    const reads = await store.budget.run(performance.now() + RETRY_MS_MAX, (hold) => store.read(keys, false, hold));
+    const deadlineMs = performance.now() + RETRY_MS_MAX;
+    const reads = await store.budget.run(store.account, deadlineMs, (hold) => store.read(keys, hold));
     this.#watchedBytes += bytesOf(keys);
     keys.forEach((key, index) => this.#watched.set(key, reads[index]?.found?.version ?? 0));
     this.#isWatchBroken = wasBroken;
   }
 
   /** Ends the MULTI, and returns what EXEC does. */
-  close(protocol: Protocol): Step {
-    const request = requestOf(this.#queued ?? [], protocol, this.#watched);
+  close(protocol: Protocol, database: number): Step {
+    const context = { protocol, database, scripts: this.#scripts, watched: this.#watched };
+    const request = requestOf(this.#queued ?? [], context);
     const [isRefused, isWatchBroken] = [this.#isRefused, this.#isWatchBroken];
     this.clear();
     if (isRefused) fail('EXECABORT Transaction discarded because of previous errors.');
@@ -75,6 +82,6 @@ export class Multi {
 
   clear(): void {
     [this.#queued, this.#isRefused, this.#bytes, this.#watchedBytes] = [undefined, false, 0, 0];
-    [this.#watched, this.#isWatchBroken] = [new Map<string, Version>(), false];
+    [this.#scripts, this.#watched, this.#isWatchBroken] = [[], new Map<string, Version>(), false];
   }
 }

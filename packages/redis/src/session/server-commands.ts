@@ -1,5 +1,6 @@
 /** INFO and CONFIG GET, with what libraries and tools look for. */
 import { checkPattern, Glob } from '../data/glob.ts';
+import { DATABASES } from '../data/names.ts';
 import type { Reply } from '../resp/reply.ts';
 import { map } from '../resp/reply.ts';
 import type { SessionCommands } from './session-command.ts';
@@ -13,7 +14,7 @@ const SETTINGS = {
   save: '',
   appendonly: 'yes',
   appendfsync: 'always',
-  databases: '1',
+  databases: String(DATABASES),
   maxmemory: '0',
   'maxmemory-policy': 'noeviction',
   'notify-keyspace-events': '',

@@ -10,7 +10,8 @@ export interface SessionCommand {
   /** Whether a failure may have changed keys. */
   readonly writes?: true;
   readonly subcommands?: readonly string[];
-  readonly run: (session: Session, args: Arguments) => Reply | Promise<Reply>;
+  /** Undefined if it has pushed its replies itself. */
+  readonly run: (session: Session, args: Arguments) => Reply | Promise<Reply | undefined>;
 }
 
 export type SessionCommands = Readonly<Record<string, SessionCommand>>;

@@ -1,7 +1,7 @@
 /**
  * What a connection's commands mean: who sends them, in which protocol, and whether they are inside a MULTI.
  *
- * State: the caller's client, the protocol, the database that the client asked for, and the MULTI.
+ * State: the caller's client, the protocol, the database that the client asked for, the MULTI and the subscriptions.
  * Invariant: only a task changes the caller or the protocol, and the connection
  * accepts no command while a task is due, so every step is made with the state that the commands before it leave.
  */
@@ -10,20 +10,23 @@ import type { Caller } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { argumentsOf, hasArity } from '../commands/command.ts';
-import { checkDatabase, DATABASE, select } from '../commands/databases.ts';
+import { checkDatabase, isDatabase, parseDatabase } from '../commands/databases.ts';
 import { dataCommands, usesDatabase } from '../commands/table.ts';
 import { failureReply, isExpected } from '../execution/failures.ts';
 import type { Step } from '../execution/request.ts';
-import { requestOf } from '../execution/request.ts';
+import { commandOf, isRequest, requestOf } from '../execution/request.ts';
 import type { Store } from '../execution/store.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { arityError, fail, ReplyError } from '../resp/reply.ts';
 import type { Received, Words } from '../resp/request-parser.ts';
 import type { Login, Shared } from '../shared.ts';
+import { Blocking } from './blocking.ts';
 import { Multi } from './multi.ts';
-import type { SessionCommand } from './session-command.ts';
 import { unsupported } from './session-command.ts';
+import { SessionScripts } from './session-scripts.ts';
+import type { Outlet } from './subscriptions.ts';
+import { Subscriptions } from './subscriptions.ts';
 import { allCommands, sessionCommands, sessionUsesDatabase } from './table.ts';
 
 /** What the node knows about the other end of a connection. @internal */
@@ -40,6 +43,8 @@ export interface Peer {
 export type Task = () => Promise<string>;
 
 const BEFORE_LOGIN = /^(?:auth|hello|quit|reset)$/;
+const WHILE_SUBSCRIBED = /^(?:p?(?:un)?subscribe|ping|quit|reset)$/;
+const ABANDONED = new KvorumError('busy', 'too many commands of closed connections are still running; retry later');
 const [OK, QUEUED] = ['+OK\r\n', '+QUEUED\r\n'];
 
 export class Session {
@@ -47,24 +52,44 @@ export class Session {
   readonly shared: Shared;
   readonly peer: Peer;
   readonly multi = new Multi();
+  readonly subscriptions: Subscriptions;
+  /** The connection sets it before the first command. */
+  outlet!: Outlet;
   protocol: Protocol = 2;
   /** Undefined before the first login. */
   account: ClientAccount | undefined;
-  /** After QUIT. */
+  /** After QUIT, or a blocking command that was interrupted. */
   hasEnded = false;
+  /** The socket has closed. */
+  isClosed = false;
+  readonly #blocking: Blocking;
+  readonly #scripts: SessionScripts;
   #name = '';
   #login: Login | undefined;
   #password: string | undefined;
+  #abandonedBytes = 0;
   /** The argument of the latest SELECT, even if that was refused. */
-  #database = DATABASE;
-  #databaseBeforeMulti = DATABASE;
+  #database = '0';
+  #databaseBeforeMulti = '0';
 
   /** Throws a `KvorumError` if the node cannot take another client. */
   constructor(id: number, shared: Shared, peer: Peer) {
     this.id = id;
     this.shared = shared;
     this.peer = peer;
+    this.subscriptions = new Subscriptions(shared.services, this);
+    this.#blocking = new Blocking(shared.services.blocked, async (request) => (await this.execute([request])).join(''));
+    this.#scripts = new SessionScripts(shared.services.scripts);
     this.reset();
+  }
+
+  /** 0 after a refused SELECT, when no command accesses keys. */
+  get database(): number {
+    return numberOf(this.#database);
+  }
+
+  get heldBytes(): number {
+    return this.multi.heldBytes + this.subscriptions.heldBytes + this.#blocking.heldBytes;
   }
 
   get name(): string {
@@ -89,8 +114,9 @@ export class Session {
     }
   }
 
+  /** Empty without a login. */
   get callerId(): string {
-    return this.#loggedIn.callerId;
+    return this.#login?.callerId ?? '';
   }
 
   get store(): Store {
@@ -105,6 +131,8 @@ export class Session {
     const caller = this.peer.authenticate(password);
     if (caller === undefined && password !== undefined)
       fail('WRONGPASS invalid username-password pair or user is disabled.');
+    if (this.subscriptions.size > 0 && caller?.id !== this.#login?.callerId)
+      fail('ERR unsubscribe before logging in with another token');
     const login = caller && this.shared.logIn(caller);
     this.close();
     [this.#login, this.#password] = [login, password];
@@ -113,20 +141,49 @@ export class Session {
 
   reset(): void {
     this.multi.clear();
-    [this.protocol, this.name, this.#database] = [2, '', DATABASE];
+    [this.protocol, this.name, this.#database] = [2, '', '0'];
+    this.subscriptions.clear();
     this.logIn(undefined);
   }
 
+  /** The socket has closed while so many bytes of commands run. They count against the caller until `close`. */
+  abandon(bytes: number): void {
+    this.#abandonedBytes += bytes;
+    if (this.#login !== undefined) this.#login.executor.abandonedBytes += bytes;
+  }
+
+  /** No further command will arrive. A command that is blocked ends without a reply, and messages stop. */
+  interrupt(): void {
+    this.#blocking.interrupt();
+    this.subscriptions.clear();
+  }
+
+  onSocketClosed(): void {
+    this.isClosed = true;
+    this.interrupt();
+  }
+
   close(): void {
+    this.abandon(-this.#abandonedBytes);
     this.#login?.release();
     this.#login = undefined;
   }
 
   /** See `Executor.execute`. */
-  async execute(steps: readonly Step[]): Promise<string[]> {
-    const replies = (await this.#login?.executor.execute(steps)) ?? (steps as string[]);
-    this.shared.scripts.review(steps, replies);
+  async execute(steps: readonly Step[], extend?: () => void): Promise<string[]> {
+    if ((this.#login?.executor.abandonedBytes ?? 0) > this.shared.crowdedBytes && steps.some(isRequest)) {
+      this.account?.onRefused('bytes');
+      return steps.map((step) => (isRequest(step) ? failureReply(ABANDONED, step.writes) : step));
+    }
+    const replies = (await this.#login?.executor.execute(steps, extend)) ?? (steps as string[]);
+    if (this.#scripts.isReviewDue(replies)) await this.#scripts.review(steps, replies, this.callerId);
     return replies;
+  }
+
+  /** Returns a task without a reply that must run before the command is accepted. */
+  prepare(received: Received): Task | undefined {
+    const lookUp = received instanceof ReplyError || !this.isAuthenticated ? undefined : this.#scripts.lookUp(received);
+    return lookUp && (() => lookUp().then(() => ''));
   }
 
   accept(received: Received): Step | Task {
@@ -154,40 +211,60 @@ export class Session {
     if (known === undefined) unsupported(given[0] as string);
     if (!hasArity(given, known.arity)) {
       if (name !== 'exec') arityError(name);
+      if (multi.isOpen) this.#database = this.#databaseBeforeMulti;
       multi.clear();
       fail("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command");
     }
+    if (this.protocol === 2 && this.subscriptions.size > 0) {
+      if (name === 'ping' && given.length <= 2) return encodeReply(['pong', given[1] ?? ''], 2);
+      if (!WHILE_SUBSCRIBED.test(name))
+        fail(
+          `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,
+        );
+    }
     if (name === 'select') this.#onSelect(given[1] as string);
     if (this.#login === undefined && !BEFORE_LOGIN.test(name)) fail('NOAUTH Authentication required.');
-    if (this.#database !== DATABASE && (dataCommands.has(name) ? usesDatabase(name) : sessionUsesDatabase(name)))
+    if (this.#database !== '0' && (dataCommands.has(name) ? usesDatabase(name) : sessionUsesDatabase(name)))
       checkDatabase(this.#database);
     const words = given.with(0, name);
-    if (dataCommands.has(name))
-      return this.#acceptData(name.startsWith('eval') ? shared.scripts.resolve(words) : words);
+    if (dataCommands.has(name)) return this.#acceptData(words);
     const command = sessionCommands.get(name);
     if (command === undefined) return this.#acceptMulti(name);
     if (multi.isOpen && name === 'watch') return '-ERR WATCH inside MULTI is not allowed\r\n';
     if (multi.isOpen && name !== 'quit' && name !== 'reset')
       fail(`ERR '${name}' inside MULTI is unsupported in Kvorum`);
-    return () => this.#run(command, words);
+    return this.#task(command.writes === true, async () => {
+      const reply = await command.run(this, argumentsOf(words));
+      return reply === undefined ? '' : encodeReply(reply, this.protocol);
+    });
   }
 
   /** Runs when the SELECT arrives, so that it governs the rest of its pipeline. */
   #onSelect(database: string): void {
-    // A MULTI may never run, so a SELECT 0 in it cannot lift an earlier refusal.
-    if (this.multi.isOpen && database === DATABASE) checkDatabase(this.#databaseBeforeMulti);
+    // A MULTI may never run, so a SELECT in it cannot lift an earlier refusal.
+    if (this.multi.isOpen && isDatabase(database)) checkDatabase(this.#databaseBeforeMulti);
     this.#database = database;
     // A refusal aborts the MULTI. At EXEC it would be one error among commands that have run.
-    if (this.multi.isOpen) select(database);
+    if (this.multi.isOpen) parseDatabase(database);
   }
 
-  #acceptData(words: Words): Step {
-    if (!this.multi.isOpen) return requestOf([words], this.protocol);
-    this.multi.queue(words);
-    return QUEUED;
+  #acceptData(words: Words): Step | Task {
+    const script = words[0]?.startsWith('eval') === true ? this.#scripts.resolve(words, this.callerId) : undefined;
+    if (this.multi.isOpen) {
+      this.multi.queue(words, script);
+      return QUEUED;
+    }
+    const context = { protocol: this.protocol, database: this.database, scripts: script && [script] };
+    const wait = commandOf(words).wait?.(argumentsOf(words));
+    if (wait === undefined) return requestOf([words], context);
+    return this.#task(false, async () => {
+      const reply = await this.#blocking.run(words, wait, context, this.account ?? this.store.account);
+      this.hasEnded ||= reply === undefined;
+      return reply ?? '';
+    });
   }
 
-  #acceptMulti(name: string): Step {
+  #acceptMulti(name: string): Step | Task {
     const { multi } = this;
     if (name === 'multi') {
       if (multi.isOpen) return '-ERR MULTI calls can not be nested\r\n';
@@ -196,20 +273,36 @@ export class Session {
       return OK;
     }
     // A queued UNWATCH only replies OK.
-    if (name === 'unwatch' && multi.isOpen) return this.#acceptData(['select', DATABASE]);
+    if (name === 'unwatch' && multi.isOpen) return this.#acceptData(['select', String(this.database)]);
     if (name !== 'unwatch' && !multi.isOpen) fail(`ERR ${name.toUpperCase()} without MULTI`);
-    if (name === 'exec') return multi.close(this.protocol);
+    if (name === 'exec') return this.#exec();
     if (name === 'discard') this.#database = this.#databaseBeforeMulti;
     multi.clear();
     return OK;
   }
 
-  async #run({ run, writes }: SessionCommand, words: Words): Promise<string> {
-    try {
-      return encodeReply(await run(this, argumentsOf(words)), this.protocol);
-    } catch (cause) {
-      if (!isExpected(cause)) this.shared.onError(cause);
-      return failureReply(cause, writes === true);
-    }
+  /** A SELECT in the MULTI lasts only if the MULTI runs. A refused one lasts in any case. */
+  #exec(): Step | Task {
+    const [before, after] = [this.#databaseBeforeMulti, this.#database];
+    if (isDatabase(after)) this.#database = before;
+    const step = this.multi.close(this.protocol, numberOf(before));
+    if (this.#database === after) return step;
+    return async () => {
+      const [reply = ''] = await this.execute([step]);
+      if (/^\*\d/.test(reply)) this.#database = after;
+      return reply;
+    };
   }
+
+  #task(writes: boolean, run: Task): Task {
+    return () =>
+      run().catch((cause: unknown) => {
+        if (!isExpected(cause)) this.shared.onError(cause);
+        return failureReply(cause, writes);
+      });
+  }
+}
+
+function numberOf(database: string): number {
+  return database === '0' || !isDatabase(database) ? 0 : Number(database);
 }

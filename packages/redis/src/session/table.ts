@@ -5,7 +5,8 @@ import type { Reply } from '../resp/reply.ts';
 import { map, OK, status } from '../resp/reply.ts';
 import { connectionCommands } from './connection-commands.ts';
 import { keyspaceCommands } from './keyspace-commands.ts';
-import { scriptCacheCommands } from './script-cache.ts';
+import { pubsubCommands } from './pubsub-commands.ts';
+import { scriptCacheCommands } from './script-commands.ts';
 import { serverCommands } from './server-commands.ts';
 import type { SessionCommand, SessionCommands } from './session-command.ts';
 import { withSubcommands } from './session-command.ts';
@@ -15,7 +16,7 @@ const multiCommands = { multi: { arity: 1 }, exec: { arity: 1 }, discard: { arit
 
 const watch: SessionCommand = {
   arity: -2,
-  run: (session, keys) => session.multi.watch(session.store, keys).then(() => OK),
+  run: (session, keys) => session.multi.watch(session.store, session.database, keys).then(() => OK),
 };
 
 const command = withSubcommands(
@@ -34,6 +35,7 @@ const others: SessionCommands = {
   ...serverCommands,
   ...keyspaceCommands,
   ...scriptCacheCommands,
+  ...pubsubCommands,
   watch,
   command,
 };
@@ -51,6 +53,7 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, List
   ...dataCommandGroups,
   Keys: { ...dataCommandGroups.Keys, ...keyspaceCommands },
   Scripts: { ...dataCommandGroups.Scripts, ...scriptCacheCommands },
+  'Pub/sub': { ...dataCommandGroups['Pub/sub'], ...pubsubCommands },
   Connection: { ...dataCommandGroups.Connection, ...connectionCommands },
   Transactions: { ...multiCommands, watch },
   Server: { ...serverCommands, command },

@@ -18,6 +18,8 @@ import type { Answer, Send } from './support/caller.ts';
 import { Caller } from './support/caller.ts';
 import { Flags } from './support/flags.ts';
 import { ioredisAt, TTL_S } from './support/library.ts';
+import { PagedAppends } from './support/paged-appends.ts';
+import { Pops } from './support/pops.ts';
 import { Registers } from './support/registers.ts';
 
 const PLACES = [0, 1, 2];
@@ -105,13 +107,19 @@ it.each(rounds)('records correct histories under kills, round %i', { meta, timeo
   const [plain, counters] = [keysOf('plain').slice(0, 2), keysOf('counter').slice(2)];
   const lists = ['a', 'b', 'c', 'd', 'e', 'f'].flatMap(keysOf);
   const oneOf = (keys: readonly string[]): string => keys[noise.below(keys.length)] as string;
-  const threeLists = (): Keys => {
-    const left = [...lists];
+  const [pagedLists, pagedSets] = [keysOf('paged list'), keysOf('paged set')];
+  const collections = [...pagedLists, ...pagedSets];
+  const threeOf = (keys: readonly string[]): Keys => {
+    const left = [...keys];
     const take = (): string => left.splice(noise.below(left.length), 1)[0] as string;
     return [take(), take(), take()];
   };
 
   const [registers, appends] = [new Registers(), new Appends()];
+  const paged = new PagedAppends(appends);
+  const reader = new Caller(bench, ports, 0);
+  await paged.fill((await reader.next()).send, pagedLists, pagedSets);
+  const pops = new Pops(keyInGroup(layout, 1, `${round}/queue`), keyInGroup(layout, PARTITIONS, `${round}/moved`));
   const flags = new Flags((generation) => [
     keyInGroup(layout, 1, `${round}/data/${generation}`),
     keyInGroup(layout, PARTITIONS, `${round}/flag/${generation}`),
@@ -120,11 +128,17 @@ it.each(rounds)('records correct histories under kills, round %i', { meta, timeo
     get: (send) => registers.get(send, oneOf([...plain, ...counters])),
     set: (send) => registers.set(send, oneOf(plain)),
     incr: (send) => registers.increment(send, oneOf(counters)),
-    mget: (send) => appends.mget(send, threeLists()),
-    multi: (send) => appends.multi(send, threeLists()),
-    watch: (send) => appends.watch(send, threeLists()),
-    script: (send) => appends.script(send, threeLists()),
-    pipeline: (send) => appends.pipeline(send, threeLists()),
+    mget: (send) => appends.mget(send, threeOf(lists)),
+    multi: (send) => appends.multi(send, threeOf(lists)),
+    watch: (send) => appends.watch(send, threeOf(lists)),
+    script: (send) => appends.script(send, threeOf(lists)),
+    pipeline: (send) => appends.pipeline(send, threeOf(lists)),
+    'paged read': (send) => paged.read(send, threeOf(collections)),
+    'paged multi': (send) => paged.multi(send, threeOf(pagedLists)),
+    'paged script': (send) => paged.script(send, threeOf(collections)),
+    push: (send) => pops.push(send),
+    'blocking pop': (send) => pops.pop(send),
+    'blocking move': (send) => pops.move(send),
     'read flag': (send) => flags.read(send),
     'write flag': (send) => flags.write(send),
   };
@@ -132,7 +146,7 @@ it.each(rounds)('records correct histories under kills, round %i', { meta, timeo
   const outcomes = { committed: 0, 'not-applied': 0, unknown: 0 };
   const unproven = new Set(Object.keys(kinds).flatMap((kind) => PLACES.map((place) => `${kind} at ${place}`)));
   const callers = Object.entries(kinds).flatMap(([kind, operation], index) =>
-    seedsUpTo(kind === 'write flag' ? 1 : WORKERS_PER_KIND).map((worker) => {
+    seedsUpTo(kind === 'write flag' || kind.startsWith('paged') ? 1 : WORKERS_PER_KIND).map((worker) => {
       return { kind, operation, worker, caller: new Caller(bench, ports, index + worker) };
     }),
   );
@@ -182,18 +196,20 @@ it.each(rounds)('records correct histories under kills, round %i', { meta, timeo
   await untilNone(() => [...unproven]);
   await workers.stop();
 
-  const reader = new Caller(bench, ports, 0);
   const readBack = async (read: (send: Send) => Promise<Answer>): Promise<Answer> =>
     until('final read', WAIT_MS_MAX, async () => {
       const answer = await read((await reader.next()).send);
       return answer.outcome === 'committed' && answer;
     });
   for (const key of [...plain, ...counters]) await readBack((send) => registers.get(send, key));
-  const { values } = await readBack((send) => appends.mget(send, lists));
+  const strings = await readBack((send) => appends.mget(send, lists));
+  const values = [...strings.values, ...(await readBack((send) => paged.read(send, collections))).values];
+  const left = await readBack((send) => pops.readBack(send));
 
   const counts = Object.entries(outcomes).map(([outcome, count]) => `${count} ${outcome}`);
   print(`round ${round}: ${counts.join(', ')}; longest: ${longest.kind}, ${longest.ms} ms`);
   expect(registers.complaints()).toEqual([]);
-  expect(appends.complaints(new Map(lists.map((key, at) => [key, values[at] ?? ''])))).toEqual([]);
+  expect(appends.complaints(new Map([...lists, ...collections].map((key, at) => [key, values[at] ?? ''])))).toEqual([]);
   expect(flags.complaints()).toEqual([]);
+  expect(pops.complaints(left)).toEqual([]);
 });

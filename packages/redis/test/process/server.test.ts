@@ -1,44 +1,160 @@
 /** The Redis port of real servers: TLS, tokens, and the start and end of the process. */
 import { once } from 'node:events';
 import { connect } from 'node:tls';
-import { expect, it } from 'vitest';
-import { testBench } from '../../../server/test/process/support/bench.ts';
+import type { Client } from '@kvorum/client';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { sharedBench, testBench } from '../../../server/test/process/support/bench.ts';
+import { WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
+import { shaOf } from '../../src/commands/scripts.ts';
 import { formRedisCluster } from '../support/redis-cluster.ts';
-import { RespClient } from '../support/resp-client.ts';
+import type { Word } from '../support/resp-client.ts';
+import { frame, RespClient } from '../support/resp-client.ts';
 
-it('needs TLS and a token, applies its role and prefixes, and closes an idle connection when it is revoked', async () => {
-  const { cluster, ports } = await formRedisCluster(testBench(), 1, { mode: 'secured', partitions: 2 });
-  const [port = 0] = ports;
-  const admin = await cluster.connectWith(cluster.security.adminToken);
-  const shop = await admin.tokens.create({ name: 'shop', role: 'writer', prefixes: ['shop/'] });
-  const viewer = await admin.tokens.create({ name: 'viewer', role: 'reader' });
-  await admin.put('secret', 'hidden');
+describe('a secured server', () => {
+  const shared = sharedBench();
+  let port: number;
+  let ca: string;
+  let admin: Client;
 
-  using plain = await RespClient.open(port);
-  expect(await plain.call('auth', shop.token)).toMatch(/^-ERR this server requires TLS/);
+  beforeAll(async () => {
+    const { cluster, ports } = await formRedisCluster(shared, 1, { mode: 'secured', partitions: 2 });
+    [port, ca] = [ports[0] as number, cluster.security.read('ca.crt')];
+    admin = await cluster.connectWith(cluster.security.adminToken);
+  }, 2 * WAIT_MS_MAX);
 
-  const socket = connect({ host: '127.0.0.1', port, ca: cluster.security.read('ca.crt') });
-  await once(socket, 'secureConnect');
-  using redis = new RespClient(socket);
-  const replies = await redis.pipeline([
-    ['get', 'shop/a'],
-    ['auth', 'wrong'],
-    ['auth', viewer.token],
-    ['mget', 'secret', 'absent'],
-    ['set', 'shop/a', '0'],
-    ['auth', 'default', shop.token],
-    ['set', 'shop/a', '1'],
-    ['set', 'other', '1'],
-    ['eval', "redis.call('incr', 'shop/a') return redis.pcall('get', 'sec' .. 'ret')", 0],
-    ['keys', '*'],
-    ['incr', 'shop/a'],
-  ]);
-  expect(replies.map((reply) => reply.split(/\s/)[0]).join(' ')).toBe(
-    '-NOAUTH -WRONGPASS +OK *2 -NOPERM +OK +OK -NOPERM -NOPERM -NOPERM :2',
-  );
+  async function open(): Promise<RespClient> {
+    const socket = connect({ host: '127.0.0.1', port, ca });
+    await once(socket, 'secureConnect');
+    return new RespClient(socket);
+  }
 
-  await admin.tokens.revoke('shop');
-  expect(await redis.next()).toBe('closed');
+  async function logIn(name: string, role: 'reader' | 'writer', prefixes?: string[]): Promise<RespClient> {
+    const { token } = await admin.tokens.create({ name, role, prefixes });
+    const redis = await open();
+    expect(await redis.call('auth', token)).toBe('+OK\r\n');
+    return redis;
+  }
+
+  /** Each row is the first word of a reply, and its command. */
+  async function expectReplies(redis: RespClient, rows: [string, ...Word[]][]): Promise<void> {
+    for (const [expected, ...words] of rows)
+      expect.soft((await redis.call(...words)).split(/\s/)[0], words.join(' ').slice(0, 80)).toBe(expected);
+  }
+
+  it('needs TLS and a token, applies its role and prefixes, and closes an idle connection when it is revoked', async () => {
+    const shop = await admin.tokens.create({ name: 'shop', role: 'writer', prefixes: ['shop/'] });
+    const viewer = await admin.tokens.create({ name: 'viewer', role: 'reader' });
+    await admin.put('secret', 'hidden');
+
+    using plain = await RespClient.open(port);
+    expect(await plain.call('auth', shop.token)).toMatch(/^-ERR this server requires TLS/);
+
+    using redis = await open();
+    const replies = await redis.pipeline([
+      ['get', 'shop/a'],
+      ['auth', 'wrong'],
+      ['auth', viewer.token],
+      ['mget', 'secret', 'absent'],
+      ['set', 'shop/a', '0'],
+      ['auth', 'default', shop.token],
+      ['set', 'shop/a', '1'],
+      ['set', 'other', '1'],
+      ['eval', "redis.call('incr', 'shop/a') return redis.pcall('get', 'sec' .. 'ret')", 0],
+      ['keys', '*'],
+      ['incr', 'shop/a'],
+    ]);
+    expect(replies.map((reply) => reply.split(/\s/)[0]).join(' ')).toBe(
+      '-NOAUTH -WRONGPASS +OK *2 -NOPERM +OK +OK -NOPERM -NOPERM -NOPERM :2',
+    );
+
+    await admin.tokens.revoke('shop');
+    expect(await redis.next()).toBe('closed');
+  });
+
+  it("applies a token's prefixes to channels and patterns, and lets a reader subscribe", async () => {
+    using writer = await logIn('publisher', 'writer', ['news/']);
+    using reader = await logIn('subscriber', 'reader', ['news/']);
+    await expectReplies(reader, [
+      ['-NOPERM', 'publish', 'news/a', 'refused'],
+      ['-NOPERM', 'subscribe', 'news/a', 'other'],
+      ['-NOPERM', 'psubscribe', '*'],
+      ['-NOPERM', 'psubscribe', 'news?*'],
+      ['-NOPERM', 'pubsub', 'numsub', 'other'],
+      ['-NOPERM', 'pubsub', 'channels'],
+      ['*0', 'pubsub', 'channels', 'news/*'],
+      ['*3', 'subscribe', 'news/a'],
+      ['*3', 'psubscribe', 'news/b*'],
+    ]);
+    await expectReplies(writer, [
+      ['-NOPERM', 'publish', 'other', 'refused'],
+      ['-NOPERM', 'eval', "redis.call('publish', 'news/a', 'refused') redis.call('publish', 'other', 'refused')", 0],
+      [':1', 'publish', 'news/a', 'first'],
+      [':1', 'publish', 'news/b', 'second'],
+    ]);
+    expect(await reader.next()).toBe(frame(['message', 'news/a', 'first']));
+    expect(await reader.next()).toBe(frame(['pmessage', 'news/b*', 'news/b', 'second']));
+
+    await admin.tokens.revoke('subscriber');
+    expect(await reader.next()).toBe('closed');
+  });
+
+  it('lets only a token that may write every key flush the scripts of others', async () => {
+    using owner = await logIn('script-owner', 'writer');
+    using limited = await logIn('script-limited', 'writer', ['app/']);
+    using reader = await logIn('script-reader', 'reader');
+    await expectReplies(owner, [['$40', 'script', 'load', 'return 1']]);
+    for (const redis of [limited, reader])
+      await expectReplies(redis, [
+        ['$40', 'script', 'load', 'return 2'],
+        [':2', 'evalsha', shaOf('return 2'), 0],
+        ['+OK', 'script', 'flush'],
+        ['-NOSCRIPT', 'evalsha', shaOf('return 2'), 0],
+        [':1', 'evalsha', shaOf('return 1'), 0],
+      ]);
+    await expectReplies(reader, [['$40', 'script', 'load', 'return 2']]);
+    await expectReplies(owner, [
+      ['+OK', 'script', 'flush'],
+      ['-NOSCRIPT', 'evalsha', shaOf('return 2'), 0],
+    ]);
+  });
+
+  it.each([0, 5])("applies a token's role and prefixes to large collections in database %i", async (database) => {
+    using owner = await logIn(`owner-${database}`, 'writer');
+    using writer = await logIn(`writer-${database}`, 'writer', ['app/']);
+    using reader = await logIn(`reader-${database}`, 'reader', ['app/']);
+    const elements = Array.from({ length: 200 }, (_, at) => `${at}`.padEnd(100));
+    for (const redis of [owner, writer, reader]) await expectReplies(redis, [['+OK', 'select', database]]);
+    await expectReplies(owner, [[':200', 'rpush', 'foreign', ...elements]]);
+    await expectReplies(writer, [
+      [':200', 'rpush', 'app/list', ...elements],
+      ['+OK', 'rename', 'app/list', 'app/renamed'],
+      ['*2', 'blpop', 'app/renamed', 0],
+      ['*1', 'keys', 'app/*'],
+      ['-NOPERM', 'get', 'other'],
+      ['-NOPERM', 'set', 'other', 1],
+      ['-NOPERM', 'lrange', 'foreign', 0, -1],
+      ['-NOPERM', 'rpush', 'foreign', 'refused'],
+      ['-NOPERM', 'blpop', 'app/empty', 'foreign', 0],
+      ['-NOPERM', 'blpop', 'absent', 0],
+      ['-NOPERM', 'rename', 'foreign', 'app/taken'],
+      ['-NOPERM', 'rename', 'app/renamed', 'other'],
+      ['-NOPERM', 'eval', "return redis.call('lindex', 'for' .. 'eign', 100)", 0],
+      ['-NOPERM', 'keys', '*'],
+      ['-NOPERM', 'scan', 0],
+      ['-NOPERM', 'dbsize'],
+      ['-NOPERM', 'flushdb'],
+      ['-NOPERM', 'flushall'],
+    ]);
+    await expectReplies(reader, [
+      ['*199', 'lrange', 'app/renamed', 0, -1],
+      ['-NOPERM', 'lset', 'app/renamed', 100, 'refused'],
+      ['-NOPERM', 'blpop', 'app/renamed', 0],
+    ]);
+    await expectReplies(owner, [
+      [':200', 'llen', 'foreign'],
+      [':199', 'llen', 'app/renamed'],
+    ]);
+  });
 });
 
 it('answers every write that it has applied before it shuts down, and names a port that is taken', async () => {

@@ -6,7 +6,7 @@ import { replyEnd } from './resp-client.ts';
 
 /** The first line of an aggregate, and its items as they were sent. Any other reply is all head. */
 export function partsOf(reply: string): [head: string, items: string[]] {
-  if (!/^[*~%]/.test(reply)) return [reply, []];
+  if (!/^[*~%>]/.test(reply)) return [reply, []];
   const start = reply.indexOf('\r\n') + 2;
   const items: string[] = [];
   for (let at = start; at < reply.length;) items.push(reply.slice(at, (at = replyEnd(reply, at) ?? Infinity)));
@@ -19,6 +19,8 @@ function withItems(reply: string, change: (items: string[]) => string[]): string
 }
 
 const sorted = (reply: string): string => withItems(reply, (items) => items.sort());
+const sortedPairs = (reply: string): string =>
+  withItems(reply, (items) => Array.from(inPairs(items), (pair) => pair.join('')).sort());
 const masked = (reply: string): string => (/^\$\d/.test(reply) ? '$?' : withItems(reply, (items) => items.map(masked)));
 const inSteps = (step: number) => (reply: string) =>
   reply.replace(/^:(\d+)/, (_, left: string) => `:${Math.round(Number(left) / step)} steps`);
@@ -34,31 +36,41 @@ const OPEN: Partial<Record<string, (reply: string) => string>> = {
   hello: (reply) => reply.replace(/\$\d\r\n7\.0\.\d+/, '7.0').replace(/(\r\nid\r\n:)\d+/, '$1?'),
 };
 
-function comparable([name = '', ...args]: Words, reply: string): string {
+/** A large hash has no order. */
+const OPEN_IF_LARGE: typeof OPEN = { ...OPEN, hgetall: sortedPairs, hkeys: sorted, hvals: sorted };
+
+function comparable([name = '', ...args]: Words, reply: string, open: typeof OPEN): string {
   if (name === 'eval' && CALLING_SCRIPTS.includes(args[0] ?? '')) {
     const called = args.slice(2 + Number(args[1]));
     // A Lua table has no order.
-    if (args[0]?.includes('setresp') && called[0]?.toLowerCase() === 'hgetall')
-      return withItems(reply, (items) =>
-        inPairs(items)
-          .map((pair) => pair.join(''))
-          .sort(),
-      );
-    // Lua rounds the largest integers to 2^63, whose conversion C leaves to the processor.
-    return comparable(called, reply.replace(/^:(?:9223372036854775807|-9223372036854775808)\r/, ':2^63\r'));
+    if (args[0]?.includes('setresp') && /^(?:hgetall|xread)$/i.test(called[0] ?? '')) return sortedPairs(reply);
+    return comparable(called, reply, open);
   }
-  return OPEN[name.toLowerCase()]?.(reply) ?? reply.replace(/^(-ERR unknown (?:sub)?command '\w*').*/, '$1');
+  // The gateway's errors also say that a command is unsupported.
+  return (
+    open[name.toLowerCase()]?.(reply) ??
+    reply
+      .replace(/^(-ERR unknown (?:sub)?command '\w*').*/, '$1')
+      .replace(/^(?:\*2\r\n.*\r\n\$\d+\r\n|-)(ERR Unknown Redis command called from script).*/, '$1')
+  );
 }
 
 /** Follows one connection, to know which commands an EXEC answers. */
 export class ComparableReplies {
+  readonly #open: typeof OPEN;
   #queued: Words[] = [];
+
+  constructor(hasLargeHashes: boolean) {
+    this.#open = hasLargeHashes ? OPEN_IF_LARGE : OPEN;
+  }
 
   of(words: Words, reply: string): string {
     const name = words[0]?.toLowerCase();
     if (name === 'multi' && reply === '+OK\r\n') this.#queued = [];
     if (reply === '+QUEUED\r\n') this.#queued.push(words);
-    if (name !== 'exec') return comparable(words, reply);
-    return withItems(reply, (items) => items.map((item, index) => comparable(this.#queued[index] ?? [], item)));
+    if (name !== 'exec') return comparable(words, reply, this.#open);
+    return withItems(reply, (items) =>
+      items.map((item, index) => comparable(this.#queued[index] ?? [], item, this.#open)),
+    );
   }
 }

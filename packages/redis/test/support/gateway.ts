@@ -3,32 +3,59 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
 import { Worker } from 'node:worker_threads';
-import { defaultSettings, MetricsRegistry } from '@kvorum/common';
+import type { Limits } from '@kvorum/common';
+import { MetricsRegistry, settingsWith } from '@kvorum/common';
+import { unlistedAccount } from '@kvorum/common/internal';
 import type { TestCluster } from '@kvorum/testing/cluster';
 import { RedisGateway } from '../../src/index.ts';
 import { RespClient } from './resp-client.ts';
 
-/** Each call stands for another node. Closing it throws the unexpected errors that it has had. */
-export async function serveRedis(cluster: TestCluster) {
+/** Each call stands for another node, which may see an earlier cluster version. Closing it throws the unexpected errors that it has had. */
+export async function serveRedis(cluster: TestCluster, limits: Partial<Limits> = {}, clusterVersion?: number) {
   const client = await cluster.connect();
+  const own = await cluster.connect();
   const metrics = new MetricsRegistry();
   const errors: unknown[] = [];
   const gateway = new RedisGateway({
+    node: {
+      layout: () => (clusterVersion === undefined ? own.layout : own.layout && { ...own.layout, clusterVersion }),
+      connect: () => own,
+    },
     // The one client must outlive the test.
-    settings: { ...defaultSettings, timings: { ...defaultSettings.timings, httpIdleMs: 3_600_000 } },
+    settings: settingsWith({ limits, timings: { httpIdleMs: 3_600_000 } }),
     metrics,
     release: '0.0.0',
     startThread: (program) => new Worker(program, { eval: true, execArgv: [] }),
     onError: (error) => errors.push(error),
   });
-  const peer = { takesTokens: false, authenticate: () => ({ id: 'anonymous', connect: () => client }) };
+  const refused: string[] = [];
+  const accountOf = (token: string) => unlistedAccount([token], (resource) => refused.push(`${token} ${resource}`));
+  const peer = {
+    takesTokens: false,
+    authenticate: (token?: string) => ({
+      id: token ?? 'anonymous',
+      account: token === undefined ? undefined : accountOf(token),
+      connect: () => client,
+    }),
+  };
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => gateway.serve(socket, peer));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
   return {
+    client,
+    /** The client with the node's rights. */
+    own,
     port,
     metrics,
+    /** The token and the resource of each refusal. */
+    refused,
     open: () => RespClient.open(port),
+    /** Any text is a token with all rights. */
+    async openAs(token: string) {
+      const redis = await RespClient.open(port);
+      await redis.call('auth', 'default', token);
+      return redis;
+    },
     close: (graceMs: number) => gateway.close(graceMs),
     async [Symbol.asyncDispose]() {
       server.close();

@@ -2,7 +2,6 @@
 
 const lines = (text: string): string[] => text.trim().split('\n');
 
-/** No number beyond 64 bits is returned, since C leaves its conversion to the processor. */
 const VALUES = lines(String.raw`
 nil
 true
@@ -132,6 +131,26 @@ string.format('%d %5.2f %s %q', 3, 1.005, 'a', 'b\n')
 string.format('%d', 1767225600123)
 string.format('%%%s|%15d|%-15i|%+d|%d|%.1f', 'a', 2^40 + 0.5, -2^40 - 0.5, '1767225600123', 7, 2^40)
 string.format('%d', 'x')
+{struct.size('bi8lLTi5'), struct.size('!4bi4'), struct.size('!bd')}
+{struct.unpack('dLc0', struct.pack('dLc0', 1, 2, 'ab'))}
+{struct.unpack('<i8', 'a12345678', 2)}
+struct.unpack('Lc0', struct.pack('Lc0', 3, 'ab'))
+struct.unpack('i8', 'short')
+math.random(0)
+math.random(1, 2, 3)
+math.random('x')
+math.random(7, '7')
+tonumber()
+tonumber('1', 99)
+tonumber('1.5', 10.5)
+{tonumber(11, '2'), tonumber(nil) == nil}
+{cjson.encode_number_precision(3), cjson.encode(1234.5), cjson.encode_number_precision(14)}
+redis.call('subscribe', 'a')
+redis.call('publish', 'a', 'b')
+redis.call('keys', 'h*')
+redis.call('scan', 0, 'match', '[hs]', 'type', 'hash', 'count', 1000)
+{redis.call('select', 3), redis.call('get', 's'), redis.call('incr', 'n'), redis.call('keys', 'n'), redis.call('del', 'n')}
+redis.call('select', 16)
 string.format('%d')
 {string.len('ab'), ('%s'):format(1), string.format(12)}
 {pcall(redis.call, 'echo', {})}
@@ -195,11 +214,106 @@ export const SCRIPTS: readonly string[] = [
   'redis.call("sadd", "e", "a", "b") local m = redis.call("spop", "e") return {m == "a" or m == "b", redis.call("sismember", "e", m)}',
 ];
 
-/** Where the gateway knowingly differs, with the beginning of its reply. The engine's C has a `long` of 32 bits. */
+/** Each gets the number `n`. */
+export const NUMBER_SCRIPTS: readonly string[] = lines(String.raw`
+n
+{n, {n}, {double = n}, {map = {[1] = n}}}
+{tostring(n), n .. '', redis.call('echo', n)}
+string.format('%d|%i|%25d|%-25d|%025d|%+d|% d|%.22d|%+025.22d', n, n, n, n, n, n, n, n, n)
+string.format('%u|%x|%X|%o|%#x|%#X|%#o|%020x|%#020x|%-20x|%.18x|%#.24o|%+u', n, n, n, n, n, n, n, n, n, n, n, n, n)
+('%%|%s|%d|%5.1f|%x'):format('%d', n, n, n)
+('%d'):format(('%.17g'):format(n))
+string.format('%f|%.0f|%e|%g|%.17g|%#.3G', n, n, n, n, n, n)
+string.format('%c', n)
+struct.pack('<bBhHiIi3I3', n, n, n, n, n, n, n, n)
+struct.pack('>i8I8lLTi5I6i7<i8I8lLTi5I6i7', n, n, n, n, n, n, n, n, n, n, n, n, n, n, n, n)
+exact(struct.unpack('bBhHiIi3I3fd', struct.pack('bBhHiIi3I3fd', n, n, n, n, n, n, n, n, n, n)))
+exact(struct.unpack('>i8I8lLT<i5I6i7', struct.pack('>i8I8lLT<i5I6i7', n, n, n, n, n, n, n, n)))
+exact(struct.unpack('>sLc0lxBc0L', struct.pack('>sLc0lxBc0L', 'a', 3, '123', n, 0, '', n)))
+cmsgpack.pack(n, {n}, {[n == n and n or 1] = 1})
+exact(cmsgpack.unpack(cmsgpack.pack(n, -n)))
+exact(cmsgpack.unpack(struct.pack('>BI4Bi4Bi8BI8', 206, n, 210, n, 211, n, 207, math.abs(n) % 2^63)))
+cjson.encode({n, {a = n}})
+exact(cjson.decode(('%.17g'):format(n)))
+{bit.tobit(n), bit.bnot(n), bit.band(n, -1), bit.bor(n, 1), bit.bxor(n, n + 1), bit.bswap(n), bit.tohex(n), bit.tohex(1, n)}
+{bit.lshift(n, 1), bit.rshift(n, 1), bit.arshift(n, 1), bit.rol(n, 5), bit.ror(n, 5), bit.lshift(1, n)}
+exact(math.floor(n), math.ceil(n), math.abs(n), math.max(n, 1), math.min(n, 1), math.ldexp(n, 3), math.modf(n))
+exact(math.fmod(math.abs(n), 7), n % 1000, n * n, n / 3, math.sqrt(math.abs(n)), math.frexp(n))
+math.randomseed(n) or exact(math.random(), math.random(1000), math.random(-5, 2^30))
+math.randomseed(1) or math.random(n)
+math.randomseed(1) or math.random(n, n + 9)
+({[n == n and n or 1] = 'found'})[n]
+`).map(
+  (value) =>
+    "local function exact(...) local all = {...} for at, each in ipairs(all) do all[at] = type(each) == 'number' and ('%.17g'):format(each) or each end return all end " +
+    `local n = tonumber(ARGV[1]) local result = ${value} return result`,
+);
+
+/** Around the limits of 32, 53 and 64 bits. */
+export const EDGE_NUMBERS: readonly string[] = [
+  ...[0, 0.5, 1, 255, 1767225600123, 1767225600123456, 1e300],
+  ...[31, 32].flatMap((bits) => [-1, -0.5, 0, 1].map((step) => 2 ** bits + step)),
+  ...[53, 63, 64].flatMap((bits) => [2 ** bits - 2 ** (bits - 53), 2 ** bits, 2 ** bits + 2 ** (bits - 52)]),
+  'inf',
+].flatMap((number) => [`${number}`, `-${number}`]);
+
+export const DIGITS: readonly string[] = [
+  ...['', ' ', ' 10 ', '1 0', '-0', '+7', '- 7', '1.5', '1e3', '0x', '0xff', '-0X1f', 'zz', '7\0', 'inf'],
+  ...[31n, 32n, 53n, 63n, 64n, 70n].flatMap((bits) =>
+    [-1n, 0n, 1n].flatMap((step) => [2, 10, 16, 36].map((base) => (2n ** bits + step).toString(base))),
+  ),
+].flatMap((text) => [text, `-${text}`]);
+
+/** Each tries to leave something behind that `OBSERVER` would show. */
+export const MEDDLERS: readonly string[] = [
+  ...['_G', 'redis', 'string', 'math', 'struct', 'cjson', 'cmsgpack', 'bit', 'table', 'coroutine']
+    .concat("getmetatable('')", 'getmetatable(_G)')
+    .flatMap((table) => [
+      `${table}.left = 1`,
+      `rawset(${table}, 'left', 1)`,
+      `table.insert(${table}, 1)`,
+      `setmetatable(${table}, {})`,
+      `${table}[next(${table})] = nil`,
+    ]),
+  ...lines(String.raw`
+KEYS.left = 1 ARGV.left = 1 setmetatable(ARGV, {})
+redis.pcall(tostring(_G), tostring(string)) string.left = 1
+getmetatable('').run()
+redis.setresp(3)
+redis.call('select', 1)
+redis.pcall('select', 99)
+cjson.encode_number_precision(2) cjson.encode_sparse_array(true, 1, 1) cjson.encode_invalid_numbers(true)
+cjson.encode_max_depth(1) cjson.decode_max_depth(1) cjson.decode_invalid_numbers(false) error('ends early')
+collectgarbage('setpause', 1000) collectgarbage('setstepmul', 1) collectgarbage('stop')
+math.randomseed(1)
+coroutine.yield()
+`),
+];
+
+export const OBSERVER = `
+local sizes = {}
+for at, each in ipairs({_G, redis, string, math, struct, cjson, cmsgpack, bit, table, coroutine, getmetatable(''), getmetatable(_G), KEYS, ARGV}) do
+  sizes[at] = getmetatable(each) and 1000 or 0
+  for _ in pairs(each) do sizes[at] = sizes[at] + 1 end
+end
+local drawn = math.random()
+math.randomseed(1)
+return {sizes, drawn == math.random(), redis.call('get', 's'), redis.call('get', 'absent') == false,
+  cjson.encode({{1234.5678, nil, 3}}), cjson.decode('[[0x10]]'), (pcall(cjson.encode, 1/0)),
+  collectgarbage('setpause', 200), collectgarbage('setstepmul', 200)}`;
+
+/** Where the gateway knowingly differs, with the beginning of its reply. */
 export const DIFFERING_SCRIPTS: Readonly<Record<string, string>> = {
-  "return ('%d'):format(2^40)": '$10\r\n2147483647',
-  "return string.format('%x', 2^40)": '$8\r\nffffffff',
-  "return struct.unpack('<i8', struct.pack('<i8', 2^40))": ':-1',
+  "return struct.pack('!bi8', 1, 1)":
+    '-ERR user_script:1: struct: "!" beside an integer of more than 4 bytes is unsupported',
+  "return struct.pack('i16', 1)": '-ERR user_script:1: struct: integers of more than 8 bytes are unsupported',
+  // Redis reads an unsigned integer from 2^63 on as a negative one.
+  "return tostring(cmsgpack.unpack(struct.pack('>BI8', 207, 2^63)))": '$19\r\n9.2233720368548e+18',
+  "return redis.call('blpop', 'absent', 0)": '$-1',
+  "return redis.call('xread', 'block', 0, 'streams', 'absent', 0)": '$-1',
+  "return redis.call('xinfo', 'stream', 'absent')":
+    "-ERR Unknown Redis command called from script: 'xinfo' is unsupported",
+  "return redis.pcall('DBSIZE')": "-ERR Unknown Redis command called from script: 'dbsize' is unsupported",
   'return redis.sha1hex()': "-ERR user_script:1: bad argument #1 to 'sha1hex'",
   "return redis.call('watch')": '-ERR This Redis command is not allowed from script',
   '#!lua\nreturn 1': '-ERR Error compiling script',

@@ -24,6 +24,14 @@ const FLOATS = split(
   'inf -inf +inf Infinity nan -nan 0.1 -0 -0.0 .5 5. 1e3 1E-7 1e17 1e21 1e308 -1.7976931348623157e308 1e309 1e-400 5e-324 ' +
     '0x10 0x1p62 -0x1p62 5e18 -0x.8p1 0x 1e . 3.0000000000000004 123456789012345678 4503599627370496.5 0.30000000000000004 1_0 0b1',
 );
+/** The gateway refuses an increment beyond the range of a double. */
+const INCREMENTS = FLOATS.filter((text) => !/e30\d/.test(text));
+const ID_PART_MAX = '18446744073709551615';
+const ODD_IDS = [
+  '',
+  ...split('0 0-0 0-1 - + $ x 1- -1 1-x 1-1-1 01-01 +1 1-+1 1.5 *-1 x-* 18446744073709551616 1-18446744073709551616'),
+  ...[ID_PART_MAX, `3-${ID_PART_MAX}`, `${ID_PART_MAX}-${ID_PART_MAX}`],
+];
 const BINARY = ['', '\0', 'a\r\nb', '\xff\xfe', '\xc3\xa5', 'a b', '*', '[a]', 'a\\', '-', '^', '__proto__'];
 const MARKED = [MARKER, `${MARKER}list:1:a`, `${MARKER}string:1:a`, `${MARKER}hash:`, MARKER.slice(0, -1)];
 const KEYS_OF = {
@@ -32,10 +40,12 @@ const KEYS_OF = {
   set: ['e', 'e*'],
   zset: ['z', '[z]'],
   list: ['l', 'l\\-'],
+  stream: ['x1', '{t}x'],
 };
 export const KEYS = Object.values(KEYS_OF).flat();
+export const DATABASES = ['0', '1', '15'];
 
-/** The arguments of each command. `<name>` is drawn from `#draw`, `[a|b]` is optional, and `{a|b}` comes up to three times. */
+/** The arguments of each command. `<name>` is drawn from `draw`, `[a|b]` is optional, and `{a|b}` comes up to three times. */
 export const GRAMMAR: Readonly<Record<string, string>> = {
   get: '<string>',
   set: '<string> <value> {nx|xx|get|keepttl|ex <ex>|px <px>|exat <exat>|pxat <pxat>}',
@@ -54,6 +64,8 @@ export const GRAMMAR: Readonly<Record<string, string>> = {
   decr: '<string>',
   incrby: '<string> <integer>',
   decrby: '<string> <integer>',
+  incrbyfloat: '<string> <increment>',
+  keys: '<glob>',
   del: '<key> [<key>]',
   unlink: '<key> [<key>]',
   exists: '<key> {<key>}',
@@ -78,10 +90,13 @@ export const GRAMMAR: Readonly<Record<string, string>> = {
   hkeys: '<hash>',
   hvals: '<hash>',
   hincrby: '<hash> <member> <integer>',
+  hincrbyfloat: '<hash> <member> <increment>',
+  hstrlen: '<hash> <member>',
   hscan: '<hash> <cursor> {match <glob>|match <glob>|count <integer>|type hash}',
   sadd: '<set> <member> {<member>} {<member>}',
   srem: '<set> <member> {<member>}',
   sismember: '<set> <member>',
+  smismember: '<set> <member> {<member>}',
   smembers: '<set>',
   scard: '<set>',
   spop: '<set> [<integer>]',
@@ -98,6 +113,19 @@ export const GRAMMAR: Readonly<Record<string, string>> = {
   zremrangebyscore: '<zset> <bound> <bound>',
   zremrangebyrank: '<zset> <integer> <integer>',
   zpopmin: '<zset> [<integer>]',
+  zpopmax: '<zset> [<integer>]',
+  zmpop: '<some zset> <extreme> [count <integer>]',
+  bzpopmin: '<zset> [<zset>] <timeout>',
+  bzpopmax: '<zset> [<zset>] <timeout>',
+  bzmpop: '<timeout> <some zset> <extreme> [count <integer>]',
+  zmscore: '<zset> <member> {<member>}',
+  zrevrank: '<zset> <member>',
+  zrevrange: '<zset> <integer> <integer> {withscores|withscores|rev|limit <integer> <integer>}',
+  zrevrangebyscore: '<zset> <bound> <bound> {withscores|limit <integer> <integer>|limit 1 2|byscore}',
+  zlexcount: '<equal> <lex> <lex>',
+  zrangebylex: '<equal> <lex> <lex> {limit <integer> <integer>|limit 1 2|withscores}',
+  zrevrangebylex: '<equal> <lex> <lex> {limit <integer> <integer>|limit 1 2|withscores}',
+  zremrangebylex: '<equal> <lex> <lex>',
   zscan: '<zset> <cursor> {match <glob>|count <integer>}',
   lpush: '<list> <member> {<member>}',
   rpush: '<list> <member> {<value>}',
@@ -108,13 +136,46 @@ export const GRAMMAR: Readonly<Record<string, string>> = {
   lindex: '<list> <integer>',
   ltrim: '<list> <integer> <integer>',
   lrem: '<list> <integer> <member>',
+  lpushx: '<list> <member> {<member>}',
+  rpushx: '<list> <member> {<member>}',
+  lset: '<list> <integer> <member>',
+  linsert: '<list> <side> <member> <member>',
+  lpos: '<list> <member> {rank <integer>|count <integer>|maxlen <integer>}',
+  rpoplpush: '<list> <list>',
+  lmove: '<list> <list> <end> <end>',
+  lmpop: '<some list> <end> [count <integer>]',
+  blpop: '<list> [<list>] <timeout>',
+  brpop: '<list> [<list>] <timeout>',
+  brpoplpush: '<list> <list> <timeout>',
+  blmove: '<list> <list> <end> <end> <timeout>',
+  blmpop: '<timeout> <some list> <end> [count <integer>]',
+  xadd: '<stream> [nomkstream] [<trimming>] <newId> <member> <value> {<member> <value>}',
+  xtrim: '<stream> <trimming> [limit <integer>|minid <id>]',
+  xdel: '<stream> <id> {<id>}',
+  xlen: '<stream>',
+  xrange: '<stream> <from> <to> [count <integer>]',
+  xrevrange: '<stream> <to> <from> [count <integer>]',
+  xread: '[count <integer>] [block <ms>] streams <streams>',
+  publish: '<member> <value>',
   ping: '[<value>]',
   echo: '<value>',
-  select: '0',
+  select: '<database>',
   time: '',
 };
 
+/** The placeholders for several words, which may contain others. */
+const PHRASES: Readonly<Record<string, Words>> = {
+  range: ['<integer> <integer>', '<bound> <bound> byscore'],
+  'some list': ['1 <list>', '1 <list>', '2 <list> <list>', '<integer> <list>'],
+  'some zset': ['1 <zset>', '1 <zset>', '2 <zset> <zset>', '<integer> <zset>'],
+  streams: ['<stream> <id>', '<stream> <stream> <id> <id>'],
+  trimming: ['maxlen <integer>', 'maxlen = <integer>', 'minid <id>', 'minid = <id>'],
+};
+
 const FILLING = [
+  'xadd <stream> <newId> <member> <value>',
+  'zadd <equal> 0 <member> 0 <member> 0 <member>',
+  'select <database>',
   'set <string> <value> [ex <ex>]',
   'hset <hash> <member> <value> <member> <integer>',
   'sadd <set> <member> <member> <member>',
@@ -124,14 +185,12 @@ const FILLING = [
 
 /** A range by member is defined only among equal scores, so it has a key of its own. */
 const BY_MEMBER = [
-  'zadd lex 0 <member> 0 <member> 0 <member>',
-  'zrange lex <lex> <lex> bylex {rev|limit <integer> <integer>|limit 1 2} [withscores|rev]',
+  'zadd <equal> 0 <member> 0 <member> 0 <member>',
+  'zrange <equal> <lex> <lex> bylex {rev|limit <integer> <integer>|limit 1 2} [withscores|rev]',
 ];
 
 /** A MULTI refuses these, which Redis queues. */
 const OUTSIDE_MULTI = [
-  'keys <glob>',
-  'keys <glob>',
   'scan 0 {match <glob>|count <integer>|count 2|type <type>}',
   'scan 0 {match <glob>|count <integer>|count 2|type <type>}',
   'flushdb [sync|async|x]',
@@ -153,18 +212,24 @@ export const CALLING_SCRIPTS = [
   'redis.setresp(3) return redis.call(unpack(ARGV))',
 ];
 
+/** Redis 7.0 refuses these in a script. */
+export function mayBlock([name = '', ...args]: Words): boolean {
+  return /^b[lrz]/i.test(name) || (/^xread$/i.test(name) && args.some((word) => /^block$/i.test(word)));
+}
+
 export class RandomCommands {
-  readonly #random: RandomStream;
+  protected readonly random: RandomStream;
   readonly #nowS = Math.floor(Date.now() / 1000);
   #ttls = 0;
+  #lastMs = 1;
 
   constructor(seed: number) {
-    this.#random = new RandomStream(seed, 'redis commands');
+    this.random = new RandomStream(seed, 'redis commands');
   }
 
   /** Leaves no MULTI open and no key watched. */
   next(): Round[] {
-    const random = this.#random;
+    const { random } = this;
     const connection = random.pick([0, 0, 1] as const);
     const kind = random.int(0, 19);
     if (kind < 12) return this.#sent(connection, this.#several(8));
@@ -181,16 +246,16 @@ export class RandomCommands {
   }
 
   #sent(connection: 0 | 1, commands: Words[]): Round[] {
-    if (this.#random.chance(0.6)) return [{ connection, commands }];
+    if (this.random.chance(0.6)) return [{ connection, commands }];
     return commands.map((command) => ({ connection, commands: [command] }));
   }
 
   #several(most: number): Words[] {
-    return Array.from({ length: this.#random.int(1, most) }, () => this.#data()).flat();
+    return Array.from({ length: this.random.int(1, most) }, () => this.#data()).flat();
   }
 
   #multi(): Words[] {
-    const random = this.#random;
+    const { random } = this;
     const odd = random.chance(0.2)
       ? [split(random.pick(['multi', 'watch s', 'watch', 'unwatch', 'nosuch a', 'discard x']))]
       : [];
@@ -200,7 +265,7 @@ export class RandomCommands {
 
   /** WATCH misses an absent key that is created and deleted again, so either the keys exist or one command without a deadline follows. */
   #watch(connection: 0 | 1): Round[] {
-    const random = this.#random;
+    const { random } = this;
     const between = random.chance(0.5) ? this.#data() : this.#several(3);
     const keys = [random.pick(KEYS), between[0]?.find((word) => KEYS.includes(word)) ?? 's'];
     const mayBeAbsent = between.length === 1 && !between.flat().some((word) => /^[ep]xat$/i.test(word));
@@ -213,59 +278,77 @@ export class RandomCommands {
   }
 
   #data(): Words[] {
-    const random = this.#random;
+    const { random } = this;
     const form = random.chance(0.2) ? random.pick(FILLING) : random.pick(Object.entries(GRAMMAR)).join(' ');
     const words = this.#mangled(this.expand(form));
     const keys = random.chance(0.7) ? words.filter((word) => KEYS.includes(word)) : [];
-    const command = random.chance(0.15)
-      ? ['eval', random.pick(CALLING_SCRIPTS), `${keys.length}`, ...keys, ...words]
-      : words;
+    const command =
+      random.chance(0.15) && !mayBlock(words)
+        ? ['eval', random.pick(CALLING_SCRIPTS), `${keys.length}`, ...keys, ...words]
+        : words;
     // After SPOP the two sets have different members.
     const key = form.startsWith('spop') ? words[1] : undefined;
     return key === undefined ? [command] : [command, ['scard', key], ['del', key]];
   }
 
-  /** Sometimes a word too few or too many. */
+  /** Sometimes a word too few or too many. A timeout of 0 would never end. */
   #mangled(words: Words): Words {
-    const random = this.#random;
+    const { random } = this;
     if (random.chance(0.93)) return words;
-    return random.chance(0.5) ? [...words, random.pick(['x', '0'])] : words.slice(0, random.int(1, words.length));
+    return random.chance(0.5)
+      ? [...words, mayBlock(words) ? 'x' : random.pick(['x', '0'])]
+      : words.slice(0, random.int(1, words.length));
   }
 
   /** Takes a form like those of `GRAMMAR`, with the name of its command. */
   expand(form: string): Words {
-    const random = this.#random;
+    const { random } = this;
     const some = (choices: string, count: number): string =>
       Array.from({ length: count }, () => random.pick(choices.split('|'))).join(' ');
     return form
-      .replace('<range>', () => random.pick(['<integer> <integer>', '<bound> <bound> byscore']))
       .replaceAll(/\[(.*?)\]/g, (_, choices: string) => some(choices, random.int(0, 1)))
       .replaceAll(/\{(.*?)\}/g, (_, choices: string) => some(choices, random.pick([0, 0, 1, 1, 1, 2, 3])))
+      .replaceAll(/<(.*?)>/g, (all, name: string) => random.pick(PHRASES[name] ?? [all]))
       .split(' ')
       .filter((word) => word !== '')
       .map((word) => {
-        if (word.startsWith('<')) return this.#draw(word.slice(1, -1));
-        return /^(?:lex|default)$/.test(word) || random.chance(0.7) ? word : word.toUpperCase();
+        if (word.startsWith('<')) return this.draw(word.slice(1, -1));
+        return word === 'default' || random.chance(0.7) ? word : word.toUpperCase();
       });
   }
 
-  #draw(name: string): string {
-    const random = this.#random;
+  protected draw(name: string): string {
+    const { random } = this;
     const mostly = (usual: string, ...rare: Words[]): string =>
       random.chance(0.75) ? usual : random.pick(random.pick(rare));
     const draws: Record<string, () => string> = {
       key: () => random.pick(KEYS),
-      type: () => random.pick([...Object.keys(KEYS_OF), 'HASH', 'stream', '']),
+      type: () => random.pick([...Object.keys(KEYS_OF), 'HASH', '']),
       integer: () => mostly(`${random.int(-3, 4)}`, LARGE, LARGE, NO_INTEGERS),
       value: () => mostly(random.pick(split('a b 0 1 -7 41')), BINARY, MARKED, LARGE, NO_INTEGERS),
       member: () => mostly(random.pick(split('a b c ab 1 2 10')), BINARY, BINARY, MARKED),
       score: () => mostly(`${random.int(-4, 8) / 2}`, FLOATS, FLOATS, LARGE, NO_INTEGERS, [this.#anyDouble()]),
       bound: () =>
-        random.pick(['', '', '(']) + (random.chance(0.3) ? random.pick(['-inf', '+inf']) : this.#draw('score')),
+        random.pick(['', '', '(']) + (random.chance(0.3) ? random.pick(['-inf', '+inf']) : this.draw('score')),
       lex: () =>
         random.chance(0.3)
           ? random.pick(['-', '+', '-', '+', '', 'a', '+a'])
-          : random.pick(['[', '(']) + this.#draw('member'),
+          : random.pick(['[', '(']) + this.draw('member'),
+      equal: () => 'lex',
+      database: () => random.pick(DATABASES),
+      increment: () => mostly(`${random.int(-30, 30) / 10}`, INCREMENTS, INCREMENTS, LARGE, NO_INTEGERS),
+      end: () => random.pick(split('left left LEFT right right Right x')),
+      extreme: () => random.pick(split('min min MIN max max Max left')),
+      side: () => random.pick(split('before BEFORE after After x')),
+      timeout: () => mostly('0.001', ['1e-3', '.002', '0.0001', '-1', '-0.002', 'x', '', 'nan', ' 1', '1e19']),
+      ms: () => mostly('1', ['-1', '0.5', 'x']),
+      id: () => mostly(`${random.int(0, this.#lastMs + 1)}${random.pick(['', '-0', '-1'])}`, ODD_IDS),
+      newId: () => {
+        const ms = (this.#lastMs += random.int(0, 1));
+        return random.chance(0.9) ? `${ms}${random.pick(['', '-1', '-*', '-*', '-*'])}` : this.draw('id');
+      },
+      from: () => (random.chance(0.4) ? '-' : random.pick(['', '(']) + this.draw('id')),
+      to: () => (random.chance(0.4) ? '+' : random.pick(['', '(']) + this.draw('id')),
       // Redis pages through a set of strings, where the gateway returns everything.
       page: () => mostly('1000', ['0', '-1', 'x']),
       cursor: () => mostly('0', ['', '00', '+0', '-0', ' 0', '0 ', 'x', '18446744073709551616']),
@@ -280,11 +363,11 @@ export class RandomCommands {
   }
 
   #anyDouble(): string {
-    return `${this.#random.nextUint32() * 2 ** this.#random.int(-70, 50)}`;
+    return `${this.random.nextUint32() * 2 ** this.random.int(-70, 50)}`;
   }
 
   #time(unit: string): string {
-    const random = this.#random;
+    const { random } = this;
     const isAbsolute = unit.endsWith('at');
     // As a PXAT, the largest integer is valid, and beyond 10,000 years.
     const edges = [

@@ -12,7 +12,7 @@ export const hasRedisServer = (): boolean => spawnSync('redis-server', ['--versi
 export async function startRedisServer() {
   const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-redis-'));
   const address = path.join(directory, 'socket');
-  const flags = ['--port', '0', '--unixsocket', address, '--dir', directory, '--save', '', '--databases', '1'];
+  const flags = ['--port', '0', '--unixsocket', address, '--dir', directory, '--save', '', '--hz', '500'];
   const child = spawn('redis-server', flags, { stdio: ['ignore', 'pipe', 'inherit'] });
   const closed = new Promise((resolve) => child.once('close', resolve)).then(() => rm(directory, { recursive: true }));
   let log = '';

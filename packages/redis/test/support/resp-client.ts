@@ -16,7 +16,7 @@ export function replyEnd(text: string, at: number): number | undefined {
   const [marker, count] = [text[at] ?? '', Number(text.slice(at + 1, lineEnd))];
   let end: number | undefined = lineEnd + 2;
   if ('$='.includes(marker) && count >= 0) return end + count + 2 <= text.length ? end + count + 2 : undefined;
-  if (!'*~%'.includes(marker)) return end;
+  if (!'*~%>'.includes(marker)) return end;
   for (let left = marker === '%' ? 2 * count : count; left > 0 && end !== undefined; left -= 1)
     end = replyEnd(text, end);
   return end;

@@ -28,42 +28,42 @@ export class Appends {
 
   async mget(send: Send, keys: readonly string[]): Promise<Answer> {
     const [answer] = await send(['MGET', ...keys]);
-    return this.#record(this.#token('mget'), answer, keys, []);
+    return this.record(this.token('mget'), answer, keys, []);
   }
 
   async multi(send: Send, [a, b, c]: Keys): Promise<Answer> {
-    const token = this.#token('multi');
+    const token = this.token('multi');
     const answers = await send(['MULTI'], ['GET', a], ['GET', b], ['APPEND', b, token], ['APPEND', c, token], ['EXEC']);
-    return this.#record(token, answers[5], [a, b], [b, c]);
+    return this.record(token, answers[5], [a, b], [b, c]);
   }
 
   /** A missed change of `a` is a lost update, and one of `b` is write skew. */
   async watch(send: Send, [a, b, c]: Keys): Promise<Answer> {
-    const token = this.#token('watch');
+    const token = this.token('watch');
     const [, read] = await send(['WATCH', a, b], ['MGET', a, b]);
     if (read.outcome !== 'committed') return send(['UNWATCH']).then(() => read);
     const answers = await send(['MULTI'], ['SET', a, (read.values[0] ?? '') + token], ['APPEND', c, token], ['EXEC']);
-    return this.#record(token, { ...answers[3], invokedAt: read.invokedAt, values: read.values }, [a, b], [a, c]);
+    return this.record(token, { ...answers[3], invokedAt: read.invokedAt, values: read.values }, [a, b], [a, c]);
   }
 
   async script(send: Send, [a, b, c]: Keys): Promise<Answer> {
-    const token = this.#token('script');
+    const token = this.token('script');
     const [answer] = await send(['EVAL', SCRIPT, 2, a, b, c, token]);
-    return this.#record(token, answer, [a, b], [a, c]);
+    return this.record(token, answer, [a, b], [a, c]);
   }
 
   /** Its commands need not be atomic together. */
   async pipeline(send: Send, [a, b, c]: Keys): Promise<Answer> {
-    const steps = [a, b, c, a].map((key, at) => ({ key, token: this.#token('pipeline'), isWrite: at < 2 }));
+    const steps = [a, b, c, a].map((key, at) => ({ key, token: this.token('pipeline'), isWrite: at < 2 }));
     const answers = await send(
       ...steps.map(({ key, token, isWrite }) => (isWrite ? ['APPEND', key, token] : ['GET', key])),
     );
-    const order = this.#token('order');
+    const order = this.token('order');
     for (const [at, { key, token, isWrite }] of steps.entries()) {
       const answer = answers[at] as Answer;
       const isOrdered = answer.outcome === 'committed';
       if (isOrdered) this.#pipelines.set(order, (this.#pipelines.get(order) ?? '') + token);
-      this.#record(token, answer, isWrite ? [] : [key], [...(isWrite ? [key] : []), ...(isOrdered ? [order] : [])]);
+      this.record(token, answer, isWrite ? [] : [key], [...(isWrite ? [key] : []), ...(isOrdered ? [order] : [])]);
     }
     return answers.at(-1) as Answer;
   }
@@ -87,12 +87,12 @@ export class Appends {
     ];
   }
 
-  #token(kind: string): string {
+  token(kind: string): string {
     return `${kind}${++this.#tokens};`;
   }
 
   /** The first values of the answer are those of the keys that were read. */
-  #record(name: string, answer: Answer, read: readonly string[], written: readonly string[]): Answer {
+  record(name: string, answer: Answer, read: readonly string[], written: readonly string[]): Answer {
     const { outcome, values, invokedAt: invokedMs, returnedAt: returnedMs } = answer;
     const reads = (values.length === 0 ? [] : read).map((key, at) => {
       const text = values[at] ?? '';

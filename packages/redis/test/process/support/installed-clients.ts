@@ -10,11 +10,12 @@ import { frame } from '../../support/resp-client.ts';
 import type { Place, Program } from './library.ts';
 
 /** Debian's packages are for this interpreter, which need not be the first on the path. */
-const PYTHON = '/usr/bin/python3';
+export const PYTHON = '/usr/bin/python3';
 const LOCK_PROGRAM = fileURLToPath(new URL('lock.py', import.meta.url));
 const PIPED_COMMANDS = 200;
 
-function isEnabled(file: string, ...args: string[]): boolean {
+/** CI installs every client, so there a missing one fails its test. */
+export function isEnabled(file: string, ...args: string[]): boolean {
   return Boolean(process.env['CI']) || spawnSync(file, args).status === 0;
 }
 

@@ -1,4 +1,4 @@
-/** What the programs of libraries.test.ts have in common. */
+/** What the programs of the library tests have in common. */
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import type { Bench } from '../../../../server/test/process/support/bench.ts';

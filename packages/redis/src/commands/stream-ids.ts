@@ -1,0 +1,32 @@
+/** The ids of stream entries: 64 bits of milliseconds and 64 of a sequence number, as one number. Stateless. */
+import { STREAM_ID_BYTES } from '../data/value.ts';
+import { fail } from '../resp/reply.ts';
+
+export const SEQUENCE_MAX = 2n ** 64n - 1n;
+export const ID_MAX = 2n ** 128n - 1n;
+
+const scratch = Buffer.alloc(STREAM_ID_BYTES);
+
+/** `sequence` completes an id that has only its milliseconds. */
+export function parseId(text: string, sequence = 0n): bigint {
+  const [, ms, given] = /^\+?(\d{1,60})(?:-\+?(\d{1,60}))?$/.exec(text) ?? [];
+  const parts = ms === undefined ? [] : [BigInt(ms), given === undefined ? sequence : BigInt(given)];
+  const [high, low] = parts.filter((part) => part <= SEQUENCE_MAX);
+  if (high === undefined || low === undefined) fail('ERR Invalid stream ID specified as stream command argument');
+  return (high << 64n) | low;
+}
+
+export function formatId(id: bigint): string {
+  return `${id >> 64n}-${id & SEQUENCE_MAX}`;
+}
+
+export function encodeId(id: bigint): string {
+  scratch.writeBigUInt64BE(id >> 64n, 0);
+  scratch.writeBigUInt64BE(id & SEQUENCE_MAX, 8);
+  return scratch.toString('latin1');
+}
+
+export function decodeId(encoded: string): bigint {
+  scratch.write(encoded, 'latin1');
+  return (scratch.readBigUInt64BE(0) << 64n) | scratch.readBigUInt64BE(8);
+}

@@ -1,0 +1,49 @@
+/** What a draft gets from the transaction that runs it, and what it hands back. */
+import type { Layout, Version } from '@kvorum/common';
+import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
+import { fail } from '../resp/reply.ts';
+import type { ServerClock } from './server-clock.ts';
+
+export interface Stored {
+  readonly value: string;
+  readonly version: Version;
+  readonly expiresInMs: number | undefined;
+}
+
+/** By key or query. Undefined stands for an absent key. */
+export type Reads = ReadonlyMap<string, Stored | undefined>;
+
+/** Milliseconds from now. `keep` also keeps a lease. */
+export type Ttl = number | 'none' | 'keep';
+
+export type Change =
+  | { readonly type: 'put'; readonly key: string; readonly value: string; readonly ttl: Ttl }
+  | { readonly type: 'expire'; readonly key: string; readonly ttl: Ttl }
+  | { readonly type: 'delete'; readonly key: string };
+
+/** The part of the layout that passes to a thread. */
+export interface Shape {
+  readonly routing: Layout['routing'];
+  readonly partitions: number;
+  readonly clusterVersion: number;
+}
+
+export interface DraftHost {
+  readonly reads: Reads;
+  /** The wall-clock time for absolute deadlines, which is the same for all commands of a transaction. */
+  readonly nowMs: number;
+  readonly clock: ServerClock;
+  readonly layout: Shape;
+  readonly resultBytesMax: number;
+  /** The latest text of some pages, by key. */
+  readonly pageCache: { get(key: string): string | undefined; set(key: string, text: string): unknown };
+  /** Returns once `reads` has these keys and queries. Otherwise it throws, and the draft is of no further use. */
+  fetch(needs: readonly string[]): void;
+}
+
+/** A node of an earlier release would misread what the feature stores. */
+export function requireFinalized({ clusterVersion }: Shape, feature: string): void {
+  if (clusterVersion >= HIDDEN_KEYS_VERSION) return;
+  const cause = `${feature} needs cluster version ${HIDDEN_KEYS_VERSION}, and the cluster has ${clusterVersion}`;
+  fail(`ERR ${cause}; upgrade every member, then run "kvorum cluster finalize"`);
+}

@@ -1,0 +1,25 @@
+/** A list of strings as one string: each has its length and a colon before it. Stateless. */
+
+export function encodeItems(items: Iterable<string>): string {
+  let encoded = '';
+  for (const item of items) encoded += `${item.length}:${item}`;
+  return encoded;
+}
+
+/** Returns undefined unless the text from `start` on is such a list. */
+export function parseItems(text: string, start = 0): string[] | undefined {
+  const items: string[] = [];
+  let at = start;
+  while (at < text.length) {
+    const colon = text.indexOf(':', at);
+    if (colon <= at || colon > at + 8) return undefined;
+    let length = 0;
+    for (; at < colon; at += 1) {
+      const digit = text.charCodeAt(at) - 48;
+      if (digit < 0 || digit > 9) return undefined;
+      length = 10 * length + digit;
+    }
+    items.push(text.slice(colon + 1, (at = colon + 1 + length)));
+  }
+  return at === text.length ? items : undefined;
+}

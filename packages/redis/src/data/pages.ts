@@ -1,0 +1,198 @@
+/**
+ * The stored form of a large collection: a head with the tops of its trees, and a page for each other node. Both are attachments of
+ * the collection's key. docs/reference/disk-format.md specifies them.
+ *
+ * Invariants: every change writes the head, and gives the changed pages a new stamp, which their parents repeat. So a page with the
+ * expected stamp belongs to the head that was read, and it needs no check and can be cached.
+ */
+import { KvorumError } from '@kvorum/common';
+import { hiddenKinds } from '@kvorum/common/internal';
+import { checkResultBytes, inPairs } from '../resp/encode-reply.ts';
+import { Dictionary } from './dictionary.ts';
+import { encodeItems, parseItems } from './items.ts';
+import { queryOf } from './names.ts';
+import { SortedSet } from './sorted-set.ts';
+import type { Entry, Node, NodeSource } from './tree.ts';
+import { bytesOfEntry, nodeOf, Tree } from './tree.ts';
+import type { Collection, Link } from './value.ts';
+
+export const PAGE_BYTES = 2048;
+export const STAMP_BYTES = 6;
+/** About the stored size of a child in its parent, besides its separator. */
+const CHILD_BYTES = 28;
+/** About the memory of a decoded entry, besides its text. */
+const DECODED_ENTRY_BYTES = 48;
+const FEW_PAGES = 4;
+
+/** What the collections of one transaction share. */
+export interface PageHost {
+  /** Of the pages that the transaction writes. */
+  readonly stamp: string;
+  readonly bytesMax: number;
+  loadedBytes: number;
+  /** The text of each page, or undefined unless it has that stamp. */
+  readPages(pages: readonly (readonly [key: string, stamp: string])[]): (string | undefined)[];
+  /** Undefined deletes the key. */
+  writePage(key: string, text: string | undefined): void;
+}
+
+export function headKeyOf(id: string): string {
+  return hiddenKinds.attachment + id;
+}
+
+export function ownerKeyOf(id: string): string {
+  return hiddenKinds.owner + id;
+}
+
+/** The queries for the pages of a hash that has only a few, such as a job. It leaves out those with a large field. */
+export function smallPagesOf({ id, type }: Link, head: string): string[] {
+  const [height, top = ''] = (type === 'hash' && parseItems(head)?.slice(3)) || [];
+  const leaves = height === '1' ? (decode(1, top, 0) as Node[]) : [];
+  if (leaves.length > FEW_PAGES) return [];
+  return leaves.flatMap(({ page, stamp, bytes }) =>
+    bytes > PAGE_BYTES ? [] : queryOf('page', stamp + pageKeyOf(id, page)),
+  );
+}
+
+function pageKeyOf(id: string, page: number): string {
+  return headKeyOf(id) + page.toString(36);
+}
+
+export class Pages implements NodeSource {
+  readonly id: string;
+  readonly #host: PageHost;
+  /** The key that links to the pages. Undefined until they are stored. */
+  #owner: string | undefined;
+  #lastPage = 0;
+  readonly #freed: number[] = [];
+
+  constructor(id: string, host: PageHost) {
+    this.id = id;
+    this.#host = host;
+  }
+
+  get freedCount(): number {
+    return this.#freed.length;
+  }
+
+  /** Returns undefined if the head belongs to another key, as it does for a copy of the link. */
+  open({ type }: Link, owner: string, head: string): Collection | undefined {
+    const [storedOwner, lastPage, lastId = '', ...tops] = parseItems(head) ?? incomplete();
+    if (storedOwner !== owner) return undefined;
+    [this.#owner, this.#lastPage] = [owner, Number(lastPage)];
+    const trees = inPairs(tops).map(([height, text]) => new Tree(nodeOf(+height, decode(+height, text, 0)), this));
+    const [first = incomplete(), second] = trees;
+    if (type === 'zset') return new SortedSet(new Dictionary(first), second ?? incomplete());
+    if (type === 'hash' || type === 'set') return { type, fields: new Dictionary(first) };
+    return type === 'list' ? { type, entries: first } : { type, entries: first, lastId };
+  }
+
+  /** Writes the head and the changed pages. */
+  store(collection: Collection, owner: string): void {
+    const tops = treesOf(collection).flatMap(({ top }) => {
+      let nodes = this.#settle(top);
+      // A large entry gets a page of its own, so that the head stays small.
+      while (nodes.length > 1 || (nodes[0]?.height === 0 && nodes[0].bytes > PAGE_BYTES))
+        nodes = split(nodeOf((nodes[0] as Node).height + 1, nodes.map(this.#write)));
+      return [String(nodes[0]?.height), encode(nodes[0] as Node)];
+    });
+    for (const page of this.#freed) this.#host.writePage(pageKeyOf(this.id, page), undefined);
+    const lastId = collection.type === 'stream' ? collection.lastId : '';
+    this.#host.writePage(headKeyOf(this.id), encodeItems([owner, String(this.#lastPage), lastId, ...tops]));
+    if (owner !== this.#owner) this.#host.writePage(ownerKeyOf(this.id), owner);
+  }
+
+  load(nodes: readonly Node[]): void {
+    const all = this.#read(nodes);
+    nodes.forEach((node, at) => {
+      const items = (node.items = all[at] as Entry[] | Node[]);
+      this.#host.loadedBytes += DECODED_ENTRY_BYTES * items.length;
+    });
+    checkResultBytes(this.#host.loadedBytes, this.#host.bytesMax);
+  }
+
+  peek(leaves: readonly Node[]): Entry[][] {
+    const bytes = leaves.reduce((sum, leaf) => sum + leaf.bytes + DECODED_ENTRY_BYTES * leaf.count, 0);
+    checkResultBytes(bytes, this.#host.bytesMax);
+    const read = this.#read(leaves.filter(({ items }) => items === undefined)).reverse();
+    return leaves.map(({ items }) => (items ?? read.pop()) as Entry[]);
+  }
+
+  free({ page }: Node): void {
+    this.#freed.push(page);
+  }
+
+  #read(nodes: readonly Node[]): (Entry[] | Node[])[] {
+    const texts = this.#host.readPages(nodes.map(({ page, stamp }) => [pageKeyOf(this.id, page), stamp]));
+    return nodes.map(({ height }, at) => decode(height, texts[at] ?? incomplete(), STAMP_BYTES));
+  }
+
+  /** Writes the changed nodes below this one, and returns the nodes that take its place. */
+  #settle(node: Node): Node[] {
+    if (node.height > 0)
+      node.items = (node.items as Node[]).flatMap((child) =>
+        child.stamp === '' ? this.#settle(child).map(this.#write) : child,
+      );
+    return split(node);
+  }
+
+  readonly #write = (node: Node): Node => {
+    const { stamp } = this.#host;
+    const page = node.page || (this.#lastPage += 1);
+    this.#host.writePage(pageKeyOf(this.id, page), stamp + encode(node));
+    return { ...node, page, stamp };
+  };
+}
+
+export function treesOf(collection: Collection): Tree[] {
+  if (collection.type === 'zset') return [collection.scores.tree, collection.order];
+  return ['fields' in collection ? collection.fields.tree : collection.entries];
+}
+
+/** Halves a node until each part fits into a page. An inner part keeps two children, so that long separators cannot stop the tree. */
+function split(node: Node): Node[] {
+  const { height, separator, page } = node;
+  const items = node.items as (Entry | Node)[];
+  const least = height === 0 ? 1 : 2;
+  const sizes = items.map((item) => ('count' in item ? CHILD_BYTES + item.separator.length : bytesOfEntry(item)));
+  const bytes = sizes.reduce((sum, size) => sum + size, 0);
+  if (bytes <= PAGE_BYTES || items.length < 2 * least) return [node];
+  let half = bytes / 2;
+  const middle = sizes.findIndex((size) => (half -= size) < 0);
+  const cut = Math.min(Math.max(middle, least), items.length - least);
+  const [last, first] = [items[cut - 1], items[cut]] as [Entry, Entry | Node];
+  const between = 'count' in first ? first.separator : shortestBetween(last[0], first[0]);
+  const part = (start: number, end?: number) => items.slice(start, end) as Entry[] | Node[];
+  return [nodeOf(height, part(0, cut), separator, page), nodeOf(height, part(cut), between)].flatMap(split);
+}
+
+/** The shortest prefix of `high` that is above `low`. */
+function shortestBetween(low: string, high: string): string {
+  let same = 0;
+  while (same < low.length && low[same] === high[same]) same += 1;
+  return high.slice(0, same + 1);
+}
+
+function encode({ height, items }: Node): string {
+  let text = '';
+  if (height === 0) for (const [key, value] of items as Entry[]) text += `${key.length}:${key}${value.length}:${value}`;
+  else
+    for (const { separator, page, stamp, count, bytes } of items as Node[])
+      text += encodeItems([separator, `${page},${stamp},${count},${bytes}`]);
+  return text;
+}
+
+function decode(height: number, text: string, start: number): Entry[] | Node[] {
+  const pairs = inPairs(parseItems(text, start) ?? incomplete());
+  if (height === 0) return pairs;
+  return pairs.map(([separator, reference]) => {
+    const [page, stamp = '', count, bytes] = reference.split(',');
+    const numbers = { page: Number(page), count: Number(count), bytes: Number(bytes) };
+    return { height: height - 1, separator, stamp, ...numbers, items: undefined };
+  });
+}
+
+/** A concurrent change has the same effect. The transaction then finds that the head has changed, and starts again. */
+function incomplete(): never {
+  throw new KvorumError('bad-request', 'the collection lacks some of its pages; complete its import, or delete it');
+}

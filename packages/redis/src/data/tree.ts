@@ -1,0 +1,240 @@
+/**
+ * A B+ tree with counts, which finds an entry by its key or by its rank. A list gives all entries the empty key, and uses only ranks.
+ *
+ * Nodes are loaded on demand. They grow without bound here, and pages.ts splits them when it stores them.
+ * Invariants: only the top can be empty; the ancestors of a changed node are changed too; no key of a child is below its separator,
+ * except in the first child.
+ */
+
+export type Entry = readonly [key: string, value: string];
+
+export interface Node {
+  /** 0 for a leaf. */
+  readonly height: number;
+  readonly separator: string;
+  /** 0 until the node has a page. */
+  readonly page: number;
+  /** Identifies the stored content. Empty while the node is changed. */
+  stamp: string;
+  /** The entries below the node, and their size. */
+  count: number;
+  bytes: number;
+  /** Undefined until the node is loaded. */
+  items: Entry[] | Node[] | undefined;
+}
+
+/** Where the nodes of a stored tree come from. */
+export interface NodeSource {
+  /** Gives each of the nodes its items. */
+  load(nodes: readonly Node[]): void;
+  /** The entries of each leaf, which stays unloaded. */
+  peek(leaves: readonly Node[]): Entry[][];
+  free(node: Node): void;
+}
+
+interface Ranked {
+  readonly node: Node;
+  /** Of its first entry. */
+  readonly rank: number;
+}
+
+interface Place {
+  /** From the top to the leaf. */
+  readonly path: readonly Node[];
+  readonly entries: Entry[];
+  readonly index: number;
+  readonly rank: number;
+}
+
+/** About the stored size of an entry, besides its key and value. */
+const ENTRY_BYTES = 4;
+
+export function bytesOfEntry([key, value]: Entry): number {
+  return ENTRY_BYTES + key.length + value.length;
+}
+
+export function nodeOf(height: number, items: Entry[] | Node[], separator = '', page = 0): Node {
+  const node = { height, separator, page, stamp: '', count: 0, bytes: 0, items };
+  for (const item of items) {
+    node.count += 'count' in item ? item.count : 1;
+    node.bytes += 'count' in item ? item.bytes : bytesOfEntry(item);
+  }
+  return node;
+}
+
+export class Tree {
+  top: Node;
+  readonly #source: NodeSource | undefined;
+
+  constructor(top = nodeOf(0, []), source?: NodeSource) {
+    this.top = top;
+    this.#source = source;
+  }
+
+  get size(): number {
+    return this.top.count;
+  }
+
+  get(key: string): string | undefined {
+    const { entries, index } = this.#placeOf(key);
+    return entries[index]?.[0] === key ? entries[index][1] : undefined;
+  }
+
+  /** The number of entries with a lower key. */
+  rankOf(key: string): number {
+    return this.#placeOf(key).rank;
+  }
+
+  put(key: string, value: string): void {
+    const place = this.#placeOf(key);
+    splice(place, Number(place.entries[place.index]?.[0] === key), [[key, value]]);
+  }
+
+  delete(key: string): boolean {
+    const { entries, index, rank } = this.#placeOf(key);
+    const exists = entries[index]?.[0] === key;
+    if (exists) this.deleteRanks(rank, rank + 1);
+    return exists;
+  }
+
+  /** Loads the paths to these keys, in one round of reads for each level. */
+  prefetch(keys: readonly string[]): void {
+    let nodes = keys.map(() => this.top);
+    for (let { height } = this.top; height > 0; height -= 1) {
+      nodes = nodes.map((node, at) => childrenOf(node)[childIndex(node, keys[at] as string)] as Node);
+      this.#load(nodes);
+    }
+  }
+
+  /** For lists. Replaces the entry at the rank if `replaces` is set. */
+  insert(rank: number, added: readonly Entry[], replaces = false): void {
+    const path = [this.top];
+    let index = rank;
+    for (let node = this.top; node.height > 0;) {
+      const children = childrenOf(node);
+      let at = 0;
+      for (; at < children.length - 1 && index >= (children[at] as Node).count; at += 1)
+        index -= (children[at] as Node).count;
+      path.push((node = children[at] as Node));
+      this.#load([node]);
+    }
+    splice({ path, entries: entriesOf(path.at(-1) as Node), index, rank }, Number(replaces), added);
+  }
+
+  /** The entries from rank `start` up to `end`. */
+  slice(start = 0, end = this.size): Entry[] {
+    if (start >= end) return [];
+    const leaves = this.#leavesIn(start, end);
+    const nodes = leaves.map(({ node }) => node);
+    const all = this.#source?.peek(nodes) ?? nodes.map(entriesOf);
+    const slice: Entry[] = [];
+    for (const [at, { rank }] of leaves.entries())
+      for (const entry of (all[at] as Entry[]).slice(Math.max(0, start - rank), end - rank)) slice.push(entry);
+    return slice;
+  }
+
+  /** The end of a slice from `start` with up to `count` entries. It stops after the leaf that reaches `bytesMax`. */
+  endWithin(start: number, count: number, bytesMax: number): number {
+    let bytes = 0;
+    const last = this.#leavesIn(start, start + count).find(({ node }) => (bytes += node.bytes) >= bytesMax);
+    return Math.min(start + count, last === undefined ? this.size : last.rank + last.node.count);
+  }
+
+  /** Reads only the leaves at the two ends. */
+  deleteRanks(start: number, end: number): void {
+    if (start >= end) return;
+    const cutLeaves = this.#leavesIn(start, end).filter(({ node, rank }) => rank < start || rank + node.count > end);
+    this.#load(cutLeaves.map(({ node }) => node));
+    this.#cut(this.top, start, end);
+    if (this.size === 0) this.top = nodeOf(0, []);
+  }
+
+  #load(nodes: readonly Node[]): void {
+    if (nodes.some(({ items }) => items === undefined))
+      this.#source?.load([...new Set(nodes)].filter(({ items }) => items === undefined));
+  }
+
+  #placeOf(key: string): Place {
+    const path = [this.top];
+    let rank = 0;
+    for (let node = this.top; node.height > 0;) {
+      const [children, chosen] = [childrenOf(node), childIndex(node, key)];
+      for (let at = 0; at < chosen; at += 1) rank += (children[at] as Node).count;
+      path.push((node = children[chosen] as Node));
+      this.#load([node]);
+    }
+    const entries = entriesOf(path.at(-1) as Node);
+    const index = countWhile(entries.length, (at) => (entries[at] as Entry)[0] < key);
+    return { path, entries, index, rank: rank + index };
+  }
+
+  /** Loads the nodes above those leaves. */
+  #leavesIn(start: number, end: number): Ranked[] {
+    let level: Ranked[] = [{ node: this.top, rank: 0 }];
+    for (let { height } = this.top; height > 0; height -= 1) {
+      this.#load(level.map(({ node }) => node));
+      const below: Ranked[] = [];
+      for (const parent of level) {
+        let { rank } = parent;
+        for (const node of childrenOf(parent.node)) {
+          if (rank < end && rank + node.count > start) below.push({ node, rank });
+          rank += node.count;
+        }
+      }
+      level = below;
+    }
+    return level;
+  }
+
+  /** The ranks are relative to the node, and may lie outside it. */
+  #cut(node: Node, start: number, end: number): void {
+    node.stamp = '';
+    if (node.height === 0 && start <= 0 && end >= node.count) [node.count, node.bytes] = [0, 0];
+    else if (node.height === 0) {
+      const index = Math.max(0, start);
+      splice({ path: [node], entries: entriesOf(node), index, rank: index }, end - index, []);
+    } else {
+      let rank = 0;
+      for (const child of childrenOf(node)) {
+        const { count, bytes } = child;
+        if (rank < end && rank + count > start) this.#cut(child, start - rank, end - rank);
+        if (child.count === 0) this.#source?.free(child);
+        node.count -= count - child.count;
+        node.bytes -= bytes - child.bytes;
+        rank += count;
+      }
+      node.items = childrenOf(node).filter(({ count }) => count > 0);
+    }
+  }
+}
+
+const childrenOf = ({ items }: Node): Node[] => items as Node[];
+const entriesOf = ({ items }: Node): Entry[] => items as Entry[];
+
+function childIndex(node: Node, key: string): number {
+  const children = childrenOf(node);
+  return countWhile(children.length - 1, (at) => (children[at + 1] as Node).separator <= key);
+}
+
+function splice({ path, entries, index }: Place, count: number, added: readonly Entry[]): void {
+  const removed = entries.splice(index, count, ...added);
+  let bytes = 0;
+  for (const entry of added) bytes += bytesOfEntry(entry);
+  for (const entry of removed) bytes -= bytesOfEntry(entry);
+  for (const node of path) {
+    node.stamp = '';
+    node.count += added.length - removed.length;
+    node.bytes += bytes;
+  }
+}
+
+/** The number of leading indexes that pass `isBefore`, which no later index may pass. */
+function countWhile(length: number, isBefore: (index: number) => boolean): number {
+  let [low, high] = [0, length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(middle)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

@@ -1,0 +1,144 @@
+/**
+ * Turns the values and messages of a draft into changes of stored keys. A collection moves into pages when it outgrows one, and back
+ * into its key when it has shrunk to half of one. The sweeper frees the pages that no key links to any more.
+ *
+ * State: the pages of the open collections, the messages, and the changes so far.
+ */
+import { randomBytes } from 'node:crypto';
+import { groupOfHash, keyHash, KvorumError } from '@kvorum/common';
+import { ATTACHMENT_ID_BYTES, attachmentIdBeside, HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
+import { VALUE_BYTES_MAX } from '../limits.ts';
+import { toBytes } from '../resp/reply.ts';
+import type { Change, DraftHost, Shape, Ttl } from './draft-host.ts';
+import { eventKeyOf, queryOf } from './names.ts';
+import type { PageHost } from './pages.ts';
+import { PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from './pages.ts';
+import type { Collection, Link, Value } from './value.ts';
+import { decodeValue, encodeLink, encodeValue, typeOf } from './value.ts';
+
+/** Redis keeps the order of insertion in a small hash, and programs come to rely on it. */
+const ORDERED_FIELDS_MAX = 128;
+const ORDERED_ITEM_BYTES_MAX = 64;
+/** Pages take up to three times the bytes of one value, and several keys. Beyond these amounts they could exceed a transaction. */
+const MOVED_BYTES_MAX = 2 * VALUE_BYTES_MAX;
+const CHANGES_BEFORE_MOVE_MAX = 2000;
+const FREED_PAGES_MAX = 2048;
+
+export class Writes implements PageHost {
+  readonly changes: Change[] = [];
+  loadedBytes = 0;
+  readonly #host: DraftHost;
+  readonly #pages = new Map<Collection, Pages>();
+  readonly #messages: Change[] = [];
+  #stamp: string | undefined;
+  /** The size in pages of the collections that were one value and are due to move. */
+  #movedBytes = 0;
+
+  constructor(host: DraftHost) {
+    this.#host = host;
+  }
+
+  get stamp(): string {
+    return (this.#stamp ??= randomText(STAMP_BYTES));
+  }
+
+  get bytesMax(): number {
+    return this.#host.resultBytesMax;
+  }
+
+  open(link: Link, key: string, head: string): Collection | undefined {
+    const pages = new Pages(link.id, this);
+    const collection = pages.open(link, key, head);
+    if (collection !== undefined) this.#pages.set(collection, pages);
+    return collection;
+  }
+
+  readPages(pages: readonly (readonly [key: string, stamp: string])[]): (string | undefined)[] {
+    const { pageCache, reads } = this.#host;
+    const wanted = pages.map(([key, stamp]) => {
+      const text = pageCache.get(key);
+      return { key, query: queryOf('page', stamp + key), cached: text?.startsWith(stamp) ? text : undefined };
+    });
+    const missing = wanted.filter(({ query, cached }) => cached === undefined && !reads.has(query));
+    if (missing.length > 0) this.#host.fetch(missing.map(({ query }) => query));
+    return wanted.map(({ key, query, cached }) => {
+      const text = cached ?? reads.get(query)?.value;
+      if (cached === undefined && text !== undefined) pageCache.set(key, text);
+      return text;
+    });
+  }
+
+  writePage(key: string, text: string | undefined): void {
+    if (text === undefined) return void this.changes.push({ type: 'delete', key });
+    this.#put(key, text, 'none', 'an element of the collection');
+    if (text.startsWith(this.stamp)) this.#host.pageCache.set(key, text);
+  }
+
+  addMessage(channel: string, value: string): void {
+    const { length } = this.#messages;
+    const key = eventKeyOf(this.stamp + String.fromCharCode((length >> 8) & 255, length & 255), channel);
+    this.#messages.push({ type: 'put', key, value, ttl: 'none' });
+  }
+
+  add(key: string, value: Value | undefined, ttl: Ttl): void {
+    if (value === undefined) return void this.changes.push({ type: 'delete', key });
+    const whole = this.#asOneValue(value);
+    if (whole !== undefined) return this.#put(key, whole, ttl, `the ${typeOf(value)}`);
+    const collection = this.#withoutTrimmedPages(value as Collection);
+    const pages = this.#pages.get(collection) ?? new Pages(newIdBeside(key, this.#host.layout), this);
+    this.#put(key, encodeLink({ id: pages.id, type: collection.type }), ttl, 'the link');
+    pages.store(collection, key);
+  }
+
+  finish(): Change[] {
+    return this.changes.concat(this.#messages);
+  }
+
+  /** If a trim has freed more pages than it has left, the rest gets new pages, and the sweeper frees all the old ones. */
+  #withoutTrimmedPages(collection: Collection): Collection {
+    const isTrimmed = (this.#pages.get(collection)?.freedCount ?? 0) > FREED_PAGES_MAX;
+    return isTrimmed && bytesOf(collection) <= MOVED_BYTES_MAX
+      ? (decodeValue(encodeValue(collection)) as Collection)
+      : collection;
+  }
+
+  /** Undefined if the value belongs into pages. */
+  #asOneValue(value: Value): string | undefined {
+    if (typeof value === 'string') return encodeValue(value);
+    if (this.#pages.has(value))
+      return treesOf(value).every(({ top }) => top.bytes <= PAGE_BYTES / 2) ? encodeValue(value) : undefined;
+    const encoded = encodeValue(value);
+    const stays = encoded.length <= PAGE_BYTES || this.#host.layout.clusterVersion < HIDDEN_KEYS_VERSION;
+    if (stays || keepsOrder(value)) return encoded;
+    this.#movedBytes += bytesOf(value);
+    const isCrowded = this.#movedBytes > MOVED_BYTES_MAX || this.changes.length > CHANGES_BEFORE_MOVE_MAX;
+    return isCrowded && encoded.length <= VALUE_BYTES_MAX ? encoded : undefined;
+  }
+
+  #put(key: string, value: string, ttl: Ttl, what: string): void {
+    if (value.length > VALUE_BYTES_MAX) {
+      const size = `${what} would have ${value.length} bytes, the limit is ${VALUE_BYTES_MAX}`;
+      throw new KvorumError('too-large', `${size}; spread it over several keys`);
+    }
+    this.changes.push({ type: 'put', key, value, ttl });
+  }
+}
+
+function bytesOf(collection: Collection): number {
+  return treesOf(collection).reduce((sum, { top }) => sum + top.bytes, 0);
+}
+
+function keepsOrder(collection: Collection): boolean {
+  if (collection.type !== 'hash' || collection.fields.size > ORDERED_FIELDS_MAX) return false;
+  return collection.fields.slice().every((entry) => entry.every(({ length }) => length <= ORDERED_ITEM_BYTES_MAX));
+}
+
+/** An unused id whose attachments lie in the partition of the key. */
+export function newIdBeside(key: string, layout: Shape): string {
+  const groupOf = (each: Uint8Array): number => groupOfHash(keyHash(layout, each), layout.partitions);
+  return attachmentIdBeside(toBytes(key), randomText(ATTACHMENT_ID_BYTES), groupOf);
+}
+
+export function randomText(length: number): string {
+  return randomBytes(length).toString('base64url').slice(0, length);
+}

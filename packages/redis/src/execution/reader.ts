@@ -1,0 +1,159 @@
+/**
+ * The reads of one attempt of a transaction. They are made at different times, so `settle` must confirm an outcome that commits nothing.
+ *
+ * State: what was read, and the reads in flight. Invariant: a value never changes once it is known.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { RecordRead, Reservation } from '@kvorum/client/internal';
+import { isSnapshot } from '@kvorum/client/internal';
+import type { Stored } from '../data/draft-host.ts';
+import { parseQuery } from '../data/names.ts';
+import { headKeyOf, smallPagesOf, STAMP_BYTES } from '../data/pages.ts';
+import { decodeLink } from '../data/value.ts';
+import { fromBytes, toBytes } from '../resp/reply.ts';
+import type { Tables } from '../services/subscriber-counts.ts';
+import type { Hold } from './read-budget.ts';
+import type { Store } from './store.ts';
+import { READ_BYTES } from './store.ts';
+
+/** How much longer than its own reads a script waits for the guessed ones. */
+const GUESS_WAIT_MS = 20;
+/** Guesses are dropped beyond this share of the budget, so that they fail no request. */
+const GUESS_SHARE = 1 / 2;
+
+export class Reader {
+  readonly values = new Map<string, Stored | undefined>();
+  /** The keys of `values`, in their order. */
+  readonly arrived: string[] = [];
+  /** A page was not the one that its parent names. */
+  hasStalePage = false;
+  /** Only one run may assume that keys are absent, so that wrong assumptions cost one run at most. */
+  mayAssume = true;
+  readonly #store: Store;
+  readonly #withTtl: boolean;
+  readonly #hold: Hold;
+  readonly #reservation: Reservation;
+  readonly #records = new Map<string, RecordRead>();
+  readonly #loading = new Map<string, Promise<void>>();
+  readonly #tables: Tables = new Map();
+  /** These keys were read at one instant. */
+  #instant: ReadonlySet<string> | undefined;
+  #bytes = 0;
+
+  constructor(store: Store, withTtl: boolean, hold: Hold, reservation: Reservation) {
+    this.#store = store;
+    this.#withTtl = withTtl;
+    this.#hold = hold;
+    this.#reservation = reservation;
+  }
+
+  get keys(): string[] {
+    return [...this.#records.keys()];
+  }
+
+  /** Resolves when `values` has the needs. A guess that fails or is slow has no effect. */
+  async load(needs: readonly string[], guesses: readonly string[] = []): Promise<void> {
+    const needed = this.#each(needs, (need) => this.#require(need));
+    if (guesses.length === 0) return needed;
+    const guessed = this.#each(guesses, (guess) => this.#guess(guess));
+    await needed;
+    await Promise.race([guessed, delay(GUESS_WAIT_MS)]);
+  }
+
+  /** Reads the keys as guesses. False if one exists, or could not be read. */
+  async areAbsent(keys: readonly string[]): Promise<boolean> {
+    await this.#each(keys, (key) => this.#guess(key));
+    return keys.every((key) => this.values.has(key) && this.values.get(key) === undefined);
+  }
+
+  /**
+   * Returns undefined if the keys had the values that were read at one instant. Otherwise it returns a reader with their values at a
+   * later instant, and the keys that have changed.
+   */
+  async settle(keys: readonly string[], mayPause: boolean): Promise<readonly [Reader, string[]] | undefined> {
+    const records = keys.map((key) => this.#records.get(key) as RecordRead);
+    const isInstant = isSnapshot(records) || keys.every((key) => this.#instant?.has(key));
+    if (isInstant && !this.hasStalePage) return undefined;
+    const first = this.hasStalePage ? undefined : records;
+    const later = await this.#store.snapshot(keys, first, this.#withTtl, this.#hold, mayPause);
+    const changed = keys.filter((_, at) => later[at]?.found?.version !== records[at]?.found?.version);
+    if (changed.length === 0) return undefined;
+    const next = new Reader(this.#store, this.#withTtl, this.#hold, this.#reservation);
+    next.#instant = new Set(keys);
+    keys.forEach((key, at) => next.#add(key, later[at] as RecordRead));
+    // A page with its stamp never changes.
+    for (const [need, stored] of this.values) if (stored && parseQuery(need)?.[0] === 'page') next.#set(need, stored);
+    return [next, changed];
+  }
+
+  async #each(needs: readonly string[], read: (need: string) => Promise<void> | undefined): Promise<void> {
+    const { readsAtOnce } = this.#store.budget;
+    for (let at = 0; at < needs.length; at += readsAtOnce)
+      await Promise.all(needs.slice(at, at + readsAtOnce).flatMap((need) => read(need) ?? []));
+  }
+
+  #require(need: string): Promise<void> | undefined {
+    if (this.values.has(need)) return undefined;
+    const loading = this.#loading.get(need);
+    if (loading !== undefined) return loading.then(() => this.#require(need));
+    const started = this.#read(need, false);
+    this.#loading.set(need, started);
+    return started;
+  }
+
+  #guess(need: string): Promise<void> | undefined {
+    if (this.values.has(need) || this.#loading.has(need) || this.#isFull(0)) return undefined;
+    const end = (): void => void this.#loading.delete(need);
+    const started = this.#read(need, true).then(end, end);
+    this.#loading.set(need, started);
+    return started;
+  }
+
+  #isFull(bytes: number): boolean {
+    return this.#bytes + bytes > this.#store.budget.bytesMax * GUESS_SHARE;
+  }
+
+  /** The head of a large collection comes with its key. A guessed hash also brings its small pages. */
+  async #read(need: string, isGuess: boolean): Promise<void> {
+    const query = parseQuery(need);
+    if (query !== undefined) {
+      const value = await this.#answer(...query);
+      return this.#set(need, value === undefined ? value : { value, version: 0, expiresInMs: undefined });
+    }
+    const record = await this.#store.parts.read(toBytes(need), this.#withTtl, this.#reservation);
+    if (isGuess && this.#isFull(record.found?.value.length ?? 0)) return;
+    const stored = this.#add(need, record);
+    const link = stored && decodeLink(stored.value);
+    if (link === undefined) return;
+    const headKey = headKeyOf(link.id);
+    if (!isGuess) return this.#require(headKey);
+    await this.#guess(headKey);
+    await this.#each(smallPagesOf(link, this.values.get(headKey)?.value ?? ''), (page) => this.#guess(page));
+  }
+
+  async #answer(kind: string, argument: string): Promise<string | undefined> {
+    const store = this.#store;
+    if (kind === 'cursor') return store.services.cursors.find(argument);
+    if (kind === 'receivers') return String(await store.services.subscribers.receiversOf(argument, this.#tables));
+    if (kind === 'keys') return store.list(argument, (bytes) => this.#hold(this.#bytes + bytes));
+    const { found } = await store.parts.read(toBytes(argument.slice(STAMP_BYTES)), false, this.#reservation);
+    const text = found && fromBytes(found.value);
+    if (text?.startsWith(argument.slice(0, STAMP_BYTES)) === true) return text;
+    this.hasStalePage = true;
+    return undefined;
+  }
+
+  #add(key: string, record: RecordRead): Stored | undefined {
+    const { found, expiresInMs } = record;
+    const stored = found && { value: fromBytes(found.value), version: found.version, expiresInMs };
+    this.#set(key, stored);
+    this.#records.set(key, record);
+    return stored;
+  }
+
+  #set(need: string, stored: Stored | undefined): void {
+    this.#hold((this.#bytes += READ_BYTES + (stored?.value.length ?? 0)));
+    this.values.set(need, stored);
+    this.arrived.push(need);
+  }
+}

@@ -1,0 +1,50 @@
+/** The commands as `redis.call` offers them. Stateless. */
+import { argumentsOf, hasArity } from '../commands/command.ts';
+import { checkDatabase } from '../commands/databases.ts';
+import { parseCursor, parseScanOptions } from '../commands/scan-options.ts';
+import { notInScripts } from '../commands/scripts.ts';
+import { dataCommands, runCommand, usesDatabase } from '../commands/table.ts';
+import type { Draft } from '../data/draft.ts';
+import { typeOf } from '../data/value.ts';
+import type { Reply } from '../resp/reply.ts';
+import { fail } from '../resp/reply.ts';
+
+export interface Caller {
+  readonly draft: Draft;
+  /** The argument of the script's latest SELECT, whose error the script can catch. */
+  database: string;
+}
+
+/** A shorter reply of a list, a set or KEYS does not start a read-ahead. */
+const LISTED_MIN = 8;
+/** Redis refuses these too. */
+const NOT_IN_SCRIPTS =
+  /^(?:evalsha|script|multi|exec|discard|(?:un)?watch|auth|hello|quit|reset|client|config|p?(?:un)?subscribe)$/;
+
+export function callFromScript(caller: Caller, words: readonly string[]): Reply {
+  const name = words[0]?.toLowerCase() ?? fail('ERR Please specify at least one argument for this redis lib call');
+  if (NOT_IN_SCRIPTS.test(name)) notInScripts();
+  const command = name === 'scan' ? undefined : (dataCommands.get(name) ?? unsupported(name));
+  if (!hasArity(words, command?.arity ?? -2)) fail('ERR Wrong number of args calling Redis command from script');
+  if (name === 'select') caller.database = words[1] as string;
+  if (usesDatabase(name)) checkDatabase(caller.database);
+  const { draft } = caller;
+  const reply = command === undefined ? scan(draft, words) : runCommand(draft, command, argumentsOf(words));
+  const items = typeof reply === 'object' && reply !== null && 'items' in reply ? reply.items : reply;
+  if (Array.isArray(items) && items.length >= LISTED_MIN && /^[lszk]/.test(name)) draft.listed = items;
+  return reply;
+}
+
+function unsupported(name: string): never {
+  return fail(
+    `ERR Unknown Redis command called from script: '${name.slice(0, 128)}' is unsupported in Kvorum's scripts`,
+  );
+}
+
+/** Returns all keys in one page. */
+function scan(draft: Draft, [, cursor = '', ...words]: readonly string[]): Reply {
+  parseCursor(cursor);
+  const { glob, type } = parseScanOptions(words, true);
+  const hasType = (name: string): boolean => [draft.value(name) ?? []].flat().some((value) => typeOf(value) === type);
+  return ['0', draft.names(glob.pattern).filter((name) => type === undefined || hasType(name))];
+}

@@ -1,0 +1,30 @@
+/** What batch-thread.ts and thread-main.ts send each other. */
+import type { Stored } from '../data/draft-host.ts';
+import type { Batch, Outcome } from './run-batch.ts';
+
+/** A place in the shared memory: the index of the step that is running, or -1 before the first. */
+export const STEP = 0;
+/** A place in the shared memory: 1 from a `ReadRequest` until its answer has been posted. */
+export const IS_WAITING = 1;
+/** A place in the shared memory: 1 once the run has assumed that a key is absent. */
+export const HAS_ASSUMED = 2;
+
+export interface ThreadTask {
+  readonly batch: Batch;
+  readonly mayAssume: boolean;
+  readonly shared: Int32Array;
+}
+
+/** `outcome` counts only if the `keys` are absent. It is undefined if the run was stopped. */
+export type ThreadOutcome =
+  Outcome | { readonly type: 'assumed'; readonly keys: readonly string[]; readonly outcome?: Outcome };
+
+export interface ReadRequest {
+  readonly type: 'read';
+  readonly needs: readonly string[];
+  /** The keys that the batch will probably need later. */
+  readonly guesses: readonly string[];
+}
+
+/** The new reads, or false if the batch must end. */
+export type ReadAnswer = (readonly [need: string, stored: Stored | undefined])[] | false;

@@ -1,0 +1,74 @@
+/**
+ * Lets the scripts of a job queue at several nodes take turns. They share a dozen keys in as many partitions, and reserving those takes a
+ * round trip each. So after a conflict they reserve one key, which need not exist: the stem of their keys, such as `bull:mail:`,
+ * with a zero byte. The stem itself may be among their keys, and a transaction that reserved it twice would wait for itself.
+ *
+ * That reservation holds back no write, so it is renewed for as long as the transaction runs. The commit still checks every read.
+ */
+import type { Reservation } from '@kvorum/client/internal';
+import { RESERVATION_MS } from '@kvorum/common/internal';
+import { databasePrefix } from '../data/names.ts';
+import { KEY_BYTES_MAX } from '../limits.ts';
+import { toBytes } from '../resp/reply.ts';
+import type { Step } from './request.ts';
+import { hasScript, isRequest } from './request.ts';
+import type { Store } from './store.ts';
+
+/** Scripts that conflict on fewer keys, such as transfers between accounts, can mostly run in parallel. */
+export const TURN_KEYS_MIN = 3;
+
+export class Turn {
+  readonly #store: Store;
+  readonly #steps: readonly Step[];
+  #stem: string | undefined;
+  #reservation: Reservation | undefined;
+  #renewal: NodeJS.Timeout | undefined;
+
+  constructor(store: Store, steps: readonly Step[]) {
+    this.#store = store;
+    this.#steps = steps;
+    const stem = store.hotKeys.isEmpty ? undefined : stemOf(steps);
+    if (stem !== undefined) [this.#stem] = store.hotKeys.take([stem]);
+  }
+
+  /** Whether `take` must precede the next attempt. */
+  get isDue(): boolean {
+    return this.#stem !== undefined && !this.isTaken;
+  }
+
+  get isTaken(): boolean {
+    return this.#reservation !== undefined;
+  }
+
+  /** Returns false if the steps have no stem, or have had their turn. */
+  want(): boolean {
+    this.#stem ??= stemOf(this.#steps);
+    if (this.#stem !== undefined) this.#store.hotKeys.add([this.#stem]);
+    return this.isDue;
+  }
+
+  async take(timeoutMs: number, onWaited: () => void): Promise<void> {
+    const reservation = (this.#reservation = this.#store.parts.newReservation());
+    reservation.want([], [toBytes(this.#stem as string)]);
+    await this.#store.parts.reserve(reservation, timeoutMs, onWaited);
+    this.#renewal = setInterval(() => reservation.renew(), RESERVATION_MS / 3);
+  }
+
+  end(): void {
+    clearInterval(this.#renewal);
+    this.#reservation?.release();
+  }
+}
+
+/** The common prefix, up to a colon, of the keys of the first script that writes and has several, with a zero byte. */
+function stemOf(steps: readonly Step[]): string | undefined {
+  const script = steps.filter(isRequest).find((each) => each.writes && each.keys.length > 1 && hasScript([each]));
+  if (script === undefined) return undefined;
+  const [first, ...others] = script.keys as [string, ...string[]];
+  const start = databasePrefix(script.database).length;
+  for (let end = first.lastIndexOf(':'); end > start; end = first.lastIndexOf(':', end - 1)) {
+    const stem = first.slice(0, end + 1);
+    if (others.every((key) => key.startsWith(stem))) return `${stem.slice(0, KEY_BYTES_MAX - 1)}\0`;
+  }
+  return undefined;
+}

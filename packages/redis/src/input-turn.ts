@@ -1,0 +1,40 @@
+/**
+ * A connection's turn to read a large command while the gateway is short of memory. Only a complete command can run and free its
+ * memory, so a few connections read at a time, and the others are paused.
+ *
+ * State: the turn. Invariant: a turn that has started has a timer, which ends it if the client is slow to send.
+ */
+import type { Gate, Turn } from '@kvorum/client/internal';
+import type { Holder } from '@kvorum/common/internal';
+
+const SEND_MS_MAX = 1000;
+
+export class InputTurn {
+  readonly #gate: Gate;
+  readonly #onStart: () => void;
+  readonly #isExecuting: () => boolean;
+  #turn: Turn | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(gate: Gate, onStart: () => void, isExecuting: () => boolean) {
+    this.#gate = gate;
+    this.#onStart = onStart;
+    this.#isExecuting = isExecuting;
+  }
+
+  /** Returns whether the turn has started. */
+  request(holder: Holder): boolean {
+    this.#turn ??= this.#gate.enter(holder, () => {
+      this.#timer = setInterval(() => this.#isExecuting() || this.end(), SEND_MS_MAX);
+      queueMicrotask(this.#onStart);
+    });
+    return this.#turn.startMs !== undefined;
+  }
+
+  end(): void {
+    if (this.#turn === undefined) return;
+    clearInterval(this.#timer);
+    this.#gate.leave(this.#turn);
+    this.#turn = undefined;
+  }
+}

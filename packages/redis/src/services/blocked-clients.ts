@@ -1,0 +1,216 @@
+/**
+ * The clients of this node that wait for a key, in order of arrival. A blocked command is a watch and a retry, so waiting writes nothing.
+ *
+ * A change of the key wakes the first client, and a client that was woken wakes the next when it leaves. Reading a stream takes nothing
+ * from it, so there a change wakes all. A newcomer leaves an element to each client ahead of it.
+ *
+ * State: a line of clients for each key and type, with its watch. Invariant: a watch opens before the attempt that its first wake causes,
+ * so no change is missed.
+ */
+import type { Watch } from '@kvorum/client';
+import { KvorumError } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
+import { Shares } from '@kvorum/common/internal';
+import type { Wait } from '../commands/command.ts';
+import { CUT_OFF_MS_MAX } from '../limits.ts';
+import { ReplyError, toBytes } from '../resp/reply.ts';
+import type { OwnCluster } from './own-cluster.ts';
+
+interface Line {
+  readonly key: string;
+  readonly wakesAll: boolean;
+  readonly places: Set<Place>;
+  watch: Watch | undefined;
+  /** Since when the watch has been opening or stale. */
+  staleSinceMs?: number | undefined;
+}
+
+/** Node.js fires a longer timer at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+/** The watches share one client, whose connection may have 10,000. */
+const LINES_MAX = 9000;
+const FULL = `ERR clients are blocked on ${LINES_MAX} keys at this node; block on fewer keys, or use another node`;
+
+export class BlockedClients {
+  readonly #cluster: OwnCluster;
+  readonly #lines = new Map<string, Line>();
+
+  constructor(cluster: OwnCluster) {
+    this.#cluster = cluster;
+  }
+
+  /** Precedes the first attempt. `Place.leave` must follow. Fails if the node has no room for the keys. */
+  enter(type: Wait['type'], keys: readonly string[], account: ClientAccount): Place {
+    if (this.#lines.size + keys.length > LINES_MAX)
+      this.#makeRoom(
+        keys.map((key) => `${type} ${key}`),
+        account,
+      );
+    const lines = keys.map((key) => {
+      const name = `${type} ${key}`;
+      const line: Line = this.#lines.get(name) ?? {
+        key,
+        wakesAll: type === 'stream',
+        places: new Set(),
+        watch: undefined,
+      };
+      this.#lines.set(name, line);
+      return [name, line] as const;
+    });
+    const forget = (): void => {
+      for (const [name, line] of lines)
+        if (line.places.size === 0 && line.watch === undefined && this.#lines.get(name) === line)
+          this.#lines.delete(name);
+    };
+    return new Place(
+      account,
+      lines.map(([, line]) => line),
+      (line) => this.#follow(line),
+      forget,
+    );
+  }
+
+  /** A watch outlasts its last client until the next tick, because most clients block again at once. */
+  tick(nowMs: number): void {
+    for (const { places, staleSinceMs = nowMs } of this.#lines.values())
+      if (nowMs - staleSinceMs > CUT_OFF_MS_MAX) for (const place of places) place.cancel();
+    this.#closeUnused();
+  }
+
+  /** Fails the commands of the largest holder, as long as the newcomer is below its share. */
+  #makeRoom(names: readonly string[], account: ClientAccount): void {
+    for (;;) {
+      this.#closeUnused();
+      const added = names.filter((name) => !this.#lines.has(name)).length;
+      if (this.#lines.size + added <= LINES_MAX) return;
+      const held = new Map<Place, number>();
+      for (const { places } of this.#lines.values())
+        for (const place of places) held.set(place, (held.get(place) ?? 0) + 1 / places.size);
+      const shares = Shares.of(held, ([place, lines]) => [place.account.holder, lines]);
+      const [[victim] = []] = shares.yielding(account.holder, added);
+      (victim?.account ?? account).onRefused('watches');
+      if (victim === undefined) throw new ReplyError(FULL);
+      victim.fail(new ReplyError(FULL));
+      victim.leave();
+    }
+  }
+
+  #closeUnused(): void {
+    for (const [name, { places, watch }] of this.#lines) {
+      if (places.size > 0) continue;
+      this.#lines.delete(name);
+      void watch?.close();
+    }
+  }
+
+  #follow(line: Line): void {
+    const watch = (line.watch = this.#cluster.client.watch({ key: toBytes(line.key) }));
+    const read = async (): Promise<never> => {
+      line.staleSinceMs = performance.now();
+      await watch.ready;
+      line.staleSinceMs = undefined;
+      wake(line);
+      for await (const events of watch.batches()) {
+        for (const event of events)
+          if (event.type === 'stale') line.staleSinceMs = performance.now() - event.ageMs;
+          else if (event.type === 'resumed') line.staleSinceMs = undefined;
+        if (events.some(({ type }) => type === 'put' || type === 'synced')) wake(line);
+      }
+      throw new KvorumError('closed', 'the node is shutting down');
+    };
+    read().catch((cause: Error) => {
+      line.watch = line.staleSinceMs = undefined;
+      for (const place of line.places) place.fail(cause);
+    });
+  }
+}
+
+function wake({ places, wakesAll }: Line): void {
+  for (const place of places) {
+    place.wake();
+    if (!wakesAll) return;
+  }
+}
+
+/** One client's place in the lines of its keys. */
+export class Place {
+  /** Its client has gone, or the node is cut off from one of its keys. */
+  isCancelled = false;
+  readonly account: ClientAccount;
+  readonly #lines: readonly Line[];
+  readonly #follow: (line: Line) => void;
+  readonly #onLeft: () => void;
+  /** The length of each line on arrival. */
+  readonly #ahead: readonly number[];
+  #hasWaited = false;
+  #isDue = false;
+  #wasWoken = false;
+  #failure: Error | undefined;
+  #resume: (() => void) | undefined;
+
+  constructor(account: ClientAccount, lines: readonly Line[], follow: (line: Line) => void, onLeft: () => void) {
+    this.account = account;
+    this.#lines = lines;
+    this.#follow = follow;
+    this.#onLeft = onLeft;
+    this.#ahead = lines.map(({ places }) => places.size);
+    for (const { places } of lines) places.add(this);
+  }
+
+  /** Whether its first attempt could take the element of a client that waits. */
+  get isBehind(): boolean {
+    for (const { places, wakesAll } of this.#lines)
+      for (const place of wakesAll ? [] : places) if (place.#hasWaited) return true;
+    return false;
+  }
+
+  /** Returns whether the clients ahead need all elements, and then wakes them. `lengths` are in the order of the keys. */
+  yields(lengths: readonly number[]): boolean {
+    if (lengths.some((length, at) => length > (this.#ahead[at] as number))) return false;
+    for (const [at, line] of this.#lines.entries()) if (lengths[at] !== 0) wake(line);
+    return true;
+  }
+
+  /** Resolves with true when another attempt is due, and with false at the deadline or after `cancel`. */
+  async wait(deadlineMs: number): Promise<boolean> {
+    this.#hasWaited = true;
+    for (;;) {
+      const leftMs = deadlineMs - performance.now();
+      if (this.isCancelled || leftMs <= 0) return false;
+      if (this.#failure !== undefined) throw this.#failure;
+      if (this.#isDue) break;
+      for (const line of this.#lines) if (line.watch === undefined) this.#follow(line);
+      let timer: NodeJS.Timeout | undefined;
+      await new Promise<void>((resolve) => {
+        this.#resume = resolve;
+        timer = setTimeout(resolve, Math.min(Math.ceil(leftMs), TIMER_MS_MAX));
+      });
+      clearTimeout(timer);
+    }
+    this.#isDue = false;
+    return true;
+  }
+
+  wake(): void {
+    this.#isDue = this.#wasWoken = true;
+    this.#resume?.();
+  }
+
+  fail(cause: Error): void {
+    this.#failure = cause;
+    this.#resume?.();
+  }
+
+  cancel(): void {
+    this.isCancelled = true;
+    this.#resume?.();
+  }
+
+  leave(): void {
+    for (const line of this.#lines) {
+      line.places.delete(this);
+      if (this.#wasWoken && !line.wakesAll) wake(line);
+    }
+    this.#onLeft();
+  }
+}

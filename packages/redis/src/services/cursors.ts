@@ -1,0 +1,50 @@
+/**
+ * The positions of scans, by cursor. They are stored in the cluster too, so that any node continues a scan. If that write fails, as it does
+ * on a full disk, the cursor works at this node only.
+ *
+ * State: the positions that this node has lately saved or read.
+ */
+import { LRUCache } from 'lru-cache';
+import { ownKeys } from '../data/names.ts';
+import { fromBytes, toBytes } from '../resp/reply.ts';
+import type { OwnCluster } from './own-cluster.ts';
+import { ignoreOutage } from './own-cluster.ts';
+
+/** A cursor lasts at least this long, and is stored for twice as long. */
+const CURSOR_MS = 60 * 60 * 1000;
+/** Outlasts an election. */
+const WRITE_MS = 3000;
+const ENTRY_BYTES = 256;
+
+export class Cursors {
+  readonly #cluster: OwnCluster;
+  readonly #known: LRUCache<string, { readonly position: string; readonly storedMs: number }>;
+
+  constructor(cluster: OwnCluster, bytesMax: number) {
+    this.#cluster = cluster;
+    this.#known = new LRUCache({ maxSize: bytesMax, sizeCalculation: ({ position }) => ENTRY_BYTES + position.length });
+  }
+
+  async save(positions: Iterable<readonly [cursor: string, position: string]>): Promise<void> {
+    await Promise.all(Array.from(positions, (each) => this.#save(...each).catch(ignoreOutage)));
+  }
+
+  async find(cursor: string): Promise<string | undefined> {
+    const known = this.#known.get(cursor);
+    if (known !== undefined || !this.#cluster.isFinalized) return known?.position;
+    const found = await this.#cluster.client.get(toBytes(ownKeys.cursors + cursor));
+    return found && fromBytes(found.value);
+  }
+
+  async #save(cursor: string, given: string): Promise<void> {
+    if (performance.now() - (this.#known.get(cursor)?.storedMs ?? -Infinity) < CURSOR_MS) return;
+    // The copy keeps no larger string alive.
+    const bytes = toBytes(given);
+    const position = fromBytes(bytes);
+    this.#known.set(cursor, { position, storedMs: -Infinity });
+    if (!this.#cluster.isFinalized) return;
+    const options = { ttlMs: 2 * CURSOR_MS, timeoutMs: WRITE_MS };
+    await this.#cluster.client.put(toBytes(ownKeys.cursors + cursor), bytes, options);
+    this.#known.set(cursor, { position, storedMs: performance.now() });
+  }
+}

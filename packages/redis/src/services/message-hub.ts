@@ -1,0 +1,191 @@
+/**
+ * Delivers the cluster's messages to this node's subscribers. All messages are events of one partition, which one watch follows, so
+ * each arrives once and in the order of the commits.
+ *
+ * A change of a subscription takes effect at a barrier: an event that the hub writes with the subscriber counts, and then meets in its
+ * own watch. So a subscriber gets exactly the messages that were committed between its two barriers.
+ *
+ * State: the subscribers by channel and pattern, the watch, and the changes that wait for their barrier.
+ * Invariant: a subscriber that would miss a message, or whose node stays cut off, is disconnected.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Watch } from '@kvorum/client';
+import { EVENT_NONCE_BYTES, hiddenKinds } from '@kvorum/common/internal';
+import { Glob, matches } from '../data/glob.ts';
+import { eventKeyOf } from '../data/names.ts';
+import { CUT_OFF_MS_MAX, RETRY_MS_MAX } from '../limits.ts';
+import type { Protocol } from '../resp/encode-reply.ts';
+import { encodeReply } from '../resp/encode-reply.ts';
+import { fromBytes, toBytes } from '../resp/reply.ts';
+import type { OwnCluster } from './own-cluster.ts';
+import { ignoreOutage } from './own-cluster.ts';
+import type { SubscriberCounts, SubscriptionKind } from './subscriber-counts.ts';
+
+export interface Subscriber {
+  readonly protocol: Protocol;
+  /** The size of what it has not read. */
+  readonly backlogBytes: number;
+  /** Returns false if the hub must wait until the client has read. */
+  push(text: string): boolean;
+  evict(reason: 'stalled' | 'memory' | 'missed'): void;
+}
+
+interface Barrier {
+  readonly number: number;
+  readonly subscriber: Subscriber;
+  readonly deadlineMs: number;
+  readonly onReached: () => void;
+}
+
+/** The nonce of a message never begins with it. */
+const BARRIER = eventKeyOf('!', '');
+const NAME_START = hiddenKinds.event.length + EVENT_NONCE_BYTES;
+/** Subscribers that are behind have so long to read half of their backlog. */
+const RELIEF_MS = 250;
+const RELIEF_CHECK_MS = 5;
+export const SMALL_BACKLOG_BYTES = 256 * 1024;
+
+export class MessageHub {
+  readonly #cluster: OwnCluster;
+  readonly #counts: SubscriberCounts;
+  readonly #onError: (error: unknown) => void;
+  readonly #subscribed = { channel: new Map<string, Set<Subscriber>>(), pattern: new Map<string, Set<Subscriber>>() };
+  readonly #globs = new Map<string, Glob>();
+  /** Those that have subscribed and have not left. */
+  readonly #subscribers = new Set<Subscriber>();
+  #barriers: Barrier[] = [];
+  #lastBarrier = 0;
+  #writtenBarrier = 0;
+  #watch: Watch | undefined;
+  /** Infinity while the watch is current. */
+  #staleSinceMs = Infinity;
+  #isWriting = false;
+
+  constructor(cluster: OwnCluster, counts: SubscriberCounts, onError: (error: unknown) => void) {
+    this.#cluster = cluster;
+    this.#counts = counts;
+    this.#onError = onError;
+  }
+
+  /** Calls back between two messages, once the counts are stored. Evicts the subscriber if that takes too long. */
+  atBarrier(subscriber: Subscriber, onReached: () => void): void {
+    const deadlineMs = performance.now() + RETRY_MS_MAX;
+    this.#subscribers.add(subscriber);
+    this.#barriers.push({ number: (this.#lastBarrier += 1), subscriber, deadlineMs, onReached });
+    this.#write();
+  }
+
+  add(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
+    const subscribed = this.#subscribed[kind];
+    subscribed.set(name, (subscribed.get(name) ?? new Set()).add(subscriber));
+    if (kind === 'pattern' && !this.#globs.has(name)) this.#globs.set(name, new Glob(name));
+  }
+
+  remove(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
+    const subscribers = this.#subscribed[kind].get(name);
+    if (subscribers?.delete(subscriber) !== true || subscribers.size > 0) return;
+    this.#subscribed[kind].delete(name);
+    if (kind === 'pattern') this.#globs.delete(name);
+  }
+
+  /** The subscriber has removed all its subscriptions and counts. */
+  leave(subscriber: Subscriber): void {
+    if (!this.#subscribers.delete(subscriber)) return;
+    this.#barriers = this.#barriers.filter((barrier) => barrier.subscriber !== subscriber);
+    this.#write();
+  }
+
+  tick(nowMs: number): void {
+    for (const { subscriber, deadlineMs } of this.#barriers) if (nowMs > deadlineMs) subscriber.evict('missed');
+    if (this.#watch !== undefined && nowMs - this.#staleSinceMs > CUT_OFF_MS_MAX) this.#evictAll();
+    if (this.#subscribers.size > 0 || this.#isWriting) return this.#write();
+    void this.#watch?.close();
+    this.#watch = undefined;
+    this.#counts.release();
+  }
+
+  /** After a failure, the next tick tries again. */
+  #write(): void {
+    const isDue = (): boolean => this.#writtenBarrier < (this.#barriers.at(-1)?.number ?? 0) || this.#counts.isStale;
+    if (this.#isWriting || !isDue()) return;
+    this.#isWriting = true;
+    const writeAll = async (): Promise<void> => {
+      do {
+        await (this.#watch ??= this.#follow()).ready;
+        const number = this.#lastBarrier;
+        await this.#counts.write({ key: BARRIER, value: `${this.#counts.id} ${number}` });
+        this.#writtenBarrier = number;
+      } while (isDue());
+    };
+    writeAll()
+      .finally(() => (this.#isWriting = false))
+      .catch(ignoreOutage)
+      .catch(this.#onError);
+  }
+
+  #follow(): Watch {
+    const watch = this.#cluster.client.watch({ prefix: toBytes(hiddenKinds.event) });
+    this.#staleSinceMs = Infinity;
+    const read = async (): Promise<void> => {
+      for await (const events of watch.batches())
+        for (const event of events) {
+          if (event.type === 'reset') return;
+          if (event.type === 'stale') this.#staleSinceMs = performance.now() - event.ageMs;
+          if (event.type === 'resumed') this.#staleSinceMs = Infinity;
+          if (event.type === 'put') await this.#onEvent(fromBytes(event.key), fromBytes(event.value));
+        }
+    };
+    void read()
+      .catch(ignoreOutage)
+      .catch(this.#onError)
+      .then(() => {
+        if (this.#watch !== watch) return;
+        this.#watch = undefined;
+        this.#evictAll();
+      });
+    return watch;
+  }
+
+  #evictAll(): void {
+    for (const subscriber of [...this.#subscribers]) subscriber.evict('missed');
+  }
+
+  async #onEvent(key: string, value: string): Promise<void> {
+    if (key === BARRIER) {
+      const [id, number] = value.split(' ');
+      while (id === this.#counts.id && (this.#barriers[0]?.number ?? Infinity) <= Number(number))
+        this.#barriers.shift()?.onReached();
+      return;
+    }
+    const channel = key.slice(NAME_START);
+    await this.#deliver(this.#subscribed.channel.get(channel), ['message', channel, value]);
+    for (const [pattern, glob] of this.#globs) {
+      const isMatch = matches(glob, channel);
+      const subscribers = isMatch === false ? undefined : this.#subscribed.pattern.get(pattern);
+      if (isMatch === true) await this.#deliver(subscribers, ['pmessage', pattern, channel, value]);
+      else for (const subscriber of subscribers ?? []) subscriber.evict('missed');
+    }
+  }
+
+  async #deliver(subscribers: Iterable<Subscriber> = [], items: string[]): Promise<void> {
+    const texts: string[] = [];
+    for (const subscriber of subscribers) {
+      const text = (texts[subscriber.protocol] ??= encodeReply({ type: 'push', items }, subscriber.protocol));
+      if (!subscriber.push(text)) await this.#relieve(subscriber);
+    }
+  }
+
+  /** Gives the subscribers that are behind a moment to read, and evicts those that read nothing. `full` must read half of its backlog. */
+  async #relieve(full: Subscriber): Promise<void> {
+    let behind = Array.from(this.#subscribers, (subscriber) => ({ subscriber, bytes: subscriber.backlogBytes }));
+    for (let waitedMs = 0; ; waitedMs += RELIEF_CHECK_MS) {
+      behind = behind.filter(
+        ({ subscriber, bytes }) => subscriber.backlogBytes > Math.max(SMALL_BACKLOG_BYTES, bytes / 2),
+      );
+      if (behind.length === 0 || waitedMs >= RELIEF_MS) break;
+      await delay(RELIEF_CHECK_MS);
+    }
+    for (const { subscriber, bytes } of behind)
+      if (subscriber === full || subscriber.backlogBytes >= bytes) subscriber.evict('stalled');
+  }
+}

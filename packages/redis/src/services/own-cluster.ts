@@ -1,0 +1,62 @@
+/**
+ * The cluster as the gateway uses it for its own data, with the node's rights.
+ *
+ * State: the node's client, which connects on first use.
+ */
+import type { Client } from '@kvorum/client';
+import type { Layout } from '@kvorum/common';
+import { clusterVersionOf, KvorumError } from '@kvorum/common';
+import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
+import type { Shape } from '../data/draft-host.ts';
+
+/** @internal */
+export interface GatewayNode {
+  /** Undefined until the node has joined a cluster. */
+  layout(): Layout | undefined;
+  /** Creates a client with the node's own credential. */
+  connect(): Client;
+}
+
+export class OwnCluster {
+  readonly #node: GatewayNode;
+  #client: Client | undefined;
+  #isClosed = false;
+
+  constructor(node: GatewayNode) {
+    this.#node = node;
+  }
+
+  get client(): Client {
+    if (this.#isClosed) throw new KvorumError('closed', 'the node is shutting down');
+    return (this.#client ??= this.#node.connect());
+  }
+
+  get shape(): Shape | undefined {
+    const layout = this.#node.layout();
+    return layout && shapeOf(layout);
+  }
+
+  /** Whether the gateway may store data of its own. */
+  get isFinalized(): boolean {
+    return (this.shape?.clusterVersion ?? 0) >= HIDDEN_KEYS_VERSION;
+  }
+
+  async ready(): Promise<Shape> {
+    return this.shape ?? shapeOf(await this.client.ready());
+  }
+
+  async close(timeoutMs: number): Promise<void> {
+    this.#isClosed = true;
+    await this.#client?.close({ timeoutMs });
+  }
+}
+
+function shapeOf(layout: Layout): Shape {
+  return { routing: layout.routing, partitions: layout.groups.length - 1, clusterVersion: clusterVersionOf(layout) };
+}
+
+/** For work that the gateway can do without, or does again later. Any other error is a bug. */
+export function ignoreOutage(cause: unknown): undefined {
+  if (!(cause instanceof KvorumError)) throw cause;
+  return undefined;
+}

@@ -1,0 +1,174 @@
+/**
+ * The scripts that the cluster has seen, by their SHA-1. Each node caches them, and they are stored in hidden keys for the other nodes.
+ * If the cluster refuses that write, the script is known at this node only. Libraries send a script again after `NOSCRIPT`.
+ *
+ * Each caller stores its own copy, so that it can be flushed or displaced without the copies of others.
+ *
+ * State: the caches, and how much this node has stored since it last trimmed. Invariant: no number of EVALs displaces a loaded script.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Client } from '@kvorum/client';
+import { transactionPartsOf } from '@kvorum/client/internal';
+import { KvorumError } from '@kvorum/common';
+import { LRUCache } from 'lru-cache';
+import type { Script } from '../commands/scripts.ts';
+import { shaOf } from '../commands/scripts.ts';
+import { ownKeys } from '../data/names.ts';
+import { RETRY_MS_MAX } from '../limits.ts';
+import { fromBytes, toBytes } from '../resp/reply.ts';
+import type { OwnCluster } from './own-cluster.ts';
+import { ignoreOutage } from './own-cluster.ts';
+
+/**
+ * Programs rely on a `loaded` script, also inside a MULTI, where a NOSCRIPT cannot be retried. A program that writes its arguments into
+ * the source makes any number of `evaluated` ones.
+ */
+type Kind = 'loaded' | 'evaluated';
+
+interface Stored {
+  readonly key: string;
+  readonly version: number;
+  readonly bytes: number;
+}
+
+const KINDS = ['loaded', 'evaluated'] as const;
+const SHA_LENGTH = 40;
+const ENTRY_BYTES = 1024;
+/** Of each kind, the cluster keeps the newest scripts up to this size. A node trims them whenever it has stored an eighth of that. */
+const STORED_BYTES_MAX = 16 * 1024 * 1024;
+/** A caller's scripts beyond its newest of this size are trimmed first. */
+const SHARE_BYTES = STORED_BYTES_MAX / 4;
+const EVALUATED_MS = 24 * 60 * 60 * 1000;
+/** Further EVALs are not stored. */
+const EVALUATED_WRITES_MAX = 4;
+/** An EVAL waits so long for its write, which then goes on in the background. */
+const EVAL_WAIT_MS = 3000;
+const WRITE_OPTIONS = { loaded: { timeoutMs: RETRY_MS_MAX }, evaluated: { timeoutMs: 600_000, ttlMs: EVALUATED_MS } };
+
+const sizeOf = ({ length }: { readonly length: number }): number => ENTRY_BYTES + length;
+const prefixOf = (kind: Kind): string => ownKeys.scripts + kind[0];
+/** The id of a caller is the hash of its token, which must not be readable. */
+const keyOf = (kind: Kind, sha: string, callerId: string): string => prefixOf(kind) + sha + shaOf(callerId);
+const shaIn = (key: string): string => key.slice(-2 * SHA_LENGTH, -SHA_LENGTH);
+const ownerIn = (key: string): string => key.slice(-SHA_LENGTH);
+
+export class Scripts {
+  readonly #cluster: OwnCluster;
+  readonly #cached: Readonly<Record<Kind, LRUCache<string, Script>>>;
+  readonly #untrimmedBytes = { loaded: Infinity, evaluated: Infinity };
+  #evaluatedWrites = 0;
+
+  constructor(cluster: OwnCluster, bytesMax: number) {
+    const options = { maxSize: bytesMax >> 1, sizeCalculation: ({ source }: Script) => sizeOf(source) };
+    this.#cluster = cluster;
+    this.#cached = { loaded: new LRUCache(options), evaluated: new LRUCache(options) };
+  }
+
+  /** Looks only at this node. A script that is called by its SHA-1 counts as loaded. */
+  get(sha: string): Script | undefined {
+    const { loaded, evaluated } = this.#cached;
+    const known = loaded.get(sha);
+    const script = known ?? evaluated.get(sha);
+    if (known === undefined && script !== undefined) loaded.set(sha, script);
+    return script;
+  }
+
+  /** Returns the SHA-1. Fails if the write times out, because the caller can repeat that. */
+  async load(source: string, callerId: string): Promise<string> {
+    const script = { sha: shaOf(source), source };
+    this.#cached.loaded.set(script.sha, script);
+    await this.#store('loaded', script, callerId).catch((cause: unknown) => {
+      if (!(cause instanceof KvorumError) || cause.retryable || cause.code === 'closed') throw cause;
+    });
+    return script.sha;
+  }
+
+  /** Returns the wait for the write of a script that is new. */
+  onEval(source: string, callerId: string): Promise<void> | undefined {
+    const script = { sha: shaOf(source), source };
+    if (KINDS.some((kind) => this.#cached[kind].get(script.sha))) return undefined;
+    this.#cached.evaluated.set(script.sha, script);
+    if (this.#evaluatedWrites === EVALUATED_WRITES_MAX) return undefined;
+    this.#evaluatedWrites += 1;
+    const write = this.#store('evaluated', script, callerId)
+      .catch(ignoreOutage)
+      .finally(() => (this.#evaluatedWrites -= 1));
+    return Promise.race([write, delay(EVAL_WAIT_MS, undefined, { ref: false })]);
+  }
+
+  /** Asks the cluster, so that it sees another node's load or flush. Falls back on the cache. */
+  async fetch(sha: string): Promise<boolean> {
+    const found = await this.#read(sha).catch(ignoreOutage);
+    if (found === undefined) return this.get(sha) !== undefined;
+    if (found !== false) this.#cached.loaded.set(sha, this.get(sha) ?? found);
+    else if (!this.#cached.evaluated.has(sha)) this.#cached.loaded.delete(sha);
+    return this.get(sha) !== undefined;
+  }
+
+  /** For a script that has turned out not to compile. */
+  async forget(sha: string, callerId: string): Promise<void> {
+    for (const kind of KINDS) this.#cached[kind].delete(sha);
+    if (this.#cluster.isFinalized) await this.#cluster.client.delete(toBytes(keyOf('evaluated', sha, callerId)));
+  }
+
+  /** `client` has the caller's rights. Unless it may write every key, only the caller's own copies go. */
+  async flush(client: Client, callerId: string): Promise<void> {
+    try {
+      if (this.#cluster.isFinalized) await client.deletePrefix(toBytes(ownKeys.scripts));
+      for (const kind of KINDS) this.#cached[kind].clear();
+    } catch (cause) {
+      if (!(cause instanceof KvorumError && cause.code === 'forbidden')) throw cause;
+      const owner = shaOf(callerId);
+      const own = (await this.#list(ownKeys.scripts)).filter(({ key }) => ownerIn(key) === owner);
+      await this.#delete(own);
+      for (const { key } of own) for (const kind of KINDS) this.#cached[kind].delete(shaIn(key));
+    }
+  }
+
+  /** False if the cluster has no such script, and undefined if it stores none. */
+  async #read(sha: string): Promise<Script | false | undefined> {
+    if (!this.#cluster.isFinalized) return undefined;
+    if (sha.length !== SHA_LENGTH) return false;
+    for (const kind of KINDS)
+      for await (const { value } of this.#scan(prefixOf(kind) + sha)) {
+        const source = value && fromBytes(value);
+        if (source !== undefined && shaOf(source) === sha) return { sha, source };
+      }
+    return false;
+  }
+
+  async #store(kind: Kind, { sha, source }: Script, callerId: string): Promise<void> {
+    if (!this.#cluster.isFinalized) return;
+    await this.#cluster.client.put(toBytes(keyOf(kind, sha, callerId)), toBytes(source), WRITE_OPTIONS[kind]);
+    if ((this.#untrimmedBytes[kind] += sizeOf(source)) < STORED_BYTES_MAX / 8) return;
+    this.#untrimmedBytes[kind] = 0;
+    await this.#trim(kind).catch(ignoreOutage);
+  }
+
+  /** The scripts share a partition, so their versions tell their age. */
+  async #trim(kind: Kind): Promise<void> {
+    const [withinShare, surplus, held] = [[] as Stored[], [] as Stored[], new Map<string, number>()];
+    for (const each of (await this.#list(prefixOf(kind))).sort((a, b) => b.version - a.version)) {
+      const heldBytes = (held.get(ownerIn(each.key)) ?? 0) + each.bytes;
+      held.set(ownerIn(each.key), heldBytes);
+      (heldBytes > SHARE_BYTES ? surplus : withinShare).push(each);
+    }
+    let bytes = 0;
+    await this.#delete([...withinShare, ...surplus].filter((each) => (bytes += each.bytes) > STORED_BYTES_MAX));
+  }
+
+  async #list(prefix: string): Promise<Stored[]> {
+    const stored: Stored[] = [];
+    for await (const { key, version, value = '' } of this.#scan(prefix))
+      stored.push({ key: fromBytes(key), version, bytes: sizeOf(value) });
+    return stored;
+  }
+
+  #scan(prefix: string) {
+    return transactionPartsOf(this.#cluster.client).scanGroup(toBytes(prefix));
+  }
+
+  async #delete(stored: readonly Stored[]): Promise<void> {
+    await Promise.all(stored.map(({ key }) => this.#cluster.client.delete(toBytes(key))));
+  }
+}

@@ -1,0 +1,48 @@
+/** What the gateways of a cluster share through hidden keys, and the background work for it. */
+import type { Limits } from '@kvorum/common';
+import { BlockedClients } from './blocked-clients.ts';
+import { Cursors } from './cursors.ts';
+import { MessageHub } from './message-hub.ts';
+import type { GatewayNode } from './own-cluster.ts';
+import { OwnCluster } from './own-cluster.ts';
+import { Scripts } from './scripts.ts';
+import { SubscriberCounts } from './subscriber-counts.ts';
+import { Sweeper } from './sweeper.ts';
+
+/** The cursors' share of `redisCacheBytes`. The scripts have the rest. */
+const CURSOR_SHARE = 1 / 5;
+/** Enough to revoke the lease of the subscriber counts. */
+const CLOSE_MS = 200;
+
+export class Services {
+  readonly cluster: OwnCluster;
+  readonly cursors: Cursors;
+  readonly scripts: Scripts;
+  readonly subscribers: SubscriberCounts;
+  readonly hub: MessageHub;
+  readonly blocked: BlockedClients;
+  readonly #sweeper: Sweeper;
+
+  constructor(node: GatewayNode, { redisCacheBytes }: Limits, onError: (error: unknown) => void) {
+    const cursorBytes = Math.ceil(redisCacheBytes * CURSOR_SHARE);
+    this.cluster = new OwnCluster(node);
+    this.cursors = new Cursors(this.cluster, cursorBytes);
+    this.scripts = new Scripts(this.cluster, redisCacheBytes - cursorBytes);
+    this.subscribers = new SubscriberCounts(this.cluster);
+    this.hub = new MessageHub(this.cluster, this.subscribers, onError);
+    this.blocked = new BlockedClients(this.cluster);
+    this.#sweeper = new Sweeper(this.cluster, onError);
+  }
+
+  /** To be called once a second. */
+  tick(): void {
+    const nowMs = performance.now();
+    this.hub.tick(nowMs);
+    this.blocked.tick(nowMs);
+    this.#sweeper.tick();
+  }
+
+  close(): Promise<void> {
+    return this.cluster.close(CLOSE_MS);
+  }
+}

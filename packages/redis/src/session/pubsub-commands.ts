@@ -1,0 +1,80 @@
+/** The commands of subscribers, and PUBSUB. They use the node's rights, after the cluster has checked those of the caller. */
+import { KvorumError } from '@kvorum/common';
+import { requireFinalized } from '../data/draft-host.ts';
+import { Glob } from '../data/glob.ts';
+import { eventKeyOf } from '../data/names.ts';
+import { ARGUMENT_BYTES, BATCH_KEYS_MAX } from '../limits.ts';
+import { checkResultBytes } from '../resp/encode-reply.ts';
+import type { Reply } from '../resp/reply.ts';
+import { arityError, toBytes } from '../resp/reply.ts';
+import type { SubscriptionKind, Tables } from '../services/subscriber-counts.ts';
+import type { SessionCommand, SessionCommands } from './session-command.ts';
+import { withSubcommands } from './session-command.ts';
+import type { Session } from './session.ts';
+import { scopeOf } from './subscriptions.ts';
+
+export const pubsubCommands: SessionCommands = {
+  subscribe: subscribing('channel'),
+  psubscribe: subscribing('pattern'),
+  unsubscribe: unsubscribing('channel'),
+  punsubscribe: unsubscribing('pattern'),
+  pubsub: withSubcommands('pubsub', {
+    numsub: { arity: -2, run: countSubscribers },
+    numpat: { arity: 2, run: async (session) => (await list(session, 'pattern', '*')).length },
+    channels: {
+      arity: -2,
+      run: (session, args) =>
+        args.length > 1 ? arityError('pubsub|channels') : list(session, 'channel', args.at(0) ?? '*'),
+    },
+  }),
+};
+
+/** A read of a message's key is allowed exactly if the token may read the channel. */
+async function authorize(session: Session, kind: SubscriptionKind, names: readonly string[]): Promise<void> {
+  const keys = names.map((name) => toBytes(eventKeyOf('', scopeOf(kind, name))));
+  const { client, peer, shared } = session;
+  requireFinalized(await shared.services.cluster.ready(), 'pub/sub');
+  for (let at = 0; peer.takesTokens && at < keys.length; at += BATCH_KEYS_MAX)
+    await Promise.all(keys.slice(at, at + BATCH_KEYS_MAX).map((key) => client.get(key)));
+}
+
+function subscribing(kind: SubscriptionKind): SessionCommand {
+  const run: SessionCommand['run'] = async (session, names) => {
+    try {
+      await authorize(session, kind, names);
+    } catch (cause) {
+      // Clients subscribe again on a new connection, but not after an error.
+      if (!(cause instanceof KvorumError && cause.retryable)) throw cause;
+      session.outlet.evict('missed');
+    }
+    if (!session.isClosed) await session.subscriptions.subscribe(kind, names);
+    return undefined;
+  };
+  return { arity: -2, run };
+}
+
+function unsubscribing(kind: SubscriptionKind): SessionCommand {
+  return { arity: -1, run: (session, names) => session.subscriptions.unsubscribe(kind, names).then(() => undefined) };
+}
+
+async function countSubscribers(session: Session, channels: readonly string[]): Promise<Reply> {
+  await authorize(session, 'channel', channels);
+  const tables: Tables = new Map();
+  const counts = await Promise.all(
+    channels.map((name) => session.shared.services.subscribers.subscribersOf(name, tables)),
+  );
+  return channels.flatMap((name, at) => [name, counts[at] as number]);
+}
+
+async function list(session: Session, kind: SubscriptionKind, pattern: string): Promise<string[]> {
+  await authorize(session, 'pattern', [pattern]);
+  const { services, limits } = session.shared;
+  const [glob, names] = [new Glob(pattern), [] as string[]];
+  let bytes = 0;
+  for await (const name of services.subscribers.namesOf(kind)) {
+    if (!glob.matches(name)) continue;
+    checkResultBytes((bytes += ARGUMENT_BYTES + name.length), limits.redisResultBytesMax);
+    names.push(name);
+  }
+  return names;
+}

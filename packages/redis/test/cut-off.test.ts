@@ -1,0 +1,47 @@
+/** Clients that only wait, at a gateway that cannot reach the cluster. */
+import { startTestCluster } from '@kvorum/testing';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { CUT_OFF_MS_MAX } from '../src/limits.ts';
+import { BlockedClients } from '../src/services/blocked-clients.ts';
+import { MessageHub } from '../src/services/message-hub.ts';
+import { serveRedis } from './support/gateway.ts';
+import { frame } from './support/resp-client.ts';
+
+/** Lets the ticks see a time beyond the limit, until the returned function is called. */
+function skipAhead(): () => void {
+  const spies = [MessageHub, BlockedClients].map(({ prototype }) => {
+    const { tick } = prototype;
+    return vi.spyOn(prototype, 'tick').mockImplementation(function (this: unknown, nowMs) {
+      tick.call(this, nowMs + CUT_OFF_MS_MAX);
+    });
+  });
+  const restore = (): void => spies.forEach((spy) => spy.mockRestore());
+  onTestFinished(restore);
+  return restore;
+}
+
+it('disconnects subscribers and blocked clients without a reply, and no others', async () => {
+  await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
+  await using gateway = await serveRedis(cluster);
+  const watch = vi.spyOn(gateway.own, 'watch');
+  using early = await gateway.open();
+  using late = await gateway.open();
+  using subscriber = await gateway.open();
+  using idle = await gateway.open();
+  const popped = early.call('blpop', 'watched', 0);
+  await expect.poll(() => watch.mock.results.length).toBe(1);
+  await watch.mock.results[0]?.value.ready;
+  await subscriber.call('subscribe', 'news');
+
+  cluster.partition([gateway.own]);
+  const restore = skipAhead();
+  const replies = [popped, late.call('blpop', 'never watched', 0), subscriber.next()];
+  expect(await Promise.all(replies)).toEqual(['closed', 'closed', 'closed']);
+
+  restore();
+  cluster.heal();
+  expect(await idle.call('subscribe', 'news')).toMatch(/^\*3/);
+  using publisher = await gateway.open();
+  await publisher.call('publish', 'news', 'again');
+  expect(await idle.next()).toBe(frame(['message', 'news', 'again']));
+});

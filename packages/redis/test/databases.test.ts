@@ -1,0 +1,106 @@
+/** The numbered databases, and what a gateway does before the finalize. */
+import { mapKeyToBytes } from '@kvorum/common';
+import { hiddenKinds } from '@kvorum/common/internal';
+import { startTestCluster } from '@kvorum/testing';
+import { afterAll, beforeEach, describe, expect, it } from 'vitest';
+import { serveRedis } from './support/gateway.ts';
+import type { RespClient } from './support/resp-client.ts';
+
+const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
+const { client } = cluster;
+const gateway = await serveRedis(cluster);
+const HIDDEN = mapKeyToBytes(hiddenKinds.named.slice(0, -1));
+afterAll(async () => {
+  await gateway[Symbol.asyncDispose]();
+  await cluster.close();
+});
+beforeEach(() => Promise.all([client.deletePrefix('', { all: true }), client.deletePrefix(HIDDEN)]));
+
+/** Pipelines the commands, and returns the last reply without its framing. */
+async function last(redis: RespClient, lines: string): Promise<string> {
+  const replies = await redis.pipeline(lines.split(', ').map((line) => line.split(' ')));
+  return (replies.at(-1) ?? '')
+    .replaceAll(/^[$*]\d+\r\n/gm, '')
+    .replaceAll('\r\n', ' ')
+    .trim();
+}
+
+it('keeps equal names apart, and shows native clients only database 0', async () => {
+  using redis = await gateway.open();
+  await last(redis, 'set key zero, select 1, set key one, set only 1, select 15, set key fifteen');
+  expect(await last(redis, 'get key')).toBe('fifteen');
+  expect(await last(redis, 'select 1, keys *')).toBe('key only');
+  expect([await last(redis, 'scan 0 match o*'), await last(redis, 'dbsize')]).toEqual(['0 only', ':2']);
+  expect([await last(redis, 'reset, keys *'), await last(redis, 'get key')]).toEqual(['key', 'zero']);
+  expect(await client.count()).toBe(1);
+});
+
+it.each([
+  ['select 0, flushdb', ':0 :1 :1'],
+  ['select 1, flushdb', ':1 :0 :1'],
+  ['select 1, flushall', ':0 :0 :0'],
+])('"%s" leaves %s keys in the databases 0, 1 and 10', async (flush, sizes) => {
+  using redis = await gateway.open();
+  await last(redis, `set key 0, select 1, set 0key 1, select 10, set key 10, ${flush}`);
+  const found = [];
+  for (const database of [0, 1, 10]) found.push(await last(redis, `select ${database}, dbsize`));
+  expect(found.join(' ')).toBe(sizes);
+});
+
+it.each([
+  ['multi, select 1, get key, select 0, get key, exec', '+OK one +OK zero'],
+  ['multi, select 1, exec, get key', 'one'],
+  ['multi, select 1, discard, get key', 'zero'],
+  ['watch key, set key zero, multi, select 1, exec, get key', 'zero'],
+  ['watch key, select 1, set key one, multi, get key, exec', 'one'],
+  ["eval redis.call('select',1)return(redis.call('get','key')) 0", 'one'],
+  ["eval redis.call('select',1) 0, get key", 'zero'],
+  ["multi, eval redis.call('select',1) 0, get key, exec", '$-1 zero'],
+  ["select 1, eval return(redis.call('get',KEYS[1])) 1 key", 'one'],
+])('"%s" replies %s', async (lines, reply) => {
+  using redis = await gateway.open();
+  await last(redis, 'select 1, set key one, select 0, set key zero');
+  expect(await last(redis, lines)).toBe(reply);
+});
+
+it('lets no name of database 0 reach a hidden key', async () => {
+  using redis = await gateway.open();
+  const name = `${hiddenKinds.named}1key`;
+  await last(redis, 'select 1, set key one, select 0');
+  for (const line of [`get ${name}`, `del ${name}`, `eval return(redis.call('get',ARGV[1])) 0 ${name}`])
+    expect(await last(redis, line)).toMatch(/^-ERR the key begins with the prefix of hidden keys/);
+  expect([await last(redis, `keys ${name}*`), await last(redis, `scan 0 match ${name}*`)]).toEqual(['', '0']);
+});
+
+describe('before cluster version 4', () => {
+  it.each([
+    'select 1, set key 1',
+    'select 1, get key',
+    'select 1, flushdb',
+    'select 1, scan 0',
+    'select 1, blpop key 0',
+    "eval redis.call('select',1)redis.call('set','key',1) 0",
+    'xadd key * field value',
+    'publish news text',
+    'subscribe news',
+  ])('"%s" is refused', async (lines) => {
+    await using early = await serveRedis(cluster, {}, 3);
+    using redis = await early.open();
+    expect(await last(redis, lines)).toMatch(/^-ERR .*needs cluster version 4.*kvorum cluster finalize/);
+    expect([await client.count(), await client.count({ prefix: HIDDEN })]).toEqual([0, 0]);
+  });
+
+  it('a collection stays one value, and scripts and cursors stay at their node', async () => {
+    await using early = await serveRedis(cluster, {}, 3);
+    using redis = await early.open();
+    const half = 'x'.repeat(600_000);
+    expect(await last(redis, `rpush list ${half}, rpush list ${half}`)).toMatch(/^-ERR the list would have/);
+    const sha = await last(redis, 'set other 1, script load return(7)');
+    const [cursor] = (await last(redis, 'scan 0 count 1')).split(' ');
+    expect([await last(redis, `evalsha ${sha} 0`), await last(redis, `scan ${cursor}`)]).toEqual([':7', '0 other']);
+    expect(await client.count({ prefix: HIDDEN })).toBe(0);
+
+    using later = await gateway.open();
+    expect(await last(later, `rpush list ${half}`)).toBe(':2');
+  });
+});

@@ -1,0 +1,81 @@
+/** What the gateway holds besides the buffers of its connections. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { KvorumError } from '@kvorum/common';
+import { startTestCluster } from '@kvorum/testing';
+import { expect, it, vi } from 'vitest';
+import type { ExecutorHost } from '../src/execution/executor.ts';
+import { Executor } from '../src/execution/executor.ts';
+import { limitGarbage } from '../src/execution/garbage.ts';
+import { ReadBudget } from '../src/execution/read-budget.ts';
+import type { Step } from '../src/execution/request.ts';
+import { serveRedis } from './support/gateway.ts';
+
+const MIB = 1024 * 1024;
+
+/** The second collection waits until the first has freed its buffers. */
+function collectGarbage(): void {
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc(); gc()');
+}
+
+it('refuses a KEYS beyond the budget, and returns those keys in several pages of SCAN', async () => {
+  await using cluster = await startTestCluster({ nodes: 1, partitions: 2 });
+  await using gateway = await serveRedis(cluster, { redisResultBytesMax: MIB });
+  using redis = await gateway.open();
+  const keys = Array.from({ length: 1200 }, (_, n) => `${n}`.padEnd(1000, 'k'));
+  await Promise.all(keys.map((key) => cluster.client.put(key, '')));
+  expect((await redis.call('keys', '*')).slice(0, 100)).toContain(`more than ${MIB} bytes`);
+
+  const scan = async (cursor: string) => (await redis.call('scan', cursor, 'count', 10_000)).split('\r\n');
+  const first = await scan('0');
+  expect(first[2]).not.toBe('0');
+  const second = await scan(first[2] as string);
+  expect(second[2]).toBe('0');
+  expect([...first, ...second].filter((line) => line.endsWith('k'))).toEqual(keys.sort());
+});
+
+it('counts the items of a reply to a script, however short they are', async () => {
+  await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
+  await using gateway = await serveRedis(cluster, { redisResultBytesMax: MIB });
+  using redis = await gateway.open();
+  await redis.call('rpush', 'list', ...Array<string>(10_000).fill('x'));
+  const count = (last: number) => redis.call('eval', "return #redis.call('lrange', 'list', 0, ARGV[1])", 0, last);
+  expect(await count(999)).toBe(':1000\r\n');
+  expect(await count(-1)).toContain('the reply is too large');
+});
+
+it('collects what a large batch has left in its thread', async () => {
+  // Growth counts from the least size that `limitGarbage` has seen, so the garbage of earlier tests must not hide it.
+  collectGarbage();
+  limitGarbage(MIB);
+  const left = new WeakRef(new ArrayBuffer(32 * MIB));
+  // The target of a WeakRef lives until the turn ends.
+  await nextTurn();
+  limitGarbage(MIB);
+  expect(left.deref()?.byteLength).toBeUndefined();
+});
+
+it('keeps no reply while the rest of its split batch runs', async () => {
+  const run = vi
+    .fn()
+    .mockResolvedValueOnce(['first', ''])
+    .mockRejectedValueOnce(new KvorumError('too-large', 'split it'))
+    .mockResolvedValueOnce(['second', ''])
+    .mockImplementation(() => new Promise((resolve) => (finish = resolve)));
+  let finish: ((replies: string[]) => void) | undefined;
+  const executor = new Executor({ store: { budget: { run } } } as unknown as ExecutorHost);
+  const execute = () => executor.execute([{ writes: true, keys: ['k'], bytes: 1 } as unknown as Step, '']);
+  const [, second, third] = [execute(), execute().then((replies) => new WeakRef(replies)), execute()];
+  const replies = await second;
+  await nextTurn();
+  collectGarbage();
+  expect(replies.deref()).toBeUndefined();
+  finish?.(['third', '']);
+  expect(await third).toEqual(['third', '']);
+});
+
+it('has fewer reads in flight with a smaller budget', () => {
+  expect([4, 32].map((mib) => new ReadBudget(mib * MIB).readsAtOnce)).toEqual([64, 512]);
+});

@@ -1,0 +1,142 @@
+/** The sweeper frees the pages that no key links to, and no others. */
+import type { Client } from '@kvorum/client';
+import type { TransactionParts } from '@kvorum/client/internal';
+import { transactionPartsOf } from '@kvorum/client/internal';
+import { mapKeyToBytes } from '@kvorum/common';
+import { hiddenKinds } from '@kvorum/common/internal';
+import { startTestCluster } from '@kvorum/testing';
+import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { OwnCluster } from '../src/services/own-cluster.ts';
+import { Sweeper } from '../src/services/sweeper.ts';
+import { serveRedis } from './support/gateway.ts';
+
+const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
+const { client } = cluster;
+// The tests decide when a sweep runs.
+const tick = vi.spyOn(Sweeper.prototype, 'tick').mockReturnValue();
+const gateway = await serveRedis(cluster);
+const redis = await gateway.open();
+const parts = Object.getPrototypeOf(transactionPartsOf(client)) as TransactionParts;
+const PAGES_AND_OWNERS = { from: mapKeyToBytes(hiddenKinds.attachment), to: mapKeyToBytes(hiddenKinds.named) };
+
+afterAll(async () => {
+  await gateway[Symbol.asyncDispose]();
+  await cluster.close();
+  tick.mockRestore();
+});
+afterEach(async () => {
+  await redis.call('flushall');
+  await sweep();
+});
+
+const stored = (at = client): Promise<number> => at.count(PAGES_AND_OWNERS);
+const fill = (key: string, count = 100) => redis.call('rpush', key, ...Array<string>(count).fill('x'.repeat(1000)));
+
+/** The first sweep only notes the records. */
+async function sweep(own: Client = client): Promise<number> {
+  const sweeper = new Sweeper(new OwnCluster({ layout: () => own.layout, connect: () => own }), vi.fn());
+  await sweeper.sweep();
+  return sweeper.sweep();
+}
+
+it.each<[string, () => Promise<unknown>]>([
+  ['DEL', () => redis.call('del', 'list')],
+  [
+    'an expiry',
+    () => redis.call('pexpire', 'list', 1).then(() => expect.poll(() => client.get('list')).toBeUndefined()),
+  ],
+  ['SET', () => redis.call('set', 'list', 'text')],
+  ['a RENAME onto it', () => redis.call('set', 'text', 1).then(() => redis.call('rename', 'text', 'list'))],
+  ['a native delete', () => client.delete('list')],
+  ['shrinking', () => redis.call('rpush', 'list', 'last').then(() => redis.call('ltrim', 'list', -1, -1))],
+])('frees the pages after %s, and keeps those of other keys', async (_, drop) => {
+  await fill('kept');
+  const kept = await stored();
+  await fill('list');
+  await drop();
+  expect(await stored()).toBeGreaterThan(kept);
+  expect([await sweep(), await stored()]).toEqual([1, kept]);
+});
+
+it('frees the old pages of a key that has a new collection, in any database', async () => {
+  await redis.call('select', 5);
+  await fill('list');
+  const pages = await stored();
+  await redis.call('del', 'list');
+  await fill('list');
+  expect([await sweep(), await stored()]).toEqual([1, pages]);
+  expect(await redis.pipeline([['llen', 'list'], ['reset']])).toEqual([':100\r\n', '+RESET\r\n']);
+});
+
+it('spares a collection that is renamed, also during the sweep', async () => {
+  await fill('first');
+  const pages = await stored();
+  await redis.call('rename', 'first', 'second');
+  const get = client.get.bind(client);
+  const spy = vi.spyOn(client, 'get').mockImplementationOnce(async (...args) => {
+    await redis.call('rename', 'second', 'third');
+    return get(...args);
+  });
+  await sweep().finally(() => spy.mockRestore());
+  expect([await stored(), await redis.call('llen', 'third')]).toEqual([pages, ':100\r\n']);
+});
+
+it('stops when an import brings the head back, and otherwise completes an interrupted sweep', async () => {
+  await fill('list', 900);
+  await redis.call('del', 'list');
+  const pages = await stored();
+  const scanGroup = Reflect.get(parts, 'scanGroup');
+  const spy = vi.spyOn(parts, 'scanGroup').mockImplementationOnce(async function* (this: TransactionParts, head) {
+    for await (const page of scanGroup.call(this, head)) {
+      yield page;
+      if ((await client.get(head)) === undefined) await client.put(head, 'imported');
+    }
+  });
+  await sweep().finally(() => spy.mockRestore());
+  expect(await stored()).toBeLessThan(pages);
+  expect(await stored()).toBeGreaterThan(2);
+  await sweep();
+  expect(await stored()).toBe(0);
+});
+
+it('deletes the messages that were stored around the finalize', async () => {
+  // This cluster stores no event, so an ordinary key stands in for one.
+  await client.put('stored event', 'message');
+  const keys = client.keys.bind(client);
+  const spy = vi.spyOn(client, 'keys').mockImplementationOnce((options) => {
+    expect(options).toEqual({ prefix: Buffer.from(hiddenKinds.event, 'latin1') });
+    return keys({ prefix: 'stored event' });
+  });
+  await sweep().finally(() => spy.mockRestore());
+  expect(await client.get('stored event')).toBeUndefined();
+});
+
+it('ignores a record whose id is too short', async () => {
+  await fill('list');
+  const record = mapKeyToBytes(`${hiddenKinds.owner}{`);
+  await client.put(record, 'absent');
+  const pages = await stored();
+  expect([await sweep(), await stored()]).toEqual([1, pages]);
+  await client.delete(record);
+});
+
+it('spares the pages that a restore has written before their key', async () => {
+  // A RENAME leaves the pages in the partition of the old name, and a backup goes partition by partition.
+  for (let number = 0; number < 12; number += 1) {
+    await fill(`old/${number}`, 5);
+    await redis.call('rename', `old/${number}`, `new/${number}`);
+  }
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of client.backup()) chunks.push(chunk);
+  await using target = await startTestCluster({ nodes: 1, partitions: 2 });
+  const isRestoring = vi.spyOn(parts, 'isRestoring');
+  await target.client.restore(async function* () {
+    for (const chunk of chunks) {
+      yield chunk;
+      await sweep(target.client);
+    }
+  });
+  expect(isRestoring).toHaveResolvedWith(true);
+  isRestoring.mockRestore();
+  expect([await sweep(target.client), await stored(target.client)]).toEqual([12, await stored()]);
+});
