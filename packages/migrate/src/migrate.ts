@@ -41,8 +41,12 @@ export async function migrate(directories: readonly string[], out: string, signa
     };
     await writeOutput(out, chunks(), signal);
     return keys;
+  } catch (error) {
+    // A file that changes while it is read can look corrupt.
+    checkUnmodified(files);
+    throw error;
   } finally {
-    await Promise.all(files.map((file) => file.close()));
+    for (const file of files) file.close();
   }
 }
 
