@@ -17,16 +17,17 @@ const PROCESS_TESTS = 'packages/*/test/process/**/*.test.ts';
 /** These mock a module, so they cannot share a process with other files. */
 const REPLACES_MODULES = [
   'packages/server/test/acceptance/peer-transport.test.ts',
+  'packages/server/test/node-memory.test.ts',
   'packages/cli/test/process-tree.test.ts',
 ];
 /**
  * These run one at a time. `kvorum local` gives each server a session of its own, and Linux shares the processors out by session, so
- * its servers would starve all other tests. The Redis histories saturate the processors themselves, and their calls have deadlines.
+ * its servers would starve all other tests. The Redis tests saturate the processors themselves, and their calls have deadlines.
  */
 const EXCLUSIVE_TESTS = [
   ...ofPackage('kvorum', ['released-data']),
   ...ofPackage('local', ['process/control', 'process/local-cluster']),
-  ...ofPackage('redis', ['process/histories']),
+  ...ofPackage('redis', ['process/failover', 'process/histories']),
 ];
 /** Many simulated runs each. They are a project of their own so that `npm test -w simulations` stays short. */
 const SAMPLED_TESTS = ofSimulations([
@@ -97,7 +98,7 @@ const SLOW_TESTS = [
   ]),
   ...ofPackage('local', ['process/control']),
   ...ofPackage('maelstrom', ['process/workbench', 'workbench/availability', 'workbench/report', 'workbench/spreading']),
-  ...ofPackage('redis', ['process/histories', 'process/libraries']),
+  ...ofPackage('redis', ['process/failover', 'process/histories', 'process/libraries', 'process/queues']),
   ...ofPackage('server', [
     'adapters/lsm-tree/deletes',
     'adapters/lsm-tree/in-parts',
@@ -142,6 +143,10 @@ const nativeSource = {
   server: { deps: { external: [/\/(?:packages\/[^/]+|simulations)\/src\/.*\.ts$/] } },
   execArgv: ['--import', STRIP_TYPES, '--enable-source-maps', '--max-semi-space-size=64'],
 };
+
+// With this variable, Node.js parses all root certificates at every start, which takes longer than the rest of the start. The tests
+// start many processes, and bring their own certificates.
+delete process.env['NODE_EXTRA_CA_CERTS'];
 
 // The threads always run as bundles, which must match the source under test.
 await bundleThreads();

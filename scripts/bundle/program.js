@@ -2,9 +2,8 @@
  * Bundles the `kvorum` program into a few files, because finding and reading hundreds of modules takes longer than running
  * them. Each file gets a V8 code cache, which load-bundle.ts reads.
  */
-import { cpSync } from 'node:fs';
+import { cpSync, readdirSync } from 'node:fs';
 import path from 'node:path';
-import { setFlagsFromString } from 'node:v8';
 import { scriptOf, writeCode } from '../../packages/kvorum/dist/load-bundle.js';
 import { PAGES } from './page.js';
 import { REDIS_THREAD, TREE_THREAD } from './threads.js';
@@ -28,8 +27,7 @@ export async function bundleProgram(dir) {
   const main = await writeBundle(
     {
       input: fromRoot('packages/kvorum/dist/main.js'),
-      // lmdb is native and optional.
-      external: [SERVER, 'lmdb'],
+      external: [SERVER],
       plugins: [
         relocate('@kvorum/server/bin/server.js', '../bin/server.js'),
         ...Object.values(otherPages).map((page) => includePage(page, dir)),
@@ -48,9 +46,16 @@ export async function bundleProgram(dir) {
     },
     { ...outputOf('server'), codeSplitting: { groups: [{ name: 'node', test: REQUEST_PATH }] } },
   );
-  const chunks = [...main, ...server];
-  for (const { fileName } of chunks) cacheCode(path.join(dir, fileName));
-  return chunks;
+  return [...main, ...server];
+}
+
+/**
+ * A cache holds a file's top-level code and spares V8 the parsing. Functions are compiled at their first call, because their
+ * bytecode would make the caches four times as large. Worker threads take no cache.
+ */
+export function cacheProgram(dir) {
+  const names = readdirSync(dir).filter((name) => /^(?:main|server)\b.*\.cjs$/.test(name));
+  for (const file of names.map((name) => path.join(dir, name))) writeCode(file, scriptOf(file).createCachedData());
 }
 
 /** Copies a built page into the bundle. Returns the plugin that makes the code look for it there. */
@@ -65,13 +70,4 @@ function includeThread(file, toPackage, dir) {
   const name = path.basename(file);
   cpSync(file, path.join(dir, name));
   return relocate(`${toPackage}/dist/bundle/${name}`, `./${name}`);
-}
-
-function cacheCode(file) {
-  // Compile all functions, not only those that run at once.
-  setFlagsFromString('--no-lazy');
-  const script = scriptOf(file);
-  // V8 rejects a cache that was serialized under other flags than it runs with.
-  setFlagsFromString('--lazy');
-  writeCode(file, script.createCachedData());
 }

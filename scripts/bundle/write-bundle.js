@@ -21,14 +21,16 @@ export async function writeBundle(input, output) {
  * `from` with `to`, and fails the build if no module contains that literal.
  */
 export function relocate(from, to) {
+  // tsc keeps the single quotes of the source, and unchecked.js prints double quotes.
+  const literals = [`'${from}'`, `"${from}"`];
   let found = false;
   return {
     name: 'relocate',
     transform: {
-      filter: { code: `'${from}'` },
+      filter: { code: literals },
       handler(code) {
         found = true;
-        return code.replaceAll(`'${from}'`, `'${to}'`);
+        return literals.reduce((text, literal) => text.replaceAll(literal, `'${to}'`), code);
       },
     },
     renderStart() {

@@ -19,3 +19,8 @@ test.each(['name', 'version', 'engines', 'bin', 'types', 'exports', 'dependencie
     );
   },
 );
+
+test.each(['../../../package.json', '../package.json'])('%s has no script that npm warns of at an install', (file) => {
+  const scripts = Object.keys(manifest(file)['scripts'] as object);
+  expect(scripts.filter((name) => /^(?:(?:pre|post)?install|prepare)$/.test(name))).toEqual([]);
+});

@@ -1,8 +1,10 @@
 /** npm runs scripts with cmd.exe on Windows, so they may use only the syntax that it shares with a POSIX shell. */
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
+import { temporaryDirectory } from '../../cli/test/temporary-directory.ts';
 
 const root = new URL('../../../', import.meta.url);
 
@@ -58,9 +60,15 @@ it('start says that it is building, on standard error', () => {
   });
 });
 
-it('prepare builds unless npx runs it', () => {
-  const statusUnder = (command: string): number | null => run('started-by-npx.js', [], { npm_command: command }).status;
-  expect(['exec', 'ci', 'install'].map(statusUnder)).toEqual([0, 1, 1]);
+it.each([
+  ['git-clone-of-a-user', {}],
+  ['checkout', { _PACOTE_NO_PREPARE_: 'another package' }],
+])('postprepare runs the full build in %s, and returns its status', (name, env) => {
+  const cwd = path.join(temporaryDirectory(), name);
+  mkdirSync(cwd);
+  writeFileSync(path.join(cwd, 'package.json'), JSON.stringify({ scripts: { build: 'exit 3' } }));
+  const script = fileURLToPath(new URL('scripts/postprepare.js', root));
+  expect(spawnSync(process.execPath, [script], { cwd, env: { ...process.env, ...env } }).status).toBe(3);
 });
 
 it.each([

@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -14,7 +14,7 @@ import { describePage } from '../../../../simulations/test/report/chromium.ts';
 import { unpack } from '../../../migrate/test/fixture.ts';
 import { sharedBench } from '../../../server/test/process/support/bench.ts';
 import { expectDashboard, testAllTogether, testTarballs } from './every-package.ts';
-import { compile, install, root, run, tarball, version } from './project.ts';
+import { compile, install, read, root, run, tarball, version } from './project.ts';
 
 const bench = sharedBench();
 let address: string;
@@ -33,15 +33,17 @@ describe('from git', () => {
   const project = bench.directory('from git');
   beforeAll(() => install(project, `git+${pathToFileURL(root).href}`));
   testProgram(project, 'node_modules/.bin/kvorum');
+  testPackage(project);
   testBundledFiles(project);
   testClient(project, 'kvorum');
 });
 
-describe('from the tarball, without optional dependencies', () => {
+describe('from the tarball', () => {
   const project = bench.directory('from tarball');
-  beforeAll(() => install(project, '--omit=optional', tarball('kvorum')));
+  beforeAll(() => install(project, tarball('kvorum')));
   describePage('the playground', () => testPlayground(path.join(project, 'node_modules/.bin/kvorum')));
-  testProgram(project, 'node_modules/.bin/kvorum', 'needs the optional package lmdb');
+  testProgram(project, 'node_modules/.bin/kvorum');
+  testPackage(project);
   testBundledFiles(project);
   testClient(project, 'kvorum');
 });
@@ -64,8 +66,8 @@ describe('the client package', () => {
   });
 });
 
-/** What depends on the way of installing: the link to the program, and its optional dependency. */
-function testProgram(project: string, bin: string, migrateSays = 'keys to old.backup'): void {
+/** What depends on the way of installing: the link to the program. */
+function testProgram(project: string, bin: string): void {
   const program = path.join(project, bin);
   const kvorum = (line: string, input?: string) => run(project, program, line.split(' '), input);
 
@@ -73,9 +75,31 @@ function testProgram(project: string, bin: string, migrateSays = 'keys to old.ba
     expect(await kvorum('local -p 0', 'put a 1\ncas a 1 2\nget a\n')).toMatch(/^(OK version \d+\n){2}2\n$/);
   });
 
-  test(`migrate says "${migrateSays}"`, async () => {
+  test('migrate writes a backup', async () => {
     unpack('lmdb', project);
-    expect(await kvorum('migrate n1 n2 --out old.backup').catch(String)).toContain(migrateSays);
+    expect(await kvorum('migrate n1 n2 --out old.backup')).toContain('keys to old.backup');
+  });
+}
+
+function testPackage(project: string): void {
+  const installed = path.join(project, 'node_modules/kvorum');
+
+  test('it is one package of less than 16 MB', () => {
+    expect(readdirSync(path.dirname(installed)).filter((name) => !name.startsWith('.'))).toEqual(['kvorum']);
+    const files = readdirSync(installed, { recursive: true, encoding: 'utf8' });
+    expect(files.reduce((sum, file) => sum + statSync(path.join(installed, file)).size, 0)).toBeLessThan(16e6);
+  });
+
+  test('its README links only to files that it has', () => {
+    const readme = read(installed, 'README.md');
+    expect(readme).toBe(read(root, 'packages/kvorum/README.md'));
+    const links = readme.match(/(?<=\]\()(?!https?:)[^)#]+/g) ?? [];
+    expect(links.filter((link) => !existsSync(path.join(installed, link)))).toEqual([]);
+  });
+
+  test('a stack trace names the function and its line', async () => {
+    const script = `try { require('kvorum/cluster-file').readClusterFile('absent.toml') } catch (error) { console.log(error.stack) }`;
+    expect(await run(project, process.execPath, ['-e', script])).toMatch(/readClusterFile \(.+\.js:(?!1:)\d+:\d+\)/);
   });
 }
 

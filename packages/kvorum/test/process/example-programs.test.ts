@@ -25,6 +25,7 @@ function start(example: string, ...args: string[]) {
   child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
   return {
     child,
+    closed,
     output: () => output,
     prints: (pattern: RegExp) => until(`${pattern} from ${example}`, WAIT_MS_MAX, () => pattern.test(output)),
     interrupt: async () => {
@@ -60,6 +61,23 @@ describe.runIf(isPosix).concurrent('examples', () => {
     await program.prints(/is 50 /);
     await program.interrupt();
     expect(program.output()).not.toContain('-1');
+  });
+
+  it("tracing puts each call's span under that of its caller", async () => {
+    const program = start('tracing');
+    expect(await program.closed).toEqual([0, null]);
+    const spans = program
+      .output()
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line) as Record<string, unknown>);
+    for (const parent of ['checkout ada', 'checkout ben'])
+      expect(spans.filter((span) => span['parent'] === parent)).toMatchObject([
+        { name: 'bucket.put', status: 'UNSET', 'kvorum.node': 1, 'server.address': '127.0.0.1' },
+        { name: 'atomic.commit' },
+      ]);
+    expect(spans.filter(({ status }) => status === 'ERROR')).toMatchObject([{ 'error.type': 'out-of-range' }]);
+    expect(program.output()).not.toContain('mug');
   });
 
   it('service-registry drops an instance that stops and one that crashes', async () => {

@@ -51,4 +51,4 @@ it('names the token of a change, and keeps history and its settings within the r
   expect(await settings('off --yes')).toMatchObject({ enabled: false });
   expect(await settings('on')).toMatchObject({ enabled: true });
   expect(await as('admin', 'cluster set --dry-run replication 1')).toMatchObject({ status: 0 });
-}, 60_000);
+});

@@ -1,0 +1,124 @@
+/** Backups and exports of Redis databases and large collections, between clusters in this process. */
+import { Readable } from 'node:stream';
+import type { Client } from '@kvorum/client';
+import { mapKeyToBytes } from '@kvorum/common';
+import { hiddenKinds } from '@kvorum/common/internal';
+import { startTestCluster } from '@kvorum/testing';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { start } from '../../cli/test/cluster-session.ts';
+import { serveRedis } from '../../redis/test/support/gateway.ts';
+
+const items = (count: number, bytes: number, fill = '.'): string[] =>
+  Array.from({ length: count }, (_, at) => String(at).padEnd(bytes, fill));
+const words = (lines: string): string[][] => lines.split(', ').map((line) => line.split(' '));
+const APP = words('lrange app/list 0 -1, lrange app/huge 0 -1, get app/text, persist app/list');
+const OTHERS = words('smembers set, select 3, hgetall app/hash, get text, persist text, select 0');
+
+async function startRedis(partitions: number) {
+  const cluster = await startTestCluster({ nodes: 1, partitions });
+  const gateway = await serveRedis(cluster);
+  const redis = await gateway.open();
+  onTestFinished(async () => {
+    await gateway[Symbol.asyncDispose]();
+    await cluster.close();
+  });
+  const { client } = cluster;
+  const run = (command: string[], input = '') =>
+    start(command, { client, input: Readable.from([Buffer.from(input)]) }).done;
+  const countOf = (kind: keyof typeof hiddenKinds) => client.count({ prefix: mapKeyToBytes(hiddenKinds[kind]) });
+  return { client, redis, run, countOf, open: gateway.open };
+}
+
+/** The pages of `app/huge` exceed one page of a scan. */
+async function startFilled(partitions = 3) {
+  const source = await startRedis(partitions);
+  const replies = await source.redis.pipeline([
+    ['rpush', 'app/list', ...items(100, 100)],
+    ['rpush', 'app/huge', ...items(700, 1000)],
+    ['rpush', 'app/huge', ...items(700, 1000)],
+    ['sadd', 'set', ...items(100, 100)],
+    ...words('expire app/list 1000, set app/text zero, select 3, set text three ex 1000'),
+    ['hset', 'app/hash', ...items(100, 100)],
+    ...words('select 0, scan 0 count 1'),
+  ]);
+  expect(replies.filter((reply) => reply.startsWith('-'))).toEqual([]);
+  await source.redis.call('script', 'load', 'return 1');
+  await (await source.open()).call('subscribe', 'news');
+  expect(await source.countOf('temporary')).toBe(3);
+  return source;
+}
+
+async function backUp(client: Client): Promise<() => Readable> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of client.backup()) chunks.push(chunk);
+  return () => Readable.from(chunks);
+}
+
+it.each([1, 3])(
+  'restores the databases and collections of %i partitions, and no temporary keys',
+  async (partitions) => {
+    const [source, target] = await Promise.all([startFilled(partitions), startRedis(2)]);
+    await target.client.restore(await backUp(source.client));
+    expect(await target.countOf('temporary')).toBe(0);
+    expect(await target.redis.pipeline([...APP, ...OTHERS])).toEqual(await source.redis.pipeline([...APP, ...OTHERS]));
+  },
+);
+
+it('refuses to restore into a cluster that has only another database, and names the remedy', async () => {
+  const { client, redis } = await startRedis(2);
+  await redis.pipeline(words('select 1, set key value'));
+  const backup = await backUp(client);
+  await expect(client.restore(backup)).rejects.toThrow(/has 1 keys already.*FLUSHALL/);
+  await redis.call('flushall');
+  expect(await client.restore(backup)).toBe(1);
+});
+
+it.each(['export', 'export --snapshot', 'export app/', 'export app/ --snapshot'])('imports `%s`', async (line) => {
+  const [source, target] = await Promise.all([startFilled(), startRedis(2)]);
+  const { out } = await source.run(line.split(' '));
+  expect(await target.run(['import', '-', '--prefix', 'new/'], out)).toMatchObject({
+    status: 1,
+    err: expect.stringContaining('cannot get a prefix') as string,
+  });
+  expect(await target.run(['import', '-'], out)).toMatchObject({ status: 0 });
+  const isWhole = !line.includes('app/');
+  const reads = isWhole ? [...APP, ...OTHERS] : APP;
+  expect(await target.redis.pipeline(reads)).toEqual(await source.redis.pipeline(reads));
+  const counts = await Promise.all((['owner', 'named', 'temporary'] as const).map(target.countOf));
+  expect(counts).toEqual(isWhole ? [4, 2, 0] : [2, 0, 0]);
+});
+
+it.each([
+  ['changes', 100],
+  ['outgrows its key', 1],
+])('exports one state of a collection that %s meanwhile', async (_, count) => {
+  const [source, target] = await Promise.all([startRedis(2), startRedis(2)]);
+  await source.redis.call('rpush', 'list', ...items(count, 100));
+  const before = await source.redis.call('lrange', 'list', 0, -1);
+  const ttl = source.client.ttl.bind(source.client);
+  let change: Promise<string> | undefined;
+  vi.spyOn(source.client, 'ttl').mockImplementation(async (...args) => {
+    await (change ??= source.redis.call('rpush', 'list', ...items(100, 100, '+')));
+    return ttl(...args);
+  });
+  await target.run(['import', '-'], (await source.run(['export'])).out);
+  expect([await change, await target.redis.call('lrange', 'list', 0, -1)]).toEqual([`:${count + 100}\r\n`, before]);
+});
+
+it('imports a collection beside the one that it was renamed to, and a second time without a change', async () => {
+  const { redis, run } = await startRedis(2);
+  await redis.call('rpush', 'list', ...items(100, 100));
+  const { out } = await run(['export']);
+  await redis.pipeline(words('rename list renamed, rpop renamed'));
+  for (const flags of [['--overwrite'], []])
+    expect(await run(['import', '-', ...flags], out)).toMatchObject({ status: 0 });
+  expect(await redis.pipeline(words('llen list, llen renamed'))).toEqual([':100\r\n', ':99\r\n']);
+});
+
+it('exports the pages once if a native client has copied the link', async () => {
+  const [source, target] = await Promise.all([startRedis(2), startRedis(2)]);
+  await source.redis.call('rpush', 'list', ...items(100, 100));
+  await source.client.put('copy', (await source.client.get('list'))?.value ?? '');
+  expect(await target.run(['import', '-'], (await source.run(['export'])).out)).toMatchObject({ status: 0 });
+  expect(await target.redis.call('llen', 'list')).toBe(':100\r\n');
+});
