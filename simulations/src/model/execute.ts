@@ -67,9 +67,11 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
     }
     case 'decide':
       if (command.others.outcome.type !== 'committed' || !succeeds(model, command)) return;
+      model.retention.advanceTo(command.others.timeMs);
       operateAll(model, command);
       return model.intents.commit(command.others.intents);
     case 'finish':
+      for (const { revision, timeMs } of command.decisions ?? []) model.decide(revision, timeMs);
       for (const revision of command.commit) model.finish(revision, 'applied');
       for (const revision of command.abort) model.finish(revision, 'dropped');
       return;
@@ -102,13 +104,15 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
       return model.endLease(command.lease, 'delete');
     case 'lease-list':
     case 'reserve':
+    case 'history-hold':
       return;
     case 'history-set':
       return model.retention.configure(command, model.revision);
     case 'lock':
       return claim(model, command);
     case 'fence':
-      throw new Error('the model has no fence');
+    case 'purge':
+      throw new Error(`the model has no ${command.type}`);
   }
 }
 

@@ -84,6 +84,10 @@ export class GroupModel {
   #at: LogMoment = { proposedMs: 0, decidedMs: 0 };
   /** That of its prepare, while an intent is being applied. */
   #intentOrigin: Origin | undefined;
+  /** The time of each open intent: that of its prepare, and then that of its transaction. */
+  readonly #intentTimes = new Map<Version, number>();
+  /** Whether the command that is being applied is a plain put. */
+  isPlainPut = false;
 
   get revision(): Version {
     return this.#revision;
@@ -181,18 +185,27 @@ export class GroupModel {
     const { origin } = this.retention;
     for (const key of locks.exclusive)
       if (typeof key === 'string') this.retention.add(revision, key.length + 2 * INTENT_VALUE_BYTES_MAX);
+    this.#intentTimes.set(revision, origin.wallMs);
     this.intents.add(revision, locks, () => {
       const now = [this.#revision, this.#logMs, this.#at] as const;
       [this.#revision, this.#logMs, this.#at] = [revision, logMs, { proposedMs, decidedMs: this.#at.decidedMs }];
-      this.#intentOrigin = origin;
+      this.#intentOrigin = { ...origin, wallMs: this.#intentTimes.get(revision) ?? 0 };
       write();
       this.#intentOrigin = undefined;
       [this.#revision, this.#logMs, this.#at] = now;
     });
   }
 
+  decide(revision: Version, timeMs: number): void {
+    if (!this.#intentTimes.has(revision) || this.retention.origin.keeps === 'none') return;
+    this.#intentTimes.set(revision, timeMs);
+    this.retention.advanceTo(timeMs);
+  }
+
   finish(revision: Version, fate: 'applied' | 'dropped'): void {
-    for (const overdue of this.intents.finish(revision, fate)) {
+    const waiting = this.intents.finish(revision, fate);
+    this.#intentTimes.delete(revision);
+    for (const overdue of waiting) {
       if (typeof overdue === 'string') this.#expireIfDue(overdue);
       else {
         const timer = this.#leaseTimers.get(overdue);
@@ -232,8 +245,9 @@ export class GroupModel {
   /** Precedes the change. The removal of a leased key keeps no previous value. */
   #record(type: ModelChange['type'], key: string, value: string | undefined): void {
     const revision = this.#revision;
-    const { wallMs, decidedMs, prefixes } = this.#intentOrigin ?? this.retention.origin;
-    const isChosen = prefixes.some((prefix) => key.startsWith(prefix));
+    const { wallMs, decidedMs, prefixes, keeps } = this.#intentOrigin ?? this.retention.origin;
+    const isSkipped = keeps === 'none' || (keeps !== 'all' && type === 'put' && this.isPlainPut);
+    const isChosen = !isSkipped || prefixes.some((prefix) => key.startsWith(prefix));
     const previous = isChosen && (type === 'put' || !this.#leaseOfKey.has(key)) ? this.values.get(key) : undefined;
     const absentFrom = this.#absentFrom.get(key);
     this.#absentFrom.delete(key);

@@ -43,6 +43,7 @@ export function replay(entries: readonly DecidedEntry[], { sessionWindowMax }: L
         throw new Error('the model has no unsafe recovery');
       case 'execute':
         for (const { sequence, command } of decodeCommands(logged.commands)) {
+          model.isPlainPut = command.type === 'put';
           expireNamed(model, command);
           model.nextRevision(logged.after);
           const session = sessions.get(logged.session);

@@ -7,20 +7,22 @@
 import type { Version } from '@kvorum/common';
 import { decodeUtf8 } from '@kvorum/common';
 import type { HistoryPolicy, HistorySetCommand } from '@kvorum/common/internal';
-import { HISTORY_AGE_MS_DEFAULT, HISTORY_BYTES_DEFAULT } from '@kvorum/common/internal';
+import { HISTORY_AGE_MS_DEFAULT, HISTORY_BYTES_DEFAULT, HISTORY_SKEW_MS_MAX } from '@kvorum/common/internal';
 import type { Batch } from '@kvorum/server/core';
 import type { LogMoment, Trim } from '../checkers/index.ts';
 
 const STEPS = 64;
 /** What a change costs at most besides its key and values. It may begin a segment. */
-const OVERHEAD_BYTES_MAX = 100;
+const OVERHEAD_BYTES_MAX = 140;
 
 /** What the changes of one entry share. */
 export interface Origin {
   readonly wallMs: number;
   readonly decidedMs: number;
-  /** The keys that keep their previous values. */
+  /** The keys that always keep their previous values. */
   readonly prefixes: readonly string[];
+  /** The changes of other keys that do. */
+  readonly keeps: 'none' | 'all' | 'all-but-plain-puts';
 }
 
 /** The bounds on the step that trims a change. */
@@ -34,7 +36,7 @@ interface Step {
 
 export class Retention {
   readonly trims: Trim[] = [];
-  origin: Origin = { wallMs: 0, decidedMs: 0, prefixes: [] };
+  origin: Origin = { wallMs: 0, decidedMs: 0, prefixes: [], keeps: 'none' };
   #policy: HistoryPolicy = {
     isEnabled: true,
     ageMs: HISTORY_AGE_MS_DEFAULT,
@@ -56,11 +58,21 @@ export class Retention {
 
   beginEntry({ stamp }: Batch, logMs: number, at: LogMoment): void {
     const prefixes = this.#policy.prefixes.map((prefix) => decodeUtf8(prefix));
-    this.origin = { wallMs: stamp?.wallMs ?? this.origin.wallMs, decidedMs: at.decidedMs, prefixes };
+    const { wallMs: lastMs, keeps: kept } = this.origin;
+    const isVersion4 = kept !== 'none' || stamp?.clusterVersion !== undefined;
+    const keeps = !isVersion4 ? 'none' : stamp?.isBusy === true ? 'all-but-plain-puts' : 'all';
+    const stampMs = stamp?.wallMs ?? lastMs;
+    const wallMs = isVersion4 && lastMs - stampMs <= HISTORY_SKEW_MS_MAX ? Math.max(lastMs, stampMs) : stampMs;
+    this.origin = { wallMs, decidedMs: at.decidedMs, prefixes, keeps };
     this.#shares = stamp?.shares ?? this.#shares;
     this.#logMs = logMs;
     this.#at = at;
     this.#trim();
+  }
+
+  /** From cluster version 4, the time of a transaction across groups moves the group's clock. */
+  advanceTo(wallMs = 0): void {
+    if (this.origin.keeps !== 'none' && wallMs > this.origin.wallMs) this.origin = { ...this.origin, wallMs };
   }
 
   onRevision(revision: Version): void {

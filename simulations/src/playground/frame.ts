@@ -1,6 +1,9 @@
 /** What the page shows of a run at one instant. A worker makes it, so it is plain data. */
 import type { Key, Plan } from './plan.ts';
 
+/** The grey among the hues of the dashboard's base.css. The hues below it are colours. */
+export const NEUTRAL_HUE = 7;
+
 export interface FrameRequest {
   readonly plan: Plan;
   readonly atMs: number;
@@ -43,6 +46,12 @@ export interface NodeState {
   readonly role: string;
   /** Such as "ballot 2.n3" or "term 2". */
   readonly ballot: string;
+  /** The hue of its ballot. Under a protocol without a log, each node has its own. */
+  readonly hue: number;
+  /** Whether it believes that it leads, although a leader with a higher ballot has taken over. */
+  readonly isDeposed: boolean;
+  /** The peers that its failure detector suspects. */
+  readonly suspects: readonly number[];
   /** The end of its log, or its registers. */
   readonly cells: readonly Cell[];
 }
@@ -51,6 +60,10 @@ export interface Cell {
   /** The index in the log, or the register's tag or ballot. */
   readonly position: string;
   readonly text: string;
+  /** The ballot that proposed the entry. Empty for a register. */
+  readonly ballot: string;
+  /** The hue of that ballot, or of the node in the register's tag. */
+  readonly hue: number;
   readonly state: 'accepted' | 'decided' | 'stored';
 }
 

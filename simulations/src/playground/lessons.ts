@@ -1,6 +1,6 @@
 /** Prepared runs, each with a few sentences. The tests check that each ends in its stated result. */
 import type { Intervention, Key, Level, Plan, SharedRun, TimedAction } from './plan.ts';
-import { ANY_NODE, START_MS } from './plan.ts';
+import { ANY_NODE, CONNECT_MS, START_MS } from './plan.ts';
 
 export interface Lesson {
   readonly id: string;
@@ -31,21 +31,13 @@ const cuts = (atMs: number, nodes: number[], others: number[]): TimedAction[] =>
 
 export const FREE_PLAY: SharedRun = runOf(START_MS, { nodes: 5, actions: [put(START_MS, ANY_NODE, '1')] });
 
-function runOf(atMs: number, plan: Partial<Plan>, beside?: SharedRun['beside']): SharedRun {
-  return { plan: { protocol: 'sequence-paxos', nodes: 3, partitions: 1, seed: 1, actions: [], ...plan }, beside, atMs };
+/** Every client opens its session beforehand, so that the latency of its first request is the protocol's own. */
+function runOf(atMs: number, plan: Partial<Plan> & Pick<Plan, 'actions'>, beside?: SharedRun['beside']): SharedRun {
+  const connected = [...new Set(plan.actions.flatMap((action) => ('via' in action ? action.via : [])))];
+  return { plan: { protocol: 'sequence-paxos', nodes: 3, partitions: 1, seed: 1, connected, ...plan }, beside, atMs };
 }
 
-/** Both clients connect and open their sessions first, so that the latencies after that are the protocol's own. */
-const REGISTER_ACTIONS = [
-  get(1000, 1),
-  get(1000, 2),
-  put(1240, 1, '0', 'z'),
-  put(1440, 2, '0', 'z'),
-  put(1640, 1, '1', 'y'),
-  put(1740, 1, '2', 'y'),
-  put(1860, 1, '3'),
-  put(1860, 2, '4'),
-];
+const REGISTER_ACTIONS = [put(1640, 1, '1', 'y'), put(1740, 1, '2', 'y'), put(1860, 1, '3'), put(1860, 2, '4')];
 
 export const lessons: readonly Lesson[] = [
   {
@@ -59,14 +51,17 @@ export const lessons: readonly Lesson[] = [
         'All five have checked in. n1 divides the hash ring into four partitions, and gives each to a group of three nodes. Each group elects a leader.',
       ],
       [
-        1000,
+        CONNECT_MS,
         'The client fetches the layout, hashes x to partition 1, finds the leader of that group, and opens a session.',
       ],
       [
-        1120,
+        1000,
         'The put goes to the leader, which sends it to its followers. It is decided once a majority has it on disk.',
       ],
-      [1180, 'Result: x = 1 is in the logs of n2, n3 and n5. The other two nodes never saw it.'],
+      [
+        1180,
+        'Result: the put took 4 message delays, and x = 1 is in the logs of n2, n3 and n5. The other two nodes never saw it.',
+      ],
     ],
   },
   {
@@ -75,7 +70,6 @@ export const lessons: readonly Lesson[] = [
     run: runOf(1150, {
       actions: [
         put(1000, ANY_NODE, '1'),
-        get(1000, 1),
         at(1200, { type: 'kill', node: 2 }),
         at(1400, { type: 'restart', node: 2 }),
         at(1700, { type: 'pause', node: 1 }),
@@ -109,7 +103,6 @@ export const lessons: readonly Lesson[] = [
       nodes: 5,
       actions: [
         put(1000, 5, '1'),
-        put(1000, 1, '0', 'y'),
         ...cuts(1400, [4, 5], [1, 2, 3]),
         put(1410, 5, '2'),
         put(1750, 1, '3'),
@@ -143,7 +136,6 @@ export const lessons: readonly Lesson[] = [
         nodes: 5,
         actions: [
           put(1000, 5, '1'),
-          put(1000, 1, '0', 'y'),
           ...cuts(1400, [1], [5]),
           put(1420, 5, '2'),
           at(1500, { type: 'isolate', node: 5 }),
@@ -216,13 +208,7 @@ export const lessons: readonly Lesson[] = [
     id: '6a',
     title: 'A stale read turns the verdict red',
     run: runOf(1150, {
-      actions: [
-        put(1000, 2, '1'),
-        get(1000, 3, 'eventual'),
-        at(1200, { type: 'isolate', node: 3 }),
-        put(1220, 2, '2'),
-        get(1280, 3, 'eventual'),
-      ],
+      actions: [put(1000, 2, '1'), at(1200, { type: 'isolate', node: 3 }), put(1220, 2, '2'), get(1280, 3, 'eventual')],
     }),
     notes: [
       [0, 'x is 1 on all nodes. Then n3 is cut off, and the other two decide x = 2.'],
@@ -239,8 +225,6 @@ export const lessons: readonly Lesson[] = [
     run: runOf(1190, {
       protocol: 'last-writer-wins',
       actions: [
-        get(1000, 1),
-        get(1000, 2),
         at(1200, { type: 'isolate', node: 1 }),
         put(1200, 1, 'a'),
         put(1250, 1, 'b'),

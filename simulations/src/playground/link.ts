@@ -48,6 +48,9 @@ const FIELDS = {
   ms: between(0, DELAY_MS_MAX),
 };
 
+const isClientList: Check = (value) =>
+  Array.isArray(value) && value.every(between(0, NODES_MAX)) && new Set(value).size === value.length;
+
 /** An action is stored as its time, its type, and these fields. */
 const FIELDS_OF: Readonly<Record<Action['type'], readonly (keyof typeof FIELDS)[]>> = {
   put: ['via', 'key', 'value'],
@@ -74,7 +77,8 @@ export function writeLink({ plan, beside, atMs }: SharedRun, release: string): s
     action.type,
     ...FIELDS_OF[action.type].map((field) => (action as Record<string, unknown>)[field]),
   ]);
-  const json = JSON.stringify([plan.protocol, beside ?? null, plan.nodes, plan.partitions, plan.seed, atMs, actions]);
+  const fields = [plan.protocol, beside ?? null, plan.nodes, plan.partitions, plan.seed, atMs, actions];
+  const json = JSON.stringify(plan.connected === undefined ? fields : [...fields, plan.connected]);
   const base64 = btoa(Array.from(encodeUtf8(json), (byte) => String.fromCharCode(byte)).join(''));
   const data = base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
   return `run=${release}~${FORMAT}~${data}~${checksumOf(data)}`;
@@ -95,13 +99,14 @@ export function readLink(text: string): SharedRun & { readonly release: string }
   if (checksum !== checksumOf(data)) throw damaged('it is incomplete or was changed');
   if (Number(format) !== FORMAT)
     throw new BadLink(`The link has a format of Kvorum ${release}. Open it with that release.`);
-  const [protocol, beside, nodes, partitions, seed, atMs, actions] = listOf(parse(data));
+  const [protocol, beside, nodes, partitions, seed, atMs, actions, connected] = listOf(parse(data));
   const plan = {
     protocol: checked('protocol', protocol, oneOf(protocolNames)),
     nodes: checked('number of nodes', nodes, between(NODES_MIN, NODES_MAX)),
     partitions: checked('number of partitions', partitions, oneOf(PARTITIONS)),
     seed: checked('seed', seed, between(1, 2 ** 32 - 1)),
     actions: readActions(listOf(actions)),
+    ...(connected !== undefined && { connected: checked('list of clients', connected, isClientList) }),
   };
   checked('second protocol', beside, oneOf([null, ...protocolNames]));
   return { plan, beside: beside ?? undefined, atMs: checked('time', atMs, between(0, END_MS)), release } as ReturnType<

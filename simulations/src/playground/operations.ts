@@ -1,7 +1,7 @@
 /**
  * Sends the requests of a plan through real client cores, and records their history.
  *
- * State: one client for each `via`, started by its first request, and the operations. Invariant: operations that share a client id do not
+ * State: one client for each `via`, started by `connect` or by its first request, and the operations. Invariant: operations that share a client id do not
  * overlap, as the checkers require.
  */
 import type { Operation, OperationResult } from '@kvorum/client/core';
@@ -16,6 +16,8 @@ import type { Request } from './plan.ts';
 import { ANY_NODE } from './plan.ts';
 
 export const TIMEOUT_MS = 2000;
+/** No request can write this: values have no control characters. */
+const NO_VALUE = Uint8Array.of(0);
 const IN_FLIGHT = new KvorumError('outcome-unknown', 'in flight', { outcome: 'unknown' });
 
 export interface RecordedOperation {
@@ -36,12 +38,23 @@ export class Operations {
     this.#world = world;
   }
 
+  /**
+   * Makes a client find the leader of x and open a session there, outside the history. Only a write opens a session, so the client submits
+   * a cas that cannot match, and cancels it while it waits for the session.
+   */
+  connect(via: number): void {
+    const { core, clock } = this.#clientOf(via);
+    const key = encodeUtf8('x');
+    core.submit({ type: 'get', key }, TIMEOUT_MS, () => {
+      const call = core.submit({ type: 'cas', key, expected: NO_VALUE, next: NO_VALUE }, TIMEOUT_MS, () => undefined);
+      clock.setTimer(1, () => core.cancel(call));
+    });
+  }
+
   send(request: Request): void {
     const { via } = request;
-    const { schedule, clients } = this.#world;
-    const client =
-      this.clients.get(via) ?? clients.add(undefined, via === ANY_NODE ? undefined : this.#world.address(via - 1));
-    this.clients.set(via, client);
+    const { schedule } = this.#world;
+    const client = this.#clientOf(via);
     const number = this.all.length + 1;
     const before = this.all.findLast((each) => each.request.via === via)?.end?.call;
     const id = before === undefined || before.result === 'unknown' ? number : before.client;
@@ -56,6 +69,14 @@ export class Operations {
       recorded.end = { atUs: schedule.nowUs, call, outcome };
     };
     client.core.submit(operation, TIMEOUT_MS, done, level === 'linearizable' ? undefined : level);
+  }
+
+  #clientOf(via: number): SimulatedClient {
+    const client =
+      this.clients.get(via) ??
+      this.#world.clients.add(undefined, via === ANY_NODE ? undefined : this.#world.address(via - 1));
+    this.clients.set(via, client);
+    return client;
   }
 }
 

@@ -21,6 +21,8 @@ export const HOP_MS = 10;
 export const DELAY_MS_MAX = 1000;
 /** The cluster has formed by then. No action is earlier, so that the nodes get their names in order. */
 export const START_MS = 1000;
+/** The clients of `Plan.connected` start to connect at this time. */
+export const CONNECT_MS = 500;
 export const END_MS = 60_000;
 export const ACTIONS_MAX = 500;
 export const VALUE_LENGTH_MAX = 12;
@@ -53,6 +55,8 @@ export interface Plan {
   /** One partition is on all nodes. Each of several is on three. */
   readonly partitions: number;
   readonly seed: number;
+  /** The `via` of each client that connects and opens a session before the first action. Any other client does so in its first request. */
+  readonly connected?: readonly number[];
   /** In the order of their times. */
   readonly actions: readonly TimedAction[];
 }

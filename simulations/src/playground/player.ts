@@ -10,7 +10,7 @@ import type { Line, LinkState } from './frame.ts';
 import { Membership } from './membership.ts';
 import { Operations } from './operations.ts';
 import type { Action, Intervention, Plan } from './plan.ts';
-import { END_MS, HOP_MS, isRequest, SPARES } from './plan.ts';
+import { CONNECT_MS, END_MS, HOP_MS, isRequest, SPARES } from './plan.ts';
 
 /** Short enough that a latency is a whole number of message delays. */
 const COMMIT_US = 50;
@@ -54,6 +54,8 @@ export class Player {
     this.#membership = new Membership(run, (reason) => this.#tell(`The cluster refuses the change: ${reason}.`));
     world.network.faults = { ...calmNetwork, delayUs: [HOP_MS * 1000, HOP_MS * 1000] };
     for (const node of this.nodes) world.schedule.after((node - 1) * STAGGER_US, () => world.start(node - 1));
+    for (const via of plan.connected ?? [])
+      if (via <= plan.nodes) world.schedule.after(CONNECT_MS * 1000, () => this.operations.connect(via));
   }
 
   /** The founders, and the nodes that were added. */

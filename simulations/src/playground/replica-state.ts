@@ -1,4 +1,4 @@
-/** Describes a node's replica of a group: its role, its ballot, and the end of its log or its registers. It changes nothing. */
+/** Describes a node's replica of a group: its role, its ballot, and the end of its log or its registers. It does not change the node. */
 import type { Command, Reader } from '@kvorum/common';
 import { decodeAll, decodeCommands, decodeUtf8 } from '@kvorum/common';
 import type { Entry } from '@kvorum/consensus';
@@ -7,9 +7,13 @@ import type { GroupView } from '@kvorum/server/core';
 import { decodeBatch } from '@kvorum/server/core';
 import type { Run } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
+import type { Ballots } from './ballots.ts';
 import type { Cell, NodeState } from './frame.ts';
+import { NEUTRAL_HUE } from './frame.ts';
 
-export type ReplicaState = Pick<NodeState, 'role' | 'ballot' | 'cells'>;
+export type ReplicaState = Pick<NodeState, 'role' | 'ballot' | 'hue' | 'cells'>;
+
+export const NO_REPLICA: ReplicaState = { role: '', ballot: '', hue: NEUTRAL_HUE, cells: [] };
 
 const ENTRIES_SHOWN = 6;
 
@@ -17,25 +21,42 @@ const ENTRIES_SHOWN = 6;
 export function signatureOf({ world }: Run, process: ProcessId, group: number): string {
   const node = world.node(process);
   const { serves, leader, term, log } = node?.group(group) ?? {};
-  return `${node?.state} ${serves} ${leader} ${term?.number} ${log?.decidedIndex} ${log?.logLength} ${world.disk(process).commitCount}`;
+  return `${node?.state} ${serves} ${leader} ${term?.number} ${term?.node} ${log?.decidedIndex} ${log?.logLength} ${world.disk(process).commitCount}`;
 }
 
 /** The node must be up. */
-export function replicaState(run: Run, process: ProcessId, group: number): ReplicaState {
+export function replicaState(run: Run, process: ProcessId, group: number, ballots: Ballots): ReplicaState {
   const node = run.world.node(process);
   const view = node?.group(group);
   if (view === undefined)
-    return { role: node?.state === 'member' ? 'not in this group' : (node?.state ?? ''), ballot: '', cells: [] };
-  if (view.log === undefined)
-    return { role: view.leader === 0 ? 'no quorum' : 'replica', ballot: '', cells: registersOf(run, process, group) };
+    return { ...NO_REPLICA, role: node?.state === 'member' ? 'not in this group' : (node?.state ?? '') };
+  if (view.log === undefined) {
+    const role = view.leader === 0 ? 'no quorum' : 'replica';
+    return { role, ballot: '', hue: hueOfNode(process + 1), cells: registersOf(run, process, group) };
+  }
+  const name = run.protocol === 'raft' ? `term ${view.term.number}` : `ballot ${formatTerm(view.term)}`;
+  const ballot = view.term.number === 0 ? '' : name;
+  if (view.serves) ballots.noteLeader(ballot, view);
   const { logLength, compactedIndex, decidedIndex } = view.log;
   const from = Math.max(compactedIndex, logLength - ENTRIES_SHOWN);
   const cells = view.log.entries(from, logLength).map((entry, offset): Cell => {
     const index = from + offset;
-    return { position: `${index}`, text: entryText(entry), state: index < decidedIndex ? 'decided' : 'accepted' };
+    const origin = ballots.originOf(index, entry, ballot);
+    const state = index < decidedIndex ? 'decided' : 'accepted';
+    return { position: `${index}`, text: entryText(entry), ballot: origin, hue: ballots.hueOf(origin), state };
   });
-  const ballot = run.protocol === 'raft' ? `term ${view.term.number}` : `ballot ${formatTerm(view.term)}`;
-  return { role: roleOf(view, process + 1), ballot: view.term.number === 0 ? '' : ballot, cells };
+  return { role: roleOf(view, process + 1), ballot, hue: ballots.hueOf(ballot), cells };
+}
+
+/** The peers that the node's failure detector suspects. The node must be up. */
+export function suspectsOf({ world }: Run, process: ProcessId): number[] {
+  const node = world.node(process);
+  return (node?.layout?.nodes ?? []).flatMap(({ id }) => (node?.addressOf(id) === undefined ? id : []));
+}
+
+/** A ballot that belongs to no node has the node 0. */
+function hueOfNode(node: number): number {
+  return node === 0 ? NEUTRAL_HUE : (node - 1) % NEUTRAL_HUE;
 }
 
 function roleOf({ serves, leader }: GroupView, self: number): string {
@@ -71,6 +92,7 @@ function registersOf({ world, protocol }: Run, process: ProcessId, group: number
       const { tag, value } = record.value === undefined ? { tag: 0 } : decodeAll(record.value, read);
       if (value === undefined) return [];
       const position = `${protocol.includes('paxos') ? 'ballot' : 'tag'} ${timestampText(tag)}`;
-      return { position, text: `${decodeUtf8(record.key)}=${decodeUtf8(value)}`, state: 'stored' };
+      const text = `${decodeUtf8(record.key)}=${decodeUtf8(value)}`;
+      return { position, text, ballot: '', hue: hueOfNode(Number(timestampText(tag).split('.n')[1])), state: 'stored' };
     });
 }

@@ -10,6 +10,7 @@ import { recordRun } from '../report/record-run.ts';
 import { Recorder } from '../report/recorder.ts';
 import { Run } from '../run/run.ts';
 import { isClient } from '../world/process-name.ts';
+import { Ballots } from './ballots.ts';
 import type { Endpoint, Frame, Line, LinkState, NodeState, Ring } from './frame.ts';
 import { messageLines, messageOf, operationLines, protocolLines } from './narration.ts';
 import { callAt, clientName, viewAt } from './operations.ts';
@@ -19,7 +20,7 @@ import { Player, shapeOf } from './player.ts';
 import type { Finding } from './proof.ts';
 import { firstFinding } from './proof.ts';
 import type { ReplicaState } from './replica-state.ts';
-import { replicaState, signatureOf } from './replica-state.ts';
+import { NO_REPLICA, replicaState, signatureOf, suspectsOf } from './replica-state.ts';
 
 const AHEAD_MS_MIN = DELAY_MS_MAX + 100;
 const EVENTS_SHOWN = 40;
@@ -57,6 +58,10 @@ export class Timeline {
   readonly #faults = new Changes<{ readonly links: LinkState[]; readonly statuses: NodeState['status'][] }>();
   /** By process and group. */
   readonly #replicas: { signature: string; readonly states: Changes<ReplicaState> }[][];
+  /** By group. `leading` is the ballot of its newest leader. */
+  readonly #groups: { readonly ballots: Ballots; readonly leading: Changes<string> }[];
+  /** By process. */
+  readonly #suspects: Changes<readonly number[]>[];
   #epoch = -1;
   #analysis: Analysis | undefined;
 
@@ -69,6 +74,8 @@ export class Timeline {
     this.#replicas = world.processes.map(() =>
       Array.from({ length: plan.partitions }, () => ({ signature: '', states: new Changes() })),
     );
+    this.#groups = Array.from({ length: plan.partitions }, () => ({ ballots: new Ballots(), leading: new Changes() }));
+    this.#suspects = world.processes.map(() => new Changes());
     const onTraced = (): void => this.#hashes.add(world.schedule.nowUs, world.trace.hash);
     const onFault = (): void => this.#noteFaults();
     world.network.watch(onTraced);
@@ -107,14 +114,17 @@ export class Timeline {
     const messages = [];
     for (const [id, message] of recording.messages.entries())
       if (isInFlight(message)) messages.push(messageOf(message, id, group, (process) => this.#endpointOf(process)));
+    const leading = this.#groups[group - 1]?.leading.at(atUs);
     const timeOf = (line: Line | undefined): number | undefined => line && Math.ceil(line.atMs);
     return {
       atMs,
       traceHash: this.#hashes.at(atUs) ?? '',
       ring: this.#rings.at(atUs),
       nodes: statuses.map((status, process) => {
-        const state = this.#replicas[process]?.[group - 1]?.states.at(atUs) ?? { role: '', ballot: '', cells: [] };
-        return { node: process + 1, status, ...state };
+        const state = this.#replicas[process]?.[group - 1]?.states.at(atUs) ?? NO_REPLICA;
+        const isDeposed = status !== 'down' && state.role === 'leader' && state.ballot !== leading;
+        const suspects = (status !== 'down' && this.#suspects[process]?.at(atUs)) || [];
+        return { node: process + 1, status, ...state, isDeposed, suspects };
       }),
       links,
       clients: [...new Set(operations.map(({ request }) => request.via))],
@@ -171,9 +181,10 @@ export class Timeline {
   #noteStart(process: number): void {
     const { nowUs } = this.run.world.schedule;
     this.#noteFaults();
+    this.#suspects[process]?.add(nowUs, []);
     for (const replica of this.#replicas[process] ?? []) {
       replica.signature = '';
-      replica.states.add(nowUs, { ballot: '', cells: [], ...replica.states.at(nowUs), role: 'starting' });
+      replica.states.add(nowUs, { ...NO_REPLICA, ...replica.states.at(nowUs), role: 'starting' });
     }
   }
 
@@ -181,16 +192,21 @@ export class Timeline {
     const { world } = this.run;
     const node = world.node(process);
     if (node === undefined) return;
-    this.#replicas[process]?.forEach((replica, index) => {
+    const { nowUs } = world.schedule;
+    this.#groups.forEach(({ ballots, leading }, index) => {
+      const replica = this.#replicas[process]?.[index];
       const signature = signatureOf(this.run, process, index + 1);
-      if (signature !== replica.signature)
-        replica.states.add(world.schedule.nowUs, replicaState(this.run, process, index + 1));
+      if (replica === undefined || signature === replica.signature) return;
       replica.signature = signature;
+      replica.states.add(nowUs, replicaState(this.run, process, index + 1, ballots));
+      if (ballots.leading !== leading.at(nowUs)) leading.add(nowUs, ballots.leading);
     });
+    const suspects = suspectsOf(this.run, process);
+    if (suspects.join() !== this.#suspects[process]?.at(nowUs)?.join()) this.#suspects[process]?.add(nowUs, suspects);
     const { layout } = node;
     if (layout === undefined || layout.epoch <= this.#epoch) return;
     this.#epoch = layout.epoch;
-    this.#rings.add(world.schedule.nowUs, {
+    this.#rings.add(nowUs, {
       partitions: layout.groups.slice(1).map(({ members }) => members),
       keys: KEYS.map((key) => ({
         key,

@@ -47,7 +47,11 @@ type SocketLimit =
   | `${'http' | 'redis'}${string}`;
 /** These follow the memory budget of a process. */
 type MemoryLimit =
-  'retainedBytesPerNodeMax' | 'unwrittenBytesPerNodeMax' | 'threadGarbageBytesMax' | 'readerThreadsMax';
+  | 'retainedBytesPerNodeMax'
+  | 'unwrittenBytesPerNodeMax'
+  | 'keptReplyBytesPerNodeMax'
+  | 'threadGarbageBytesMax'
+  | 'readerThreadsMax';
 
 /** Each is at its smallest in half of the seeds. That of connections is in the scenario half-open-connections; the simulator has no sockets. */
 function smallestLimits(random: RandomStream): Limits {

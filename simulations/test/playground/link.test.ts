@@ -15,6 +15,11 @@ it('gives back any run', () => {
     expect(readLink(writeLink(randomRun(seed), '1.2.3-rc.1'))).toEqual({ ...randomRun(seed), release: '1.2.3-rc.1' });
 });
 
+it('gives back the clients that connect beforehand', () => {
+  const plan = { ...run.plan, connected: [0, 2] };
+  expect(readLink(writeLink({ ...run, plan }, '0.4.0')).plan).toEqual(plan);
+});
+
 it('opens a link of format 1', () => {
   const fixture = JSON.parse(
     readFileSync(new URL('../../../fixtures/playground-link-1.json', import.meta.url), 'utf8'),
@@ -53,6 +58,8 @@ it.each([
   [{ nodes: 8 }, 'number of nodes'],
   [{ nodes: '3' }, 'number of nodes'],
   [{ protocol: '<img src=x>' }, 'protocol'],
+  [{ connected: [1, 1] }, 'list of clients'],
+  [{ connected: [8] }, 'list of clients'],
   [{ seed: 1.5 }, 'seed'],
   [{ partitions: 1000 }, 'number of partitions'],
   [{ actions: [{ atMs: 999, type: 'heal' }] }, 'action 1'],

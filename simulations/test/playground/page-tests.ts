@@ -23,14 +23,14 @@ const LONG = { timeout: 180_000 };
 const RESULTS = {
   1: [[/Linearizable/, /n1not in this group.*n2follows.*x=1.*n3follows.*x=1.*n4not in this group.*n5leader.*x=1/]],
   2: [[/Linearizable/, /n1follows n3/, /c1: get x → 2/]],
-  3: [[/Linearizable/, /(4x=3, decided5x=2, decided.*){5}/, /c1: get x → 2/]],
+  3: [[/Linearizable/, /(3x=3, decided4x=2, decided.*){5}/, /c1: get x → 2/]],
   4: [
     [/Linearizable/, /n1leader/, /put x = 3 → OK/],
     [/Linearizable/, /(n\dno leader.*){5}/, /put x = 3 → in flight/],
   ],
   '5a': [
     [/(→ OK60 ms, as long as 6 message delays.{0,20}){4}/],
-    [/y = 1 → OK60 ms/, /y = 2 → OK40 ms/, /x = 3 → OK120 ms/],
+    [/y = 1 → OK60 ms/, /y = 2 → OK40 ms/, /x = 3 → OK100 ms/],
   ],
   '5b': [[/y = 1 → OK60 ms/], [/y = 1 → OK40 ms/, /x = 4 → OK60 ms/, /x = 3 → OK80 ms/]],
   '6a': [[/Not linearizable.*before it\.c2: put x = 1 → OKc2: put x = 2 → OKc3: get x \(eventual\) → 1(?!c\d:)/]],
@@ -68,7 +68,7 @@ export function testPlayground(program: string): void {
       await page.close();
       expect(complaints).toEqual([]);
     });
-    await page.setViewport({ width: 1280, height: 900 });
+    await page.setViewport({ width: 1366, height: 768 });
     await page.emulateMediaFeatures([{ name: 'prefers-reduced-motion', value: 'reduce' }]);
     await page.goto(`${url}#${fragment}`);
     const settled = () => page.waitForSelector('main[aria-busy=false] .pane');
@@ -77,7 +77,7 @@ export function testPlayground(program: string): void {
     const reach = async (name: string) => {
       const focused = () =>
         page.evaluate(
-          '(({ name, ariaLabel, textContent }) => name || ariaLabel || textContent)(document.activeElement)',
+          '(({ name, dataset, ariaLabel, textContent }) => name || dataset.node || ariaLabel || textContent)(document.activeElement)',
         );
       for (let tabs = 0; (await focused()) !== name; tabs += 1) {
         expect(tabs, `Tab does not reach ${name}`).toBeLessThan(100);
@@ -88,12 +88,29 @@ export function testPlayground(program: string): void {
       await reach(name);
       for (const key of keys.length === 0 ? ['Enter'] : keys) await page.keyboard.press(key).then(settled);
     };
+    /** The elements of the selector that are covered, or not entirely in the window. */
+    const hidden = (selector: string) =>
+      page.$$eval(selector, (all) =>
+        all
+          .filter((each) => {
+            const { left, right, top, bottom } = each.getBoundingClientRect();
+            const [x, y] = [(left + right) / 2, (top + bottom) / 2];
+            const edges = [
+              [left + 2, y],
+              [right - 2, y],
+              [x, top + 2],
+              [x, bottom - 2],
+            ];
+            return !edges.every((point) => each.contains(each.ownerDocument.elementFromPoint(...point)));
+          })
+          .map((each) => each.outerHTML.slice(0, 100)),
+      );
     await settled();
-    return { page, settled, texts, press, reach };
+    return { page, settled, texts, press, reach, hidden };
   }
 
-  it('ends every lesson in its stated result', LONG, async () => {
-    const { texts, press } = await open();
+  it('ends every lesson in its stated result, on one screen', LONG, async () => {
+    const { texts, press, hidden } = await open();
     await press('Start lesson 1');
     for (const [id, panes] of Object.entries(RESULTS).sort()) {
       expect((await texts('#lesson'))[0]).toContain(`Lesson ${id}:`);
@@ -101,6 +118,7 @@ export function testPlayground(program: string): void {
       const shown = await texts('.pane');
       expect(shown).toHaveLength(panes.length);
       panes.forEach((patterns, index) => patterns.forEach((pattern) => expect(shown[index], id).toMatch(pattern)));
+      expect(await hidden('.lesson, .stage, .logs, .now, .verdict, .proof'), id).toEqual([]);
       await press('Next lesson');
     }
   });
@@ -134,23 +152,16 @@ export function testPlayground(program: string): void {
     const stepped = await clock();
     await press('Back');
     expect(await clock()).toBeLessThan(stepped);
-    await press('Node', 'ArrowDown');
-    await press('Its link to', 'End');
-    for (const name of [
-      'Cut',
-      'Cut one way',
-      'Delay 30 ms',
-      'Repair',
-      'Isolate',
-      'Repair all',
-      'Pause node',
-      'Resume node',
-      'Restart',
-      'Replace',
-      'Add node',
-      'Kill',
-    ])
-      await press(name);
+    await press('Back', 'ArrowRight');
+    expect(await clock()).toBe(stepped);
+    await press('Back', 'ArrowLeft');
+    expect(await clock()).toBeLessThan(stepped);
+    for (const name of ['Cut', 'Cut n2 → n3', 'Delay 30 ms', 'Repair'])
+      for (const each of ['n2', 'to n3', name]) await press(each);
+    for (const name of ['n2', 'Isolate', 'Repair all']) await press(name);
+    for (const name of ['Pause node', 'Resume node', 'Restart', 'Replace'])
+      for (const each of ['n2', name]) await press(each);
+    for (const name of ['Add node', 'n2', 'Kill']) await press(name);
     await press('Next election');
     expect((await texts('.events'))[0]).toContain('wants to lead');
     await press('Speed', 'End');
@@ -200,6 +211,14 @@ export function testPlayground(program: string): void {
     ]);
     await press('Time', 'End');
     expect(await texts('.replicas .role b')).toEqual(['follows n2', 'leader', 'down']);
+    expect(await texts('.link .suspicion')).toHaveLength(2);
+    await page.click('.link .suspicion');
+    expect(await texts('.menu b')).toEqual(['Link between n1 and n3']);
+    await page.keyboard.press('Escape');
+    await page.waitForSelector('.menu', { hidden: true });
+    await page.click('.node.down');
+    await page.click('h1');
+    await page.waitForSelector('.menu', { hidden: true });
   });
 
   it.each([
@@ -217,6 +236,7 @@ export function testPlayground(program: string): void {
       writeLink({ ...lessons.find(({ id }) => id === '6b').run, beside: 'sequence-paxos', atMs: 1725 }, RELEASE),
     );
     await press('Share');
+    await press('n1');
     await page.evaluate(AXE);
     for (const [width, theme] of [
       [1280, 'dark'],
@@ -232,26 +252,19 @@ export function testPlayground(program: string): void {
     }
   });
 
-  it('keeps the requests, the focus and the picture in view on a phone', LONG, async () => {
-    const { page, press, reach } = await open();
-    const isInView = (selector: string) =>
-      page.$eval(selector, (control) => {
-        const { left, right, top, height } = control.getBoundingClientRect();
-        return [left + 2, right - 2].every(
-          (x) => control.ownerDocument.elementFromPoint(x, top + height / 2) === control,
-        );
-      });
+  it('has every action in reach on a phone, and covers no part of the picture', LONG, async () => {
+    const { page, press, reach, hidden } = await open();
     await page.setViewport({ width: 390, height: 664 });
-    for (const name of ['Put', 'Cas', 'Get']) expect(await isInView(`button::-p-text(${name})`), name).toBe(true);
-    await reach('Via');
-    await page.evaluate('scrollTo(0, 300)');
-    await press('Value', 'a', 'b');
-    expect(await page.evaluate('scrollY')).toBe(300);
-    await press('Put');
-    await press('Step');
-    for (const name of ['Isolate', 'Cut', 'Repair', 'Add node', 'Inspect']) {
+    expect(await hidden('.toolbar :is(button, select, input)')).toEqual([]);
+    for (const name of ['n2', 'to n3']) {
+      await press(name);
+      expect(await hidden('.menu button, .stage'), name).toEqual([]);
+    }
+    await press('Cut');
+    await press('Cluster');
+    for (const name of ['Protocol', 'Start over', 'Inspect']) {
       await reach(name);
-      expect(await isInView(':focus'), name).toBe(true);
+      expect(await hidden(':focus'), name).toEqual([]);
     }
   });
 
@@ -277,6 +290,7 @@ export function testPlayground(program: string): void {
 
   it('has each action in the URL at once, and undoes a discarded run on Back', LONG, async () => {
     const { page, texts, press } = await open();
+    await press('n1');
     const fragment = await page.$eval('::-p-text(Kill)', async (button) => {
       await button.click();
       return button.ownerDocument.location.hash;
@@ -292,6 +306,7 @@ export function testPlayground(program: string): void {
 
   it('undoes a pasted link of another release on Back', LONG, async () => {
     const { page, texts, press, reach, settled } = await open();
+    await press('n1');
     await press('Kill');
     await press('Share');
     await reach('pasted');
@@ -303,11 +318,9 @@ export function testPlayground(program: string): void {
   });
 
   it('keeps the range of the slider, and drops a notice, on the way back in time', LONG, async () => {
-    const { page, texts, press } = await open(writeLink({ ...lessons[0].run, atMs: 9000 }, '0.99.0'));
+    const { texts, press } = await open(writeLink({ ...lessons[0].run, atMs: 9000 }, '0.99.0'));
     await press('Time', 'Home', 'End');
     expect([await texts('.clock'), await texts('[role=alert]')]).toEqual([['10.000 s'], []]);
-    await page.setViewport({ width: 320, height: 225 });
-    expect(await page.evaluate("getComputedStyle(document.querySelector('.transport')).position")).toBe('static');
   });
 
   it('lets the reader use a menu and copy the link while the run plays', LONG, async () => {

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { checkHistory } from '../../src/checkers/index.ts';
 import { lessons } from '../../src/playground/lessons.ts';
-import { plansOf } from '../../src/playground/plan.ts';
+import { HOP_MS, plansOf } from '../../src/playground/plan.ts';
 import { replay } from '../../src/playground/replay.ts';
 import { Timeline } from '../../src/playground/timeline.ts';
 import { sampleOf, seedsUpTo } from '../sample.ts';
@@ -45,6 +45,28 @@ it('turns red when the stale read returns, with only the operations that prove i
   ]);
 });
 
+it.each(lessons)('lesson $id opens its sessions before its first put', ({ run }) => {
+  for (const plan of plansOf(run)) {
+    const { atMs } = plan.actions.find(({ type }) => type === 'put');
+    const { invokedMs, returnedMs } = new Timeline(plan).frameAt(atMs + 90, 'x').operations.at(-1);
+    const hops = { abd: 6, 'paxos-register': 6, 'last-writer-wins': 2 }[plan.protocol] ?? 4;
+    expect(Math.round((returnedMs - invokedMs) / HOP_MS)).toBe(hops);
+  }
+});
+
+it('shows the ballot of each entry, a deposed leader, and who suspects whom', () => {
+  const timeline = new Timeline(lessonPlan('3'));
+  expect(timeline.frameAt(1410, 'x').nodes.filter(({ isDeposed }) => isDeposed)).toEqual([]);
+  const [n1, n2, , , n5] = timeline.frameAt(1990, 'x').nodes;
+  expect(n2).toMatchObject({ role: 'leader', isDeposed: false, suspects: [4, 5] });
+  expect(n5).toMatchObject({ role: 'leader', isDeposed: true, suspects: [1, 2, 3] });
+  expect(n2.hue).not.toBe(n5.hue);
+  expect(n1.cells.slice(-2)).toMatchObject([
+    { text: 'x=1', ballot: n5.ballot, hue: n5.hue },
+    { text: 'x=3', ballot: n2.ballot, hue: n2.hue },
+  ]);
+});
+
 it('steps through the same events in both directions', () => {
   const timeline = new Timeline(lessonPlan('2'));
   const times = [1200];
@@ -62,8 +84,8 @@ it('grows the group when two nodes are added, and says that Raft cannot', () => 
 
 it('finds a stale read behind many concurrent puts', () => {
   const { actions, ...plan } = lessonPlan('6a');
-  const puts = seedsUpTo(40).map((number) => ({ ...actions[3], value: `v${number}` }));
-  const { type, proof } = new Timeline({ ...plan, actions: actions.toSpliced(3, 1, ...puts) }).frameAt(
+  const puts = seedsUpTo(40).map((number) => ({ ...actions[2], value: `v${number}` }));
+  const { type, proof } = new Timeline({ ...plan, actions: actions.toSpliced(2, 1, ...puts) }).frameAt(
     1400,
     'x',
   ).verdict;

@@ -1,10 +1,9 @@
-/** The page. State: the session, the key that is shown, and the selection. The URL's fragment follows the session. */
+/** The page. State: the session, the key that is shown, and the speed. The URL's fragment follows the session. */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Action, Key } from '../plan.ts';
 import { plansOf } from '../plan.ts';
-import type { Selection } from './controls.tsx';
-import { Faults, Requests } from './controls.tsx';
+import { canJoin, Controls } from './controls.tsx';
 import { LessonCard } from './lesson-card.tsx';
 import { Pane } from './pane.tsx';
 import { acted, movedTo, playedTo, started } from './session.ts';
@@ -18,7 +17,6 @@ export function App(): JSX.Element {
   const [session, update] = useState(() => addressed(started(undefined)));
   const [key, setKey] = useState<Key>('x');
   const [speed, setSpeed] = useState(1 / 50);
-  const [selection, select] = useState<Selection>({ node: 1, other: 2 });
   const { run, isPlaying, notice } = session;
   const shown = useFrames(run, key);
   const frames = shown?.frames ?? [];
@@ -40,18 +38,17 @@ export function App(): JSX.Element {
           </p>
         )}
         <LessonCard session={session} update={update} />
-        <Transport
-          session={session}
-          frames={isCurrent || isPlaying ? frames : []}
-          speed={speed}
-          onSpeed={setSpeed}
-          onMove={(atMs) => update((now) => movedTo(now, atMs))}
-          onPlaying={(playing) => update((now) => ({ ...now, isPlaying: playing }))}
-        />
-        <section class="card controls" aria-label="Actions">
-          <Requests run={run} frames={frames} shownKey={key} onKey={setKey} act={act} />
-          <Faults run={run} frames={frames} selection={selection} onSelect={select} act={act} />
-        </section>
+        <div class="card toolbar">
+          <Transport
+            session={session}
+            frames={isCurrent || isPlaying ? frames : []}
+            speed={speed}
+            onSpeed={setSpeed}
+            onMove={(atMs) => update((now) => movedTo(now, atMs))}
+            onPlaying={(playing) => update((now) => ({ ...now, isPlaying: playing }))}
+          />
+          <Controls run={run} frames={frames} shownKey={key} onKey={setKey} act={act} />
+        </div>
         <div class={frames.length > 1 ? 'panes two' : 'panes'}>
           {shown === undefined && <p class="card muted">The simulator is starting.</p>}
           {shown &&
@@ -62,8 +59,8 @@ export function App(): JSX.Element {
                 frame={frame}
                 shownKey={shown.key}
                 isPlaying={isPlaying}
-                selection={selection}
-                onSelect={select}
+                canJoin={canJoin({ run, frames })}
+                act={act}
                 onInspect={() => update((now) => ({ ...now, isPlaying: false }))}
               />
             ))}

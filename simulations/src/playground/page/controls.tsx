@@ -1,16 +1,10 @@
-/** The controls that add an action to the run. State: the fields of a request. */
+/** The actions that belong to no single node or link. State: the fields of a request. */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Frame } from '../frame.ts';
 import type { Action, Key, Level, SharedRun } from '../plan.ts';
-import { ANY_NODE, DELAY_MS_MAX, KEYS, LEVELS, SPARES, VALUE_LENGTH_MAX } from '../plan.ts';
+import { ANY_NODE, KEYS, LEVELS, SPARES, VALUE_LENGTH_MAX } from '../plan.ts';
 import { Button, Choice } from './fields.tsx';
-
-/** A node, and the other end of its selected link. */
-export interface Selection {
-  readonly node: number;
-  readonly other: number;
-}
 
 interface Props {
   readonly run: SharedRun;
@@ -18,7 +12,7 @@ interface Props {
   readonly act: (action: Action) => void;
 }
 
-const DELAY_STEP_MS = 30;
+export const JOINING = `Under Sequence Paxos, ${SPARES} nodes can join`;
 
 const nameOf = (node: number): string => (node === ANY_NODE ? 'any node' : `n${node}`);
 
@@ -27,7 +21,12 @@ function nodesOf({ run, frames }: Pick<Props, 'run' | 'frames'>): number[] {
   return Array.from({ length }, (_, index) => index + 1);
 }
 
-export function Requests(props: Props & { readonly shownKey: Key; readonly onKey: (key: Key) => void }): JSX.Element {
+export function canJoin({ run, frames }: Pick<Props, 'run' | 'frames'>): boolean {
+  const hasSpare = nodesOf({ run, frames }).length < run.plan.nodes + SPARES;
+  return hasSpare && [run.plan.protocol, run.beside].includes('sequence-paxos');
+}
+
+export function Controls(props: Props & { readonly shownKey: Key; readonly onKey: (key: Key) => void }): JSX.Element {
   const { run, shownKey: key, onKey, act } = props;
   const [chosenVia, setVia] = useState(ANY_NODE);
   const [typed, setTyped] = useState('');
@@ -42,7 +41,7 @@ export function Requests(props: Props & { readonly shownKey: Key; readonly onKey
   const fresh = String(Math.max(0, ...numbers) + 1);
   const value = typed || fresh;
   return (
-    <div class="row" role="group" aria-label="Requests">
+    <section class="row controls" aria-label="Actions">
       <Choice label="Via" value={via} options={vias} textOf={nameOf} onChoose={setVia} />
       <Choice label="Key" value={key} options={KEYS} onChoose={onKey} />
       <span class="row set">
@@ -57,7 +56,14 @@ export function Requests(props: Props & { readonly shownKey: Key; readonly onKey
         <Choice label="Level" value={level} options={LEVELS} onChoose={setLevel} />
         <Button onPress={() => act({ type: 'get', via, key, level })}>Get</Button>
       </span>
-    </div>
+      <span class="row set">
+        <Button onPress={() => act({ type: 'heal' })}>Repair all</Button>
+        <Button onPress={canJoin(props) && (() => act({ type: 'add' }))} title={JOINING}>
+          Add node
+        </Button>
+      </span>
+      <span class="muted hint">Click a node or a link to break it.</span>
+    </section>
   );
 }
 
@@ -82,65 +88,5 @@ function TextField(props: {
         }}
       />
     </label>
-  );
-}
-
-export function Faults(
-  props: Props & { readonly selection: Selection; readonly onSelect: (selection: Selection) => void },
-): JSX.Element {
-  const { run, frames, selection, onSelect, act } = props;
-  const nodes = nodesOf(props);
-  const node = nodes.includes(selection.node) ? selection.node : 1;
-  const others = nodes.filter((each) => each !== node);
-  const other = others.includes(selection.other) ? selection.other : (others[0] as number);
-  const status = frames.flatMap((frame) => frame.nodes[node - 1] ?? [])[0]?.status ?? 'up';
-  const { delayMs = 0 } = frames[0]?.links.find(({ from, to }) => from === node && to === other) ?? {};
-  const canJoin = [run.plan.protocol, run.beside].includes('sequence-paxos') && nodes.length < run.plan.nodes + SPARES;
-  const joining = `Under Sequence Paxos, ${SPARES} nodes can join`;
-  const longerMs = Math.min(DELAY_MS_MAX, 3 * delayMs || DELAY_STEP_MS);
-  return (
-    <div class="row faults" role="group" aria-label="Faults">
-      <span class="row">
-        <Choice
-          label="Node"
-          value={node}
-          options={nodes}
-          textOf={nameOf}
-          onChoose={(chosen) => onSelect({ node: chosen, other })}
-        />
-        <Button class="danger" onPress={status !== 'down' && (() => act({ type: 'kill', node }))}>
-          Kill
-        </Button>
-        <Button onPress={() => act({ type: 'restart', node })}>Restart</Button>
-        <Button onPress={status !== 'down' && (() => act({ type: status === 'paused' ? 'resume' : 'pause', node }))}>
-          {status === 'paused' ? 'Resume' : 'Pause'} node
-        </Button>
-        <Button onPress={() => act({ type: 'isolate', node })}>Isolate</Button>
-        <Button onPress={canJoin && (() => act({ type: 'replace', node }))} title={joining}>
-          Replace
-        </Button>
-      </span>
-      <span class="row set">
-        <Choice
-          label="Its link to"
-          value={other}
-          options={others}
-          textOf={nameOf}
-          onChoose={(chosen) => onSelect({ node, other: chosen })}
-        />
-        <Button class="danger" onPress={() => act({ type: 'cut', node, other })}>
-          Cut
-        </Button>
-        <Button onPress={() => act({ type: 'cut-one-way', node, other })}>Cut one way</Button>
-        <Button onPress={() => act({ type: 'delay', node, other, ms: longerMs })}>Delay {longerMs} ms</Button>
-        <Button onPress={() => act({ type: 'repair', node, other })}>Repair</Button>
-      </span>
-      <span class="row set">
-        <Button onPress={() => act({ type: 'heal' })}>Repair all</Button>
-        <Button onPress={canJoin && (() => act({ type: 'add' }))} title={joining}>
-          Add node
-        </Button>
-      </span>
-    </div>
   );
 }

@@ -12,7 +12,7 @@ export function LessonCard({ session, update }: SessionProps): JSX.Element {
       <div class="card lesson">
         <p>
           This is Kvorum's own code in its simulator. Send requests, click a node or a link to break it, and click a
-          message to read it.
+          message to read it. The keys ← and → step through the run.
         </p>
         <Button onPress={() => update(() => started(lessons[0]))}>Start lesson 1</Button>
       </div>

@@ -1,10 +1,11 @@
-/** One protocol's run at the current time. State: the message that is inspected. */
+/** One protocol's run at the current time. State: the message that is inspected, and the node or link whose menu is open. */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ProtocolName } from '@kvorum/common';
 import type { Frame, Message } from '../frame.ts';
-import type { Key } from '../plan.ts';
-import type { Selection } from './controls.tsx';
+import type { Action, Key } from '../plan.ts';
+import type { Selection } from './action-menu.tsx';
+import { ActionMenu } from './action-menu.tsx';
 import { Choice, PROTOCOL_TITLES, seconds } from './fields.tsx';
 import { Replicas, RingView } from './replicas.tsx';
 import { Stage } from './stage.tsx';
@@ -15,13 +16,17 @@ interface Props {
   readonly frame: Frame;
   readonly shownKey: Key;
   readonly isPlaying: boolean;
-  readonly selection: Selection;
-  readonly onSelect: (selection: Selection) => void;
+  readonly canJoin: boolean;
+  readonly act: (action: Action) => void;
   readonly onInspect: () => void;
 }
 
-export function Pane({ protocol, frame, shownKey, isPlaying, selection, onSelect, onInspect }: Props): JSX.Element {
+export function Pane({ protocol, frame, shownKey, isPlaying, canJoin, act, onInspect }: Props): JSX.Element {
   const [inspectedId, setInspectedId] = useState<number>();
+  const [selected, select] = useState<Selection>();
+  // A step back in time can remove a node that had joined.
+  const selection =
+    selected && Math.max(selected.node, selected.other ?? 0) <= frame.nodes.length ? selected : undefined;
   const { verdict, ring, events, messages } = frame;
   const inspected = messages.find(({ id }) => id === inspectedId);
   const inspect = (id: number | undefined): void => {
@@ -36,33 +41,36 @@ export function Pane({ protocol, frame, shownKey, isPlaying, selection, onSelect
           <VerdictBadge verdict={verdict} />
         </span>
       </header>
-      {verdict.type === 'violation' && <Proof proof={verdict.proof} />}
       <div class="picture">
-        <Stage frame={frame} selection={selection} inspected={inspected?.id} onSelect={onSelect} onInspect={inspect} />
-        <p class="now" aria-live={isPlaying ? 'off' : 'polite'}>
-          {inspected === undefined ? events[0]?.text : <Details message={inspected} />}
-        </p>
-        <div class="row" onFocusIn={onInspect}>
-          <Choice
-            label="Inspect"
-            value={inspected}
-            options={[undefined, ...messages.toSorted((a, b) => Number(a.isBackground) - Number(b.isBackground))]}
-            textOf={(message) =>
-              message === undefined
-                ? `${messages.length} in flight`
-                : `${message.from.name} → ${message.to.name}: ${message.label}`
-            }
-            onChoose={(message) => inspect(message?.id)}
-          />
-          <span class="muted end small">
-            Trace hash <code class="hash">{frame.traceHash}</code>
-          </span>
-        </div>
+        <Stage frame={frame} selection={selection} inspected={inspected?.id} onSelect={select} onInspect={inspect} />
+        {selection && <ActionMenu frame={frame} selection={selection} canJoin={canJoin} act={act} onSelect={select} />}
       </div>
-      <div class="facts">
+      <p class="now" aria-live={isPlaying ? 'off' : 'polite'} tabIndex={0}>
+        {inspected === undefined ? events[0]?.text : <Details message={inspected} />}
+      </p>
+      <div class="row inspect" onFocusIn={onInspect}>
+        <Choice
+          label="Inspect"
+          value={inspected}
+          options={[undefined, ...messages.toSorted((a, b) => Number(a.isBackground) - Number(b.isBackground))]}
+          textOf={(message) =>
+            message === undefined
+              ? `${messages.length} in flight`
+              : `${message.from.name} → ${message.to.name}: ${message.label}`
+          }
+          onChoose={(message) => inspect(message?.id)}
+        />
+        <span class="muted end small">
+          Trace hash <code class="hash">{frame.traceHash}</code>
+        </span>
+      </div>
+      <Replicas frame={frame} />
+      <div class="history">
+        {verdict.type === 'violation' && <Proof proof={verdict.proof} />}
         {ring !== undefined && ring.partitions.length > 1 && <RingView ring={ring} shownKey={shownKey} />}
-        <Replicas frame={frame} />
+        <h3>Operations</h3>
         <Operations operations={frame.operations} />
+        <h3>Events</h3>
         <ol class="events" aria-label="Events, newest first" tabIndex={0}>
           {events.map(({ atMs, kind, text }, index) => (
             <li key={index} class={kind}>

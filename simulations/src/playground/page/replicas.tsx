@@ -1,24 +1,29 @@
 /** Each node's role, ballot and log, and the ring if there are several partitions. */
 import type { JSX } from 'preact';
-import { hueOf, NodeChip } from '@kvorum/dashboard/app';
 import type { Frame, Ring } from '../frame.ts';
 import type { Key } from '../plan.ts';
 
 export function Replicas({ frame: { nodes, links } }: { readonly frame: Frame }): JSX.Element {
   const hasLog = nodes.some(({ cells }) => cells.some(({ state }) => state !== 'stored'));
   return (
-    <div>
+    <div class="logs">
       <ul class="replicas" aria-label="Nodes">
-        {nodes.map(({ node, status, role, ballot, cells }) => (
-          <li key={node} class={`${hueOf(node)} ${status}`}>
-            <NodeChip node={node} isDown={status === 'down'} />
+        {nodes.map(({ node, status, role, ballot, hue, isDeposed, suspects, cells }) => (
+          <li key={node} class={`hue-${hue} ${status} ${isDeposed ? 'deposed' : ''}`}>
+            <span class={status === 'down' ? 'chip down' : 'chip'}>n{node}</span>
             <span class="role">
-              <b>{status === 'down' ? status : status === 'paused' ? `${role}, paused` : role}</b>
+              <b>
+                {status === 'down' ? status : `${isDeposed ? 'deposed' : role}${status === 'paused' ? ', paused' : ''}`}
+              </b>
               <span class="muted">{ballot}</span>
             </span>
             <ol>
-              {cells.map(({ position, text, state }, index) => (
-                <li key={index} class={`cell ${state}`}>
+              {cells.map(({ position, text, state, ...origin }, index) => (
+                <li
+                  key={index}
+                  class={`cell hue-${origin.hue} ${state}`}
+                  title={origin.ballot && `${text}, proposed in ${origin.ballot}`}
+                >
                   <small>{position}</small>
                   <bdi>{text}</bdi>
                   <span class="visually-hidden">, {state}</span>
@@ -29,16 +34,22 @@ export function Replicas({ frame: { nodes, links } }: { readonly frame: Frame })
               {links.flatMap(({ from, to, isCut, delayMs }) =>
                 from === node ? `Its link to n${to} is ${isCut ? 'cut' : `${delayMs} ms slower`}. ` : [],
               )}
+              {suspects.map((peer) => `It suspects n${peer}. `)}
             </span>
           </li>
         ))}
       </ul>
-      {hasLog && (
-        <p class="legend muted" aria-hidden="true">
-          Log entries: <span class="cell hue-7 decided">decided</span>{' '}
-          <span class="cell hue-7 accepted">only accepted</span>
-        </p>
-      )}
+      <p class="legend muted" aria-hidden="true">
+        {hasLog && (
+          <span>
+            <span class="cell hue-7 decided">decided</span> <span class="cell hue-7 accepted">only accepted</span>
+          </span>
+        )}
+        <span>One colour per {nodes.some(({ role }) => /^(replica|no quorum)$/.test(role)) ? 'writer' : 'ballot'}</span>
+        <span>
+          <b class="suspicion">?</b> suspects the link's other end
+        </span>
+      </p>
     </div>
   );
 }

@@ -1,4 +1,8 @@
-/** The top of the page: the lesson, the shape of the cluster, and sharing. State: whether sharing is open, and what happened there. */
+/**
+ * The top of the page: the lesson, the shape of the cluster, and sharing.
+ *
+ * State: whether sharing is open, what happened there, and whether a narrow screen shows the shape.
+ */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { protocolNames } from '@kvorum/common';
@@ -20,32 +24,25 @@ const NODES = Array.from({ length: NODES_MAX - NODES_MIN + 1 }, (_, index) => NO
 export function Setup({ session, update }: SessionProps): JSX.Element {
   const [theme, setTheme] = useTheme();
   const [isSharing, setSharing] = useState(false);
+  const [isUnfolded, setUnfolded] = useState(false);
   const { plan, beside } = session.run;
   const configure = (changes: Partial<Plan>): void => update((now) => configured(now, changes, beside));
   return (
-    <header class="setup">
-      <div class="row">
-        <h1>
-          Kvorum <span class="muted">playground</span>
-        </h1>
-        <Choice
-          label="Lesson"
-          value={session.lesson}
-          options={[undefined, ...lessons]}
-          textOf={(lesson) => (lesson === undefined ? 'None: free play' : `${lesson.id}. ${lesson.title}`)}
-          onChoose={(lesson) => update(() => started(lesson))}
-        />
-        <div class="row end">
-          <button type="button" class="small" aria-expanded={isSharing} onClick={() => setSharing(!isSharing)}>
-            Share
-          </button>
-          <Button onPress={() => setTheme(theme === 'dark' ? 'light' : 'dark')}>
-            {theme === 'dark' ? 'Light' : 'Dark'} theme
-          </Button>
-        </div>
-      </div>
-      {isSharing && <Sharing session={session} update={update} />}
-      <div class="row">
+    <header class="row setup">
+      <h1>
+        Kvorum <span class="muted">playground</span>
+      </h1>
+      <Choice
+        label="Lesson"
+        value={session.lesson}
+        options={[undefined, ...lessons]}
+        textOf={(lesson) => (lesson === undefined ? 'None: free play' : `${lesson.id}. ${lesson.title}`)}
+        onChoose={(lesson) => update(() => started(lesson))}
+      />
+      <button type="button" class="small unfold" aria-expanded={isUnfolded} onClick={() => setUnfolded(!isUnfolded)}>
+        Cluster
+      </button>
+      <div class={isUnfolded ? 'row shape' : 'row shape folded'}>
         <Choice
           label="Protocol"
           value={plan.protocol}
@@ -84,6 +81,15 @@ export function Setup({ session, update }: SessionProps): JSX.Element {
           Start over
         </Button>
       </div>
+      <div class="row end">
+        <button type="button" class="small" aria-expanded={isSharing} onClick={() => setSharing(!isSharing)}>
+          Share
+        </button>
+        <Button onPress={() => setTheme(theme === 'dark' ? 'light' : 'dark')}>
+          {theme === 'dark' ? 'Light' : 'Dark'} theme
+        </Button>
+      </div>
+      {isSharing && <Sharing session={session} update={update} />}
     </header>
   );
 }

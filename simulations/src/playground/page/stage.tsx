@@ -1,13 +1,13 @@
-/** The picture of a cluster: nodes on a circle, their links, the clients outside, and the messages in flight. Its clicks are shortcuts. */
+/** The picture of a cluster: nodes on a circle, their links, the clients outside, and the messages in flight. A click selects. */
 import type { JSX } from 'preact';
-import { hueOf } from '@kvorum/dashboard/app';
 import type { Endpoint, Frame, LinkState, Message, NodeState } from '../frame.ts';
+import { NEUTRAL_HUE } from '../frame.ts';
 import { ANY_NODE } from '../plan.ts';
-import type { Selection } from './controls.tsx';
+import type { Selection } from './action-menu.tsx';
 
 interface Props {
   readonly frame: Frame;
-  readonly selection: Selection;
+  readonly selection: Selection | undefined;
   readonly inspected: number | undefined;
   readonly onSelect: (selection: Selection) => void;
   readonly onInspect: (id: number) => void;
@@ -16,10 +16,11 @@ interface Props {
 type Point = readonly [x: number, y: number];
 
 /** The half axes of the ellipses of the nodes and of their clients. */
-const NODES: Point = [165, 125];
-const CLIENTS: Point = [240, 192];
+const NODES: Point = [150, 112];
+const CLIENTS: Point = [216, 170];
 const NODE_RADIUS = 29;
-const ROUTING_CLIENT: Point = [-232, -185];
+const ROUTING_CLIENT: Point = [-200, -160];
+const CROWN = 'M-11 5L-13 -7L-6 -2L0 -10L6 -2L13 -7L11 5Z';
 
 export function Stage({ frame, selection, inspected, onSelect, onInspect }: Props): JSX.Element {
   const { nodes, links, messages, atMs } = frame;
@@ -33,12 +34,16 @@ export function Stage({ frame, selection, inspected, onSelect, onInspect }: Prop
   const clients = new Map(frame.clients.map((via) => [via, via === ANY_NODE ? 'client' : `c${via}`]));
   for (const end of messages.flatMap(({ from, to }) => [from, to])) if (end.isClient) clients.set(end.number, end.name);
   const bottom = Math.max(...nodes.map(({ node }) => onEllipse(node, CLIENTS)[1])) + 18;
+  const select = (event: Event, chosen: Pick<Selection, 'node' | 'other'>, [x, y]: Point): void => {
+    const { left = 0, top = 0 } = (event.currentTarget as Element).closest('svg')?.getBoundingClientRect() ?? {};
+    onSelect({ ...chosen, x: x - left, y: y - top });
+  };
   return (
     <svg
       class="stage"
-      viewBox={`-275 -210 550 ${210 + bottom}`}
-      role="img"
-      aria-label="The nodes, their links, and the messages in flight. The lists below have the same facts."
+      viewBox={`-242 -186 484 ${186 + bottom}`}
+      role="group"
+      aria-label="The nodes, their links, and the messages in flight. The lists that follow have the same facts."
     >
       {pairs.map(([node, other]) => (
         <Link
@@ -48,8 +53,9 @@ export function Stage({ frame, selection, inspected, onSelect, onInspect }: Prop
             links.find(({ from, to }) => from === node && to === other),
             links.find(({ from, to }) => from === other && to === node),
           ]}
-          isSelected={[node, other].includes(selection.node) && [node, other].includes(selection.other)}
-          onClick={() => onSelect(selection.node === other ? { node: other, other: node } : { node, other })}
+          suspicions={[nodes[node - 1]?.suspects.includes(other), nodes[other - 1]?.suspects.includes(node)]}
+          isSelected={[node, other].every((end) => end === selection?.node || end === selection?.other)}
+          onClick={(event) => select(event, { node, other }, [event.clientX, event.clientY])}
         />
       ))}
       {Array.from(clients, ([number, name]) => {
@@ -66,10 +72,11 @@ export function Stage({ frame, selection, inspected, onSelect, onInspect }: Prop
           key={state.node}
           state={state}
           at={onEllipse(state.node, NODES)}
-          isSelected={state.node === selection.node}
-          onClick={() =>
-            onSelect({ node: state.node, other: state.node === selection.other ? selection.node : selection.other })
-          }
+          isSelected={state.node === selection?.node && selection.other === undefined}
+          onOpen={(event) => {
+            const { right, top } = (event.currentTarget as Element).getBoundingClientRect();
+            select(event, { node: state.node }, [right, top]);
+          }}
         />
       ))}
       {messages
@@ -79,6 +86,7 @@ export function Stage({ frame, selection, inspected, onSelect, onInspect }: Prop
             key={message.id}
             message={message}
             atMs={atMs}
+            hue={(message.from.isClient ? undefined : nodes[message.from.number - 1]?.hue) ?? NEUTRAL_HUE}
             ends={[placeOf(message.from), placeOf(message.to)]}
             isInspected={message.id === inspected}
             onClick={() => onInspect(message.id)}
@@ -89,33 +97,53 @@ export function Stage({ frame, selection, inspected, onSelect, onInspect }: Prop
 }
 
 interface Clickable {
-  readonly onClick: () => void;
+  readonly onClick: (event: MouseEvent) => void;
 }
 
 function Node({
-  state,
+  state: { node, status, role, hue, isDeposed },
   at: [x, y],
   isSelected,
-  onClick,
-}: Clickable & { state: NodeState; at: Point; isSelected: boolean }): JSX.Element {
-  const { node, status, role } = state;
-  const caption = status === 'up' ? (/^(leader|candidate)$/.test(role) ? role : '') : status;
+  onOpen,
+}: {
+  state: NodeState;
+  at: Point;
+  isSelected: boolean;
+  onOpen: (event: Event) => void;
+}): JSX.Element {
+  const rank = status !== 'down' && /^(leader|candidate)$/.test(role) ? [isDeposed ? 'deposed' : role] : [];
+  const captions = status === 'up' ? rank : [...rank, status];
   const isOutside = /^(not in|spare|removed|joining|new)/.test(role);
   return (
     <g
-      class={`node ${hueOf(node)} ${status} ${isOutside ? 'outside' : ''}`}
+      class={`node hue-${hue} ${captions.join(' ')} ${isOutside ? 'outside' : ''}`}
       transform={`translate(${x} ${y})`}
-      onClick={onClick}
+      role="button"
+      data-node={`n${node}`}
+      aria-haspopup="dialog"
+      aria-expanded={isSelected}
+      // SVG attributes are case-sensitive.
+      tabindex={0}
+      onClick={onOpen}
+      onKeyDown={(event) => {
+        if (event.key !== 'Enter' && event.key !== ' ') return;
+        event.preventDefault();
+        onOpen(event);
+      }}
     >
-      {isSelected && <circle class="selection" r={NODE_RADIUS + 10} />}
-      {role === 'leader' && status !== 'down' && <circle class="crown" r={NODE_RADIUS + 4.5} />}
+      <circle class="selection" r={NODE_RADIUS + 6} />
       <circle class="body" r={NODE_RADIUS} />
-      <text class="name" y={caption === '' ? 0 : -6}>
+      {role === 'leader' && status !== 'down' && (
+        <path class="crown" d={CROWN} transform={`rotate(${isDeposed ? 40 : 0}) translate(0 ${-NODE_RADIUS - 4})`} />
+      )}
+      <text class="name" y={-6.5 * captions.length}>
         n{node}
       </text>
-      <text class="caption" y={11}>
-        {caption}
-      </text>
+      {captions.map((caption, index) => (
+        <text key={caption} class="caption" y={15 - 6 * captions.length + 12 * index}>
+          {caption}
+        </text>
+      ))}
     </g>
   );
 }
@@ -123,21 +151,31 @@ function Node({
 function Link({
   ends: [a, b],
   states: [forth, back],
+  suspicions,
   isSelected,
   onClick,
 }: Clickable & {
   ends: readonly [Point, Point];
   states: readonly (LinkState | undefined)[];
+  /** Whether each end suspects the other. */
+  suspicions: readonly (boolean | undefined)[];
   isSelected: boolean;
 }): JSX.Element {
   const cuts = Number(forth?.isCut === true) + Number(back?.isCut === true);
   const [from, to] = back?.isCut === true ? [back.from, back.to] : [forth?.from, forth?.to];
   const text = cuts === 2 ? '✕' : cuts === 1 ? `✕ n${from} to n${to}` : forth && `+${forth.delayMs} ms`;
+  const share = (NODE_RADIUS + 15) / Math.hypot(b[0] - a[0], b[1] - a[1]);
+  const marks = [between(a, b, share), between(b, a, share)].filter((_, end) => suspicions[end]);
   return (
     <g class={`link ${cuts > 0 ? 'cut' : forth ? 'slow' : ''} ${isSelected ? 'selected' : ''}`} onClick={onClick}>
       <path class="target" d={line(a, b)} />
       <path d={line(a, b)} />
       {text !== undefined && <Pill at={between(a, b, 0.44)} text={text} height={16} />}
+      {marks.map((at, index) => (
+        <g key={index} class="suspicion">
+          <Pill at={at} text="?" height={17} />
+        </g>
+      ))}
     </g>
   );
 }
@@ -145,16 +183,18 @@ function Link({
 function Envelope({
   message,
   atMs,
+  hue,
   ends: [a, b],
   isInspected,
   onClick,
 }: Clickable & {
   message: Message;
   atMs: number;
+  hue: number;
   ends: readonly [Point, Point];
   isInspected: boolean;
 }): JSX.Element | null {
-  const { from, sentMs, arrivesMs, loss, isBackground, label } = message;
+  const { sentMs, arrivesMs, loss, isBackground, label } = message;
   const progress = (atMs - sentMs) / (arrivesMs - sentMs);
   const isLost = loss !== undefined && progress > 0.45;
   if (isLost && isBackground) return null;
@@ -164,17 +204,14 @@ function Envelope({
   // Messages keep to the right, so that the two directions do not cover each other.
   const at: Point = [x - (7 * (b[1] - a[1])) / length, y + (7 * (b[0] - a[0])) / length];
   return (
-    <g
-      class={`message ${from.isClient ? 'hue-7' : hueOf(from.number)} ${isLost ? 'lost' : ''} ${isInspected ? 'inspected' : ''}`}
-      onPointerDown={onClick}
-    >
+    <g class={`message hue-${hue} ${isLost ? 'lost' : ''} ${isInspected ? 'inspected' : ''}`} onPointerDown={onClick}>
       {isBackground ? <circle cx={at[0]} cy={at[1]} r={3.5} /> : <Pill at={at} text={label} height={19} />}
     </g>
   );
 }
 
 function Pill({ at: [x, y], text, height }: { at: Point; text: string; height: number }): JSX.Element {
-  const width = Math.max(height, text.length * 7.5 + height / 2 + 2);
+  const width = Math.max(height, text.length * 8 + height / 2 + 2);
   return (
     <g transform={`translate(${x} ${y})`}>
       <rect x={-width / 2} y={-height / 2} width={width} height={height} rx={Math.min(height / 2, 9)} />

@@ -1,4 +1,4 @@
-/** The controls of time. State: the slider's range, and the presses of Back and Step that wait for their frames. */
+/** The controls of time, and the arrow keys. State: the slider's range, and the presses of Back and Step that wait for their frames. */
 import type { JSX } from 'preact';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import type { Frame } from '../frame.ts';
@@ -16,6 +16,8 @@ interface Props {
   readonly onPlaying: (isPlaying: boolean) => void;
 }
 
+type Press = 'back' | 'step';
+
 const SPEEDS = [1 / 200, 1 / 100, 1 / 50, 1 / 20, 1 / 5, 1];
 /** A step when no event is in sight. */
 const STEP_MS = 1000;
@@ -23,6 +25,7 @@ const STEP_MS = 1000;
 const SLIDER_MS = 5000;
 /** A key that is held down does not run on for long. */
 const WAITING_MAX = 8;
+const ARROWS: Readonly<Record<string, Press>> = { ArrowLeft: 'back', ArrowRight: 'step' };
 
 export function Transport({
   session: { run, isPlaying },
@@ -38,22 +41,34 @@ export function Transport({
   const electionMs = Math.min(...frames.flatMap((frame) => frame.electionMs ?? []));
   const slider = useMemo(() => ({ lastMs: (run.plan.actions.at(-1)?.atMs ?? 0) + STEP_MS }), [run.plan]);
   slider.lastMs = Math.max(slider.lastMs, atMs);
-  const [waiting, setWaiting] = useState<readonly ('back' | 'step')[]>([]);
-  const queue = (press: 'back' | 'step') => () => setWaiting((now) => [...now, press].slice(0, WAITING_MAX));
+  const [waiting, setWaiting] = useState<readonly Press[]>([]);
+  const queue = (press: Press) => () => setWaiting((now) => [...now, press].slice(0, WAITING_MAX));
   useLayoutEffect(() => {
     if (frames.length === 0 || waiting.length === 0) return;
     onMove(waiting[0] === 'back' ? previousMs : nextMs);
     setWaiting((now) => now.slice(1));
   }, [frames, waiting]);
+  useLayoutEffect(() => {
+    const onKey = (event: KeyboardEvent): void => {
+      const press = ARROWS[event.key];
+      const isTyping = event.target instanceof HTMLInputElement && event.target.type === 'text';
+      if (press === undefined || isTyping || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
+      // A focused menu or slider would change its value too.
+      event.preventDefault();
+      queue(press)();
+    };
+    addEventListener('keydown', onKey);
+    return () => removeEventListener('keydown', onKey);
+  }, []);
   return (
-    <section class="card row transport" aria-label="Time">
-      <Button onPress={atMs > 0 && queue('back')} title="To the previous event">
+    <section class="row transport" aria-label="Time">
+      <Button onPress={atMs > 0 && queue('back')} title="To the previous event (←)">
         Back
       </Button>
       <Button class="primary play" onPress={atMs < END_MS && (() => onPlaying(!isPlaying))}>
         {isPlaying ? 'Pause' : 'Play'}
       </Button>
-      <Button onPress={atMs < END_MS && queue('step')} title="To the next event">
+      <Button onPress={atMs < END_MS && queue('step')} title="To the next event (→)">
         Step
       </Button>
       <Button onPress={electionMs < Infinity && (() => onMove(electionMs))}>Next election</Button>

@@ -10,7 +10,7 @@ export const sessionBugs = [
     edits: [
       {
         at: 'GroupState.#applyCommand',
-        find: "if (execution.type !== 'not-executed') this.#sessions.remember(session, sequence, execution);",
+        find: "if (execution.type !== 'not-executed') this.#sessions.remember(session, sequence, execution, shareBytes);",
         replace: '',
       },
     ],

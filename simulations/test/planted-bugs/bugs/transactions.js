@@ -41,7 +41,7 @@ export const transactionBugs = [
     'no-commit-record',
     'Home commits without a record, so a participant that asks is told to abort.',
     'decide',
-    'decisions.commit(intent, revision);',
+    'decisions.commit(intent, revision, history.timeMs);',
     ';',
     commands,
   ),
