@@ -16,6 +16,7 @@ const benchmarks = {
   history: 'catching up from a full history, reading one key in it, and its disk space',
   http: "puts and gets over HTTP with wrk, beside etcd's gateway",
   redis: 'SET and GET on the Redis port, beside the native client and Redis',
+  queues: 'BullMQ on the Redis port, beside Redis, and with a long backlog',
   micro: 'time and allocations of each stage of a put',
   large: 'memory while much data is loaded, and gets over all of it',
   cold: "reads from a slow disk, and a bystander's latency meanwhile",

@@ -26,6 +26,7 @@ const flags = benchmark('memory', 'Measures the peak memory of servers under a m
   .option('--loads <names>', everyLoad.join(', '), names(everyLoad), everyLoad)
   .option('--partitions <n>', 'number of data groups', positiveInteger, 12)
   .option('--seconds <n>', 'how long the loads last', positiveInteger, 30)
+  .option('--warm-up <n>', 'seconds of the loads before the bystander starts', positiveInteger, 20)
   .parse()
   .opts();
 
@@ -41,10 +42,13 @@ async function measure(budgetMib) {
   await Promise.all(
     LARGE_KEYS.map((key) => client.put(key, new Uint8Array(LARGE_VALUE_BYTES).fill(65), { timeoutMs: SETUP_MS })),
   );
+  // New servers spend a third of their CPU time compiling. The peak includes this period.
+  const repeatable = flags.loads.filter((name) => name !== 'move');
+  await runLoads(cluster, repeatable, flags.warmUp);
   const before = await cluster.metrics();
   let isRunning = true;
   const [completed, { acknowledged, latencies, errors }] = await Promise.all([
-    runLoads(cluster).finally(() => (isRunning = false)),
+    runLoads(cluster, flags.loads, flags.seconds).finally(() => (isRunning = false)),
     runBystander(client, () => isRunning),
   ]);
   let lost = 0;
@@ -58,14 +62,14 @@ async function measure(budgetMib) {
   await cluster.stop();
 }
 
-async function runLoads(cluster) {
+async function runLoads(cluster, names, seconds) {
   const options = { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] };
   const child = startProcess(process.execPath, [path.join(import.meta.dirname, 'memory/loads.js')], options);
   // Real clients have machines of their own, and take no CPU time from the servers.
   setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL);
   const { redisPort } = await cluster.status(0);
   const target = { access: cluster.access, redisPort, spare: cluster.addresses[SPARE] };
-  child.send({ names: flags.loads, target, seconds: flags.seconds });
+  child.send({ names, target, seconds });
   return (await once(child, 'message'))[0];
 }
 

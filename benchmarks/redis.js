@@ -6,8 +6,9 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { Cluster } from './lib/cluster.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
-import { inParallel, millisecondsOf, until } from './lib/load.js';
-import { freePorts, HOST, startServers, untilQuiet } from './lib/processes.js';
+import { inParallel, millisecondsOf } from './lib/load.js';
+import { HOST, untilQuiet } from './lib/processes.js';
+import { startRedisServer } from './lib/redis-server.js';
 import { alternate, medians, ratios } from './lib/statistics.js';
 import { showSpread, table } from './lib/table.js';
 
@@ -26,12 +27,7 @@ const flags = benchmark('redis', 'Measures SET and GET on the Redis port. Needs 
 
 const cluster = await Cluster.start({ partitions: flags.partitions, flags: ['--redis-port', 0] });
 const { redisPort } = await (await fetch(`http://${cluster.addresses[0]}/status`)).json();
-const [ownPort] = await freePorts(1);
-const redis = startServers(1, 'redis-server', (_, directory) => [
-  ...['--port', ownPort, '--bind', HOST, '--dir', directory, '--save', '', '--loglevel', 'warning'],
-  ...['--appendonly', 'yes', '--appendfsync', 'always'],
-]);
-await until('Redis', () => run('redis-cli', ['-h', HOST, '-p', ownPort, 'ping']));
+const redis = await startRedisServer();
 const client = await cluster.connect();
 /** As redis-benchmark names them. */
 const keyOf = (number) => `key:${String(number).padStart(12, '0')}`;
@@ -41,7 +37,7 @@ await inParallel(
   (next) => client.put(keyOf(next), VALUE),
 );
 
-const sides = [(load) => overResp(redisPort, load), natively, (load) => overResp(ownPort, load)];
+const sides = [(load) => overResp(redisPort, load), natively, (load) => overResp(redis.port, load)];
 const row = table([
   'Command',
   'Pipeline',

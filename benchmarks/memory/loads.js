@@ -1,11 +1,12 @@
 /**
  * The loads of the memory benchmark, which run together in a process of their own. Each is called again when it has ended, and calls
- * `count` for what it has completed. Slow readers all use the first server.
+ * `count` for what it has completed: calls, or MiB of scans and backups. Slow readers all use the first server.
  */
 import { connect as connectTcp } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '@kvorum/client';
 import { randomKey } from '../lib/load.js';
+import { MIB } from '../lib/processes.js';
 import { LARGE_KEYS, LARGE_VALUE_BYTES, unread } from '../overload/loads.js';
 
 const SLOW_READERS = 12;
@@ -20,9 +21,9 @@ const largeKey = () => LARGE_KEYS[Math.floor(Math.random() * LARGE_KEYS.length)]
 const never = new Promise(() => undefined);
 
 export const loads = {
-  'large-puts': ({ client, count }) => repeat(4, () => client.put(largeKey(), largeValue).then(count)),
-  'small-puts': ({ client, count }) => repeat(200, () => client.put(randomKey(1e6), smallValue).then(count)),
-  scans: ({ client, count }) => repeat(1, () => drain(client.scan()).then(count)),
+  'large-puts': ({ client, count }) => repeat(4, () => client.put(largeKey(), largeValue).then(() => count())),
+  'small-puts': ({ client, count }) => repeat(200, () => client.put(randomKey(1e6), smallValue).then(() => count())),
+  scans: ({ client, count }) => repeat(1, () => drain(client.scan(), ({ value }) => count(value.length / MIB))),
   listings: ({ access, count }) =>
     repeat(2, async () => {
       const response = await fetch(`http://${access.servers[0]}/v1/kv?prefix=large-`);
@@ -41,11 +42,11 @@ export const loads = {
   'slow-redis': ({ redisPort }) => neverRead(redisPort, `GET ${largeKey()}\r\n`.repeat(60)),
   watches: ({ client, count }) => {
     const narrow = Array.from({ length: WATCHES }, (_, n) =>
-      drain(client.watch({ prefix: `key-${n + WATCHES}` }), count),
+      drain(client.watch({ prefix: `key-${n + WATCHES}` }), () => count()),
     );
     return Promise.allSettled([...narrow, drain(client.watch({ prefix: 'large-' }))]);
   },
-  backups: ({ client, count }) => drain(client.backup()).then(count),
+  backups: ({ client, count }) => drain(client.backup(), ({ length }) => count(length / MIB)),
   move: async ({ client, spare, count }) => {
     await client.cluster.change({ type: 'add', addresses: [spare] });
     count();
@@ -57,14 +58,16 @@ if (process.argv[1] === import.meta.filename) {
   process.once('disconnect', () => process.exit());
   process.once('message', async ({ names, target, seconds }) => {
     const counts = {};
-    const clients = await Promise.all(names.map(() => connect({ ...target.access, timeoutMs: seconds * 1000 })));
+    const clients = await Promise.all(
+      names.map((name) => connect({ ...target.access, name, timeoutMs: seconds * 1000 })),
+    );
     for (const name of names) {
-      const client = clients.pop();
-      const count = () => void (counts[name] = (counts[name] ?? 0) + 1);
+      const client = clients.shift();
+      const count = (amount = 1) => void (counts[name] = (counts[name] ?? 0) + amount);
       void repeat(1, () => loads[name]({ ...target, client, count }));
     }
     await delay(seconds * 1000);
-    const completed = Object.entries(counts).map(([name, count]) => `${name} ${count}`);
+    const completed = Object.entries(counts).map(([name, count]) => `${name} ${Math.floor(count)}`);
     process.send(completed.sort(), () => process.exit());
   });
 }
