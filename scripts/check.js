@@ -13,17 +13,17 @@ import { parseArgs, stripVTControlCharacters } from 'node:util';
 /** Budgets are for 2 idle cores. A step over its budget gets a notice and does not fail. */
 const BUILD = { script: 'build', budgetSeconds: 90 };
 const TESTS = { script: 'test', budgetSeconds: 720 };
+/** For a step that starts Node.js many times and needs no network. With this variable, every start parses all root certificates. */
+const NO_EXTRA_CERTIFICATES = { NODE_EXTRA_CA_CERTS: undefined };
 /** These start real servers, which have timeouts. */
 const WITH_SERVERS = [
   { script: 'test:upgrade', budgetSeconds: 180 },
   { script: 'check:install', budgetSeconds: 240 },
+  { script: 'check:api', budgetSeconds: 60, env: NO_EXTRA_CERTIFICATES },
 ];
-/** For a step that starts Node.js many times and needs no network. With this variable, every start parses all root certificates. */
-const NO_EXTRA_CERTIFICATES = { NODE_EXTRA_CA_CERTS: undefined };
 /** These only compute, so they run at low priority and cannot starve the servers. */
 const COMPUTING = [
   { script: 'check:static', budgetSeconds: 180 },
-  { script: 'check:api', budgetSeconds: 60, env: NO_EXTRA_CERTIFICATES },
   { script: 'simulate:change', budgetSeconds: 180 },
 ];
 /** The linters make much short-lived garbage. A step that builds or runs the program must not get this: V8 rejects a code cache made with other flags. */

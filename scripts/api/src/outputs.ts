@@ -12,6 +12,9 @@ import type { Program } from './program.ts';
 import { run, TIMEOUT_MS, withServer } from './program.ts';
 
 const POLL_MS = 50;
+const AS_JSON = ['--json', '--timeout', `${TIMEOUT_MS}`];
+/** A change that involves a suspected node is refused, so a busy machine must cause no suspicion. */
+const PATIENT = ['--election-timeout', '5s'];
 
 /** Results that the examples of the command table do not produce. Starts on an empty cluster. */
 const CLIENT_SCRIPT = String.raw`
@@ -40,23 +43,33 @@ node n9
 const NOT_RUN = ['help', 'exit', 'watch', 'lock', 'elect'];
 
 export async function listOutputs(kvorum: Program, { commandTable }: ClientCommands): Promise<string[]> {
-  const examples = commandTable.filter(({ name }) => !NOT_RUN.includes(name)).map(({ example }) => example);
+  // A group reports its leases only while it has one, so the lease must outlast the server.
+  const examples = commandTable
+    .filter(({ name }) => !NOT_RUN.includes(name))
+    .map(({ name, example }) => (name === 'lease' ? 'lease grant 1h' : example));
   const script = [CLIENT_SCRIPT, ...examples, 'timing on', 'put timed 1', 'get timed'].join('\n');
   writeFileSync(path.join(kvorum.cwd, 'users.csv'), 'key,value\n1,Anna\n');
-  const formed = await withServer(kvorum, ['--cluster-size', '1', '--data-dir', 'formed'], async (address) => {
-    await healthy(address);
-    return [
-      ...jsonFields('json cluster finalize', JSON.parse(run(kvorum, ['cluster', 'finalize', '-s', address, '--json']))),
-      ...clientFields(kvorum, address, script),
-      ...revertFields(kvorum, address),
-      ...(await httpSurface(address)),
-      ...listOperations((await (await fetch(`http://${address}/v1/openapi.json`)).json()) as OpenApiDocument),
-      ...inspectFields(kvorum, 'formed').filter((field) => field.endsWith('.usedBy')),
-      ...(await changeFields(kvorum, address)),
-    ];
-  });
+  const formed = await withServer(
+    kvorum,
+    ['--cluster-size', '1', '--data-dir', 'formed', ...PATIENT],
+    async (address) => {
+      await healthy(address);
+      return [
+        ...jsonFields(
+          'json cluster finalize',
+          JSON.parse(run(kvorum, ['cluster', 'finalize', '-s', address, ...AS_JSON])),
+        ),
+        ...clientFields(kvorum, address, script),
+        ...revertFields(kvorum, address),
+        ...(await httpSurface(address)),
+        ...listOperations((await (await fetch(`http://${address}/v1/openapi.json`)).json()) as OpenApiDocument),
+        ...inspectFields(kvorum, 'formed').filter((field) => field.endsWith('.usedBy')),
+        ...(await changeFields(kvorum, address)),
+      ];
+    },
+  );
   const forming = await withServer(kvorum, ['--data-dir', 'forming'], async (address) => [
-    ...jsonFields('json client status', JSON.parse(run(kvorum, ['client', '-s', address, '--json', 'status']))),
+    ...jsonFields('json client status', JSON.parse(run(kvorum, ['client', '-s', address, ...AS_JSON, 'status']))),
     ...(await httpSurface(address)),
   ]);
   const pair = await withServer(
@@ -65,6 +78,7 @@ export async function listOutputs(kvorum: Program, { commandTable }: ClientComma
     (address) =>
       withServer(kvorum, ['-s', address, '--data-dir', 'second'], async () => {
         await healthy(address);
+        await clockMeasured(address);
         return httpSurface(address);
       }),
   );
@@ -76,13 +90,13 @@ export async function listOutputs(kvorum: Program, { commandTable }: ClientComma
 function commandFields(kvorum: Program, commands: readonly string[], flags: readonly string[]): string[] {
   return commands.flatMap((command) => {
     const words = command.split(' ');
-    const output = run(kvorum, [...words, ...flags, '--json', '--timeout', `${TIMEOUT_MS}`]);
+    const output = run(kvorum, [...words, ...flags, ...AS_JSON]);
     return [...jsonFields(`json ${words.slice(0, 2).join(' ')}`, JSON.parse(output))];
   });
 }
 
 function changeFields(kvorum: Program, member: string): Promise<string[]> {
-  return withServer(kvorum, ['-s', member, '--data-dir', 'spare'], async (spare) => {
+  return withServer(kvorum, ['-s', member, '--data-dir', 'spare', ...PATIENT], async (spare) => {
     const state = async () => ((await (await fetch(`http://${spare}/status`)).json()) as { state?: string }).state;
     while ((await state()) !== 'spare') await setTimeout(POLL_MS);
     const commands = [
@@ -114,6 +128,12 @@ async function healthy(address: string): Promise<void> {
   while (!(await fetch(`http://${address}/healthz`, { method: 'HEAD' })).ok) await setTimeout(POLL_MS);
 }
 
+/** A node reports the clock offset of a peer only after the answer to its first probe. Bounded by the lifetime of the server. */
+async function clockMeasured(address: string): Promise<void> {
+  while (!(await (await fetch(`http://${address}/status`)).text()).includes('"clockOffsetMs"'))
+    await setTimeout(POLL_MS);
+}
+
 function labFields(kvorum: Program): Iterable<string> {
   const smallest = [
     '--protocols',
@@ -132,7 +152,7 @@ function labFields(kvorum: Program): Iterable<string> {
 }
 
 function* clientFields(kvorum: Program, address: string, script: string): Iterable<string> {
-  const output = run(kvorum, ['client', '-s', address, '--json', '--timeout', `${TIMEOUT_MS}`], script);
+  const output = run(kvorum, ['client', '-s', address, ...AS_JSON], script);
   for (const line of output.trim().split('\n')) {
     const result = JSON.parse(line) as { command?: string };
     // The lines of an export name no command.
@@ -141,7 +161,7 @@ function* clientFields(kvorum: Program, address: string, script: string): Iterab
 }
 
 function revertFields(kvorum: Program, address: string): Iterable<string> {
-  const written = run(kvorum, ['client', '-s', address, '--json', 'put', 'reverted', '1']);
+  const written = run(kvorum, ['client', '-s', address, ...AS_JSON, 'put', 'reverted', '1']);
   const { version } = JSON.parse(written) as { version: number };
   return clientFields(
     kvorum,
@@ -161,7 +181,9 @@ async function httpSurface(address: string): Promise<string[]> {
   const notFound = (await (await get('/no-such-route')).json()) as { error: string };
   const found = [...jsonFields('json 404', notFound)];
   for (const route of notFound.error.match(/\/[\w/-]+/g) ?? []) {
-    const response = await get(`${route}?verbose`);
+    let response = await get(`${route}?verbose`);
+    // A server that has stalled fails this probe, with further fields, until its next timer runs.
+    while (route === '/livez' && !response.ok) response = await get(`${route}?verbose`);
     const body = await response.text();
     if (response.status === 404) continue;
     found.push(`route ${route}`);

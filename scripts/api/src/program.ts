@@ -5,7 +5,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 
-export const TIMEOUT_MS = 120_000;
+export const TIMEOUT_MS = 300_000;
 
 export interface Program {
   readonly script: string;
