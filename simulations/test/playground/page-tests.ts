@@ -46,7 +46,7 @@ export function testPlayground(program: string): void {
   let browser;
   beforeAll(async () => {
     await kvorum('playground', '--out', file);
-    browser = await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+    browser = await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'], timeout: LONG.timeout });
   }, LONG.timeout);
   afterAll(async () => {
     await browser?.close();

@@ -50,7 +50,7 @@ export class ReportBrowser {
   }
 
   static async launch(): Promise<ReportBrowser> {
-    return new ReportBrowser(await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] }));
+    return new ReportBrowser(await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'], timeout: DEADLINE_MS }));
   }
 
   async open(html: string, width = 1280): Promise<ReportPage> {

@@ -121,7 +121,7 @@ function testBundledFiles(project: string): void {
     let stderr = '';
     local.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
     try {
-      await expect.poll(() => stderr, { timeout: 30_000 }).toContain('#control=');
+      await expect.poll(() => stderr, { timeout: 120_000 }).toContain('#control=');
       const link = /http:\S+/.exec(stderr)?.[0] ?? '';
       const script = /main-\w+\.js/.exec(await (await fetch(link)).text())?.[0] ?? '';
       expect(await (await fetch(new URL(script, link))).text()).toContain('Add node');

@@ -37,7 +37,8 @@ it('refuses to grow before finalize, then goes from 1 to 3 to 6 to 3 nodes with 
 });
 
 it('moves replicas between the v02 and the current binary, and rejects an old spare after finalize', async () => {
-  const cluster = await Cluster.plan(testBench(), 1, { partitions: 3 });
+  // A drain is refused while the node with the only replica is suspected.
+  const cluster = await Cluster.plan(testBench(), 1, { partitions: 3, flags: ['--election-timeout', '2000'] });
   const founder = cluster.node(0);
   founder.start({ program: v02.server });
   await cluster.healthy();

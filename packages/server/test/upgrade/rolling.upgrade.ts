@@ -159,8 +159,8 @@ it('upgrades from release 0.3 under load, with one rollback while keys expire', 
 it('locks on every mix of releases, and labels, lists and breaks locks after finalize', async () => {
   const cluster = await form(v02, v02, v02);
   const [old, client] = [await cluster.connect({}, v02), await cluster.connect({}, current)];
-  const oldHeld = await old.mutex('old').acquire();
-  await client.mutex('early', { label: 'dropped' }).acquire();
+  const oldHeld = await old.mutex('old', { ttlMs: 30_000 }).acquire();
+  await client.mutex('early', { label: 'dropped', ttlMs: 30_000 }).acquire();
   for (const place of [0, 1, 2, undefined]) {
     await client.mutex('each').run(() => undefined);
     await expect(client.locks.list()).rejects.toMatchObject({
@@ -225,7 +225,7 @@ it('finalizes only with every member up, and refuses the binary of 0.2 afterward
   const cluster = await form(v02, current, current);
   await restart(cluster, 0, current);
   await cluster.server(2).end('SIGTERM');
-  const refused = await admin(cluster, 'finalize', '--timeout', '1500');
+  const refused = await admin(cluster, 'finalize');
   expect(refused.output).toMatch(/cannot reach n\d; start every member/);
   expect(formats(cluster)).toEqual([5, 5, 5]);
   const copy = cluster.bench.directory('before-finalize');

@@ -117,7 +117,7 @@ it('never shows half of one to the clients of earlier releases, and loses none o
         return pair;
       }),
   );
-  await workers.progress(40);
+  for (let round = 0; round < 4; round += 1) await workers.progress(10);
   await workers.stop();
 
   const steps = (name: string): number => workers.steps.get(name) ?? 0;

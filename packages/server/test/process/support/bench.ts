@@ -7,7 +7,6 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, onTestFailed, onTestFinished } from 'vitest';
-import { WAIT_MS_MAX } from './deadline.ts';
 import { HOST } from './platform.ts';
 import type { Launch } from './server-process.ts';
 import { ServerProcess } from './server-process.ts';
@@ -79,7 +78,7 @@ export function testBench(): Bench {
 /** For all tests of a file or a describe block. */
 export function sharedBench(): Bench {
   const bench = new Bench();
-  afterAll(() => bench.close(), WAIT_MS_MAX);
+  afterAll(() => bench.close());
   return bench;
 }
 
