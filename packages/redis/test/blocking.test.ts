@@ -127,6 +127,19 @@ it('disconnects its blocked clients without a reply when it shuts down', async (
   expect([await popping.reply, await reading.reply]).toEqual(['closed', 'closed']);
 });
 
+it('spares the clients that share a key when it makes room', async () => {
+  const blocked = new BlockedClients(undefined as never);
+  const enter = (token: string, keys: string[]) => blocked.enter('list', keys, unlistedAccount([token]));
+  const [worker] = [1, 2].map(() => enter('greedy', ['queue']));
+  enter(
+    'greedy',
+    Array.from({ length: 8999 }, (_, at) => `${at}`),
+  );
+  enter('modest', ['own']);
+  worker?.wake();
+  expect(await worker?.wait(Infinity)).toBe(true);
+});
+
 it('shares out the keys that clients can block on', async () => {
   const blocked = new BlockedClients(undefined as never);
   const enter = (token: string, name: string) =>

@@ -91,6 +91,26 @@ it('flushes only its own scripts for a token that may not write every key', asyn
   expect(await one.call('evalsha', shaOf('return 5'), 0)).toBe(':5\r\n');
 });
 
+it('keeps an evaluated script when the token that sent it first flushes', async () => {
+  using limited = await gateways[0].openAs('limited');
+  for (const redis of [limited, one]) await redis.call('eval', 'return 12', 0);
+  const refusal = vi.spyOn(gateways[0].client, 'deletePrefix').mockRejectedValue(new KvorumError('forbidden', 'no'));
+  onTestFinished(() => refusal.mockRestore());
+  await limited.call('script', 'flush');
+  expect(await other.call('evalsha', shaOf('return 12'), 0)).toBe(':12\r\n');
+});
+
+it('aborts a MULTI whose script cannot be looked up', async () => {
+  await using cutOff = await serveRedis(cluster);
+  using redis = await cutOff.open();
+  await one.call('script', 'load', 'return 11');
+  cluster.partition([cutOff.own]);
+  onTestFinished(() => cluster.heal());
+  const replies = await redis.pipeline([['multi'], ['set', 'half', 1], ['evalsha', shaOf('return 11'), 0], ['exec']]);
+  expect(replies.at(-1)).toMatch(/^-EXECABORT/);
+  expect(await one.call('exists', 'half')).toBe(':0\r\n');
+});
+
 it("displaces a greedy token's own scripts, and not the older ones of others", async () => {
   using greedy = await gateways[0].openAs('greedy');
   const sources = Array.from({ length: 20 }, (_, at) => `return ${at} --${'x'.repeat(1_000_000)}`);

@@ -86,7 +86,8 @@ export class BlockedClients {
       const held = new Map<Place, number>();
       for (const { places } of this.#lines.values())
         for (const place of places) held.set(place, (held.get(place) ?? 0) + 1 / places.size);
-      const shares = Shares.of(held, ([place, lines]) => [place.account.holder, lines]);
+      const largestFirst = [...held].sort((a, b) => b[1] - a[1]);
+      const shares = Shares.of(largestFirst, ([place, lines]) => [place.account.holder, lines]);
       const [[victim] = []] = shares.yielding(account.holder, added);
       (victim?.account ?? account).onRefused('watches');
       if (victim === undefined) throw new ReplyError(FULL);

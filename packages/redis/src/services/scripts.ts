@@ -4,7 +4,7 @@
  *
  * Each caller stores its own copy, so that it can be flushed or displaced without the copies of others.
  *
- * State: the caches, and how much this node has stored since it last trimmed. Invariant: no number of EVALs displaces a loaded script.
+ * State: the caches, the latest writes, and how much this node has stored since it last trimmed. Invariant: no number of EVALs displaces a loaded script.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
@@ -39,7 +39,10 @@ const STORED_BYTES_MAX = 16 * 1024 * 1024;
 /** A caller's scripts beyond its newest of this size are trimmed first. */
 const SHARE_BYTES = STORED_BYTES_MAX / 4;
 const EVALUATED_MS = 24 * 60 * 60 * 1000;
-/** Further EVALs are not stored. */
+/** A caller's EVAL of a cached script stores it again after this time, because its copy may have expired or been flushed. */
+const REWRITE_MS = 60_000;
+const WRITTEN_MAX = 4096;
+/** The script of a further EVAL is stored when it is next evaluated. */
 const EVALUATED_WRITES_MAX = 4;
 /** An EVAL waits so long for its write, which then goes on in the background. */
 const EVAL_WAIT_MS = 3000;
@@ -56,6 +59,8 @@ export class Scripts {
   readonly #cluster: OwnCluster;
   readonly #cached: Readonly<Record<Kind, LRUCache<string, Script>>>;
   readonly #untrimmedBytes = { loaded: Infinity, evaluated: Infinity };
+  /** The SHA-1 and the caller of each script that an EVAL has lately stored. */
+  readonly #written = new LRUCache<string, true>({ max: WRITTEN_MAX, ttl: REWRITE_MS });
   #evaluatedWrites = 0;
 
   constructor(cluster: OwnCluster, bytesMax: number) {
@@ -83,12 +88,14 @@ export class Scripts {
     return script.sha;
   }
 
-  /** Returns the wait for the write of a script that is new. */
+  /** Returns the wait for the write of a script that the caller has not stored lately. */
   onEval(source: string, callerId: string): Promise<void> | undefined {
     const script = { sha: shaOf(source), source };
-    if (KINDS.some((kind) => this.#cached[kind].get(script.sha))) return undefined;
-    this.#cached.evaluated.set(script.sha, script);
-    if (this.#evaluatedWrites === EVALUATED_WRITES_MAX) return undefined;
+    const isCached = KINDS.some((kind) => this.#cached[kind].get(script.sha));
+    if (!isCached) this.#cached.evaluated.set(script.sha, script);
+    const isWritten = isCached && this.#written.has(script.sha + callerId);
+    if (isWritten || this.#evaluatedWrites === EVALUATED_WRITES_MAX) return undefined;
+    this.#written.set(script.sha + callerId, true);
     this.#evaluatedWrites += 1;
     const write = this.#store('evaluated', script, callerId)
       .catch(ignoreOutage)
@@ -96,10 +103,11 @@ export class Scripts {
     return Promise.race([write, delay(EVAL_WAIT_MS, undefined, { ref: false })]);
   }
 
-  /** Asks the cluster, so that it sees another node's load or flush. Falls back on the cache. */
-  async fetch(sha: string): Promise<boolean> {
+  /** Asks the cluster, so that it sees another node's load or flush. In an outage, returns undefined unless the script is cached. */
+  async fetch(sha: string): Promise<boolean | undefined> {
+    if (!this.#cluster.isFinalized) return this.get(sha) !== undefined;
     const found = await this.#read(sha).catch(ignoreOutage);
-    if (found === undefined) return this.get(sha) !== undefined;
+    if (found === undefined) return this.get(sha) && true;
     if (found !== false) this.#cached.loaded.set(sha, this.get(sha) ?? found);
     else if (!this.#cached.evaluated.has(sha)) this.#cached.loaded.delete(sha);
     return this.get(sha) !== undefined;
@@ -125,9 +133,8 @@ export class Scripts {
     }
   }
 
-  /** False if the cluster has no such script, and undefined if it stores none. */
-  async #read(sha: string): Promise<Script | false | undefined> {
-    if (!this.#cluster.isFinalized) return undefined;
+  /** False if the cluster has no such script. */
+  async #read(sha: string): Promise<Script | false> {
     if (sha.length !== SHA_LENGTH) return false;
     for (const kind of KINDS)
       for await (const { value } of this.#scan(prefixOf(kind) + sha)) {

@@ -34,6 +34,6 @@ async function load(session: Session, source: string): Promise<Reply> {
 /** One script is read at a time, because each may be large. */
 async function exists({ shared }: Session, shas: readonly string[]): Promise<Reply> {
   const found: number[] = [];
-  for (const sha of shas) found.push(Number(await shared.services.scripts.fetch(sha.toLowerCase())));
+  for (const sha of shas) found.push((await shared.services.scripts.fetch(sha.toLowerCase())) ? 1 : 0);
   return found;
 }

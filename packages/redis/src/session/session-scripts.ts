@@ -23,7 +23,7 @@ export class SessionScripts {
   }
 
   /** Returns the lookup that must precede an EVALSHA whose script this node lacks. */
-  lookUp(words: Words): (() => Promise<unknown>) | undefined {
+  lookUp(words: Words): (() => Promise<boolean | undefined>) | undefined {
     const [name = '', sha = ''] = words;
     if (name.length !== 'evalsha'.length || name.toLowerCase() !== 'evalsha' || words === this.#lookedUp)
       return undefined;

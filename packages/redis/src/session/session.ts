@@ -183,7 +183,12 @@ export class Session {
   /** Returns a task without a reply that must run before the command is accepted. */
   prepare(received: Received): Task | undefined {
     const lookUp = received instanceof ReplyError || !this.isAuthenticated ? undefined : this.#scripts.lookUp(received);
-    return lookUp && (() => lookUp().then(() => ''));
+    if (lookUp === undefined) return undefined;
+    return async () => {
+      // The script may exist, so a MULTI must not run without it.
+      if ((await lookUp()) === undefined) this.multi.onRefused();
+      return '';
+    };
   }
 
   accept(received: Received): Step | Task {
