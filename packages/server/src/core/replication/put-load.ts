@@ -4,15 +4,19 @@
  * Only puts that overlap with other requests on the node count, so one writer that awaits each put never makes a group of an otherwise
  * idle node busy.
  *
- * State: a leaky bucket of such puts. Skipped puts fill it too, so a lasting load pays for no reads once it has used up the burst.
+ * State: two leaky buckets of such puts. The first allows a steady rate. While it is full, puts also fill the second, which drains in
+ * minutes, so a rare bulk write can be undone and a recurring one costs few reads. A group is busy while both are full. Skipped puts
+ * count too, so a lasting load pays for no reads.
  */
 import { CommandCursor } from '@kvorum/common';
 import type { LoggedCommand } from '../state/batch.ts';
 import type { HistoryTable } from '../state/history/history-table.ts';
 
-/** The rate and burst of the whole node. Each partition has an equal share. */
+/** The rates and sizes of the buckets, for the whole node. Each partition has an equal share. */
 const PUTS_PER_SECOND = 1000;
-const BURST_PUTS = 12_000;
+const BURST_PUTS = 400;
+const BULK_PUTS_PER_SECOND = 20;
+const BULK_PUTS = 12_000;
 /** Beyond this many partitions, a share gets no smaller. */
 const SHARES_MAX = 12;
 /** A group is busy for at most this long after its load has ended. */
@@ -34,7 +38,8 @@ export type QueuedCommands = readonly { readonly command: LoggedCommand }[];
 
 export class PutLoad {
   readonly #host: PutLoadHost;
-  #level = 0;
+  #burst = 0;
+  #bulk = 0;
   #atMs = 0;
 
   constructor(host: PutLoadHost) {
@@ -54,13 +59,14 @@ export class PutLoad {
     }
     const overlaps = puts >= OVERLAP_MIN || (puts > 0 && this.#host.pendingRequests() >= OVERLAP_MIN);
     const cost = overlaps ? (puts + bytes / PUT_BYTES) * (this.#host.storage.isSlow === true ? SLOW_READ_COST : 1) : 0;
-    const left = Math.max(0, this.#level - ((nowMs - this.#atMs) / 1000) * PUTS_PER_SECOND);
-    this.#level = Math.min(
-      left + cost * Math.min(partitions, SHARES_MAX),
-      BURST_PUTS + LINGER_SECONDS * PUTS_PER_SECOND,
-    );
+    const added = cost * Math.min(partitions, SHARES_MAX);
+    const seconds = (nowMs - this.#atMs) / 1000;
     this.#atMs = nowMs;
-    return this.#level > BURST_PUTS;
+    const burst = Math.max(0, this.#burst - seconds * PUTS_PER_SECOND) + added;
+    const bulk = Math.max(0, this.#bulk - seconds * BULK_PUTS_PER_SECOND) + (burst > BURST_PUTS ? added : 0);
+    this.#burst = Math.min(burst, BURST_PUTS + LINGER_SECONDS * PUTS_PER_SECOND);
+    this.#bulk = Math.min(bulk, BULK_PUTS + LINGER_SECONDS * BULK_PUTS_PER_SECOND);
+    return burst > BURST_PUTS && bulk > BULK_PUTS;
   }
 
   #recordedPutsIn(commands: Extract<LoggedCommand, { type: 'execute' }>['commands']): number {

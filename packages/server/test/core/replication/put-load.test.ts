@@ -29,3 +29,13 @@ it('gives each of many partitions the share that it would have among 12', () => 
   const queued = [{ command: execute([put('k', 'v')]) }];
   expect(Array.from({ length: 3000 }, (_, count) => load.isBusyWith(queued, 64, count * 20))).not.toContain(true);
 });
+
+it('allows a bulk write again after a long pause, and only a short burst after a brief one', () => {
+  const load = new PutLoad({ pendingRequests: () => 16, history: () => history, storage: {} });
+  const queued = [{ command: execute([put('k', 'v')]) }];
+  const allowedAt = (nowMs) =>
+    Array.from({ length: 3000 }, () => load.isBusyWith(queued, 12, nowMs)).filter((isBusy) => !isBusy).length;
+  expect(allowedAt(0)).toBeGreaterThan(1000);
+  expect(allowedAt(20_000)).toBeLessThan(100);
+  expect(allowedAt(700_000)).toBeGreaterThan(1000);
+});
