@@ -92,7 +92,7 @@ export function limitsWithin(budgetBytes: number, isShort = false): Partial<Limi
     redisResultBytesMax: shares.redisResults,
     redisCacheBytes: shares.redisCaches,
     readerThreadsMax: Math.max(1, defaultLimits.readerThreadsMax * extraOf(budgetBytes)),
-    threadGarbageBytesMax: 4 * MIB + shares.unwritten / 6,
+    threadGarbageBytesMax: (6 + 58 * extraOf(budgetBytes)) * MIB,
   };
   const cachePart = Math.floor(Math.min(shares.caches, CACHE_BYTES_MAX) / 7);
   const limits = { blockCacheBytes: 4 * cachePart, recordCacheBytes: cachePart };

@@ -19,12 +19,13 @@ export function heapUse(): { readonly bytes: number; readonly limitShare: number
 export function collectGarbage(generation: 'young' | 'all'): void {
   if (collect === undefined) {
     setFlagsFromString('--expose-gc');
-    // Dead buffers are then freed before the collection returns.
-    setFlagsFromString('--no-concurrent-array-buffer-sweeping');
     collect = runInNewContext('gc') as NonNullable<typeof collect>;
   }
+  // Dead buffers are then freed before the collection returns. The flag applies to all threads, so it is set back.
+  setFlagsFromString('--no-concurrent-array-buffer-sweeping');
   if (generation === 'young') collect({ type: 'minor' });
   else collect();
+  setFlagsFromString('--concurrent-array-buffer-sweeping');
 }
 
 /** Each full collection discards optimized code. While they are frequent, compiling it again costs more than the collections. */
