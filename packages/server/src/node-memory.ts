@@ -24,7 +24,7 @@ export interface NodeMemory {
   readonly isFull: boolean;
   readonly warning: string | undefined;
   /** Checks the memory after every `CHECK_BYTES`, without waiting for the turn of the event loop to end. */
-  onAllocated(bytes: number): void;
+  onTraffic(bytes: number): void;
 }
 
 /** A connection that buffers less is never disconnected for memory. */
@@ -71,7 +71,7 @@ export function watchMemory(
   if (budget.warning !== undefined) logger.warn(budget.warning);
   let uncheckedBytes = 0;
   return {
-    onAllocated: (bytes) => {
+    onTraffic: (bytes) => {
       uncheckedBytes += bytes;
       if (uncheckedBytes < CHECK_BYTES) return;
       uncheckedBytes = 0;

@@ -177,7 +177,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     clock: systemClock,
     logger,
     metrics,
-    onTraffic: (bytes) => running.memory?.onAllocated(bytes),
+    onTraffic: (bytes) => running.memory?.onTraffic(bytes),
     tokens: () => running.node,
   });
   const memory = watchMemory(flags.memory, { limits: settings.limits, logger, metrics, storages, registry });
@@ -192,7 +192,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   if (exposed !== undefined) logger.warn(exposed);
   const seedName = openSeedName(flags, address, storages.records, security);
   const transport = new WsPeerTransport(logger, address, metrics, settings, security?.tls);
-  transport.onTraffic = (bytes) => memory.onAllocated(bytes);
+  transport.onTraffic = (bytes) => memory.onTraffic(bytes);
   const node = new Node(
     {
       clock: systemClock,

@@ -28,7 +28,7 @@ it('a node stops optimizing and lowers its limits while memory is short, undoes 
     vi.mocked(heapUse).mockReturnValue({ bytes: load * ceilingOf(MEMORY_BYTES_MIN), limitShare: 0 });
     nowMs += 10_000;
     // The chunks that a socket delivers within one turn.
-    for (let chunk = 0; chunk < 16; chunk += 1) memory.onAllocated(64 * 1024);
+    for (let chunk = 0; chunk < 16; chunk += 1) memory.onTraffic(64 * 1024);
   };
 
   hold(1.1);

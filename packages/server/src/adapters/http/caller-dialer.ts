@@ -21,7 +21,7 @@ export interface DialingNode {
   readonly tls: NodeTls | undefined;
   readonly registry: Pick<ClientRegistry, 'localAccount'>;
   /** One turn of the event loop can deliver many large replies, and a gateway copies each several times. */
-  readonly memory?: { onAllocated(bytes: number): void } | undefined;
+  readonly memory?: { onTraffic(bytes: number): void } | undefined;
 }
 
 /** `authorization` is the header that a token came in. */
@@ -39,7 +39,7 @@ export function callerDialer(
     ...handlers,
     onFrame: (frame) => {
       handlers.onFrame(frame);
-      memory?.onAllocated(frame.length);
+      memory?.onTraffic(frame.length);
     },
   });
   return {
