@@ -134,7 +134,7 @@ export const defaultLimits = {
   httpEventStreamsMax: 512,
   /** Unexecuted commands and unread replies of all Redis connections. From a quarter of this, large writers take turns. Beyond it, the largest holder loses a connection. */
   redisBufferedBytesMax: 256 * 1024 * 1024,
-  /** What one Redis request reads or replies, what all running ones read, and the unread replies at which a connection's commands wait. */
+  /** Bounds what one Redis request reads or returns, and what all running ones read. A connection's commands wait at this many unread bytes. */
   redisResultBytesMax: 32 * 1024 * 1024,
   /** Cached Lua scripts and SCAN cursors of the Redis port. */
   redisCacheBytes: 40 * 1024 * 1024,

@@ -35,7 +35,7 @@ export const defaultTimings = {
   lostAfterMs: 5000,
   /** The replicas of a node that has not answered for so long are rebuilt on other nodes (`--dead-after`). 0 turns that off. */
   deadAfterMs: 5 * 60 * 1000,
-  /** For so long after a node reported a full disk, self-healing copies nothing to it. */
+  /** How long self-healing copies nothing to a node that has reported a full disk. */
   fullDiskPauseMs: 5 * 60 * 1000,
   /** The timeout for deciding a change of the cluster. */
   changeAnswerMsMax: 5000,

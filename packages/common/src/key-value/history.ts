@@ -60,7 +60,7 @@ export interface PastChange {
   readonly type: (typeof pastKinds)[number];
   readonly key: Uint8Array;
   readonly revision: Version;
-  /** By the clock of the leader that proposed the change. From cluster version 4, by the group's hybrid clock. */
+  /** The time of the change on the proposing leader's clock; from cluster version 4, on the group's hybrid clock. */
   readonly wallMs: number;
   /** The name of the sender's token; empty for an anonymous client and for an expiry. */
   readonly author: string;
@@ -85,7 +85,7 @@ export interface HistoryAnswer {
 export interface HistoryPolicy {
   readonly isEnabled: boolean;
   readonly ageMs: number;
-  /** For all data groups together. Each has an equal share. */
+  /** The size limit of the history, shared equally among the data groups. */
   readonly bytes: number;
   /** A change of a key with one of these prefixes always keeps the value that it replaces. */
   readonly prefixes: readonly Uint8Array[];

@@ -163,10 +163,7 @@ export class Leader {
     this.#adoptIfPromised();
   }
 
-  /**
-   * Whether the member's decided entries differ from this replica's. A log that was accepted in the same or a higher ballot holds
-   * every entry that is decided here, unless some member took part with an outdated copy of its data.
-   */
+  /** A log of the same or a higher ballot holds every entry that is decided here, unless a member took part with outdated data. */
   #isOfOtherLog({ acceptedBallot, suffixFrom, before }: MessageOf<'promise'>): boolean {
     const state = this.#state;
     if (suffixFrom > state.decidedIndex || compareBallots(acceptedBallot, state.acceptedBallot) < 0) return false;
