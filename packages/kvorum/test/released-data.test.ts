@@ -296,6 +296,25 @@ describe.concurrent('the data of release bef07cfe', () => {
   });
 });
 
+it.concurrent.for(['directories', 'backup'])('opens the %s of release 6a8b7657', async (source, { cwd, at }) => {
+  if (source === 'directories') {
+    extract('6a8b7657-killed', cwd);
+    for (const place of [0, 1, 2]) renameSync(path.join(cwd, `d2510${place}`), at(`n${place + 1}`));
+  }
+  const prepare = async (client: Client): Promise<void> => {
+    if (source === 'backup') await client.restore(() => createReadStream(fixturePath('6a8b7657.backup')));
+    else expect(await client.cluster.finalize()).toEqual({ clusterVersion: 4, changed: true });
+  };
+  const values = valuesOf(await served(at('.'), { prepare }));
+  for (let i = 0; i < 3000; i += 1) {
+    const key = [`k${i}`, `{u${i % 7}}/${i}`, Uint8Array.of(255, 0, i >> 8, i & 255)][i % 3] ?? '';
+    const value = i % 10 === 0 ? undefined : hex(Uint8Array.of(0, 254, i >> 8, i & 255));
+    expect(values.get(hex(Buffer.from(key)))).toBe(value);
+  }
+  for (let i = 0; i < 40; i += 1)
+    expect(values.get(hex(Buffer.from(`large/${i}`)))).toBe(hex(Buffer.alloc(3000 + i * 1000, `${i},`)));
+});
+
 describe.concurrent('kvorum local', () => {
   function unpackOldFolders(cwd: string) {
     const expected = unpack('lmdb', cwd);

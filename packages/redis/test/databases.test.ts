@@ -63,6 +63,12 @@ it.each([
   expect(await last(redis, lines)).toBe(reply);
 });
 
+it('reads a key of database 10 as release 0.4 stores it', async () => {
+  using redis = await gateway.open();
+  await client.put(mapKeyToBytes('\xff\0kvorum:nakey'), 'ten');
+  expect(await last(redis, 'select 10, get key')).toBe('ten');
+});
+
 it('lets no name of database 0 reach a hidden key', async () => {
   using redis = await gateway.open();
   const name = `${hiddenKinds.named}1key`;

@@ -20,10 +20,8 @@ it('gives back the clients that connect beforehand', () => {
   expect(readLink(writeLink({ ...run, plan }, '0.4.0')).plan).toEqual(plan);
 });
 
-it('opens a link of format 1', () => {
-  const fixture = JSON.parse(
-    readFileSync(new URL('../../../fixtures/playground-link-1.json', import.meta.url), 'utf8'),
-  );
+it.each(['playground-link-1.json', 'playground-link-1-connected.json'])('opens the link of %s', (name) => {
+  const fixture = JSON.parse(readFileSync(new URL(`../../../fixtures/${name}`, import.meta.url), 'utf8'));
   expect(readLink(fixture.link)).toEqual(fixture.run);
 });
 

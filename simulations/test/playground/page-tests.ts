@@ -232,9 +232,10 @@ export function testPlayground(program: string): void {
   });
 
   it('fits both widths, and has no serious fault of accessibility in either theme', LONG, async () => {
-    const { page, press } = await open(
+    const { page, press, hidden } = await open(
       writeLink({ ...lessons.find(({ id }) => id === '6b').run, beside: 'sequence-paxos', atMs: 1725 }, RELEASE),
     );
+    expect(await hidden('.stage, .logs, .now, .verdict, .proof')).toEqual([]);
     await press('Share');
     await press('n1');
     await page.evaluate(AXE);
@@ -250,6 +251,15 @@ export function testPlayground(program: string): void {
       expect(serious.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`))).toEqual([]);
       expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(width);
     }
+  });
+
+  it('draws a deposed leader, and each entry in the colour of its ballot', LONG, async () => {
+    const { page, texts } = await open(writeLink({ ...lessons.find(({ id }) => id === '3').run, atMs: 1990 }, RELEASE));
+    expect(await texts('.node.deposed .name')).toEqual(['n5']);
+    const hues = await page.$$eval('.replicas > li:first-child .cell', (all) =>
+      all.map((each) => each.ownerDocument.defaultView.getComputedStyle(each).getPropertyValue('--hue')),
+    );
+    expect(hues.at(-1)).not.toBe(hues.at(-2));
   });
 
   it('has every action in reach on a phone, and covers no part of the picture', LONG, async () => {

@@ -126,6 +126,7 @@ it('upgrades node by node under load, with one rollback', async () => {
 
 it('upgrades from release 0.3 under load, with one rollback while keys expire', async () => {
   const cluster = await form(v03, v03, v03);
+  expect(await status(cluster)).toMatchObject({ clusterVersion: 3, releases: { n1: '0.3.0' } });
   await expectEveryCall(cluster, current, v03);
   const old = await cluster.connect({}, v03);
   const expectCoordination = await coordinate(old);
