@@ -4,7 +4,8 @@ import { runInNewContext } from 'node:vm';
 
 const OPTIMIZED_BYTES_DEFAULT = 60 * 1024;
 
-let collect: ((options?: { type: 'minor' }) => void) | undefined;
+/** Not named `gc`: a thread that starts later has that global, and its bundle could not declare the name. */
+let exposedGc: ((options?: { type: 'minor' }) => void) | undefined;
 
 /** Both figures include garbage. `limitShare` is the used fraction of V8's heap limit, at which V8 ends the process. */
 export function heapUse(): { readonly bytes: number; readonly limitShare: number } {
@@ -15,17 +16,20 @@ export function heapUse(): { readonly bytes: number; readonly limitShare: number
   };
 }
 
-/** Forces a collection. V8 has no budget for buffers, and lets up to 100 MiB of dead ones pile up in each thread. */
+/** For a node that is short of memory. From then on, all threads free dead buffers before a collection returns, which costs speed. */
 export function collectGarbage(generation: 'young' | 'all'): void {
-  if (collect === undefined) {
-    setFlagsFromString('--expose-gc');
-    collect = runInNewContext('gc') as NonNullable<typeof collect>;
-  }
-  // Dead buffers are then freed before the collection returns. The flag applies to all threads, so it is set back.
   setFlagsFromString('--no-concurrent-array-buffer-sweeping');
-  if (generation === 'young') collect({ type: 'minor' });
-  else collect();
-  setFlagsFromString('--concurrent-array-buffer-sweeping');
+  collect(generation);
+}
+
+/** Forces a collection. V8 has no budget for buffers, and lets up to 100 MiB of dead ones pile up in each thread. */
+function collect(generation: 'young' | 'all'): void {
+  if (exposedGc === undefined) {
+    setFlagsFromString('--expose-gc');
+    exposedGc = runInNewContext('gc') as NonNullable<typeof exposedGc>;
+  }
+  if (generation === 'young') exposedGc({ type: 'minor' });
+  else exposedGc();
 }
 
 /** Each full collection discards optimized code. While they are frequent, compiling it again costs more than the collections. */
@@ -40,9 +44,9 @@ export function garbageLimit(bytesMax: number): () => void {
     leastSinceYoung = Math.min(leastSinceYoung, heapUse().bytes);
     if (heapUse().bytes - leastSinceYoung < bytesMax / 2) return;
     leastSinceAll = Math.min(leastSinceAll, leastSinceYoung);
-    collectGarbage('young');
+    collect('young');
     const isPromoted = heapUse().bytes - leastSinceAll >= bytesMax;
-    if (isPromoted) collectGarbage('all');
+    if (isPromoted) collect('all');
     leastSinceYoung = heapUse().bytes;
     if (isPromoted) leastSinceAll = leastSinceYoung;
   };
