@@ -138,6 +138,8 @@ export interface Dialer {
   dialVia?(relay: Address, target: NodeIdentity, handlers: ConnectionHandlers): Connection;
   /** How long connecting should take, if the dialer knows the distance of the servers before it has dialled one. @internal */
   expectedConnectMs?(): number;
+  /** The address of the server that the dialer reaches without the network. @internal */
+  readonly localAddress?: Address;
   /** True if all connections use one local port, so that a server accepts only one of them at a time. @internal */
   readonly hasFixedPort?: boolean;
 }

@@ -5,7 +5,7 @@
  * a node that leaves the layout is closed once it is idle.
  */
 import type { Address, Clock, Dialer, GroupId, Layout, NodeId, Random, ReplyBody, RequestBody } from '@kvorum/common';
-import { formatAddress, hasLeader, KvorumError } from '@kvorum/common';
+import { formatAddress, hasLeader, isSameAddress, KvorumError } from '@kvorum/common';
 import type { Denial } from './denial.ts';
 import { denialOf } from './denial.ts';
 import type { GroupChannel } from './group-channel.ts';
@@ -247,7 +247,7 @@ export class Routes {
     return { link: this.#nodeLink(node), node, forward };
   }
 
-  /** Chooses the member for reads that need no leader. It keeps the same one while that answers and no other is much faster. */
+  /** Chooses the member for reads that need no leader. It keeps the same one, or a local one, unless another is much faster. */
   readerOf(channel: GroupChannel, nowMs: number): Target | KvorumError {
     const members = this.#layout?.groups[channel.group]?.members ?? [];
     const stays = members.includes(channel.reader) && !this.#nodeUnreachable(channel.reader);
@@ -256,12 +256,16 @@ export class Routes {
     for (const id of members) this.#nodeLink(id).probe();
     const inReach = members.filter((id) => !this.#nodeUnreachable(id));
     if (inReach.length === 0) return this.target(channel);
+    const isDue = nowMs >= channel.readerEndsMs;
     channel.readerEndsMs = nowMs + this.#ports.timings.readerMsMax;
     // One read measures the latency of a member that has not been asked recently.
     const unknown = stays ? inReach.find((id) => !this.latencies.isKnown(id, nowMs)) : undefined;
     if (unknown !== undefined) return this.reader(unknown);
     const draw = (below: number): number => this.#ports.random.nextUint32() % below;
-    channel.reader = this.latencies.choose(inReach, channel.reader, draw);
+    // A local member that has just refused a read gets no preference.
+    const localAddress = isDue ? this.#ports.dialer.localAddress : undefined;
+    const local = localAddress && this.#layout?.nodes.find(({ address }) => isSameAddress(address, localAddress))?.id;
+    channel.reader = this.latencies.choose(inReach, inReach.find((id) => id === local) ?? channel.reader, draw);
     return this.reader(channel.reader);
   }
 

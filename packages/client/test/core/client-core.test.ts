@@ -62,6 +62,7 @@ function answering(
     random = 2 ** 31,
     delayMs = (_node: number): number => 0,
     after = undefined as Seen | undefined,
+    localNode = 0,
   } = {},
 ): {
   readonly core: ClientCore;
@@ -81,6 +82,7 @@ function answering(
   let refusing: readonly number[] = [];
   let hanging: readonly number[] = [];
   const dialer: Dialer = {
+    ...(localNode > 0 && { localAddress: { host: 'a', port: localNode } }),
     dial: (address, handlers: ConnectionHandlers) => {
       open.set(address.port, handlers);
       if (refusing.includes(address.port)) clock.defer(() => handlers.onClose('connection refused'));
@@ -389,12 +391,12 @@ describe('a read at a weaker level', () => {
   });
 
   /** Reads one after the other; returns how long each took, and the last node that was asked for it. */
-  function readSlowly(reads: number, delayMs: (node: number, read: number) => number) {
+  function readSlowly(reads: number, delayMs: (node: number, read: number) => number, localNode = 0) {
     const clock = new ManualClock();
     const took: { readonly node: number; readonly ms: number }[] = [];
     let node = 0;
     const answer = (asked: number): ReplyBody => served((node = asked));
-    const { core } = answering(clock, [1, 2], answer, { delayMs: (asked) => delayMs(asked, took.length) });
+    const { core } = answering(clock, [1, 2], answer, { delayMs: (asked) => delayMs(asked, took.length), localNode });
     for (let read = 0; read < reads; read += 1) {
       const startMs = clock.monotonicMs();
       core.submit(
@@ -412,6 +414,15 @@ describe('a read at a weaker level', () => {
   it('is asked of the member that answers faster', () => {
     const took = readSlowly(40, (node) => (node === 1 ? 80 : 20));
     expect(took.slice(20).filter(({ node }) => node === 1)).toEqual([]);
+  });
+
+  it.each([1, 2])('goes to node %i if that is in the same process and not much slower', (local) => {
+    const nodesOf = (localMs: number) =>
+      readSlowly(40, (node) => (node === local ? localMs : 20), local)
+        .map(({ node }) => node)
+        .slice(25);
+    expect(nodesOf(30)).toEqual(Array(15).fill(local));
+    expect(nodesOf(80)).not.toContain(local);
   });
 
   it('is asked of another member, too, when it takes longer than usual', () => {

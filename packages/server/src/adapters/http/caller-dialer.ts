@@ -47,6 +47,7 @@ export function callerDialer(
       isSameAddress(to, address)
         ? connectLocally(node, credential, watched(handlers), registry.localAccount(credential))
         : remote.dial(to, watched(handlers)),
+    localAddress: address,
     // The TCP and WebSocket handshakes take a round trip each. The client allows twice as long, which covers TLS.
     expectedConnectMs: () => 2 * node.heartbeatRoundMs,
   };
