@@ -1,10 +1,9 @@
-/** What keeps the scripts of a job queue fast: turns between gateways, batches that grow while they wait, and assumed keys. */
+/** What keeps the scripts of a job queue fast: turns between gateways, batches that grow while they wait, near reads and assumed keys. */
 import { createHash } from 'node:crypto';
 import type { Reservation, TransactionParts } from '@kvorum/client/internal';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
-import { HotKeys } from '../src/execution/hot-keys.ts';
 import type { Queued } from '../src/execution/key-queues.ts';
 import { KeyQueues } from '../src/execution/key-queues.ts';
 import { Reader } from '../src/execution/reader.ts';
@@ -52,6 +51,25 @@ describe('scripts that conflict on many keys', () => {
     expect(await one.call('get', 'jobs:mail:d')).toBe('$2\r\n22\r\n');
   });
 
+  it('go on taking turns, unlike scripts on other keys with that stem', async () => {
+    beforeCommit(() => other.call(...counting('busy:')));
+    await one.call(...counting('busy:'));
+    const reserve = vi.spyOn(parts, 'reserve');
+    for (let left = 50; left > 0; left -= 1) await one.call(...counting('busy:'));
+    await one.call('eval', COUNT, 2, 'busy:x', 'busy:y');
+    expect(reserve).toHaveBeenCalledTimes(50);
+  });
+
+  it('reserve one more key if a gateway without a turn overtakes them', async () => {
+    const overtake = () => beforeCommit(() => other.call(...counting('ahead:')));
+    overtake();
+    await one.call(...counting('ahead:'));
+    const want = vi.spyOn(reservations, 'want');
+    overtake();
+    expect(await one.call(...counting('ahead:'))).toBe(':4\r\n');
+    expect(want.mock.calls.flat(2).map(String)).toEqual(['ahead:\0', 'ahead:a']);
+  });
+
   it('do not wait for their own turn if the stem is one of their keys', async () => {
     beforeCommit(() => other.call(...counting('own:')));
     await one.call(...counting('own:'));
@@ -89,7 +107,7 @@ describe('scripts that conflict on many keys', () => {
   it('keep their turn for as long as they run', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     const reservation = { want: vi.fn(), renew: vi.fn(), release: vi.fn() };
-    const store = { hotKeys: new HotKeys(), parts: { newReservation: () => reservation, reserve: vi.fn() } };
+    const store = { turnKeys: new Map(), parts: { newReservation: () => reservation, reserve: vi.fn() } };
     const turn = new Turn(store as unknown as Store, [requestOf([counting('q:')], { protocol: 2, database: 0 })]);
     expect(turn.want()).toBe(true);
     await turn.take(1000, () => undefined);
@@ -97,6 +115,51 @@ describe('scripts that conflict on many keys', () => {
     turn.end();
     vi.advanceTimersByTime(600);
     expect([reservation.renew, reservation.release].map(({ mock }) => mock.calls.length)).toEqual([2, 1]);
+  });
+});
+
+describe('a script that reads from a near member', () => {
+  /** Returns a function that makes the near member lag: it has the keys as they are now. */
+  async function remember(...keys: string[]) {
+    const records = await Promise.all(keys.map((key) => transactionPartsOf(cluster.client).readNear(Buffer.from(key))));
+    return () =>
+      vi
+        .spyOn(parts, 'readNear')
+        .mockImplementation(async (key) => records[keys.indexOf(Buffer.from(key).toString())]!);
+  }
+
+  it('asks no leader before its commit', async () => {
+    await one.call('set', 'near:pointer', 'near:target');
+    const read = vi.spyOn(parts, 'read');
+    expect(await one.call('eval', "return redis.call('incr', redis.call('get', KEYS[1]))", 1, 'near:pointer')).toBe(
+      ':1\r\n',
+    );
+    expect(read.mock.calls.filter(([key]) => String(key).startsWith('near:'))).toEqual([]);
+  });
+
+  it.each([
+    ['writes', ['write'], "return redis.call('incr', KEYS[1])", 3],
+    ['only reads one key', ['one'], "return tonumber(redis.call('get', KEYS[1]))", 2],
+    ['only reads many keys', [...'abcdef'], "return tonumber(redis.call('mget', unpack(KEYS))[6])", 2],
+    ['would fail', ['fail'], "assert(redis.call('get', KEYS[1]) == '2') return 2", 2],
+  ])('gives no result of a stale state if it %s', async (_, names, script, result) => {
+    const keys = names.map((name) => `lagging-${name}`);
+    await other.call('mset', ...keys.flatMap((key) => [key, '1']));
+    const lag = await remember(...keys);
+    await other.call('incr', keys.at(-1)!);
+    const readNear = lag();
+    expect(await one.call('eval', script, keys.length, ...keys)).toBe(`:${result}\r\n`);
+    expect(readNear).toHaveBeenCalledTimes(keys.length);
+  });
+
+  it('reads the TTLs of its keys from the leaders, together', async () => {
+    const keys = upTo(50).map((n) => `timed-${n}`);
+    await Promise.all(keys.map((key) => one.call('set', key, 'x', 'ex', 10_000)));
+    const load = vi.spyOn(Reader.prototype, 'load');
+    const script =
+      "local n = 0 for _, key in ipairs(KEYS) do if redis.call('ttl', key) > 9000 then n = n + 1 end end return n";
+    expect(await one.call('eval', script, keys.length, ...keys)).toBe(':50\r\n');
+    expect(load.mock.calls.length).toBeLessThan(25);
   });
 });
 

@@ -7,7 +7,8 @@ import type { ServerClock } from './server-clock.ts';
 export interface Stored {
   readonly value: string;
   readonly version: Version;
-  readonly expiresInMs: number | undefined;
+  /** Undefined if the key never expires. If it is `unread`, the key's `ttl` query has it. */
+  readonly expiresInMs: number | undefined | 'unread';
 }
 
 /** By key or query. Undefined stands for an absent key. */

@@ -46,7 +46,7 @@ export class Draft {
 
   /** Whether `reportTtl` has given time to a key that has none left. */
   get hasReportedOverdue(): boolean {
-    return [...this.#reportedTtls.keys()].some((key) => this.host.reads.get(key)?.expiresInMs === 0);
+    return [...this.#reportedTtls.keys()].some((key) => this.#storedTtl(key) === 0);
   }
 
   /** Fails for an invalid name. */
@@ -95,7 +95,7 @@ export class Draft {
   ttlOf(name: string): number {
     const key = this.keyOf(name);
     const ttl = this.#changed.get(key)?.ttl ?? 'keep';
-    if (ttl === 'keep') return this.#stored(key)?.expiresInMs ?? Infinity;
+    if (ttl === 'keep') return this.#storedTtl(key);
     return ttl === 'none' ? Infinity : ttl;
   }
 
@@ -198,6 +198,12 @@ export class Draft {
     this.used.add(key);
     this.trace?.add(key);
     return stored;
+  }
+
+  #storedTtl(key: string): number {
+    const stored = this.#stored(key);
+    const { expiresInMs } = (stored?.expiresInMs === 'unread' ? this.#read(queryOf('ttl', key)) : stored) ?? {};
+    return typeof expiresInMs === 'number' ? expiresInMs : Infinity;
   }
 
   /** A link without its head counts as absent. */

@@ -1,5 +1,6 @@
 /**
- * The reads of one attempt of a transaction. They are made at different times, so `settle` must confirm an outcome that commits nothing.
+ * The reads of one attempt of a transaction. They are made at different times, and those from a near member may be stale. So `settle`
+ * must confirm an outcome that commits nothing.
  *
  * State: what was read, and the reads in flight. Invariant: a value never changes once it is known.
  */
@@ -7,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { RecordRead, Reservation } from '@kvorum/client/internal';
 import { isSnapshot } from '@kvorum/client/internal';
 import type { Stored } from '../data/draft-host.ts';
-import { parseQuery } from '../data/names.ts';
+import { isReadAhead, parseQuery, queryOf } from '../data/names.ts';
 import { headKeyOf, smallPagesOf, STAMP_BYTES } from '../data/pages.ts';
 import { decodeLink } from '../data/value.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
@@ -33,6 +34,10 @@ export class Reader {
   readonly #withTtl: boolean;
   readonly #hold: Hold;
   readonly #reservation: Reservation;
+  readonly #isNear: (key: string) => boolean;
+  /** The keys that a near member has returned, and whose TTLs nothing has asked for. */
+  readonly #withoutTtl: string[] = [];
+  #mayBeStale = false;
   readonly #records = new Map<string, RecordRead>();
   readonly #loading = new Map<string, Promise<void>>();
   readonly #tables: Tables = new Map();
@@ -40,11 +45,13 @@ export class Reader {
   #instant: ReadonlySet<string> | undefined;
   #bytes = 0;
 
-  constructor(store: Store, withTtl: boolean, hold: Hold, reservation: Reservation) {
+  /** `isNear` selects the keys that any member of their group may serve. */
+  constructor(store: Store, withTtl: boolean, hold: Hold, reservation: Reservation, isNear: (key: string) => boolean) {
     this.#store = store;
     this.#withTtl = withTtl;
     this.#hold = hold;
     this.#reservation = reservation;
+    this.#isNear = isNear;
   }
 
   get keys(): string[] {
@@ -54,6 +61,9 @@ export class Reader {
   /** Resolves when `values` has the needs. A guess that fails or is slow has no effect. */
   async load(needs: readonly string[], guesses: readonly string[] = []): Promise<void> {
     const needed = this.#each(needs, (need) => this.#require(need));
+    // A script that asks for one TTL is likely to ask for more.
+    if (needs.some((need) => parseQuery(need)?.[0] === 'ttl'))
+      guesses = [...guesses, ...this.#withoutTtl.splice(0).map((key) => queryOf('ttl', key))];
     if (guesses.length === 0) return needed;
     const guessed = this.#each(guesses, (guess) => this.#guess(guess));
     await needed;
@@ -73,12 +83,15 @@ export class Reader {
   async settle(keys: readonly string[], mayPause: boolean): Promise<readonly [Reader, string[]] | undefined> {
     const records = keys.map((key) => this.#records.get(key) as RecordRead);
     const isInstant = isSnapshot(records) || keys.every((key) => this.#instant?.has(key));
-    if (isInstant && !this.hasStalePage) return undefined;
-    const first = this.hasStalePage ? undefined : records;
+    // A near member's snapshot may predate the request.
+    const isDoubtful = this.hasStalePage || (isInstant && this.#mayBeStale);
+    if (isInstant && !isDoubtful) return undefined;
+    const first = isDoubtful ? undefined : records;
     const later = await this.#store.snapshot(keys, first, this.#withTtl, this.#hold, mayPause);
     const changed = keys.filter((_, at) => later[at]?.found?.version !== records[at]?.found?.version);
-    if (changed.length === 0) return undefined;
-    const next = new Reader(this.#store, this.#withTtl, this.#hold, this.#reservation);
+    // A near member may lack a page that an import has written after the head.
+    if (changed.length === 0 && !(this.hasStalePage && this.#mayBeStale)) return undefined;
+    const next = new Reader(this.#store, this.#withTtl, this.#hold, this.#reservation, () => false);
     next.#instant = new Set(keys);
     keys.forEach((key, at) => next.#add(key, later[at] as RecordRead));
     // A page with its stamp never changes.
@@ -116,11 +129,15 @@ export class Reader {
   /** The head of a large collection comes with its key. A guessed hash also brings its small pages. */
   async #read(need: string, isGuess: boolean): Promise<void> {
     const query = parseQuery(need);
+    if (query?.[0] === 'ttl') {
+      const { expiresInMs } = await this.#store.parts.read(toBytes(query[1]), true, this.#reservation);
+      return this.#set(need, { value: '', version: 0, expiresInMs });
+    }
     if (query !== undefined) {
       const value = await this.#answer(...query);
       return this.#set(need, value === undefined ? value : { value, version: 0, expiresInMs: undefined });
     }
-    const record = await this.#store.parts.read(toBytes(need), this.#withTtl, this.#reservation);
+    const record = await this.#readKey(need, this.#withTtl);
     if (isGuess && this.#isFull(record.found?.value.length ?? 0)) return;
     const stored = this.#add(need, record);
     const link = stored && decodeLink(stored.value);
@@ -136,16 +153,24 @@ export class Reader {
     if (kind === 'cursor') return store.services.cursors.find(argument);
     if (kind === 'receivers') return String(await store.services.subscribers.receiversOf(argument, this.#tables));
     if (kind === 'keys') return store.list(argument, (bytes) => this.#hold(this.#bytes + bytes));
-    const { found } = await store.parts.read(toBytes(argument.slice(STAMP_BYTES)), false, this.#reservation);
+    const { found } = await this.#readKey(argument.slice(STAMP_BYTES), false);
     const text = found && fromBytes(found.value);
     if (text?.startsWith(argument.slice(0, STAMP_BYTES)) === true) return text;
     this.hasStalePage = true;
     return undefined;
   }
 
+  #readKey(key: string, withTtl: boolean): Promise<RecordRead> {
+    const { parts } = this.#store;
+    return this.#isNear(key) ? parts.readNear(toBytes(key)) : parts.read(toBytes(key), withTtl, this.#reservation);
+  }
+
   #add(key: string, record: RecordRead): Stored | undefined {
-    const { found, expiresInMs } = record;
-    const stored = found && { value: fromBytes(found.value), version: found.version, expiresInMs };
+    const [{ found }, isNear] = [record, this.#isNear(key)];
+    const expiresInMs = isNear ? 'unread' : record.expiresInMs;
+    const stored: Stored | undefined = found && { value: fromBytes(found.value), version: found.version, expiresInMs };
+    this.#mayBeStale ||= isNear;
+    if (isNear && found !== undefined && isReadAhead(key)) this.#withoutTtl.push(key);
     this.#set(key, stored);
     this.#records.set(key, record);
     return stored;

@@ -6,6 +6,7 @@ import type { Expiry, TransactionOperation, Version } from '@kvorum/common';
 import { KEEP_EXPIRY, KEY_TTL_MS_MIN, KvorumError, NO_EXPIRY } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
+import { LRUCache } from 'lru-cache';
 import type { Change, Shape, Ttl } from '../data/draft-host.ts';
 import { Glob, matches, TOO_SLOW } from '../data/glob.ts';
 import { encodeItems } from '../data/items.ts';
@@ -21,6 +22,9 @@ import type { Hold, ReadBudget } from './read-budget.ts';
 
 /** About the memory of a read, besides its value. */
 export const READ_BYTES = 256;
+const TURN_KEYS_MAX = 1024;
+/** How long scripts take turns after a conflict. It is long, because a gateway that stops makes the others conflict. */
+const TURNS_MS = 600_000;
 
 export class Store {
   readonly client: Client;
@@ -29,6 +33,8 @@ export class Store {
   readonly parts: TransactionParts;
   readonly services: Services;
   readonly hotKeys = new HotKeys();
+  /** A script that names one of these keys takes a turn. */
+  readonly turnKeys = new LRUCache<string, true>({ max: TURN_KEYS_MAX, ttl: TURNS_MS });
 
   constructor(client: Client, account: ClientAccount, budget: ReadBudget, services: Services) {
     this.services = services;

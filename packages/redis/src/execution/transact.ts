@@ -1,7 +1,8 @@
 /**
  * Runs steps as one optimistic transaction.
  *
- * 1. Read the keys that the steps name.
+ * 1. Read the keys that the steps name. A script may need many rounds of reads, so its first attempt reads from near members, mostly
+ *    from this node. Steps 3 and 4 detect a stale value.
  * 2. Run the steps on a draft, which reads the other keys and pages that they turn out to need.
  * 3. Commit the changes, with a version check for each key that was used. After a conflict, reserve the keys that have changed,
  *    and start again. After a second conflict, reserve all of them. Scripts that conflict on many keys first take a turn (turn.ts).
@@ -23,7 +24,7 @@ import type { RedisMetrics } from '../redis-metrics.ts';
 import type { Hold } from './read-budget.ts';
 import { Reader } from './reader.ts';
 import type { Step } from './request.ts';
-import { hasCommand, isRequest } from './request.ts';
+import { hasCommand, hasScript, isRequest } from './request.ts';
 import type { Done, Ending } from './run-batch.ts';
 import type { Runners } from './runners.ts';
 import type { Store } from './store.ts';
@@ -72,6 +73,7 @@ class Transaction {
   #used: readonly string[] = [];
   /** The reads that the next attempt begins with. */
   #reader: Reader | undefined;
+  #mayReadNear = false;
   #mustReserve = false;
   #overdueWaits = 0;
   #unsettled = 0;
@@ -89,8 +91,10 @@ class Transaction {
   async run(): Promise<string[]> {
     const steps = this.#steps;
     // While it waited, a watched key would change.
-    if (steps.some((step) => isRequest(step) && step.writes) && !isWatchedOnly(steps))
+    if (steps.some((step) => isRequest(step) && step.writes) && !isWatchedOnly(steps)) {
       this.#reserve(this.#host.store.hotKeys.take(neededBy(steps)));
+      this.#mayReadNear = hasScript(steps);
+    }
     do {
       const done = await this.#attempt();
       if (done === undefined) continue;
@@ -117,8 +121,13 @@ class Transaction {
       [this.#mustReserve, this.#reader] = [false, undefined];
     }
     const withTtl = hasCommand(this.#steps, (name) => !WITHOUT_TTL.test(name));
-    const reader = this.#reader ?? new Reader(store, withTtl, this.#hold, this.#reservation);
-    await reader.load([...neededBy(this.#steps, this.#used)]);
+    const [mayReadNear, needs] = [this.#mayReadNear, neededBy(this.#steps, this.#used)];
+    // A near member often lacks the commit of the previous holder. The leaders' replies make it catch up in their groups.
+    const isContended = this.#reservation.isWanted || this.#turn.isTaken;
+    const isNear = (key: string): boolean => mayReadNear && !(isContended && needs.has(key));
+    const reader = this.#reader ?? new Reader(store, withTtl, this.#hold, this.#reservation, isNear);
+    this.#mayReadNear = false;
+    await reader.load([...needs]);
     this.#reader = undefined;
     const result = await this.#runAndCommit(reader).catch(asFailure);
     if (result === undefined) return undefined;
@@ -161,8 +170,10 @@ class Transaction {
     this.#used = used;
     if (isWatchedOnly(this.#steps, changed)) return;
     if (changed.length >= TURN_KEYS_MIN && this.#turn.want()) return;
-    // With a turn, the conflict came from a writer that has yet to learn of the turns.
-    if (changed.length < TURN_KEYS_MIN || !this.#turn.isTaken) this.#host.store.hotKeys.add(changed);
+    // With a turn, the conflict came from a writer that has yet to learn of the turns. One key is enough to make that writer lose.
+    const isOvertaken = changed.length >= TURN_KEYS_MIN && this.#turn.isTaken;
+    if (isOvertaken && !this.#reservation.isWanted) return void this.#reserve(changed.slice(0, 1));
+    if (!isOvertaken) this.#host.store.hotKeys.add(changed);
     // Nobody writes a page without its head, and no two transactions share the key of a message.
     const written = changes.map(({ key }) => key).filter((key) => !isPageOrMessage(key));
     const all = [...new Set([...used, ...written])];

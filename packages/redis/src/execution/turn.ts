@@ -10,7 +10,7 @@ import { RESERVATION_MS } from '@kvorum/common/internal';
 import { databasePrefix } from '../data/names.ts';
 import { KEY_BYTES_MAX } from '../limits.ts';
 import { toBytes } from '../resp/reply.ts';
-import type { Step } from './request.ts';
+import type { Request, Step } from './request.ts';
 import { hasScript, isRequest } from './request.ts';
 import type { Store } from './store.ts';
 
@@ -27,8 +27,8 @@ export class Turn {
   constructor(store: Store, steps: readonly Step[]) {
     this.#store = store;
     this.#steps = steps;
-    const stem = store.hotKeys.isEmpty ? undefined : stemOf(steps);
-    if (stem !== undefined) [this.#stem] = store.hotKeys.take([stem]);
+    const script = store.turnKeys.size === 0 ? undefined : scriptOf(steps);
+    if (script?.keys.some((key) => store.turnKeys.has(key)) === true) this.#stem = stemOf(script);
   }
 
   /** Whether `take` must precede the next attempt. */
@@ -42,8 +42,9 @@ export class Turn {
 
   /** Returns false if the steps have no stem, or have had their turn. */
   want(): boolean {
-    this.#stem ??= stemOf(this.#steps);
-    if (this.#stem !== undefined) this.#store.hotKeys.add([this.#stem]);
+    const script = scriptOf(this.#steps);
+    this.#stem ??= script && stemOf(script);
+    if (this.#stem !== undefined) for (const key of script?.keys ?? []) this.#store.turnKeys.set(key, true);
     return this.isDue;
   }
 
@@ -60,10 +61,13 @@ export class Turn {
   }
 }
 
-/** The common prefix, up to a colon, of the keys of the first script that writes and has several, with a zero byte. */
-function stemOf(steps: readonly Step[]): string | undefined {
-  const script = steps.filter(isRequest).find((each) => each.writes && each.keys.length > 1 && hasScript([each]));
-  if (script === undefined) return undefined;
+/** The first script that writes and names several keys. */
+function scriptOf(steps: readonly Step[]): Request | undefined {
+  return steps.filter(isRequest).find((each) => each.writes && each.keys.length > 1 && hasScript([each]));
+}
+
+/** The common prefix of the script's keys up to a colon, with a zero byte. */
+function stemOf(script: Request): string | undefined {
   const [first, ...others] = script.keys as [string, ...string[]];
   const start = databasePrefix(script.database).length;
   for (let end = first.lastIndexOf(':'); end > start; end = first.lastIndexOf(':', end - 1)) {
