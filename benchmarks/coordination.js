@@ -17,8 +17,8 @@ import * as etcd from './stores/etcd.js';
 import * as kvorum from './stores/kvorum.js';
 
 const COMMON = { keys: 100_000, valueBytes: 100 };
-/** The JIT compiler is busy for about this long with code that is new to it. */
-const WARM_UP_MS = 10_000;
+/** The JIT compiler is busy for up to this long with code that is new to it. */
+const WARM_UP_MS = 30_000;
 
 const comparisons = { watch, latency, lock, transaction };
 /** These run on Kvorum alone, and in this order, because `leases` kills a server. */
@@ -61,6 +61,7 @@ const chosen = (parts) =>
 
 const store = await kvorum.start({ partitions: flags.partitions });
 const drivers = [new Driver(store)];
+await drivers[0].run({ ...COMMON, operation: 'put', outstanding: 16, ms: WARM_UP_MS });
 let printRow;
 if (chosen(comparisons).length > 0) {
   if (!flags.withoutEtcd) drivers.push(...(await startEtcd()));
@@ -104,7 +105,7 @@ async function lock({ contenders }) {
 
 async function transaction({ outstanding }) {
   const loads = ['transaction', 'spanning'].map((operation) => ({ operation, outstanding }));
-  for (const driver of drivers) await driver.run({ ...COMMON, ...loads[1], ms: WARM_UP_MS });
+  await drivers[0].run({ ...COMMON, ...loads[1], ms: WARM_UP_MS });
   const [tagged, spanning] = await measure(...loads);
   report(`Transactions/s: two puts with one tag, ${outstanding} in flight`, tagged);
   report(`Transactions/s: two puts on random keys, ${outstanding} in flight`, spanning);

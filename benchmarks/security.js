@@ -7,7 +7,7 @@ import { showSpread, table } from './lib/table.js';
 import { clientOf, start } from './stores/kvorum.js';
 
 const KEYS = 100_000;
-const WARM_UP_MS = 3000;
+const WARM_UP_MS = 8000;
 
 const flags = benchmark('security', 'Compares the throughput of a cluster with TLS and tokens to that of an open one.')
   .option('--outstanding <n>', 'operations in flight', positiveInteger, 1000)

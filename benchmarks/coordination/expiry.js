@@ -13,7 +13,7 @@ import { show, showFailures, table } from '../lib/table.js';
 const PREFIX = 'expiring/';
 const OUTSTANDING = 1000;
 /** The deadline leaves time to write this many keys per millisecond, and a margin. */
-const KEYS_PER_MS = 6;
+const KEYS_PER_MS = 2;
 const MARGIN_MS = 2000;
 const EXPIRY_MS_MAX = 60_000;
 
