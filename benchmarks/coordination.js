@@ -105,7 +105,7 @@ async function lock({ contenders }) {
 
 async function transaction({ outstanding }) {
   const loads = ['transaction', 'spanning'].map((operation) => ({ operation, outstanding }));
-  await drivers[0].run({ ...COMMON, ...loads[1], ms: WARM_UP_MS });
+  for (const load of loads) await drivers[0].run({ ...COMMON, ...load, ms: WARM_UP_MS });
   const [tagged, spanning] = await measure(...loads);
   report(`Transactions/s: two puts with one tag, ${outstanding} in flight`, tagged);
   report(`Transactions/s: two puts on random keys, ${outstanding} in flight`, spanning);

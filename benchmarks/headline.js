@@ -91,7 +91,8 @@ function contenders() {
 }
 
 async function measure(load) {
-  for (const driver of drivers) {
+  // Kvorum comes last, because V8 discards optimized code after about a minute without load.
+  for (const driver of drivers.toReversed()) {
     await driver.store.tidy?.();
     await driver.measure({ ...load, ms: flags.warmUp * 1000 * (load === chosen[0] ? FIRST_WARM_UP_FACTOR : 1) });
   }
