@@ -256,14 +256,14 @@ export class Routes {
     for (const id of members) this.#nodeLink(id).probe();
     const inReach = members.filter((id) => !this.#nodeUnreachable(id));
     if (inReach.length === 0) return this.target(channel);
-    const isDue = nowMs >= channel.readerEndsMs;
+    const hasFailed = !stays && channel.readerEndsMs > 0;
     channel.readerEndsMs = nowMs + this.#ports.timings.readerMsMax;
     // One read measures the latency of a member that has not been asked recently.
     const unknown = stays ? inReach.find((id) => !this.latencies.isKnown(id, nowMs)) : undefined;
     if (unknown !== undefined) return this.reader(unknown);
     const draw = (below: number): number => this.#ports.random.nextUint32() % below;
-    // A local member that has just refused a read gets no preference.
-    const localAddress = isDue ? this.#ports.dialer.localAddress : undefined;
+    // The reader that has just failed may be the local member.
+    const localAddress = hasFailed ? undefined : this.#ports.dialer.localAddress;
     const local = localAddress && this.#layout?.nodes.find(({ address }) => isSameAddress(address, localAddress))?.id;
     channel.reader = this.latencies.choose(inReach, inReach.find((id) => id === local) ?? channel.reader, draw);
     return this.reader(channel.reader);
