@@ -152,6 +152,19 @@ describe('a script that reads from a near member', () => {
     expect(readNear).toHaveBeenCalledTimes(keys.length);
   });
 
+  it('asks the leader for a page that the member lacks', async () => {
+    await other.call('hset', 'imported', ...upTo(1000).flatMap((n) => [`field-${n}`, `${n}`]));
+    const readNear = Reflect.get(parts, 'readNear');
+    // The link and the head come first.
+    let reads = 0;
+    vi.spyOn(parts, 'readNear').mockImplementation(async function (this: TransactionParts, key) {
+      const record = await readNear.call(this, key);
+      return (reads += 1) > 2 ? { ...record, found: undefined } : record;
+    });
+    expect(await one.call('eval', "return redis.call('hget', KEYS[1], 'field-7')", 1, 'imported')).toBe('$1\r\n7\r\n');
+    expect(reads).toBe(3);
+  });
+
   it('reads the TTLs of its keys from the leaders, together', async () => {
     const keys = upTo(50).map((n) => `timed-${n}`);
     await Promise.all(keys.map((key) => one.call('set', key, 'x', 'ex', 10_000)));
