@@ -1,2 +1,2 @@
-/** The build is silent, and takes a while on a fresh checkout. Standard output is left to the program that follows. */
-process.stderr.write('Building Kvorum; the first build can take a minute ...\n');
+/** Announces the build, because tsc is silent. Standard output is left to the program that follows. */
+process.stderr.write('Building Kvorum: compiling and type-checking the packages ...\n');

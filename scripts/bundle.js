@@ -1,6 +1,8 @@
 /** The second step of the build, after tsc. */
-import { readFileSync } from 'node:fs';
 import { bundleAll } from './bundle/all.js';
 import { unlessUpToDate } from './bundle/stamp.js';
 
-await unlessUpToDate(() => bundleAll((file) => readFileSync(file, 'utf8')));
+await unlessUpToDate(async () => {
+  process.stderr.write('Building Kvorum: bundling the program, the library and the pages ...\n');
+  await bundleAll();
+});

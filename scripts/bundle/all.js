@@ -18,10 +18,9 @@ const common = fromRoot('packages/common/dist/bundle');
 const client = fromRoot('packages/client/dist/bundle');
 const kvorum = fromRoot('packages/kvorum/bundle');
 const CLIENT_EXPORTS = ['index', 'internal', 'core/index', 'core/internal'];
-export const KVORUM_EXPORTS = ['index', 'cluster-file', 'file-source', 'testing'];
+const KVORUM_EXPORTS = ['index', 'cluster-file', 'file-source', 'testing'];
 
-/** `readDeclarations` returns the text of a declaration file in a `dist`. */
-export async function bundleAll(readDeclarations) {
+export async function bundleAll() {
   for (const directory of [common, client, kvorum]) rmSync(directory, { recursive: true, force: true });
 
   const threads = await bundleThreads();
@@ -40,5 +39,5 @@ export async function bundleAll(readDeclarations) {
   ]);
   for (const directory of [kvorum, `${kvorum}/library`, `${kvorum}/simulations`]) compactScripts(directory);
   cacheProgram(kvorum);
-  writeDeclarations(KVORUM_EXPORTS, `${kvorum}/library`, readDeclarations);
+  writeDeclarations(KVORUM_EXPORTS, `${kvorum}/library`);
 }

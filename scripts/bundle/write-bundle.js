@@ -21,16 +21,15 @@ export async function writeBundle(input, output) {
  * `from` with `to`, and fails the build if no module contains that literal.
  */
 export function relocate(from, to) {
-  // tsc keeps the single quotes of the source, and unchecked.js prints double quotes.
-  const literals = [`'${from}'`, `"${from}"`];
+  const literal = `'${from}'`;
   let found = false;
   return {
     name: 'relocate',
     transform: {
-      filter: { code: literals },
+      filter: { code: literal },
       handler(code) {
         found = true;
-        return literals.reduce((text, literal) => text.replaceAll(literal, `'${to}'`), code);
+        return code.replaceAll(literal, `'${to}'`);
       },
     },
     renderStart() {

@@ -1,5 +1,6 @@
 /** A git install gets the root manifest and a tarball install gets this package's; both must describe the same package. */
 import { readFileSync } from 'node:fs';
+import { satisfies } from 'semver';
 import { expect, test } from 'vitest';
 
 function manifest(file: string): Record<string, unknown> {
@@ -23,4 +24,13 @@ test.each(['name', 'version', 'engines', 'bin', 'types', 'exports', 'dependencie
 test.each(['../../../package.json', '../package.json'])('%s has no script that npm warns of at an install', (file) => {
   const scripts = Object.keys(manifest(file)['scripts'] as object);
   expect(scripts.filter((name) => /^(?:(?:pre|post)?install|prepare)$/.test(name))).toEqual([]);
+});
+
+test('npm ci has no dependency to warn of', () => {
+  const { allowScripts } = manifest('../../../package.json');
+  const locked = Object.entries(manifest('../../../package-lock.json')['packages']);
+  const withScripts = locked.filter(([, { hasInstallScript }]) => hasInstallScript).map(([name]) => name);
+  expect(withScripts).toEqual(Object.keys(allowScripts).map((name) => `node_modules/${name}`));
+  const tooNew = locked.filter(([, { engines }]) => !satisfies('20.19.0', engines?.node ?? '*'));
+  expect(tooNew.map(([name]) => name)).toEqual([]);
 });

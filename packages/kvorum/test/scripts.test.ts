@@ -63,12 +63,13 @@ it('start says that it is building, on standard error', () => {
 it.each([
   ['git-clone-of-a-user', {}],
   ['checkout', { _PACOTE_NO_PREPARE_: 'another package' }],
-])('postprepare runs the full build in %s, and returns its status', (name, env) => {
+])('postprepare builds in %s, says so, and returns the status of the build', (name, env) => {
   const cwd = path.join(temporaryDirectory(), name);
   mkdirSync(cwd);
   writeFileSync(path.join(cwd, 'package.json'), JSON.stringify({ scripts: { build: 'exit 3' } }));
   const script = fileURLToPath(new URL('scripts/postprepare.js', root));
-  expect(spawnSync(process.execPath, [script], { cwd, env: { ...process.env, ...env } }).status).toBe(3);
+  const { status, stderr } = spawnSync(process.execPath, [script], { cwd, env: { ...process.env, ...env } });
+  expect([status, `${stderr}`]).toEqual([3, expect.stringMatching(/^Building Kvorum.*\n$/)]);
 });
 
 it.each([
