@@ -1,46 +1,19 @@
-/**
- * Samples of seeds and crash points. The variable SAMPLE sets their size: `quick` for `npm test`, `change` for CI, and `all` or nothing
- * for everything. A sample is the same at every commit.
- */
+/** Samples of seeds and cases. They are the same at every commit, and the release tier takes everything instead. */
+import { tierOfRun } from './tiers/tier.ts';
 
-const SIZES = ['quick', 'change', 'all'] as const;
-export type SampleSize = (typeof SIZES)[number];
+const takesAll = tierOfRun() === 'release';
 
-export interface SampleNote {
-  /** Such as `crash points`. */
-  readonly what: string;
-  readonly chosen: number;
-  readonly of: number;
+/** Every nth item, starting with the first. */
+export function sampleOf<T>(all: readonly T[], stride: number): readonly T[] {
+  return takesAll ? all : all.filter((_, index) => index % stride === 0);
 }
 
-declare module 'vitest' {
-  interface TaskMeta {
-    sample?: SampleNote;
-  }
-}
-
-export interface Sample<T> {
-  readonly chosen: readonly T[];
-  /** Pass it to the tests, so that the reporter mentions the sample. */
-  readonly meta: { readonly sample: SampleNote };
-}
-
-/** A stride of n takes every nth item, starting with the first. The default is 1. */
-type Strides = Partial<Record<SampleSize, number>>;
-
-export function sampleOf<T>(what: string, all: readonly T[], strides: Strides, size = sampleSize()): Sample<T> {
-  const chosen = all.filter((_, index) => index % (strides[size] ?? 1) === 0);
-  return { chosen, meta: { sample: { what, chosen: chosen.length, of: all.length } } };
+/** A fifth of the runs of a property test or a fuzzer. */
+export function runsOf(all: number): number {
+  return takesAll ? all : Math.ceil(all / 5);
 }
 
 /** The seeds from 1 to `last`. */
 export function seedsUpTo(last: number): number[] {
   return Array.from({ length: last }, (_, place) => place + 1);
-}
-
-export function sampleSize(wanted = process.env['SAMPLE']): SampleSize {
-  if (wanted === undefined || wanted === '') return 'all';
-  const size = SIZES.find((each) => each === wanted);
-  if (size === undefined) throw new Error(`SAMPLE takes quick, change or all, not "${wanted}"`);
-  return size;
 }

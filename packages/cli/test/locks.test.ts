@@ -1,9 +1,11 @@
 import { startTestCluster } from '@kvorum/testing';
 import { describe, expect, test, vi } from 'vitest';
+import { skippableTime } from '../../client/test/skippable-time.ts';
 import { diagnose, reportOutages } from '../src/locks/diagnose.ts';
 import { listProcesses } from '../src/locks/process-list.ts';
 import { objectsOf, useCluster } from './cluster-session.ts';
 
+const skipping = skippableTime();
 const { cluster, begin, run } = useCluster();
 const stateOf = (name: string) => cluster().client.mutex(name).state();
 const FREE = { holders: [], waiting: 0 };
@@ -37,8 +39,8 @@ test('an outage is told apart from a held lock', async () => {
   const stop = new AbortController();
   const onOutage = vi.fn(() => stop.abort());
   const reporting = reportOutages(down.client, name, stop.signal, onOutage);
-  expect(await diagnose(down.client, name, stop.signal)).toMatchObject({ reason: 'unavailable' });
-  await reporting;
+  expect(await skipping(diagnose(down.client, name, stop.signal))).toMatchObject({ reason: 'unavailable' });
+  await skipping(reporting);
   expect(onOutage).toHaveBeenCalledWith(expect.stringContaining('the cluster is unavailable'));
 });
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '../../../simulations/test/sample.ts';
 import type { ExecuteRequest, Reply, Request } from '../src/index.ts';
 import {
   decodeAll,
@@ -200,16 +201,16 @@ describe('damaged frames', () => {
     );
   });
 
-  fuzz('throw nothing but DecodeError: 200,000 random and 100,000 mutated ones', 2, (noise, decodes) => {
+  fuzz('throw nothing but DecodeError for random and mutated ones', 2, (noise, decodes) => {
     let decoded = 0;
-    for (let times = 0; times < 100_000; times += 1) {
+    for (let times = 0; times < runsOf(100_000); times += 1) {
       decoded += Number(decodes(decodeRequests, noise.bytes(1 + noise.below(40))));
       decoded += Number(decodes(decodeReplies, noise.bytes(1 + noise.below(40))));
     }
-    expect(decoded).toBeGreaterThan(200);
+    expect(decoded).toBeGreaterThan(runsOf(200));
     const sentRequests = fc.sample(requests, { seed: noise.next(), numRuns: 100 }).map((each) => encodeRequests(each));
     const sentReplies = fc.sample(replies, { seed: noise.next(), numRuns: 100 }).map(encodeReplies);
-    for (let times = 0; times < 500; times += 1) {
+    for (let times = 0; times < runsOf(500); times += 1) {
       for (const frame of sentRequests) decodes(decodeRequests, noise.mutate(frame));
       for (const frame of sentReplies) decodes(decodeReplies, noise.mutate(frame));
     }

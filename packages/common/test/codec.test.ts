@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '../../../simulations/test/sample.ts';
 import {
   bytesToMapKey,
   copyBytes,
@@ -97,17 +98,17 @@ describe('round trips', () => {
     fc.assert(property, { ...fixed, numRuns: 100 });
   });
 
-  fuzz('throws nothing but DecodeError for 300,000 random buffers', 1, (noise, decodes) => {
+  fuzz('throws nothing but DecodeError for random buffers', 1, (noise, decodes) => {
     const types: Value['type'][] = ['u8', 'u32', 'f64', 'uint', 'bool', 'text', 'bytes', 'list'];
     let decoded = 0;
-    for (let times = 0; times < 300_000; times += 1) {
+    for (let times = 0; times < runsOf(300_000); times += 1) {
       const buffer = noise.bytes(noise.below(24));
       const plan = Array.from({ length: 1 + noise.below(4) }, () => types[noise.below(types.length)] ?? 'u8');
       const decode = (frame: Uint8Array): void =>
         decodeAll(frame, (reader) => plan.forEach((type) => read(reader, type)));
       decoded += Number(decodes(decode, buffer));
     }
-    expect(decoded).toBeGreaterThan(1000);
+    expect(decoded).toBeGreaterThan(runsOf(1000));
   });
 
   it('insists that nothing follows', () => {

@@ -4,13 +4,14 @@
  */
 import { marked } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '../../../simulations/test/sample.ts';
 import { runSchedule } from './schedule.ts';
 
 const batches = [
-  { ids: [7, 2, 40], schedules: 3000, steps: 400 },
-  { ids: [3, 9, 1, 12, 5], schedules: 1500, steps: 600 },
-  { ids: [4, 8], schedules: 500, steps: 250 },
-  { ids: [6], schedules: 100, steps: 120 },
+  { ids: [7, 2, 40], schedules: runsOf(3000), steps: 400 },
+  { ids: [3, 9, 1, 12, 5], schedules: runsOf(1500), steps: 600 },
+  { ids: [4, 8], schedules: runsOf(500), steps: 250 },
+  { ids: [6], schedules: runsOf(100), steps: 120 },
 ];
 
 /** Branches that a run of this size must have reached, or it proves nothing about them. */
@@ -55,12 +56,12 @@ describe('random schedules keep every promise and heal', () => {
   });
 
   it('reached the rare branches', () => {
-    for (const what of rare) expect(counts.get(what) ?? 0, what).toBeGreaterThan(200);
-    expect(acknowledged).toBeGreaterThan(30_000);
-    expect(reads).toBeGreaterThan(8_000);
+    for (const what of rare) expect(counts.get(what) ?? 0, what).toBeGreaterThan(runsOf(200));
+    expect(acknowledged).toBeGreaterThan(runsOf(30_000));
+    expect(reads).toBeGreaterThan(runsOf(8_000));
   });
 
   it('passed the marks that simulations of whole nodes pass too seldom to ask for', () => {
-    for (const mark of rareMarks) expect(marked(mark), mark).toBeGreaterThan(10);
+    for (const mark of rareMarks) expect(marked(mark), mark).toBeGreaterThan(runsOf(10));
   });
 });

@@ -6,7 +6,9 @@ import type { TestCluster } from '@kvorum/testing';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { defaultClientTimings } from '../../client/src/core/index.ts';
+import { skippableTime } from '../../client/test/skippable-time.ts';
 
+const skipping = skippableTime();
 const { backupAttemptsMax } = defaultClientTimings;
 vi.spyOn(defaultClientTimings, 'backupPauseMsMax', 'get').mockReturnValue(0);
 
@@ -47,7 +49,7 @@ function losing(cluster: TestCluster, snapshots: number): () => Promise<void> {
       cluster.kill(...cluster.nodes);
       cluster.restart(...cluster.nodes);
     }
-    await incrementAll(cluster.client);
+    await skipping(incrementAll(cluster.client));
   };
 }
 

@@ -5,6 +5,7 @@ import { ANY_PAGE, CommandCursor, encodeCommands, groupOfKey, KvorumError } from
 import { MemoryStateStorage } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { runsOf } from '../../../simulations/test/sample.ts';
 import { encodeBlock } from '../../client/src/api/backup-file.ts';
 import type { Execute } from '../../client/src/api/restore-markers.ts';
 import { restoreInto, verifyBackup } from '../../client/src/api/restore.ts';
@@ -183,7 +184,7 @@ it('completes after any interruptions, and keeps what was written or deleted in 
     expect(groups.contents).toEqual(expected);
     expect(groups.isUnfinished).toBe(false);
   });
-  await fc.assert(property, { seed: 38, numRuns: 200 });
+  await fc.assert(property, { seed: 38, numRuns: runsOf(200) });
 });
 
 it.each([true, false])('keeps a write that races with it (markers: %s)', async (hasMarkers) => {

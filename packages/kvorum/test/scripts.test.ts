@@ -31,7 +31,7 @@ it('every script runs in both shells, except those listed', () => {
 });
 
 it.each([
-  'SAMPLE=quick vitest run',
+  'TIER=quick vitest run',
   'node a.js $HOME',
   'node a.js "$HOME"',
   "vitest -t 'a b'",
@@ -75,10 +75,10 @@ it.each([
 it.each([
   ['', 'default'],
   ['given', 'given'],
-])('with SAMPLE="%s", Vitest gets the sample "%s"', (given, used) => {
+])('with TIER="%s", Vitest gets the tier "%s"', (given, used) => {
   // The configuration refuses both, and names the one it got.
-  const { status, stderr } = run('vitest.js', ['--default', 'SAMPLE', 'default', 'list', '--filesOnly'], {
-    SAMPLE: given,
+  const { status, stderr } = run('vitest.js', ['--default', 'TIER', 'default', 'list', '--filesOnly'], {
+    TIER: given,
   });
   expect(stderr).toContain(`not "${used}"`);
   expect(status).toBe(1);

@@ -1,11 +1,13 @@
 /** Clients that only wait, at a gateway that cannot reach the cluster. */
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { skippableTime } from '../../client/test/skippable-time.ts';
 import { CUT_OFF_MS_MAX } from '../src/limits.ts';
 import { BlockedClients } from '../src/services/blocked-clients.ts';
 import { MessageHub } from '../src/services/message-hub.ts';
 import { serveRedis } from './support/gateway.ts';
 import { frame } from './support/resp-client.ts';
+const skipping = skippableTime();
 
 /** Lets the ticks see a time beyond the limit, until the returned function is called. */
 function skipAhead(): () => void {
@@ -36,7 +38,7 @@ it('disconnects subscribers and blocked clients without a reply, and no others',
   cluster.partition([gateway.own]);
   const restore = skipAhead();
   const replies = [popped, late.call('blpop', 'never watched', 0), subscriber.next()];
-  expect(await Promise.all(replies)).toEqual(['closed', 'closed', 'closed']);
+  expect(await skipping(Promise.all(replies))).toEqual(['closed', 'closed', 'closed']);
 
   restore();
   cluster.heal();

@@ -1,7 +1,7 @@
 /** Trees in pages against a model, and the commands whose replies on a large collection Redis leaves open. */
 import { describe, expect, it } from 'vitest';
-import { sampleOf, seedsUpTo } from '../../../simulations/test/sample.ts';
 import { RandomStream } from '../../../simulations/src/world/random-stream.ts';
+import { sampleOf, seedsUpTo } from '../../../simulations/test/sample.ts';
 import type { PageHost } from '../src/data/pages.ts';
 import { headKeyOf, ownerKeyOf, PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from '../src/data/pages.ts';
 import type { Entry, Node } from '../src/data/tree.ts';
@@ -10,7 +10,7 @@ import { decodeLink } from '../src/data/value.ts';
 import { FINALIZED, MemoryStore } from './support/memory-store.ts';
 
 const ID = '{0123456789abcdef}';
-const seeds = sampleOf('seeds', seedsUpTo(12), { quick: 12, change: 6 });
+const seeds = sampleOf(seedsUpTo(12), 12);
 
 /** One tree, which is opened anew for each use. */
 class StoredTree {
@@ -72,7 +72,7 @@ describe.each([
   { by: 'short keys', prefix: '', valueBytes: 400 },
   { by: 'long keys', prefix: '\0'.repeat(400), valueBytes: 0 },
 ])('a tree that is used by $by', ({ prefix, valueBytes }) => {
-  it.for(seeds.chosen)('equals its model, and stores just its pages: seed %i', { meta: seeds.meta }, (seed) => {
+  it.for(seeds)('equals its model, and stores just its pages: seed %i', (seed) => {
     const random = new RandomStream(seed, 'tree');
     const [stored, model] = [new StoredTree(), [] as Entry[]];
     const anyKey = (): string => `${prefix}${random.int(0, 3000).toString(3)}`;
@@ -158,7 +158,7 @@ describe.each([
     return store;
   }
 
-  it.for(seeds.chosen)('returns each member that stays once: seed %i', { meta: seeds.meta }, (seed) => {
+  it.for(seeds)('returns each member that stays once: seed %i', (seed) => {
     const [store, random] = [filled(), new RandomStream(seed, 'scan')];
     const some = (count: number): string[] => seedsUpTo(count).map(() => random.pick(members));
     const replies = scanAll(store, (last) => {

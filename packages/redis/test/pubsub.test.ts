@@ -1,11 +1,13 @@
 /** Pub/sub between gateways in this process. */
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { skippableTime } from '../../client/test/skippable-time.ts';
 import { serveRedis } from './support/gateway.ts';
 import type { RespClient, Word } from './support/resp-client.ts';
 import { frame } from './support/resp-client.ts';
 
 const MIB = 1024 * 1024;
+const skipping = skippableTime();
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const [near, far] = [await serveRedis(cluster), await serveRedis(cluster)];
 afterAll(async () => {
@@ -83,7 +85,7 @@ it('counts the subscribers of all gateways, and forgets those that are gone or c
   await expect.poll(() => countOf(redis, 'counted')).toBe(2);
 
   cluster.partition([lost.own]);
-  await expect.poll(() => countOf(redis, 'counted')).toBe(1);
+  await skipping(expect.poll(() => countOf(redis, 'counted')).toBe(1));
   expect(await redis.call('publish', 'counted', 'meanwhile')).toBe(':1\r\n');
   cluster.heal();
   for (const each of [stays, cutOff]) expect(await each.next()).toBe(frame(['message', 'counted', 'meanwhile']));

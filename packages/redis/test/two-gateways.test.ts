@@ -2,9 +2,11 @@
 import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { skippableTime } from '../../client/test/skippable-time.ts';
 import { shaOf } from '../src/commands/scripts.ts';
 import { serveRedis } from './support/gateway.ts';
 
+const skipping = skippableTime();
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const gateways = await Promise.all([serveRedis(cluster), serveRedis(cluster)]);
 const [one, other] = await Promise.all([gateways[0].open(), gateways[1].open()]);
@@ -106,7 +108,9 @@ it('aborts a MULTI whose script cannot be looked up', async () => {
   await one.call('script', 'load', 'return 11');
   cluster.partition([cutOff.own]);
   onTestFinished(() => cluster.heal());
-  const replies = await redis.pipeline([['multi'], ['set', 'half', 1], ['evalsha', shaOf('return 11'), 0], ['exec']]);
+  const replies = await skipping(
+    redis.pipeline([['multi'], ['set', 'half', 1], ['evalsha', shaOf('return 11'), 0], ['exec']]),
+  );
   expect(replies.at(-1)).toMatch(/^-EXECABORT/);
   expect(await one.call('exists', 'half')).toBe(':0\r\n');
 });

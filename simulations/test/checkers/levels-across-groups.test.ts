@@ -11,7 +11,7 @@ type Call = LevelRead | LevelWrite;
 const checkCausal = (calls: readonly Call[]) => checkers.checkCausal(checkers.placed(calls));
 const checkSequential = (calls: readonly Call[]) => checkers.checkSequential(checkers.placed(calls));
 
-const { chosen, meta } = sampleOf('histories of read levels', seedsUpTo(50_000), { quick: 10 });
+const chosen = sampleOf(seedsUpTo(50_000), 10);
 const HISTORIES = chosen.length;
 const groups: Readonly<Record<string, number>> = { x: 1, y: 2 };
 
@@ -158,7 +158,7 @@ function isCausal(calls: readonly Call[]): boolean {
   });
 }
 
-it(`agrees with the plain definitions on ${HISTORIES} small histories`, { meta }, () => {
+it(`agrees with the plain definitions on ${HISTORIES} small histories`, () => {
   const draw = drawFrom(7);
   const counts = { sequential: 0, causal: 0 };
   for (let n = 0; n < HISTORIES; n += 1) {

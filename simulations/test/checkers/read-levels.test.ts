@@ -109,7 +109,7 @@ it('what is stale is counted by level', () => {
   expect(stale).toEqual({ linearizable: 0, bounded: 0, sequential: 0, causal: 0, session: 0, eventual: 1 });
 });
 
-const { chosen, meta } = sampleOf('histories of read levels', seedsUpTo(50_000), { quick: 10 });
+const chosen = sampleOf(seedsUpTo(50_000), 10);
 const HISTORIES = chosen.length;
 const judged = ['linearizable', 'bounded', 'session', 'eventual'] as const;
 const AGE_MS = 3;
@@ -183,7 +183,7 @@ function isKept(calls: readonly (LevelRead | LevelWrite)[]): boolean {
   });
 }
 
-it(`agrees with the plain definitions on ${HISTORIES} small histories`, { meta }, () => {
+it(`agrees with the plain definitions on ${HISTORIES} small histories`, () => {
   const draw = drawFrom(11);
   let kept = 0;
   for (let n = 0; n < HISTORIES; n += 1) {

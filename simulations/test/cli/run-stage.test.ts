@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Stage } from '../../src/cli/change-plan.ts';
+import type { Stage } from '../../src/cli/coverage-plan.ts';
 import { runStage } from '../../src/cli/run-stage.ts';
 import { marksNeverHit } from '../../src/cli/tally.ts';
 import type { Outcome, Task } from '../../src/cli/task.ts';

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { KvorumError } from '@kvorum/common';
+import { runsOf } from '../../../../simulations/test/sample.ts';
 import type { CommandContext } from '../../src/command.ts';
 import { importKeys } from '../../src/transfer/import-keys.ts';
 import { objectsOf, useCluster } from '../cluster-session.ts';
@@ -71,7 +72,7 @@ test('any keys, values and TTLs survive the round trip', async () => {
     expect(await contents()).toEqual(before);
     await client.deletePrefix('', { all: true });
   });
-  await fc.assert(property, { seed: 1, numRuns: 25 });
+  await fc.assert(property, { seed: 1, numRuns: runsOf(25) });
 });
 
 test('text that looks like base64 survives the round trip', async () => {

@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { runsOf } from '../../../../simulations/test/sample.ts';
 import { EntrySpool } from '../../src/transfer/entry-spool.ts';
 import { BadInput } from '../../src/transfer/entry.ts';
 import { findDuplicates } from '../../src/transfer/find-duplicates.ts';
@@ -10,7 +11,7 @@ import { readEntries } from '../../src/transfer/read-entries.ts';
 import type { InputOptions } from '../../src/commands/transfer.ts';
 import { parse } from './parse.ts';
 
-const RUNS = { seed: 1, numRuns: 150 };
+const RUNS = { seed: 1, numRuns: runsOf(150) };
 
 type Pairs = readonly (readonly [string, string])[];
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
@@ -104,7 +105,7 @@ describe('properties', () => {
         else if (name === 'object') JSON.parse(corrupt.trim() || '{}');
       },
     );
-    await fc.assert(property, { ...RUNS, numRuns: 1500 });
+    await fc.assert(property, { ...RUNS, numRuns: runsOf(1500) });
   });
 
   test('duplicates are found in any number of passes', async () => {

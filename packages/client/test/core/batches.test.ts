@@ -7,6 +7,7 @@ import { decodeUtf8, encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common'
 import { ManualClock } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { runsOf } from '../../../../simulations/test/sample.ts';
 import type { OperationResult } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
 import type { Fault } from './model-cluster.ts';
@@ -151,6 +152,6 @@ it('every operation of a batch ends once, with an outcome that the model confirm
   const put = { type: 'put', key: 'a', isCancelled: false } as const;
   const batch: Turn = { operations: [put, put], writtenByOthers: [], level: 'session', pauseMs: 0 };
   const example: [Turn[], Fault[]] = [[batch], ['none', 'lose-reply', 'wrong-group', 'expire-sessions']];
-  fc.assert(property, { seed: 1, numRuns: 300, examples: [example] });
+  fc.assert(property, { seed: 1, numRuns: runsOf(300), examples: [example] });
   expect(kinds).toEqual(new Set(['result', 'value', 'cancelled', 'too-large', 'outcome-unknown', 'foreign-session']));
 });

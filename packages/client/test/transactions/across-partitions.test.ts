@@ -6,7 +6,9 @@ import { expect, it } from 'vitest';
 import type { Client, Transaction } from '../../src/index.ts';
 import { parseToken } from '../../src/index.ts';
 import { refusal, sharedCluster } from '../shared-cluster.ts';
+import { skippableTime } from '../skippable-time.ts';
 
+const skipping = skippableTime();
 const cluster = await sharedCluster();
 const { client } = cluster;
 
@@ -197,6 +199,6 @@ it.each(['kill', 'partition'] as const)('says that nothing was applied after a %
   if (fault === 'kill') split.kill(2);
   else split.partition([2]);
   const commit = split.client.atomic().put(a, '1').put(b, '1').put(lost, '1').commit({ timeoutMs: 2000 });
-  await expect(commit).rejects.toMatchObject(refusal('unavailable', /did not vote/));
+  await expect(skipping(commit)).rejects.toMatchObject(refusal('unavailable', /did not vote/));
   expect(await split.client.getMany([a, b], { snapshot: true })).toEqual([undefined, undefined]);
 });

@@ -1,6 +1,7 @@
 /** `client.transaction()` against a real cluster. */
 import fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
+import { runsOf } from '../../../../simulations/test/sample.ts';
 import type { Transaction } from '../../src/index.ts';
 import { createClient } from '../../src/index.ts';
 import { FakeServer } from '../fake-server.ts';
@@ -39,7 +40,7 @@ it('reads its own writes as the servers then apply them', async () => {
     });
     expect(seen.map((found) => found?.text)).toEqual((await client.getMany(keys)).map((found) => found?.text));
   });
-  await fc.assert(property, { seed: 1, numRuns: 40 });
+  await fc.assert(property, { seed: 1, numRuns: runsOf(40) });
 });
 
 it('repeats reads, and retries if a key that was absent has been created', async () => {

@@ -5,8 +5,10 @@ import { startTestCluster } from '@kvorum/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Watch, WatchEvent, WatchOptions } from '../../src/index.ts';
 import { limits } from '../../src/index.ts';
+import { skippableTime } from '../skippable-time.ts';
 import { until } from '../until.ts';
 
+const skipping = skippableTime();
 const isOutage = ({ type }: WatchEvent): boolean => type === 'stale' || type === 'resumed';
 const isReset = ({ type }: WatchEvent): boolean => type === 'reset';
 const show = (event: WatchEvent): string => {
@@ -230,8 +232,8 @@ describe.concurrent('under faults', () => {
     cluster.restart(first);
     for (const node of cluster.nodes) {
       cluster.partition([node]);
-      const { value } = await cluster.client.add('k', 1, PATIENT);
-      expect(await shown(watch, 1)).toEqual([`k=${value}`]);
+      const { value } = await skipping(cluster.client.add('k', 1, PATIENT));
+      expect(await skipping(shown(watch, 1))).toEqual([`k=${value}`]);
     }
   });
 
@@ -244,7 +246,7 @@ describe.concurrent('under faults', () => {
     cluster.partition([client]);
     await cluster.client.put('k', 'missed', PATIENT);
     await expect(client.mirror('', { timeoutMs: 50 })).rejects.toMatchObject({ code: 'unavailable' });
-    await until(() => mirror.isStale);
+    await skipping(until(() => mirror.isStale));
     const [stale] = await take(watch, 1, isOutage);
     expect(stale?.type === 'stale' && stale.ageMs).toBeGreaterThanOrEqual(2000);
     cluster.heal();

@@ -1,6 +1,7 @@
 import { EPOCH_MAX, PARTITIONS_MAX, Writer } from '@kvorum/common';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '../../../../simulations/test/sample.ts';
 import type { PeerMessage } from '../../src/core/index.ts';
 import { decodePeerFrame, INCARNATION_MAX, writePeerMessage, beginReplicaMessage } from '../../src/core/index.ts';
 import { bytes, groupReply, groupRequest, layout, uint } from '../../../common/test/arbitraries.ts';
@@ -158,14 +159,14 @@ describe('peer messages', () => {
     fc.assert(property, { seed: 20260102, numRuns: 60 });
   });
 
-  fuzz('throw nothing but DecodeError: 300,000 random frames and 100,000 mutated ones', 13, (noise, decodes) => {
+  fuzz('throw nothing but DecodeError for random and mutated frames', 13, (noise, decodes) => {
     let decoded = 0;
-    for (let times = 0; times < 300_000; times += 1) {
+    for (let times = 0; times < runsOf(300_000); times += 1) {
       decoded += Number(decodes(decodePeerFrame, noise.bytes(1 + noise.below(40))));
     }
-    expect(decoded).toBeGreaterThan(100);
+    expect(decoded).toBeGreaterThan(runsOf(100));
     const frames = fc.sample(messages, { seed: noise.next(), numRuns: 200 }).map(encode);
-    for (let times = 0; times < 500; times += 1) {
+    for (let times = 0; times < runsOf(500); times += 1) {
       for (const frame of frames) decodes(decodePeerFrame, noise.mutate(frame));
     }
   });

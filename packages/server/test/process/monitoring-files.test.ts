@@ -1,5 +1,5 @@
 /**
- * The files in deploy/monitoring agree with each other and with the runbook. prometheus.test.ts runs them.
+ * The files in deploy/monitoring agree with each other and with the runbook. prometheus.release.test.ts runs them.
  */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';

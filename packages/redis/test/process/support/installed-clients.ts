@@ -14,7 +14,7 @@ export const PYTHON = '/usr/bin/python3';
 const LOCK_PROGRAM = fileURLToPath(new URL('lock.py', import.meta.url));
 const PIPED_COMMANDS = 200;
 
-/** CI installs every client, so there a missing one fails its test. */
+/** With `CI` set, as in the release check, a missing client fails its test. */
 export function isEnabled(file: string, ...args: string[]): boolean {
   return Boolean(process.env['CI']) || spawnSync(file, args).status === 0;
 }

@@ -13,7 +13,7 @@ import type { Lie, Trouble } from '../simulated-files.ts';
 import { isInjected, SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
 import { allKeys, contentOf, name, someRecords, withRecords } from './tree-model.ts';
 
-const { chosen: seeds, meta } = sampleOf('seeds of LSM tree crashes', seedsUpTo(2200), { quick: 16 });
+const seeds = sampleOf(seedsUpTo(2200), 31);
 const LIVES = 6;
 const COMMITS = 60;
 
@@ -101,7 +101,7 @@ function troubleOf(noise: Noise, losesPower: boolean): Trouble {
   };
 }
 
-it(`a tree has what it acknowledged, with each of ${seeds.length} seeds`, { meta }, async () => {
+it(`a tree has what it acknowledged, with each of ${seeds.length} seeds`, async () => {
   for (const seed of seeds) await live(seed);
   expect.assertions(0);
 });

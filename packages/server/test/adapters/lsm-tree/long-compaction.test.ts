@@ -6,6 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import { Noise } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { runsOf } from '../../../../../simulations/test/sample.ts';
 import { blockOf } from '../../../src/adapters/storage/lsm-tree/block.ts';
 import { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import type { FreshFile, StorageView } from '../../../src/adapters/storage/storage-files.ts';
@@ -204,8 +205,8 @@ it('a tree agrees with its model when flushes overtake a compaction', async () =
     await run.finish();
     overtakingFlushes += run.overtakingFlushes;
   });
-  await fc.assert(property, { seed: 1, numRuns: 40, endOnFailure: true });
-  expect(overtakingFlushes).toBeGreaterThan(300);
+  await fc.assert(property, { seed: 1, numRuns: runsOf(40), endOnFailure: true });
+  expect(overtakingFlushes).toBeGreaterThan(runsOf(300));
 });
 
 it('compacts new tables beside a compaction that does not end, so that no write waits for it', async () => {

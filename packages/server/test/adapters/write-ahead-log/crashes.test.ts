@@ -70,9 +70,9 @@ function troubleOf(noise: Noise): Trouble {
   return { ...(noise.below(4) === 0 ? { failsAt: at } : { killedAt: at }), shortWrites: noise.below(3) === 0 };
 }
 
-const { chosen, meta } = sampleOf('seeds of WAL crashes', seedsUpTo(SEEDS), { quick: 8 });
+const chosen = sampleOf(seedsUpTo(SEEDS), 7);
 
-it(`a log has what it acknowledged, with each of ${chosen.length} seeds`, { meta }, async () => {
+it(`a log has what it acknowledged, with each of ${chosen.length} seeds`, async () => {
   for (const seed of chosen) await live(seed);
   expect.assertions(0);
 });

@@ -13,6 +13,7 @@ import {
 } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { runsOf } from '../../../../../simulations/test/sample.ts';
 import { Node } from '../../../src/core/index.ts';
 import { nearestHost } from '../../../src/seed-name-port.ts';
 
@@ -227,7 +228,7 @@ it('never forms two clusters of five servers, whatever the answers and restarts,
     pods.answer = () => [A, B, C];
     expect(pods.clustersAfter(4000)).toHaveLength(1);
   });
-  fc.assert(property, { numRuns: 25, seed: 1 });
+  fc.assert(property, { numRuns: runsOf(25), seed: 1 });
 });
 
 it.each([

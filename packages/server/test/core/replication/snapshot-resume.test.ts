@@ -7,6 +7,7 @@ import { defaultSettings, MetricsRegistry } from '@kvorum/common';
 import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { runsOf } from '../../../../../simulations/test/sample.ts';
 import type { AppliedState, PeerMessage, StateRecord, StateSnapshot } from '../../../src/core/index.ts';
 import { SnapshotReceiver } from '../../../src/core/replication/snapshot-receiver.ts';
 import { SnapshotSender } from '../../../src/core/replication/snapshot-sender.ts';
@@ -209,6 +210,6 @@ it('a transfer that is interrupted after any part installs the state of one posi
       resumed += 1;
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 150 });
-  expect(resumed).toBeGreaterThan(50);
+  fc.assert(property, { seed: 1, numRuns: runsOf(150) });
+  expect(resumed).toBeGreaterThan(runsOf(50));
 });

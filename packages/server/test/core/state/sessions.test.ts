@@ -3,6 +3,7 @@ import { defaultLimits, defaultSettings, defaultTimings, MetricsRegistry, Reader
 import { MemoryStateStorage } from '@kvorum/testing';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '../../../../../simulations/test/sample.ts';
 import { expectMark } from '../../../../common/test/expect-mark.ts';
 import { Sessions } from '../../../src/core/state/sessions.ts';
 
@@ -292,7 +293,7 @@ it('evicts and expires exactly the sessions that a list in order of use would', 
       expect(new Set(disk.records.keys())).toEqual(new Set(model.map((each) => each.id)));
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  fc.assert(property, { seed: 1, numRuns: runsOf(200) });
 });
 
 it('evicts in order of use, also if the revisions of a protocol without a log do not have that order', () => {

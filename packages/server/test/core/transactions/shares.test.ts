@@ -2,6 +2,7 @@ import type { CommandOutcome, TransactionCheck, TransactionOperation } from '@kv
 import { TRANSACTION_BYTES_MAX } from '@kvorum/common';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { runsOf } from '../../../../../simulations/test/sample.ts';
 import { atomic, guard, lock, Rig, step } from '../state/coordination/rig.ts';
 import { b, put, text } from '../values.ts';
 import { absent, distributed, exists, gist } from './commands.ts';
@@ -60,7 +61,7 @@ it('dividing a transaction and merging the outcomes equals running it in one gro
       expect([three.values(...KEYS), three.intents]).toEqual([KEYS.map((each) => one.get(each)), [0, 0, 0]]);
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 400 });
+  fc.assert(property, { seed: 1, numRuns: runsOf(400) });
   expect(seen).toEqual(new Set(['committed', 'rejected', 'lock-lost', 'not-a-number', 'out-of-range']));
 });
 

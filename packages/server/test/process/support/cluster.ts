@@ -165,6 +165,14 @@ export class Cluster {
     });
   }
 
+  /** Waits until the witness suspects the node, or no longer does. */
+  async untilSuspected(node: ClusterNode, witness: ClusterNode, isSuspected = true): Promise<void> {
+    await until(`${isSuspected ? 'a' : 'the end of a'} suspicion`, WAIT_MS_MAX, async () => {
+      const { nodes = [] } = await witness.server.status();
+      return nodes.some((each) => each.address.endsWith(`:${node.address.port}`) && each.suspected === isSuspected);
+    });
+  }
+
   /** Waits until a node leads the group. */
   leaderOf(group: number): Promise<ClusterNode> {
     return until(`leader of group ${group}`, WAIT_MS_MAX, async () => {

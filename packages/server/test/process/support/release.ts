@@ -14,7 +14,7 @@ const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../../../../', import.meta.url));
 
 /** The releases whose clients and clusters are supported. */
-const COMMITS = { '0.1': 'b16603c', '0.2': 'bef07cfe', '0.3': '6a8b7657' };
+const COMMITS = { '0.1': 'b16603c', '0.2': 'bef07cfe', '0.3': '6a8b7657', '0.4': '3d80a38d' };
 
 export interface Ended {
   readonly status: unknown;
@@ -51,8 +51,8 @@ export class Release {
       );
       await run('tar', ['-xf', 'source.tar'], { cwd: root });
       await run('npm', ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit'], { cwd: root });
-      // The two steps of `npm run build`, without type checking, which does not affect the output.
-      await run(process.execPath, ['node_modules/typescript/bin/tsc', '--build', '--noCheck'], { cwd: root });
+      // The two steps of `npm run build`. This checkout's compiler emits the same code several times faster.
+      await run(path.join(ROOT, 'node_modules/.bin/tsc'), ['--build', '--noCheck'], { cwd: root });
       await run(process.execPath, ['scripts/bundle.js'], { cwd: root });
       writeFileSync(built, '');
     }

@@ -3,6 +3,7 @@ import { bytesToMapKey, decodeChanges, Arena, keysWith, NO_EXPIRY } from '@kvoru
 import type { HistoryQuery, PastChange } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runsOf } from '../../../../../../simulations/test/sample.ts';
 import { decodeBatch, encodeBatch } from '../../../../src/core/state/batch.ts';
 import type { HistoryTable } from '../../../../src/core/state/history/history-table.ts';
 import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
@@ -389,5 +390,5 @@ it('matches a model, and is the same on replicas that flush and restart at diffe
       expect(dumpOf(one)).toEqual(dumpOf(other));
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  fc.assert(property, { seed: 1, numRuns: runsOf(200) });
 });

@@ -4,6 +4,7 @@ import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { sampleOf, seedsUpTo } from '../../../../../../simulations/test/sample.ts';
 import type { Batch, LoggedCommand } from '../../../../src/core/index.ts';
 import { abort, commit, decide, forget, gist, intentOf, prepare, resolve } from '../../transactions/commands.ts';
 import { add, b, put, remove, text } from '../../values.ts';
@@ -154,7 +155,7 @@ function storedValue(rig: Rig, key: string): string | undefined {
 }
 
 /** From seed 7 on, the entries have cluster version 4 and most may expire nothing. The model still expires everything at once. */
-const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12];
+const SEEDS = sampleOf(seedsUpTo(12), 6);
 const hasBacklog = (seed: number): boolean => seed >= 7;
 const drawLimit = (noise: Noise, seed: number) => (hasBacklog(seed) ? Number(noise.below(12) === 0) : undefined);
 

@@ -1,0 +1,83 @@
+/**
+ * One cluster of real servers runs every workload through one schedule of faults. Each workload makes progress during every fault
+ * that leaves it a quorum, and its history passes its checkers.
+ */
+import { expect, it } from 'vitest';
+import { startHistories } from '../../../redis/test/process/support/histories.ts';
+import { planRedisCluster } from '../../../redis/test/support/redis-cluster.ts';
+import { startBank } from '../../../server/test/process/support/bank.ts';
+import { testBench } from '../../../server/test/process/support/bench.ts';
+import { startCasCounters } from '../../../server/test/process/support/cas-counters.ts';
+import { startHttpLoad } from '../../../server/test/process/support/http-load.ts';
+import { behindLinks, Links } from '../../../server/test/process/support/links.ts';
+import { Load } from '../../../server/test/process/support/load.ts';
+import { isLinux } from '../../../server/test/process/support/platform.ts';
+import { print } from '../../../server/test/process/support/print.ts';
+import type { Workload } from '../../../server/test/process/support/workload.ts';
+import { startContenders } from '../process/support/contenders.ts';
+
+const PARTITIONS = 4;
+const PLACES = [0, 1, 2];
+
+const progressOf = (workloads: readonly Workload[]) => Promise.all(workloads.map((each) => each.progress()));
+
+it.runIf(isLinux)('keeps every guarantee through kills, a pause, a cut link and the death of all nodes', async () => {
+  const bench = testBench();
+  const servers = await planRedisCluster(bench, PLACES.length, { partitions: PARTITIONS, flags: behindLinks });
+  const { cluster, start } = servers;
+  const links = await Links.between(cluster);
+  PLACES.forEach(start);
+  await cluster.healthy();
+
+  const writes = await Load.onEveryGroup(bench, cluster.client(), 2 * PARTITIONS, 'once');
+  const contenders = await startContenders(cluster);
+  const ofLibrary: Workload[] = [
+    { progress: () => writes.progressOfEach(), check: () => writes.check(cluster.client()) },
+    startCasCounters(cluster),
+    await startBank(cluster),
+    contenders,
+  ];
+  const all = [...ofLibrary, startHttpLoad(cluster), await startHistories(bench, servers, 1)];
+  const recover = async (fault: string): Promise<void> => {
+    await cluster.healthy();
+    await progressOf(all);
+    print(`recovered from ${fault}`);
+  };
+  await progressOf(all);
+
+  // Each node dies once, so the leader of every key does.
+  for (const place of PLACES) {
+    const resumeHolder = await contenders.pauseHolder(place);
+    await cluster.node(place).kill();
+    await progressOf(all);
+    await resumeHolder();
+    start(place);
+    await recover(`the kill of node ${place}`);
+  }
+
+  const { server: paused } = await cluster.leaderOf(1);
+  paused.signal('SIGSTOP');
+  // HTTP and Redis clients wait for the node that they have asked.
+  await progressOf(ofLibrary).finally(() => paused.signal('SIGCONT'));
+  await recover('a pause');
+
+  const leader = cluster.nodes.indexOf(await cluster.leaderOf(1));
+  links.cut(leader, (leader + 1) % PLACES.length);
+  await cluster.untilSuspected(cluster.node(leader), cluster.node((leader + 1) % PLACES.length));
+  await progressOf(all);
+  links.heal();
+  await recover('a cut link');
+
+  await cluster.endAll('SIGKILL');
+  PLACES.forEach(start);
+  await recover('the death of all nodes');
+
+  await Promise.all(all.map((workload) => workload.check()));
+
+  // The writes must also be there when no client can have repeated them.
+  await cluster.endAll('SIGKILL');
+  PLACES.forEach(start);
+  await cluster.healthy();
+  await writes.check(cluster.client());
+  expect(await (await cluster.connect()).verify()).toMatchObject({ differing: 0 });
+});

@@ -1,0 +1,89 @@
+/** Real servers open what release 0.4 stored: its directories after a kill, its backup and its export. See fixtures/README.md. */
+import { createReadStream, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import type { Client } from '@kvorum/client';
+import { connect, richJson } from '@kvorum/client';
+import { LocalCluster } from '@kvorum/local';
+import { expect, it } from 'vitest';
+import { extract, fixturePath } from '../../../migrate/test/fixture.ts';
+import { ioredisAt } from '../../../redis/test/process/support/library.ts';
+import type { Bench } from '../../../server/test/process/support/bench.ts';
+import { testBench } from '../../../server/test/process/support/bench.ts';
+import { WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
+import { outputOf, Release } from '../../../server/test/process/support/release.ts';
+
+const MEMBERS = Array.from({ length: 3000 }, (_, i) => `member-${String(i).padStart(4, '0')}`.padEnd(50, '.'));
+const NUMBERED = MEMBERS.flatMap((member, i) => [member, `${i / 2}`]);
+const FEW = MEMBERS.slice(0, 300);
+
+async function start(bench: Bench) {
+  const cluster = await LocalCluster.start(bench.directory('.'), { firstPort: 0, redisPort: 0 });
+  bench.atEnd(() => cluster.stop());
+  await cluster.ready();
+  const client = await connect({ servers: cluster.addresses, timeoutMs: WAIT_MS_MAX });
+  bench.atEnd(() => client.close());
+  return { cluster, client, redis: ioredisAt({ bench, port: Number(new URL(cluster.redisUrl).port) }) };
+}
+
+async function expectKeys(client: Client): Promise<void> {
+  const keys = Array.from({ length: 3000 }, (_, i) =>
+    i % 3 === 2 ? Uint8Array.of(255, 0, i >> 8, i & 255) : [`k${i}`, `{u${i % 7}}/${i}`][i % 3],
+  );
+  const found = await Promise.all(keys.map((key) => client.get(key)));
+  expect(found.map((each) => each && [...each.value])).toEqual(
+    keys.map((_, i) => (i % 10 === 0 ? undefined : [0, 254, i >> 8, i & 255])),
+  );
+  for (let i = 0; i < 40; i += 1)
+    expect((await client.get(`large/${i}`))?.text).toBe(Buffer.alloc(3000 + i * 1000, `${i},`).toString());
+  const rich = await client.bucket('rich', { codec: richJson() }).get('value');
+  expect(rich?.value).toEqual({ at: new Date(86_400_000), big: 2n ** 70n, list: [1] });
+}
+
+async function expectCollections(redis: ReturnType<typeof ioredisAt>): Promise<void> {
+  expect(await redis.lrange('paged/list', 0, -1)).toEqual([...MEMBERS.slice(100), 'w'.repeat(20_000)]);
+  expect(
+    Object.entries(await redis.hgetall('paged/hash'))
+      .sort()
+      .flat(),
+  ).toEqual(NUMBERED);
+  expect(await redis.call('zrange', 'paged/zset', 0, -1)).toEqual(MEMBERS);
+  expect(await redis.zscore('paged/zset', MEMBERS[2001])).toBe('1000.5');
+  expect((await redis.smembers('paged/set')).sort()).toEqual(MEMBERS);
+  expect(await redis.xrange('paged/stream', '-', '+')).toEqual(FEW.map((member, i) => [`${i + 1}-1`, ['m', member]]));
+  expect(await redis.exists('paged/before', 'paged/deleted')).toBe(0);
+  expect([(await redis.ttl('paged/hash')) > 0, await redis.ttl('paged/set')]).toEqual([true, -1]);
+  await redis.select(1);
+  expect([await redis.get('left'), await redis.lrange('paged/list', 0, -1)]).toEqual(['of database 1', FEW]);
+  expect(await redis.rpush('paged/list', 'new')).toBe(FEW.length + 1);
+}
+
+it('opens the directories, with their history and their purge', async () => {
+  const bench = testBench();
+  const directory = bench.directory('.');
+  extract('3d80a38d-killed', directory);
+  for (const place of [0, 1, 2]) renameSync(path.join(directory, `d2520${place}`), bench.directory(`n${place + 1}`));
+  const { client, redis } = await start(bench);
+  await expectKeys(client);
+  await expectCollections(redis);
+  expect(await client.history({ key: 'secret' }).next()).toMatchObject({ done: true });
+  expect(await client.cluster.setHistory({})).toMatchObject({ exclude: ['cache/'], keepPrevious: ['config/'] });
+  expect(await client.verify()).toMatchObject({ differing: 0 });
+});
+
+it('restores the backup', async () => {
+  const { client, redis } = await start(testBench());
+  await client.restore(() => createReadStream(fixturePath('3d80a38d.backup')));
+  await expectKeys(client);
+  await expectCollections(redis);
+});
+
+it('imports the export', async () => {
+  const bench = testBench();
+  const { cluster, client, redis } = await start(bench);
+  const file = bench.directory('export.jsonl');
+  writeFileSync(file, gunzipSync(readFileSync(fixturePath('3d80a38d.jsonl.gz'))));
+  await outputOf(Release.current.kvorum('client', '-s', cluster.addresses[0], 'import', file));
+  await expectKeys(client);
+  await expectCollections(redis);
+});

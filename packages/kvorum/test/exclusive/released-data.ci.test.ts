@@ -1,0 +1,268 @@
+/** Real servers open a stored fixture of each released format. */
+import { execFile } from 'node:child_process';
+import { createReadStream, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import type { Client } from '@kvorum/client';
+import { describe, expect } from 'vitest';
+import type { Contents } from '../../../migrate/test/fixture.ts';
+import { extract, fixturePath, hex, unpack } from '../../../migrate/test/fixture.ts';
+import { it, PROGRAM, served, valuesOf } from './stored-cluster.ts';
+
+const YEAR_MS = 365 * 24 * 60 * 60 * 1000;
+
+it.concurrent.for([4, 5, 6])(
+  'opens directories of format %i, with a session token of format 1',
+  async (format, { at }) => {
+    const expected = unpack(`format-${format}`, at('.'));
+    expect(readdirSync(at('n1/state')).join()).toContain('table-');
+    expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
+    expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe(`${format}\n`);
+  },
+);
+
+it.concurrent('opens directories with a history, and resumes a watch from it', async ({ at }) => {
+  const expected = unpack('format-6-history', at('.'));
+  const { cursor, entries } = JSON.parse(readFileSync(at('history.json'), 'utf8')) as {
+    cursor: string;
+    entries: { keyText: string; type: string; version: number }[];
+  };
+  const prepare = async (client: Client): Promise<void> => {
+    const found = [];
+    for await (const { key, type, version, time, value, previous } of client.history({ prefix: 'past/' }))
+      found.push({
+        keyText: Buffer.from(key).toString(),
+        type,
+        version,
+        time,
+        bytes: value?.length,
+        previous: previous?.version,
+      });
+    expect(JSON.parse(JSON.stringify(found))).toEqual(entries);
+    expect(await client.cluster.setHistory({})).toMatchObject({ keepPrevious: ['past/'] });
+
+    const resumed = [];
+    await using watch = client.watch({ prefix: 'past/', from: cursor });
+    for await (const event of watch) {
+      if (event.type !== 'stale' && event.type !== 'resumed')
+        resumed.push('key' in event ? `${event.keyText} ${event.version}` : event.type);
+      if (resumed.length === entries.length) break;
+    }
+    expect(resumed.sort()).toEqual(entries.map(({ keyText, version }) => `${keyText} ${version}`).sort());
+  };
+  expect(await served(at('.'), { prepare })).toEqual(expected);
+});
+
+it.concurrent('continues the reverts that the fixture has interrupted, and keeps its purges', async ({ at }) => {
+  const expected = valuesOf(unpack('format-7-undo', at('.')));
+  type Sent = { init: RequestInit; text: string };
+  const recorded = JSON.parse(readFileSync(at('undo.json'), 'utf8')) as {
+    prefix: string;
+    plan: string;
+    entries: { transaction: string }[];
+    secret: string;
+    requests: [unrelated: Sent, purged: Sent];
+  }[];
+  expect(recorded).toHaveLength(2);
+  const prepare = async (client: Client, [address]: readonly string[]): Promise<void> => {
+    const repeat = async ({ init }: Sent) => (await fetch(`http://${address}/v1/txn`, init)).text();
+    await client.count();
+    for (const { secret, requests } of recorded) {
+      expect(await client.history({ key: secret }).next()).toMatchObject({ done: true });
+      expect(await repeat(requests[1])).toContain('idempotency-expired');
+    }
+    // Only a result that is stored with its keys survives this.
+    await client.cluster.purgeHistory({ key: 'unrelated' });
+    for (const { prefix, plan, entries, requests } of recorded) {
+      expect(requests[0].text).toContain('"bad"');
+      expect(await repeat(requests[0])).toBe(requests[0].text);
+
+      const found = [];
+      for await (const { keyText, version, time, transaction, ttlMs, previous } of client.history({ prefix }))
+        found.push({ keyText, version, time, transaction, ttlMs, previous: previous?.text });
+      expect(JSON.parse(JSON.stringify(found))).toEqual(entries);
+      // One transaction of eight puts, and nine single puts.
+      expect([found.length, new Set(found.map(({ transaction }) => transaction)).size]).toEqual([17, 10]);
+
+      const { exclude, heldForMs } = await client.cluster.setHistory({});
+      expect([exclude, heldForMs > 0]).toEqual([['cache/'], true]);
+      expect(await client.revertPrefix(prefix, { plan })).toMatchObject({ restored: 8, excluded: [`${prefix}gap/`] });
+      expect(((await client.ttl(`${prefix}0`))?.expiresInMs ?? 0) / YEAR_MS).toBeCloseTo(1);
+      for (let i = 0; i < 8; i += 1) expected.set(hex(Buffer.from(prefix + i)), hex(Buffer.from('good')));
+    }
+    expect(await client.cluster.setHistory({})).toMatchObject({ heldForMs: 0 });
+  };
+  expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expected);
+});
+
+it.concurrent('opens directories with value files', async ({ at }) => {
+  const expected = unpack('format-6-values', at('.'));
+  expect(readdirSync(at('n1/state')).join()).toContain('values-');
+  expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
+});
+
+it.concurrent.for([
+  [3, 'format-5-moved'],
+  [4, 'format-6-drained'],
+])('opens directories with moved replicas, tombstones and a layout of format %i', async ([, fixture], { at }) => {
+  const expected = unpack(fixture, at('.'));
+  // The added node runs instead of a founder, so that the groups that both hold need it for a quorum.
+  rmSync(at('n3'), { recursive: true });
+  renameSync(at('n4'), at('n3'));
+  expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
+});
+
+it.concurrent('restores a backup of format 1', async ({ at }) => {
+  const expected = unpack('format-4', at('.'));
+  const found = await served(at('new'), { prepare: (client) => client.restore(() => createReadStream(at('backup'))) });
+  expect(valuesOf(found)).toEqual(valuesOf(expected));
+});
+
+describe.concurrent('the fixture with TTLs, leases and locks', () => {
+  const withoutLeased = (contents: Contents): Contents =>
+    Object.fromEntries(Object.entries(contents).filter(([key]) => !Buffer.from(key, 'hex').includes('/leased/')));
+
+  async function expectTtls(client: Client, name: string): Promise<void> {
+    expect(((await client.ttl(`${name}/ttl`))?.expiresInMs ?? 0) / YEAR_MS).toBeCloseTo(1);
+    expect(await client.ttl(`${name}/cleared`)).toMatchObject({ expiresInMs: undefined });
+  }
+
+  it.for([5, 7])('opens in format %i, and its leases and locks go on working', async (format, { at }) => {
+    const expected = unpack(`format-${format}-coordination`, at('.'));
+    const recorded = JSON.parse(readFileSync(at('coordination.json'), 'utf8')) as {
+      name: string;
+      lease: string;
+      token: number;
+      claim: string;
+    }[];
+    expect(recorded).toHaveLength(2);
+    const prepare = async (client: Client): Promise<void> => {
+      for (const { name, lease, token, claim } of recorded) {
+        await expectTtls(client, name);
+        expect(await client.leases.get(lease)).toMatchObject({ keyCount: 12 });
+        await client.leases.revoke(lease);
+        expect(await client.mutex(name).state()).toMatchObject({ holders: [{ token, text: 'first' }], waiting: 1 });
+        await client.leases.revoke(claim);
+        expect(await client.election(name).leader()).toMatchObject({ text: 'second' });
+      }
+    };
+    expect(await served(at('.'), { prepare })).toEqual(withoutLeased(expected));
+  });
+
+  it('has a backup of format 2, which restores', async ({ at }) => {
+    const expected = unpack('format-5-coordination', at('.'));
+    const prepare = async (client: Client): Promise<void> => {
+      await client.restore(() => createReadStream(at('backup')));
+      await expectTtls(client, 'flushed');
+    };
+    expect(valuesOf(await served(at('new'), { prepare }))).toEqual(valuesOf(withoutLeased(expected)));
+  });
+});
+
+it.concurrent('repeats the responses that the fixture holds for idempotency keys', async ({ at }) => {
+  const expected = unpack('format-5-idempotency', at('.'));
+  const requests = JSON.parse(readFileSync(at('requests.json'), 'utf8')) as {
+    path: string;
+    init: RequestInit;
+    status: number;
+    text: string;
+  }[];
+  expect(requests).toHaveLength(14);
+  const prepare = async (client: Client, [address]: readonly string[]): Promise<void> => {
+    await client.count();
+    for (const { path: target, init, status, text } of requests) {
+      const response = await fetch(`http://${address}${target}`, init);
+      expect([response.status, await response.text()]).toEqual([status, text]);
+    }
+  };
+  expect(await served(at('.'), { prepare })).toEqual(expected);
+});
+
+it.concurrent('finishes the transactions that the fixture has left open', async ({ at }) => {
+  const expected = unpack('format-6-intents', at('.'));
+  for (const node of ['n1', 'n2', 'n3']) {
+    const { stdout } = await promisify(execFile)(process.execPath, [PROGRAM, 'server', 'inspect', '--json', at(node)]);
+    expect(JSON.parse(stdout)).toMatchObject({ format: 6, damage: [] });
+  }
+  const prepare = async (client: Client): Promise<void> => {
+    const unfinished = async () => {
+      const { nodes } = await client.ready();
+      const statuses = await Promise.all(nodes.map(({ address }) => client.inspect(address)));
+      return statuses.flatMap(({ groups }) => groups).filter((group) => group.intents ?? group.commitRecords);
+    };
+    // It waits for every intent.
+    await client.count();
+    await expect.poll(unfinished, { timeout: 30_000 }).toEqual([]);
+    expect(await client.verify()).toMatchObject({ keys: 6, differing: 0 });
+    // The watermark holds up no new transaction.
+    const keys = Object.keys(expected).map((key) => Buffer.from(key, 'hex'));
+    expect(await keys.reduce((atomic, key) => atomic.get(key), client.atomic()).commit()).toMatchObject({
+      applied: true,
+    });
+  };
+  expect(await served(at('.'), { prepare })).toEqual(expected);
+});
+
+describe.concurrent('the data of release bef07cfe', () => {
+  const TTL_KEYS = ['ttl/1', 'ttl/2', '{t}/ttl'];
+
+  function expectedValues(counter: number): Map<string, string> {
+    const values = new Map<string, string>();
+    for (let i = 0; i < 3000; i += 1) {
+      const key = [`k${i}`, `{u${i % 7}}/${i}`, Uint8Array.of(255, 0, i >> 8, i & 255)][i % 3] ?? '';
+      if (i % 10 !== 0) values.set(hex(Buffer.from(key)), hex(Uint8Array.of(0, 254, i >> 8, i & 255)));
+    }
+    const texts = {
+      'ttl/1': 'one',
+      'ttl/2': 'two',
+      '{t}/ttl': 'three',
+      '{t}/note': 'txn',
+      '{t}/counter': `${counter}`,
+    };
+    for (const [key, text] of Object.entries(texts)) values.set(hex(Buffer.from(key)), hex(Buffer.from(text)));
+    return values;
+  }
+
+  async function expectTtls(client: Client): Promise<void> {
+    for (const key of TTL_KEYS) expect(((await client.ttl(key))?.expiresInMs ?? 0) / YEAR_MS).toBeCloseTo(1);
+  }
+
+  it('opens whole after replica moves and a kill, and finalizes', async ({ cwd, at }) => {
+    extract('bef07cfe-killed', cwd);
+    for (const place of [0, 1, 2, 3]) renameSync(path.join(cwd, `d2500${place}`), at(`n${place + 1}`));
+    const prepare = async (client: Client): Promise<void> => {
+      expect(await client.verify()).toMatchObject({ keys: 2705, differing: 0 });
+      expect(readFileSync(at('n4/FORMAT'), 'utf8')).toBe('5\n');
+      expect(await client.cluster.finalize()).toEqual({ clusterVersion: 4, changed: true });
+      await expectTtls(client);
+    };
+    expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expectedValues(42));
+  });
+
+  it('restores whole from a backup', async ({ at }) => {
+    const prepare = async (client: Client): Promise<void> => {
+      expect(await client.restore(() => createReadStream(fixturePath('bef07cfe.backup')))).toBe(2705);
+      await expectTtls(client);
+    };
+    expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expectedValues(41));
+  });
+});
+
+it.concurrent.for(['directories', 'backup'])('opens the %s of release 6a8b7657', async (source, { cwd, at }) => {
+  if (source === 'directories') {
+    extract('6a8b7657-killed', cwd);
+    for (const place of [0, 1, 2]) renameSync(path.join(cwd, `d2510${place}`), at(`n${place + 1}`));
+  }
+  const prepare = async (client: Client): Promise<void> => {
+    if (source === 'backup') await client.restore(() => createReadStream(fixturePath('6a8b7657.backup')));
+    else expect(await client.cluster.finalize()).toEqual({ clusterVersion: 4, changed: true });
+  };
+  const values = valuesOf(await served(at('.'), { prepare }));
+  for (let i = 0; i < 3000; i += 1) {
+    const key = [`k${i}`, `{u${i % 7}}/${i}`, Uint8Array.of(255, 0, i >> 8, i & 255)][i % 3] ?? '';
+    const value = i % 10 === 0 ? undefined : hex(Uint8Array.of(0, 254, i >> 8, i & 255));
+    expect(values.get(hex(Buffer.from(key)))).toBe(value);
+  }
+  for (let i = 0; i < 40; i += 1)
+    expect(values.get(hex(Buffer.from(`large/${i}`)))).toBe(hex(Buffer.alloc(3000 + i * 1000, `${i},`)));
+});

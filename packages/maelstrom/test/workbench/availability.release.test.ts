@@ -1,0 +1,198 @@
+/** Kvorum as a Maelstrom node serves wherever one node reaches a majority both ways, two seconds after the cut at the latest. */
+import { expect, it } from 'vitest';
+import { loadProgram } from '../../src/programs/index.ts';
+import type { Operation } from '../../src/workbench/history.ts';
+import type { Cut, NetworkWatcher, Passage } from '../../src/workbench/network.ts';
+import { linKv } from '../../src/workbench/workloads/lin-kv.ts';
+import { simulate } from './simulate.ts';
+
+const RESUMED_AFTER_MS = 2000;
+
+/** An answer that tells how the key is, whatever that is. */
+function isServed({ outcome, error = '' }: Operation): boolean {
+  return outcome === 'ok' || (outcome === 'fail' && /there is no key|the value is/.test(error));
+}
+
+interface CutLinks {
+  readonly atMs: number;
+  readonly links: readonly Cut[];
+}
+
+function watchCuts(): { readonly cuts: readonly CutLinks[]; readonly watcher: NetworkWatcher } {
+  const cuts: CutLinks[] = [{ atMs: 0, links: [] }];
+  const onCut = (atMs: number, links: readonly Cut[]): void => void cuts.push({ atMs, links });
+  return { cuts, watcher: { onPassage: () => undefined, onCut } };
+}
+
+function cutAt(cuts: readonly CutLinks[], atMs: number): CutLinks {
+  return cuts.findLast((cut) => cut.atMs <= atMs) as CutLinks;
+}
+
+/** Those that were asked while the network had been cut for long enough, and answered before it was cut anew. */
+function underway(operations: readonly Operation[], cuts: readonly CutLinks[]): readonly Operation[] {
+  return operations.filter(({ invokedMs, endedMs }) => {
+    const { atMs, links } = cutAt(cuts, invokedMs);
+    const isCutAnew = cuts.some((cut) => cut.links.length > 0 && cut.atMs > invokedMs && cut.atMs < endedMs);
+    return links.length > 0 && invokedMs > atMs + RESUMED_AFTER_MS && !isCutAnew;
+  });
+}
+
+const five = ['n0', 'n1', 'n2', 'n3', 'n4'];
+
+function shareOf(operations: readonly Operation[], isCounted: (operation: Operation) => boolean): number {
+  return operations.filter(isCounted).length / operations.length;
+}
+
+/** Without an answer a read is a failure, too. */
+function isAnswered({ outcome, error = '' }: Operation): boolean {
+  return outcome !== 'info' && !error.includes('did not answer within');
+}
+
+it('slow messages leave more time for an answer', async () => {
+  const { operations, verdict } = await simulate(linKv, await loadProgram('lin-kv', []), {
+    nodes: five,
+    workers: 10,
+    timeLimitMs: 20_000,
+    latency: { ms: 250, distribution: 'constant' },
+    partitions: [],
+  });
+  expect(verdict.problems).toEqual([]);
+  expect(shareOf(operations, isServed)).toBeGreaterThan(0.85);
+});
+
+it('without cuts five nodes answer nearly all, and as many of them ok as a single one', async () => {
+  const runs = [five, ['n0']].map(async (nodes) => {
+    const program = await loadProgram('lin-kv', []);
+    return simulate(linKv, program, { nodes, workers: 10, rate: 50, timeLimitMs: 30_000, partitions: [] });
+  });
+  const [together, alone] = (await Promise.all(runs)).map(({ operations }) => operations) as [Operation[], Operation[]];
+  expect(together.length).toBeGreaterThan(1000);
+  expect(shareOf(together, isServed)).toBeGreaterThan(0.95);
+  const isOk = ({ outcome }: Operation): boolean => outcome === 'ok';
+  expect(shareOf(together, isOk)).toBeGreaterThanOrEqual(0.95 * shareOf(alone, isOk));
+});
+
+it('who has no way to a majority refuses in time', async () => {
+  /** When each request was heard, and how long its refusal took: on its way it may have waited for slow messages of others. */
+  const heardMs = new Map<string, number>();
+  const tookMs: number[] = [];
+  const onPassage = ({ message: { src, dest, body }, sentMs, arrivedMs }: Passage): void => {
+    if (body.msg_id !== undefined) heardMs.set(`${src} ${body.msg_id}`, arrivedMs);
+    if (String(body['text']).includes('reaches no majority'))
+      tookMs.push(sentMs - (heardMs.get(`${dest} ${body.in_reply_to ?? ''}`) ?? 0));
+  };
+  const { verdict } = await simulate(
+    linKv,
+    await loadProgram('lin-kv', []),
+    {
+      nodes: five,
+      workers: 10,
+      timeLimitMs: 30_000,
+      latency: { ms: 100, distribution: 'exponential' },
+      partitions: ['majority'],
+      nemesisIntervalMs: 4000,
+    },
+    { onPassage, onCut: () => undefined },
+  );
+  expect(verdict.problems).toEqual([]);
+  expect(tookMs.length).toBeGreaterThan(50);
+  expect(Math.max(...tookMs)).toBeLessThan(500);
+});
+
+const latencies = [
+  [0, 'constant', 1],
+  [100, 'exponential', 0.95],
+  [250, 'exponential', 0.95],
+] as const;
+
+it.each(latencies)(
+  'messages of %i ms, %s, and cuts: most are answered, and of those with a majority a share of %f served',
+  async (ms, dist, least) => {
+    const { cuts, watcher } = watchCuts();
+    const { operations, verdict } = await simulate(
+      linKv,
+      await loadProgram('lin-kv', []),
+      {
+        nodes: five,
+        workers: 10,
+        timeLimitMs: 60_000,
+        latency: { ms, distribution: dist },
+        partitions: ['majority'],
+        nemesisIntervalMs: 4000,
+      },
+      watcher,
+    );
+    expect(verdict.problems).toEqual([]);
+    expect(shareOf(operations, isAnswered)).toBeGreaterThan(0.93);
+    const withMajority = underway(operations, cuts).filter(
+      // The three lost touch with two, the two with three.
+      ({ node, invokedMs }) => cutAt(cuts, invokedMs).links.filter(([src]) => src === node).length === 2,
+    );
+    expect(withMajority.length).toBeGreaterThan(50);
+    expect(shareOf(withMajority, isServed)).toBeGreaterThanOrEqual(least);
+  },
+);
+
+const rings = [
+  [3, 5, 20, 1],
+  [5, 5, 20, 1],
+  [5, 40, 20, 1],
+  // A read that has just missed the last round of its leader takes nine messages, and is late.
+  [3, 250, 150, 0.95],
+];
+
+it.each(rings)(
+  '%i nodes in a ring, %i ms from each to the next, serve all in %i s, or a share of %f',
+  async (size, ms, seconds, least) => {
+    const nodes = Array.from({ length: size }, (_, node) => `n${node}`);
+    const { cuts, watcher } = watchCuts();
+    const { operations, verdict } = await simulate(
+      linKv,
+      await loadProgram('lin-kv', []),
+      {
+        nodes,
+        workers: 2 * size,
+        timeLimitMs: 1000 * seconds,
+        latency: { ms, distribution: 'constant' },
+        partitions: ['majorities-ring'],
+        nemesisIntervalMs: 4000,
+      },
+      watcher,
+    );
+    expect(verdict.problems).toEqual([]);
+    const asked = underway(operations, cuts);
+    expect(asked.length).toBeGreaterThan(50);
+    expect(shareOf(asked, isServed)).toBeGreaterThanOrEqual(least);
+  },
+);
+
+const partitions = [
+  [3, 'one'],
+  [3, 'majority'],
+  [5, 'minority-third'],
+  [5, 'one'],
+] as const;
+
+it.each(partitions)(
+  'of %i nodes in a partition of the kind "%s" those with a majority serve all',
+  async (size, shape) => {
+    const nodes = five.slice(0, size);
+    const { cuts, watcher } = watchCuts();
+    const { operations, verdict } = await simulate(
+      linKv,
+      await loadProgram('lin-kv', []),
+      { nodes, workers: 2 * size, timeLimitMs: 20_000, partitions: [shape], nemesisIntervalMs: 4000 },
+      watcher,
+    );
+    expect(verdict.problems).toEqual([]);
+    const withMajority = underway(operations, cuts).filter(({ node, invokedMs }) => {
+      const { links } = cutAt(cuts, invokedMs);
+      const lost = nodes.filter((other) =>
+        links.some((link) => link.includes(node) && link.includes(other) && other !== node),
+      );
+      return size - lost.length > size / 2;
+    });
+    expect(withMajority.length).toBeGreaterThan(50);
+    expect(shareOf(withMajority, isServed)).toBe(1);
+  },
+);

@@ -1,0 +1,92 @@
+/**
+ * Clients of the gateways of three real servers. A rate limiter on one key is exact, and histories that are recorded while each node is
+ * killed and restarted pass the checkers.
+ */
+import { RateLimiterRedis, RateLimiterRes } from 'rate-limiter-flexible';
+import { beforeAll, expect, it } from 'vitest';
+import { seedsUpTo } from '../../../../simulations/test/sample.ts';
+import { sharedBench, testBench } from '../../../server/test/process/support/bench.ts';
+import { WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
+import { print } from '../../../server/test/process/support/print.ts';
+import { formRedisCluster } from '../support/redis-cluster.ts';
+import { startHistories } from '../process/support/histories.ts';
+import { ioredisAt, TTL_S } from '../process/support/library.ts';
+
+const PLACES = [0, 1, 2];
+const PARTITIONS = 4;
+const ROUNDS = 8;
+
+const CONNECTIONS_PER_GATEWAY = 32;
+const CALLS_PER_ROUND = 4000;
+/** Without the queues for hot keys it would be about 15. */
+const COMMITS_PER_CALL_MAX = 0.5;
+
+const shared = sharedBench();
+let servers: Awaited<ReturnType<typeof formRedisCluster>>;
+
+beforeAll(async () => {
+  servers = await formRedisCluster(shared, PLACES.length, { partitions: PARTITIONS });
+}, 2 * WAIT_MS_MAX);
+
+/** Including those that met a conflict. */
+async function commitsAt(place: number): Promise<number> {
+  const text = await (await servers.cluster.server(place).http('/metrics')).text();
+  const counts = [...text.matchAll(/^kvorum_redis_commits_total\{.*\} (\d+)$/gm)];
+  expect(counts).toHaveLength(2);
+  return counts.reduce((sum, [, count]) => sum + Number(count), 0);
+}
+
+it('limits exactly, and with few commits, through three gateways', { timeout: 120_000 * ROUNDS }, async () => {
+  const bench = testBench();
+  const calls = CALLS_PER_ROUND * ROUNDS;
+  const points = calls / 2;
+  const [allowed, refused, failures]: [number[], number[], string[]] = [[], [], []];
+  // Each connection makes one call, and then they compete for the rest.
+  let left = calls - PLACES.length * CONNECTIONS_PER_GATEWAY;
+
+  const drive = async (place: number) => {
+    const before = await commitsAt(place);
+    const tookMs: number[] = [];
+    const connection = async (): Promise<void> => {
+      const storeClient = ioredisAt({ bench, port: servers.ports[place] as number });
+      const limiter = new RateLimiterRedis({ storeClient, points, duration: TTL_S });
+      do {
+        const startMs = performance.now();
+        await limiter.consume('hot').then(
+          ({ consumedPoints }) => allowed.push(consumedPoints),
+          (cause: unknown) =>
+            cause instanceof RateLimiterRes ? refused.push(cause.consumedPoints) : failures.push(String(cause)),
+        );
+        tookMs.push(performance.now() - startMs);
+      } while (left-- > 0);
+    };
+    await Promise.all(Array.from({ length: CONNECTIONS_PER_GATEWAY }, connection));
+    const commits = (await commitsAt(place)) - before;
+    const longestMs = Math.round(tookMs.reduce((a, b) => Math.max(a, b)));
+    print(
+      `gateway ${place}: ${tookMs.length} calls, ${(commits / tookMs.length).toFixed(3)} commits per call, longest ${longestMs} ms`,
+    );
+    return commits;
+  };
+  const commits = (await Promise.all(PLACES.map(drive))).reduce((a, b) => a + b);
+
+  expect(failures).toEqual([]);
+  const ascending = (a: number, b: number): number => a - b;
+  expect(allowed.sort(ascending)).toEqual(seedsUpTo(points));
+  expect(refused.sort(ascending)).toEqual(seedsUpTo(calls).slice(points));
+  expect(commits / calls).toBeLessThan(COMMITS_PER_CALL_MAX);
+});
+
+it.each(seedsUpTo(ROUNDS))('records correct histories under kills, round %i', { timeout: 300_000 }, async (round) => {
+  const { cluster, start } = servers;
+  const { progress, check } = await startHistories(testBench(), servers, round);
+  await progress();
+  for (const place of PLACES) {
+    await cluster.node(place).kill();
+    await progress();
+    start(place);
+    await cluster.healthy();
+    await progress();
+  }
+  await check();
+});

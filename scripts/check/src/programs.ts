@@ -1,0 +1,35 @@
+/** The programs besides Node.js that tests need, and the Debian packages that have them. */
+import { spawnSync } from 'node:child_process';
+
+/** By package, a command that succeeds if it is installed. */
+const PROBES = {
+  busybox: ['busybox', 'true'],
+  chromium: [process.env['CHROMIUM'] ?? '/usr/bin/chromium', '--version'],
+  curl: ['curl', '--version'],
+  'etcd-client': ['etcdctl', '--help'],
+  'etcd-server': ['etcd', '--version'],
+  gcc: ['gcc', '--version'],
+  haproxy: ['haproxy', '-v'],
+  nginx: ['nginx', '-v'],
+  openssl: ['openssl', 'version'],
+  prometheus: ['promtool', '--version'],
+  python3: ['python3', '--version'],
+  'python3-celery': ['/usr/bin/python3', '-c', 'import celery'],
+  'python3-redis': ['/usr/bin/python3', '-c', 'import redis'],
+  'redis-server': ['redis-server', '--version'],
+  'redis-tools': ['redis-cli', '--version'],
+  strace: ['strace', '-V'],
+} as const;
+
+export type Package = keyof typeof PROBES;
+
+export function missingOf(packages: readonly Package[]): Package[] {
+  return packages.filter((name) => {
+    const [program, ...args] = PROBES[name];
+    return spawnSync(program, args, { stdio: 'ignore' }).status !== 0;
+  });
+}
+
+export function installAdvice(missing: readonly Package[]): string {
+  return `On Debian or Ubuntu, run: apt-get install --no-install-recommends ${[...new Set(missing)].join(' ')}`;
+}

@@ -1,0 +1,189 @@
+/**
+ * The simulations of the release check, and what they must cover. The seeds are the same at every commit; `npm run simulate:long` explores new ones.
+ */
+import { strikes } from '../scenarios/chaos.ts';
+import type { Batch } from './plan.ts';
+import type { Tally } from './tally.ts';
+import { marksNeverHit } from './tally.ts';
+
+/** Scenarios that run with the same seeds, and what their runs must reach together. */
+export interface Stage {
+  readonly scenarios: readonly string[];
+  /** The default is 1. */
+  readonly firstSeed?: number;
+  /** These always run. Further seeds follow while something is `missing`. */
+  readonly seeds: number;
+  /** Of the runs of each scenario, so many are made twice to compare trace hashes, rounded up. The default is 1. */
+  readonly repeatPercent?: number;
+  /** Instead of what the scenarios say. */
+  readonly overrides?: Partial<Batch['options']>;
+  /** Checked operations, at least. Further seeds do not count towards them. */
+  readonly operationsMin?: number;
+  /** Names what must happen in some run and has not happened yet. */
+  readonly missing?: (tally: Tally) => readonly string[];
+}
+
+/**
+ * Coverage marks that simulations reach too seldom to require. A scripted test reaches each of them instead, and asserts the mark
+ * by its name.
+ */
+const SCRIPTED_MARKS = [
+  'installed-record-at-start',
+  'left-behind-member',
+  'persist-of-earlier-round',
+  'promised-by-snapshot',
+  'read-fell-back',
+  'replicate-below-log',
+  'session-stale',
+  'snapshot-cancelled',
+  'snapshot-given-up',
+  'snapshot-needed-by-leader',
+  'yielded-to-unseen-leader',
+];
+
+/** Only seeds with slow reads reach these. */
+const SLOW_READ_MARKS = ['cold-read', 'entry-waits-for-reads', 'follower-waits-for-reads'];
+
+/** Only membership changes reach these. */
+const MOVE_MARKS = ['entered-by-catch-up', 'entered-by-snapshot'];
+
+/** Only scenarios with watchers reach these. */
+const WATCH_MARKS = ['watch-from-history'];
+
+/** Only scenarios with deadlines reach these. */
+const EXPIRY_MARKS = ['read-waits-for-tick'];
+
+/** Only transactions across groups and cluster snapshots reach these. */
+const TRANSACTION_MARKS = [
+  'blocked-by-intent',
+  'finish-repeated',
+  'intent-resolved',
+  'pause-timed-out',
+  'pin-refused',
+  'transaction-aborted',
+  'transaction-conflict',
+  'waited-for-intent',
+];
+
+/** Only contended transactions reach these. */
+const RESERVATION_MARKS = ['reservation-expired', 'reservation-renewed', 'waited-for-reservation'];
+
+const TRANSACTION_EVENTS = [
+  'cluster snapshots read',
+  'expiries deferred',
+  'groups moved',
+  'histories read',
+  'intents applied',
+  'intents dropped',
+  'invariants checked',
+  'snapshots of keys read',
+  'stale writes refused',
+  'transactions rejected',
+];
+
+/** The coordination checkers prove little unless these happen. */
+const COORDINATION_EVENTS = [
+  'authors read',
+  'groups moved',
+  'histories read',
+  'histories read by version',
+  'keys expired',
+  'leases expired',
+  'previous values read',
+  'stale writes refused',
+  'transactions rejected',
+  'watch events: reset',
+  'watch events: stale',
+  'watches reopened from a cursor',
+  'watches resumed at another member',
+];
+
+/** The marks that no run has hit, except those that a scripted test or another stage requires. */
+function missingMarks(tally: Tally, requiredElsewhere: readonly string[]): string[] {
+  const exempt = [
+    ...SCRIPTED_MARKS,
+    ...SLOW_READ_MARKS,
+    ...MOVE_MARKS,
+    ...WATCH_MARKS,
+    ...EXPIRY_MARKS,
+    ...TRANSACTION_MARKS,
+    ...RESERVATION_MARKS,
+    ...requiredElsewhere,
+  ];
+  return marksNeverHit(tally).filter((name) => !exempt.includes(name));
+}
+
+function uncounted(counts: Readonly<Record<string, number>>, names: readonly string[]): string[] {
+  return names.filter((name) => (counts[name] ?? 0) === 0);
+}
+
+export const COVERAGE_PLAN: readonly Stage[] = [
+  {
+    scenarios: ['chaos-limits'],
+    firstSeed: 121,
+    seeds: 20,
+    missing: (tally) => missingMarks(tally, ['learner-done', 'local-read-behind', 'log-cut', 'read-hedged']),
+  },
+  {
+    scenarios: ['chaos-3', 'chaos-5', 'chaos-5-wide', 'chaos-limits'],
+    seeds: 15,
+    operationsMin: 22_000,
+    missing: ({ faults, marks }) => [
+      ...uncounted(faults, [...strikes, 'slow-reads']),
+      ...uncounted(marks, SLOW_READ_MARKS),
+    ],
+  },
+  {
+    scenarios: [
+      'aimed-3',
+      'aimed-5',
+      'power-3',
+      'power-5',
+      'forwarding-5',
+      'read-levels-3',
+      'read-levels-5',
+      'slow-news',
+      'chaos-learners',
+      'replaced-node',
+    ],
+    seeds: 4,
+    operationsMin: 64_000,
+    missing: (tally) =>
+      missingMarks(tally, [
+        'applied-in-parts',
+        'session-lost-with-unknown-outcome',
+        'slow-reader-closed',
+        'stood-still',
+      ]),
+  },
+  { scenarios: ['chaos-levels'], seeds: 6 },
+  {
+    scenarios: ['chaos-elastic'],
+    seeds: 16,
+    operationsMin: 4000,
+    missing: ({ marks, counts }) => [
+      ...uncounted(marks, MOVE_MARKS),
+      ...uncounted(counts, ['returns after a removal']),
+    ],
+  },
+  {
+    scenarios: ['chaos-coordination'],
+    seeds: 12,
+    missing: ({ marks, counts }) => [...uncounted(marks, WATCH_MARKS), ...uncounted(counts, COORDINATION_EVENTS)],
+  },
+  { scenarios: ['chaos-coordination'], seeds: 2, overrides: { protocol: 'raft' } },
+  { scenarios: ['chaos-coordination'], seeds: 2, overrides: { protocol: 'multi-paxos' } },
+  { scenarios: ['mass-expiry'], seeds: 3, missing: ({ marks }) => uncounted(marks, EXPIRY_MARKS) },
+  {
+    scenarios: ['chaos-transactions'],
+    seeds: 16,
+    missing: ({ marks, counts }) => [...uncounted(marks, TRANSACTION_MARKS), ...uncounted(counts, TRANSACTION_EVENTS)],
+  },
+  { scenarios: ['chaos-transactions'], seeds: 2, overrides: { protocol: 'raft' } },
+  { scenarios: ['contention'], seeds: 4, missing: ({ marks }) => uncounted(marks, RESERVATION_MARKS) },
+  { scenarios: ['chaos-limits'], seeds: 2, overrides: { protocol: 'paxos-register' } },
+  { scenarios: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'], seeds: 3 },
+  // With its 100 nodes, one run takes a minute.
+  { scenarios: ['zone-loss'], seeds: 1, repeatPercent: 0, overrides: { nodes: 12 } },
+  { scenarios: ['leader-crash'], seeds: 40, overrides: { seconds: 1 } },
+];

@@ -1,0 +1,60 @@
+/**
+ * What a replicated store must do whatever protocol it runs: the seven expectations of a student project that had Raft (docs/lab/comparison.md),
+ * of each protocol.
+ */
+import type { ReplicationProtocol } from '@kvorum/server/core';
+import { protocols } from '@kvorum/server/core';
+import { expect, it } from 'vitest';
+import type { Scenario } from '../src/run/run.ts';
+import { runScenario } from '../src/run/run.ts';
+import { scenarios } from '../src/scenarios/index.ts';
+
+const behaviours = [
+  { scenario: 'formation', behaviour: 'nodes find together, and somebody serves' },
+  { scenario: 'followers-die', behaviour: 'who is left alone says that it is unavailable, and waits' },
+  { scenario: 'follower-crash', behaviour: 'who returns gets what it missed' },
+  { scenario: 'leader-crash', behaviour: 'another one takes over' },
+  { scenario: 'forwarding-5', behaviour: 'an update takes effect at whatever node it is made' },
+  {
+    scenario: 'restart-of-all',
+    behaviour: 'nothing is lost, and all members of a log have the same values in the end',
+  },
+  { scenario: 'steady-load', behaviour: 'nodes hear of each other in time' },
+];
+
+const runs = [...protocols.keys()].flatMap((protocol) => behaviours.map((behaviour) => ({ ...behaviour, protocol })));
+type Run = (typeof runs)[number];
+
+function scenarioOf({ scenario: name }: Run): Scenario {
+  const scenario = scenarios.find((one) => one.name === name);
+  if (scenario === undefined) throw new Error(`no scenario ${name}`);
+  return scenario;
+}
+
+function isSuited(run: Run): boolean {
+  return scenarioOf(run).unsuited?.(protocols.get(run.protocol) as ReplicationProtocol) === undefined;
+}
+
+function complaintsOf(run: Run): readonly string[] {
+  const scenario = scenarioOf(run);
+  return runScenario(scenario, { seed: 1, seconds: Math.min(scenario.seconds, 10), protocol: run.protocol }).complaints;
+}
+
+// The stride does not divide the number of behaviours, so the sample has every protocol and every behaviour.
+
+it.each(runs.filter(isSuited))('$protocol: $behaviour', (run) => {
+  expect(complaintsOf(run)).toEqual([]);
+});
+
+/** By scenario: the only complaints that a protocol may cause which is unsuited to it. */
+const SHORTCOMINGS: Record<string, RegExp> = {
+  'leader-crash': /^no progress after the leader crashed/,
+  'follower-crash': /^only \d+ operations (got a definite result|were answered under faults)/,
+  'followers-die': /^a (read without a majority ended with ok|write was acknowledged without a majority)/,
+};
+
+it.each(runs.filter((run) => !isSuited(run)))('$protocol fails $scenario, and only in the expected way', (run) => {
+  const complaints = complaintsOf(run);
+  expect(complaints).not.toEqual([]);
+  expect(complaints.filter((complaint) => !SHORTCOMINGS[run.scenario]?.test(complaint))).toEqual([]);
+});

@@ -1,0 +1,105 @@
+/** Random plans under every protocol: the view of a run, its proof, and its replay with all checkers. */
+import { expect, it } from 'vitest';
+import { checkHistory } from '../../src/checkers/index.ts';
+import { lessons } from '../../src/playground/lessons.ts';
+import { HOP_MS, plansOf } from '../../src/playground/plan.ts';
+import { replay } from '../../src/playground/replay.ts';
+import { Timeline } from '../../src/playground/timeline.ts';
+import { seedsUpTo } from '../sample.ts';
+import { randomRun } from './random-run.ts';
+
+const lessonPlan = (id: string) => lessons.find((lesson) => lesson.id === id).run.plan;
+
+it.each(seedsUpTo(96))('plan %i gives the same frame by any route, and passes all checkers', (seed) => {
+  const { plan, atMs } = randomRun(seed);
+  const { frame, verdicts } = replay(plan, atMs);
+  expect(verdicts.flatMap(({ complaints }) => complaints)).toEqual([]);
+
+  const wandering = new Timeline(plan);
+  for (const each of [0, 1234, atMs + 3000, 500]) wandering.frameAt(each, 'z');
+  const seen = wandering.frameAt(atMs, 'x');
+  expect({ ...seen, nextMs: 0, electionMs: 0 }).toEqual({ ...frame, nextMs: 0, electionMs: 0 });
+
+  const plain = new Timeline(plan);
+  plain.player.runTo(atMs);
+  expect(frame.traceHash).toBe(plain.run.world.trace.hash);
+  if (frame.verdict.type === 'violation') expect(checkHistory(plain.recording.calls).verdict).toBe('violation');
+});
+
+it.each(lessons.map(({ id }) => id))('lesson %s passes all checkers', (id) => {
+  const { run } = lessons.find((lesson) => lesson.id === id);
+  for (const plan of plansOf(run))
+    expect(replay(plan, run.atMs).verdicts.flatMap(({ complaints }) => complaints)).toEqual([]);
+});
+
+it('turns red when the stale read returns, with only the operations that prove it', () => {
+  const timeline = new Timeline(lessonPlan('6a'));
+  expect(timeline.frameAt(1299, 'x').verdict.type).toBe('linearizable');
+  const { type, proof } = timeline.frameAt(1301, 'x').verdict;
+  expect([type, ...proof.map(({ request, result }) => `${request}: ${result}`)]).toEqual([
+    'violation',
+    'put x = 1: OK',
+    'put x = 2: OK',
+    'get x (eventual): 1',
+  ]);
+});
+
+it.each(lessons)('lesson $id opens its sessions before its first put', ({ run }) => {
+  for (const plan of plansOf(run)) {
+    const { atMs } = plan.actions.find(({ type }) => type === 'put');
+    const { invokedMs, returnedMs } = new Timeline(plan).frameAt(atMs + 90, 'x').operations.at(-1);
+    const hops = { abd: 6, 'paxos-register': 6, 'last-writer-wins': 2 }[plan.protocol] ?? 4;
+    expect(Math.round((returnedMs - invokedMs) / HOP_MS)).toBe(hops);
+  }
+});
+
+it('shows the ballot of each entry, a deposed leader, and who suspects whom', () => {
+  const timeline = new Timeline(lessonPlan('3'));
+  expect(timeline.frameAt(1410, 'x').nodes.filter(({ isDeposed }) => isDeposed)).toEqual([]);
+  const [n1, n2, , , n5] = timeline.frameAt(1990, 'x').nodes;
+  expect(n2).toMatchObject({ role: 'leader', isDeposed: false, suspects: [4, 5] });
+  expect(n5).toMatchObject({ role: 'leader', isDeposed: true, suspects: [1, 2, 3] });
+  expect(n2.hue).not.toBe(n5.hue);
+  expect(n1.cells.slice(-2)).toMatchObject([
+    { text: 'x=1', ballot: n5.ballot, hue: n5.hue },
+    { text: 'x=3', ballot: n2.ballot, hue: n2.hue },
+  ]);
+});
+
+it('steps through the same events in both directions', () => {
+  const timeline = new Timeline(lessonPlan('2'));
+  const times = [1200];
+  while (times.length < 20) times.push(timeline.frameAt(times.at(-1), 'x').nextMs);
+  expect(times.slice(1).map((atMs) => timeline.frameAt(atMs, 'x').previousMs)).toEqual(times.slice(0, -1));
+});
+
+it('grows the group when two nodes are added, and says that Raft cannot', () => {
+  const plan = { ...lessonPlan('7'), actions: [1000, 1000].map((atMs) => ({ atMs, type: 'add' })) };
+  expect(new Timeline(plan).frameAt(5000, 'x').ring.partitions[0].toSorted()).toEqual([1, 2, 3, 4, 5]);
+  expect(new Timeline({ ...plan, protocol: 'raft' }).frameAt(1000, 'x').events[0].text).toBe(
+    'The add has no effect: only Sequence Paxos can change its members.',
+  );
+});
+
+it('finds a stale read behind many concurrent puts', () => {
+  const { actions, ...plan } = lessonPlan('6a');
+  const puts = seedsUpTo(40).map((number) => ({ ...actions[2], value: `v${number}` }));
+  const { type, proof } = new Timeline({ ...plan, actions: actions.toSpliced(2, 1, ...puts) }).frameAt(
+    1400,
+    'x',
+  ).verdict;
+  expect([type, proof.length]).toEqual(['violation', 3]);
+});
+
+it('tells the truth about a node that is down or restarts', () => {
+  const restarted = new Timeline(lessonPlan('2')).frameAt(1400, 'x');
+  expect(restarted.nodes.map(({ role }) => role)).toEqual(['leader', 'starting', 'follows n1']);
+  expect(restarted.events.map(({ text }) => text)).toContain(
+    'n1 gives its log to those that promised: nothing is missing at n3.',
+  );
+  const dead = new Timeline({ ...lessonPlan('2'), actions: [{ atMs: 1000, type: 'kill', node: 2 }] }).frameAt(
+    8000,
+    'x',
+  );
+  expect(dead.events.map(({ text }) => text).join()).toContain('n2 is killed');
+});

@@ -1,0 +1,31 @@
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import CpuBudget, { REFERENCE_MS } from './cpu-budget.ts';
+import { tierOfFile, tierOfRun } from './tier.ts';
+
+afterEach(() => void vi.unstubAllEnvs());
+
+it('takes the tier of a file from its name, and that of a run from TIER', () => {
+  const files = ['a.test.ts', 'a.ci.test.ts', 'a.release.test.ts', 'loss-and-release.test.ts'];
+  expect(files.map(tierOfFile)).toEqual(['quick', 'ci', 'release', 'quick']);
+  expect(['quick', 'ci', 'release', ''].map(tierOfRun)).toEqual(['quick', 'ci', 'release', 'release']);
+  expect(() => tierOfRun('all')).toThrow('TIER takes quick, ci or release, not "all"');
+});
+
+it.each([
+  { cpuMs: 9000, slowness: 1, ci: 'true', isNamed: false, exitCode: undefined },
+  { cpuMs: 13_000, slowness: 1, ci: 'true', isNamed: true, exitCode: 1 },
+  { cpuMs: 13_000, slowness: 1, ci: '', isNamed: true, exitCode: undefined },
+  { cpuMs: 40_000, slowness: 5, ci: 'true', isNamed: false, exitCode: undefined },
+  { cpuMs: 7000, slowness: 0.5, ci: 'true', isNamed: true, exitCode: 1 },
+])('judges $cpuMs ms at $slowness times the reference, with CI=$ci', ({ cpuMs, slowness, ci, ...expected }) => {
+  vi.stubEnv('CI', ci);
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  onTestFinished(() => {
+    write.mockRestore();
+    process.exitCode = undefined;
+  });
+  const module = { relativeModuleId: 'a.test.ts', project: { name: 'unit' }, meta: () => ({ cpuMs }) };
+  new CpuBudget(() => slowness * REFERENCE_MS).onTestRunEnd([module]);
+  const isNamed = write.mock.calls.join().includes('OVER BUDGET a.test.ts');
+  expect({ isNamed, exitCode: process.exitCode }).toEqual(expected);
+});

@@ -1,0 +1,29 @@
+/** The power fails at every point of a transaction over three groups, and of two that conflict. */
+import { describe, expect, it } from 'vitest';
+import { crashAt, crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';
+import { wholeTransactions } from '../src/scenarios/whole-transaction.ts';
+import { failuresAt, inPortions } from './crash-portions.ts';
+import { sampleOf } from './sample.ts';
+
+const SEED = 1;
+
+describe.each([
+  { name: 'one transaction', story: wholeTransactions(1), conflicts: false },
+  { name: 'two conflicting transactions', story: wholeTransactions(2), conflicts: true },
+])('a crash during $name', ({ story, conflicts }) => {
+  const points = crashPointsOf(SEED, story);
+  const chosen = sampleOf(distinctPoints(points), 48);
+
+  it('is tried at every node, around writes, messages between groups and the reply', () => {
+    expect(new Set(points.map(({ process }) => process))).toEqual(new Set([0, 1, 2]));
+    const kinds = points.map(({ kind }) => kind).join('\n');
+    for (const kind of ['log commit: written', 'state commit: written', 'forward', 'forwarded', 'reply: before'])
+      expect(kinds).toContain(kind);
+    const { marks } = crashAt(SEED, points.length, true, story);
+    expect((marks['transaction-conflict'] ?? 0) > 0).toBe(conflicts);
+  });
+
+  it.each(inPortions(chosen))('commits it once and leaves nothing: from point $first on', ({ portion }) => {
+    expect(failuresAt(SEED, portion, story)).toEqual([]);
+  });
+});
