@@ -40,8 +40,6 @@ function complaintsOf(run: Run): readonly string[] {
   return runScenario(scenario, { seed: 1, seconds: Math.min(scenario.seconds, 10), protocol: run.protocol }).complaints;
 }
 
-// The stride does not divide the number of behaviours, so the sample has every protocol and every behaviour.
-
 it.each(runs.filter(isSuited))('$protocol: $behaviour', (run) => {
   expect(complaintsOf(run)).toEqual([]);
 });

@@ -3,11 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';
 import { wholeMove } from '../src/scenarios/whole-move.ts';
 import { failuresAt, inPortions } from './crash-portions.ts';
-import { sampleOf } from './sample.ts';
 
 const SEED = 1;
 const points = crashPointsOf(SEED, wholeMove);
-const chosen = sampleOf(distinctPoints(points), 96);
+const chosen = distinctPoints(points);
 
 describe('a crash during a move', () => {
   it('is tried around the copy, the layout writes and the election of the next configuration', () => {

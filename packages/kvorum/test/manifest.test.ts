@@ -32,5 +32,10 @@ test('npm ci has no dependency to warn of', () => {
   const withScripts = locked.filter(([, { hasInstallScript }]) => hasInstallScript).map(([name]) => name);
   expect(withScripts).toEqual(Object.keys(allowScripts).map((name) => `node_modules/${name}`));
   const tooNew = locked.filter(([, { engines }]) => !satisfies('20.19.0', engines?.node ?? '*'));
-  expect(tooNew.map(([name]) => name)).toEqual([]);
+  const remedy =
+    'replace the package, or for lua-redis-wasm delete its "engines" from the lock file: see CONTRIBUTING.md';
+  expect(
+    tooNew.map(([name]) => name),
+    remedy,
+  ).toEqual([]);
 });

@@ -1,9 +1,9 @@
 /** The stored fixtures of fixtures/README.md. */
-import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import * as tar from 'tar';
 
 export type Contents = Record<string, { version: number; value: string }>;
 
@@ -12,7 +12,7 @@ export const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 export const fixturePath = (file: string) => fileURLToPath(new URL(`../../../fixtures/${file}`, import.meta.url));
 
 export function extract(name: string, directory: string): void {
-  execFileSync('tar', ['-xzf', fixturePath(`${name}.tar.gz`), '-C', directory]);
+  tar.extract({ file: fixturePath(`${name}.tar.gz`), cwd: directory, sync: true, strict: true });
 }
 
 /** Returns the keys that the fixture holds. */

@@ -26,7 +26,7 @@ const TEST_PARTS: readonly TestPart[] = [
     name: 'servers',
     summary: 'real servers: faults, disks, proxies and security',
     pattern: /^packages\/server\/test\/(?:process|exclusive)\//,
-    needs: ['strace', 'curl', 'openssl', 'gcc', 'prometheus', 'nginx', 'haproxy'],
+    needs: ['strace', 'curl', 'openssl', 'gcc', 'libc6-dev', 'prometheus', 'nginx', 'haproxy'],
     shards: 2,
   },
   {
@@ -41,7 +41,12 @@ const TEST_PARTS: readonly TestPart[] = [
     pattern: /^simulations\//,
     needs: ['chromium'],
   },
-  { name: 'packages', summary: 'the other tests, with all seeds', pattern: /./, needs: ['chromium', 'busybox'] },
+  {
+    name: 'packages',
+    summary: 'the other tests, with all seeds',
+    pattern: /./,
+    needs: ['chromium', 'busybox', 'prometheus'],
+  },
 ];
 
 const OTHER_PARTS: readonly Part[] = [
@@ -59,7 +64,7 @@ export function partsOf(files: readonly string[]): Part[] {
       summary,
       needs,
       script: ['test', ...own.filter((_, index) => index % shards === shard)],
-      env: { TIER: 'release', STRACE: 'required' },
+      env: { TIER: 'release' },
     }));
   });
   return [...ofTests, ...OTHER_PARTS];

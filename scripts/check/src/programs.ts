@@ -10,6 +10,7 @@ const PROBES = {
   'etcd-server': ['etcd', '--version'],
   gcc: ['gcc', '--version'],
   haproxy: ['haproxy', '-v'],
+  'libc6-dev': ['gcc', '-E', '-include', 'stdio.h', '-x', 'c', '/dev/null'],
   nginx: ['nginx', '-v'],
   openssl: ['openssl', 'version'],
   prometheus: ['promtool', '--version'],
@@ -21,12 +22,15 @@ const PROBES = {
   strace: ['strace', '-V'],
 } as const;
 
+/** Debian installs the proxies in /usr/sbin, where their tests also look. */
+const env = { ...process.env, PATH: `${process.env['PATH']}:/usr/sbin` };
+
 export type Package = keyof typeof PROBES;
 
 export function missingOf(packages: readonly Package[]): Package[] {
   return packages.filter((name) => {
     const [program, ...args] = PROBES[name];
-    return spawnSync(program, args, { stdio: 'ignore' }).status !== 0;
+    return spawnSync(program, args, { stdio: 'ignore', env }).status !== 0;
   });
 }
 

@@ -30,8 +30,18 @@ Runs the named parts, or else all that have not yet passed on this commit.
 ${parts.map(({ name, summary }) => `  ${name.padEnd(11)} ${summary}`).join('\n')}`;
 }
 
-/** Returns the part's lines of the summary, and whether it passed. */
-async function runPart(part: Part): Promise<{ passed: boolean; summary: string }> {
+interface Outcome {
+  readonly passed: boolean;
+  /** The part's lines of the summary. */
+  readonly summary: string;
+}
+
+function changed({ name }: Part): Outcome {
+  return { passed: false, summary: `NO RESULT: ${name}. The working tree changed during the check; run it again.` };
+}
+
+async function runPart(part: Part): Promise<Outcome> {
+  if (sourceNow() !== source) return changed(part);
   const missing = missingOf(part.needs);
   if (missing.length > 0) return { passed: false, summary: `NOT RUN: ${part.name}. ${installAdvice(missing)}` };
 
@@ -39,9 +49,10 @@ async function runPart(part: Part): Promise<{ passed: boolean; summary: string }
   print(`Started: ${part.name}; its output goes to ${log}`);
   for (const file of [log, passFile(part)]) rmSync(file, { force: true });
   const result = await runStep(part, (text) => appendFileSync(log, text));
+  if (sourceNow() !== source) return changed(part);
   const summary = summaryOf(result);
   print(summary);
-  if (result.passed && source !== UNCOMMITTED && sourceNow() === source) writeFileSync(passFile(part), summary);
+  if (result.passed && source !== UNCOMMITTED) writeFileSync(passFile(part), summary);
   return { passed: result.passed, summary };
 }
 
@@ -60,7 +71,7 @@ async function main(names: readonly string[]): Promise<number> {
   if (missing.length > 0) print(`Some parts cannot run. ${installAdvice(missing)}`);
   if (source === UNCOMMITTED) print('The working tree has uncommitted changes, so no result will be remembered.');
   mkdirSync(folder, { recursive: true });
-  const outcomes = new Map<Part, Awaited<ReturnType<typeof runPart>>>();
+  const outcomes = new Map<Part, Outcome>();
   for (const part of chosen) outcomes.set(part, await runPart(part));
 
   print(`\nRelease check of ${source === UNCOMMITTED ? 'uncommitted changes' : source.slice(0, 12)}:`);
@@ -68,6 +79,7 @@ async function main(names: readonly string[]): Promise<number> {
     const earlier = hasPassed(part) ? `${readFileSync(passFile(part), 'utf8')}, earlier` : `Not run: ${part.name}`;
     print(outcomes.get(part)?.summary ?? earlier);
   }
+  if (process.getuid?.() !== 0) print('Without root, the tests of full and failing disks are skipped.');
   print(`${parts.filter(hasPassed).length} of ${parts.length} parts are recorded as passed.`);
   return [...outcomes.values()].every(({ passed }) => passed) ? 0 : 1;
 }

@@ -26,8 +26,8 @@ export interface Result {
 export async function runStep(step: Step, onOutput?: (text: string) => void): Promise<Result> {
   const startedMs = performance.now();
   const [script, ...args] = step.script;
-  // With CI set, a test fails if a program is missing, instead of being skipped.
-  const env = { ...process.env, CI: 'true', NO_COLOR: '1', ...step.env };
+  // With the first two, a test fails if a program is missing, instead of being skipped.
+  const env = { ...process.env, CI: 'true', STRACE: 'required', NO_COLOR: '1', ...step.env };
   const child = spawn('npm', ['run', '--silent', script, '--', ...args], { stdio: ['ignore', 'pipe', 'pipe'], env });
   if (step.priority !== undefined && child.pid !== undefined) setPriority(child.pid, step.priority);
   let output = '';

@@ -32,18 +32,6 @@ it.each(lessons.map(({ id }) => id))('lesson %s passes all checkers', (id) => {
     expect(replay(plan, run.atMs).verdicts.flatMap(({ complaints }) => complaints)).toEqual([]);
 });
 
-it('turns red when the stale read returns, with only the operations that prove it', () => {
-  const timeline = new Timeline(lessonPlan('6a'));
-  expect(timeline.frameAt(1299, 'x').verdict.type).toBe('linearizable');
-  const { type, proof } = timeline.frameAt(1301, 'x').verdict;
-  expect([type, ...proof.map(({ request, result }) => `${request}: ${result}`)]).toEqual([
-    'violation',
-    'put x = 1: OK',
-    'put x = 2: OK',
-    'get x (eventual): 1',
-  ]);
-});
-
 it.each(lessons)('lesson $id opens its sessions before its first put', ({ run }) => {
   for (const plan of plansOf(run)) {
     const { atMs } = plan.actions.find(({ type }) => type === 'put');

@@ -31,7 +31,7 @@ export default class CpuBudget implements Reporter {
       .map((module) => ({
         name: module.relativeModuleId,
         ms: (module.meta().cpuMs ?? 0) / slowness,
-        budgetMs: module.project.name === 'unit' ? BUDGET_MS.inProcess : BUDGET_MS.withServers,
+        budgetMs: module.project.name === 'process' ? BUDGET_MS.withServers : BUDGET_MS.inProcess,
       }))
       .sort((a, b) => b.ms - a.ms);
     const totalMs = files.reduce((sum, { ms }) => sum + ms, 0);

@@ -4,11 +4,7 @@
  */
 
 const TIERS = ['quick', 'ci', 'release'] as const;
-export type Tier = (typeof TIERS)[number];
-
-export function tierOfFile(file: string): Tier {
-  return TIERS.find((tier) => file.endsWith(`.${tier}.test.ts`)) ?? 'quick';
-}
+type Tier = (typeof TIERS)[number];
 
 export function tierOfRun(wanted = process.env['TIER']): Tier {
   const tier = TIERS.find((each) => each === (wanted || 'release'));

@@ -1,12 +1,10 @@
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import CpuBudget, { REFERENCE_MS } from './cpu-budget.ts';
-import { tierOfFile, tierOfRun } from './tier.ts';
+import { tierOfRun } from './tier.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 
-it('takes the tier of a file from its name, and that of a run from TIER', () => {
-  const files = ['a.test.ts', 'a.ci.test.ts', 'a.release.test.ts', 'loss-and-release.test.ts'];
-  expect(files.map(tierOfFile)).toEqual(['quick', 'ci', 'release', 'quick']);
+it('takes the tier of a run from TIER', () => {
   expect(['quick', 'ci', 'release', ''].map(tierOfRun)).toEqual(['quick', 'ci', 'release', 'release']);
   expect(() => tierOfRun('all')).toThrow('TIER takes quick, ci or release, not "all"');
 });

@@ -218,7 +218,7 @@ describe('on a healthy cluster', () => {
   });
 });
 
-describe.concurrent('under faults', () => {
+describe('under faults', () => {
   const PATIENT = { timeoutMs: 60_000 };
 
   it('a watch continues at another member when its own is killed or cut off with the client', async () => {

@@ -3,6 +3,7 @@
  * that leaves it a quorum, and its history passes its checkers.
  */
 import { expect, it } from 'vitest';
+import { runsOf } from '../../../../simulations/test/sample.ts';
 import { startHistories } from '../../../redis/test/process/support/histories.ts';
 import { planRedisCluster } from '../../../redis/test/support/redis-cluster.ts';
 import { startBank } from '../../../server/test/process/support/bank.ts';
@@ -18,10 +19,12 @@ import { startContenders } from '../process/support/contenders.ts';
 
 const PARTITIONS = 4;
 const PLACES = [0, 1, 2];
+const WRITERS = runsOf(48);
+const ROUNDS = runsOf(3);
 
 const progressOf = (workloads: readonly Workload[]) => Promise.all(workloads.map((each) => each.progress()));
 
-it.runIf(isLinux)('keeps every guarantee through kills, a pause, a cut link and the death of all nodes', async () => {
+it.runIf(isLinux)('keeps every guarantee through every fault', { timeout: 600_000 * ROUNDS }, async () => {
   const bench = testBench();
   const servers = await planRedisCluster(bench, PLACES.length, { partitions: PARTITIONS, flags: behindLinks });
   const { cluster, start } = servers;
@@ -29,7 +32,7 @@ it.runIf(isLinux)('keeps every guarantee through kills, a pause, a cut link and 
   PLACES.forEach(start);
   await cluster.healthy();
 
-  const writes = await Load.onEveryGroup(bench, cluster.client(), 2 * PARTITIONS, 'once');
+  const writes = await Load.onEveryGroup(bench, cluster.client(), WRITERS, 'once');
   const contenders = await startContenders(cluster);
   const ofLibrary: Workload[] = [
     { progress: () => writes.progressOfEach(), check: () => writes.check(cluster.client()) },
@@ -45,32 +48,34 @@ it.runIf(isLinux)('keeps every guarantee through kills, a pause, a cut link and 
   };
   await progressOf(all);
 
-  // Each node dies once, so the leader of every key does.
-  for (const place of PLACES) {
-    const resumeHolder = await contenders.pauseHolder(place);
-    await cluster.node(place).kill();
+  for (let round = 1; round <= ROUNDS; round += 1) {
+    // Each node dies once, so the leader of every key does.
+    for (const place of PLACES) {
+      const resumeHolder = await contenders.pauseHolder(place);
+      await cluster.node(place).kill();
+      await progressOf(all);
+      await resumeHolder();
+      start(place);
+      await recover(`the kill of node ${place}`);
+    }
+
+    const { server: paused } = await cluster.leaderOf(1);
+    paused.signal('SIGSTOP');
+    // HTTP and Redis clients wait for the node that they have asked.
+    await progressOf(ofLibrary).finally(() => paused.signal('SIGCONT'));
+    await recover('a pause');
+
+    const leader = cluster.nodes.indexOf(await cluster.leaderOf(1));
+    links.cut(leader, (leader + 1) % PLACES.length);
+    await cluster.untilSuspected(cluster.node(leader), cluster.node((leader + 1) % PLACES.length));
     await progressOf(all);
-    await resumeHolder();
-    start(place);
-    await recover(`the kill of node ${place}`);
+    links.heal();
+    await recover('a cut link');
+
+    await cluster.endAll('SIGKILL');
+    PLACES.forEach(start);
+    await recover('the death of all nodes');
   }
-
-  const { server: paused } = await cluster.leaderOf(1);
-  paused.signal('SIGSTOP');
-  // HTTP and Redis clients wait for the node that they have asked.
-  await progressOf(ofLibrary).finally(() => paused.signal('SIGCONT'));
-  await recover('a pause');
-
-  const leader = cluster.nodes.indexOf(await cluster.leaderOf(1));
-  links.cut(leader, (leader + 1) % PLACES.length);
-  await cluster.untilSuspected(cluster.node(leader), cluster.node((leader + 1) % PLACES.length));
-  await progressOf(all);
-  links.heal();
-  await recover('a cut link');
-
-  await cluster.endAll('SIGKILL');
-  PLACES.forEach(start);
-  await recover('the death of all nodes');
 
   await Promise.all(all.map((workload) => workload.check()));
 

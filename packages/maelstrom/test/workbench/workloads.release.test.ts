@@ -1,6 +1,5 @@
 /** Every workload is passed by the program that is there for it, under partitions, and by none of the broken nodes. */
 import { describe, expect, it } from 'vitest';
-import { sampleOf } from '../../../../simulations/test/sample.ts';
 import { loadProgram } from '../../src/programs/index.ts';
 import { workloads } from '../../src/workbench/workloads/index.ts';
 import type { Workload } from '../../src/workbench/workload.ts';
@@ -8,7 +7,7 @@ import type { BrokenNodes } from './broken-nodes.ts';
 import * as broken from './broken-nodes.ts';
 import { simulate } from './simulate.ts';
 
-const SEEDS = sampleOf([1, 2], 2);
+const SEEDS = [1, 2];
 /** A broken node is caught by one of so many seeds. */
 const SEEDS_MAX = 5;
 

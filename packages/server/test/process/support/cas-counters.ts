@@ -1,12 +1,15 @@
 /** Counters that two clients each increment with get and cas. No acknowledged increment may be lost, and none applied twice. */
 import type { KvorumError } from '@kvorum/common';
 import { expect } from 'vitest';
+import { runsOf } from '../../../../../simulations/test/sample.ts';
 import type { Cluster } from './cluster.ts';
 import { until, WAIT_MS_MAX } from './deadline.ts';
 import type { Workload } from './workload.ts';
 import { Workers } from './workers.ts';
 
 const THINK_MS = 20;
+/** Of each counter. */
+const INCREMENTS_PER_PHASE = runsOf(25);
 
 export function startCasCounters(cluster: Cluster): Workload {
   const counters = ['a', 'b', 'c', 'd'].map((name) => ({ key: `cas/${name}`, acknowledged: 0, unknown: 0 }));
@@ -26,7 +29,7 @@ export function startCasCounters(cluster: Cluster): Workload {
   }
   return {
     async progress() {
-      const goals = counters.map(({ acknowledged }) => acknowledged + 3);
+      const goals = counters.map(({ acknowledged }) => acknowledged + INCREMENTS_PER_PHASE);
       await until('increments', WAIT_MS_MAX, () => counters.every((each, at) => each.acknowledged >= goals[at]));
     },
     async check() {

@@ -1,11 +1,12 @@
 /** Every run of the gallery has the events that are told of it: a scene throws if one of them is missing. */
 import { describe, expect, it } from 'vitest';
 import { scenes } from '../src/gallery/scenes.ts';
+import { sampleOf } from './sample.ts';
 
 const PAGE_BYTES_MAX = 1_500_000;
 
 describe('the gallery', () => {
-  it.each(scenes)('$name happens as it is told, on a page that is not large', (scene) => {
+  it.each(sampleOf(scenes, scenes.length))('$name happens as it is told, on a page that is not large', (scene) => {
     const { sentences, page } = scene.perform();
     expect(sentences).toHaveLength(3);
     expect(sentences.filter(({ fromUs, toUs }) => !(fromUs < toUs))).toEqual([]);

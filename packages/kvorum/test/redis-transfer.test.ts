@@ -5,6 +5,7 @@ import { mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { sampleOf } from '../../../simulations/test/sample.ts';
 import { start } from '../../cli/test/cluster-session.ts';
 import { serveRedis } from '../../redis/test/support/gateway.ts';
 
@@ -54,7 +55,7 @@ async function backUp(client: Client): Promise<() => Readable> {
   return () => Readable.from(chunks);
 }
 
-it.each([1, 3])(
+it.each(sampleOf([3, 1], 2))(
   'restores the databases and collections of %i partitions, and no temporary keys',
   async (partitions) => {
     const [source, target] = await Promise.all([startFilled(partitions), startRedis(2)]);
@@ -73,20 +74,23 @@ it('refuses to restore into a cluster that has only another database, and names 
   expect(await client.restore(backup)).toBe(1);
 });
 
-it.each(['export', 'export --snapshot', 'export app/', 'export app/ --snapshot'])('imports `%s`', async (line) => {
-  const [source, target] = await Promise.all([startFilled(), startRedis(2)]);
-  const { out } = await source.run(line.split(' '));
-  expect(await target.run(['import', '-', '--prefix', 'new/'], out)).toMatchObject({
-    status: 1,
-    err: expect.stringContaining('cannot get a prefix') as string,
-  });
-  expect(await target.run(['import', '-'], out)).toMatchObject({ status: 0 });
-  const isWhole = !line.includes('app/');
-  const reads = isWhole ? [...APP, ...OTHERS] : APP;
-  expect(await target.redis.pipeline(reads)).toEqual(await source.redis.pipeline(reads));
-  const counts = await Promise.all((['owner', 'named', 'temporary'] as const).map(target.countOf));
-  expect(counts).toEqual(isWhole ? [4, 2, 0] : [2, 0, 0]);
-});
+it.each(sampleOf(['export', 'export --snapshot', 'export app/', 'export app/ --snapshot'], 4))(
+  'imports `%s`',
+  async (line) => {
+    const [source, target] = await Promise.all([startFilled(), startRedis(2)]);
+    const { out } = await source.run(line.split(' '));
+    expect(await target.run(['import', '-', '--prefix', 'new/'], out)).toMatchObject({
+      status: 1,
+      err: expect.stringContaining('cannot get a prefix') as string,
+    });
+    expect(await target.run(['import', '-'], out)).toMatchObject({ status: 0 });
+    const isWhole = !line.includes('app/');
+    const reads = isWhole ? [...APP, ...OTHERS] : APP;
+    expect(await target.redis.pipeline(reads)).toEqual(await source.redis.pipeline(reads));
+    const counts = await Promise.all((['owner', 'named', 'temporary'] as const).map(target.countOf));
+    expect(counts).toEqual(isWhole ? [4, 2, 0] : [2, 0, 0]);
+  },
+);
 
 it.each([
   ['changes', 100],

@@ -4,12 +4,12 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { partsOf } from '../../../scripts/check/src/parts.ts';
-import { temporaryDirectory } from '../../cli/test/temporary-directory.ts';
-import { isPosix } from '../../server/test/process/support/platform.ts';
+import { partsOf } from '../../../../scripts/check/src/parts.ts';
+import { temporaryDirectory } from '../../../cli/test/temporary-directory.ts';
+import { isPosix } from '../../../server/test/process/support/platform.ts';
 
-const STRIP_TYPES = new URL('../../../scripts/register-strip-types.js', import.meta.url).href;
-const RELEASE = fileURLToPath(new URL('../../../scripts/check/src/release.ts', import.meta.url));
+const STRIP_TYPES = new URL('../../../../scripts/register-strip-types.js', import.meta.url).href;
+const RELEASE = fileURLToPath(new URL('../../../../scripts/check/src/release.ts', import.meta.url));
 const hasGit = spawnSync('git', ['--version']).status === 0;
 
 it('gives every test file to exactly one part', () => {
@@ -29,7 +29,11 @@ it.runIf(isPosix && hasGit)('remembers the parts that passed on a commit, and na
   const bin = path.join(cwd, '.kvorum');
   mkdirSync(bin);
   // Its arguments are `run --silent SCRIPT --`.
-  writeFileSync(path.join(bin, 'npm'), '#!/bin/sh\necho "$3" >>.kvorum/ran\n[ "$3" != "$FAILING" ]\n', { mode: 0o755 });
+  writeFileSync(
+    path.join(bin, 'npm'),
+    '#!/bin/sh\necho "$3" >>.kvorum/ran\n[ "$FAILING" != edit ] || : >edited\n[ "$3" != "$FAILING" ]\n',
+    { mode: 0o755 },
+  );
   writeFileSync(path.join(bin, 'git'), `#!/bin/sh\nPATH='${process.env['PATH']}' exec git "$@"\n`, { mode: 0o755 });
   writeFileSync(path.join(cwd, '.gitignore'), '.kvorum\n');
   const git = (...args: string[]) => execFileSync('git', args, { cwd, stdio: 'ignore' });
@@ -56,5 +60,6 @@ it.runIf(isPosix && hasGit)('remembers the parts that passed on a commit, and na
   expect(check('', 'mutants')).toMatchObject({ status: 0, stdout: expect.stringContaining('\n0 of ') });
   commit();
   expect(check('').ran).toEqual(['test', 'simulate:coverage', 'mutants']);
+  expect(check('edit', 'mutants')).toMatchObject({ status: 1, stdout: expect.stringContaining('NO RESULT: mutants') });
   expect(check('', 'mutant')).toMatchObject({ status: 1, ran: [], stdout: expect.stringContaining('no part mutant.') });
 });
