@@ -327,7 +327,7 @@ export const protocolBugs = [
     area: 'protocol',
     wrong:
       'A lost accept, or its answer, is not noticed by the leader: it waits for a follower that has nothing to say.',
-    scenario: 'chaos-3',
+    scenario: 'chaos-limits',
     edits: [
       {
         at: 'isStalled',
