@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { build } from 'rolldown';
-import { writeLicenses } from './licenses.js';
+import { licensesOf } from './licenses.js';
 import { fromRoot } from './write-bundle.js';
 
 export const TREE_THREAD = fromRoot('packages/server/dist/bundle/tree-thread.cjs');
@@ -16,7 +16,7 @@ export const REDIS_THREAD = fromRoot('packages/redis/dist/bundle/redis-thread.cj
 export async function bundleThreads() {
   const tree = await bundleThread('packages/server/src/adapters/storage/tree-thread/tree-thread.ts', TREE_THREAD);
   const redis = await bundleThread('packages/redis/src/execution/thread-main.ts', REDIS_THREAD, [embedLua()]);
-  writeLicenses(path.dirname(REDIS_THREAD), [redis]);
+  writeIfChanged(path.join(path.dirname(REDIS_THREAD), 'LICENSES'), licensesOf([redis]));
   return [tree, redis];
 }
 
@@ -32,11 +32,15 @@ async function bundleThread(source, file, plugins = []) {
     write: false,
   });
   const [chunk] = output;
-  // Servers of another test run may be reading the file.
-  if (existsSync(file) && readFileSync(file, 'utf8') === chunk.code) return chunk;
-  mkdirSync(path.dirname(file), { recursive: true });
-  writeFileSync(file, chunk.code);
+  writeIfChanged(file, chunk.code);
   return chunk;
+}
+
+/** Every test run bundles the threads. Servers may be reading the file, and a new timestamp would make the next build replace all bundles. */
+function writeIfChanged(file, text) {
+  if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
+  mkdirSync(path.dirname(file), { recursive: true });
+  writeFileSync(file, text);
 }
 
 /** The Lua engine loads its WebAssembly and its glue code from files beside itself. A thread's program is text, and has no such place. */

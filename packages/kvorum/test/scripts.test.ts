@@ -1,9 +1,10 @@
 /** npm runs scripts with cmd.exe on Windows, so they may use only the syntax that it shares with a POSIX shell. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
+import { bundleThreads, REDIS_THREAD, TREE_THREAD } from '../../../scripts/bundle/threads.js';
 import { temporaryDirectory } from '../../cli/test/temporary-directory.ts';
 
 const root = new URL('../../../', import.meta.url);
@@ -82,4 +83,12 @@ it.each([
   });
   expect(stderr).toContain(`not "${used}"`);
   expect(status).toBe(1);
+});
+
+it('a test run touches no current bundle, so that a build beside it has nothing to replace', async () => {
+  const files = [TREE_THREAD, REDIS_THREAD, path.join(REDIS_THREAD, '../LICENSES')];
+  const times = () => files.map((file) => statSync(file).mtimeMs);
+  const before = times();
+  await bundleThreads();
+  expect(times()).toEqual(before);
 });
