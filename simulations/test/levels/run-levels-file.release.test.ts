@@ -11,7 +11,6 @@ import { readLevelsFile } from '../../src/levels/levels-file.ts';
 import { levelsText } from '../../src/levels/levels-text.ts';
 import type { LevelsRun } from '../../src/levels/run-levels-file.ts';
 import { runLevelsFile } from '../../src/levels/run-levels-file.ts';
-import { runsOf, sampleOf } from '../sample.ts';
 
 const examples = fileURLToPath(new URL('../../examples/levels', import.meta.url));
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-levels-'));
@@ -32,7 +31,7 @@ function run(name: string, { protocol, seed = 1, delay = 10 }: Options = {}): Le
 /** Servers 0 and 1 are far from each other, and near to the third one. */
 const apart: Delay = [[0, 95, 5], [95, 0, 5], [5, 5, 0]]; // prettier-ignore
 
-it.each(sampleOf(readdirSync(examples), 5))('%s keeps its level', (name) => {
+it.each(readdirSync(examples))('%s keeps its level', (name) => {
   const { clients, complaints } = run(name);
   expect(complaints).toEqual([]);
   expect(clients.flatMap(({ requests }) => requests).length).toBeGreaterThan(3);
@@ -48,7 +47,7 @@ it.each([
   ['iriw.json', 'broadcast-local-reads'],
   ['store-buffering.json', 'broadcast-local-reads'],
 ])('%s does so with %s, whatever the seed', (name, protocol) => {
-  for (let seed = 1; seed <= runsOf(5); seed += 1) expect(run(name, { protocol, seed }).complaints).toEqual([]);
+  for (let seed = 1; seed <= 5; seed += 1) expect(run(name, { protocol, seed }).complaints).toEqual([]);
 });
 
 it('the same seed gives the same run, and another one other sleeps', () => {
