@@ -53,7 +53,11 @@ function embedLua() {
       ['await loadWasmBinary(options)', `Buffer.from('${wasm}', 'base64')`],
       ['import.meta.url', 'process.execPath'],
     ],
-    'redis_lua.mjs': [['import.meta.url', 'process.execPath']],
+    'redis_lua.mjs': [
+      ['import.meta.url', 'process.execPath'],
+      // For lua-stack.ts.
+      ['var stackSave=', 'Module.setStackPointer=stackRestore;var stackSave='],
+    ],
   };
   return {
     name: 'embed-lua',

@@ -16,6 +16,8 @@ import type { Protocol } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail, fromBytes, replyOf, toBytes } from '../resp/reply.ts';
 import { INSTALL, NOT_COMPILED, PRELUDE, RUN, STOP } from './lua-prelude.ts';
+import type { EngineMemory } from './lua-stack.ts';
+import { LuaStack, STACK_BYTES } from './lua-stack.ts';
 import { fromLua, toLua } from './lua-values.ts';
 import type { Caller } from './script-calls.ts';
 import { callFromScript } from './script-calls.ts';
@@ -41,10 +43,6 @@ const redisProps = {
   set_repl: { returns: null },
 };
 
-interface Internals {
-  readonly exports: { readonly HEAPU8: Uint8Array; _alloc(bytes: number): number };
-}
-
 interface Running extends Caller {
   protocol: Protocol;
   /** The arguments of its calls so far, which the draft may hold. */
@@ -55,6 +53,7 @@ interface Running extends Caller {
 
 export class Lua {
   #engine!: LuaEngine;
+  #stack!: LuaStack;
   /** Undefined while the prelude is installed. */
   #running: Running | undefined;
   readonly #resultBytesMax: number;
@@ -73,9 +72,10 @@ export class Lua {
       onSetResp: (protocol) => ((lua.#running as Running).protocol = protocol),
       log: () => undefined,
     });
+    lua.#stack = new LuaStack(lua.#memory);
     // The engine has no setting for its memory. A block that is never touched takes a part of it away, and is not resident.
-    const unusedBytes = ENGINE_BYTES - ENGINE_BYTES_PER_RESULT_BYTE * resultBytesMax;
-    if (unusedBytes > 0) (lua.#engine as unknown as Internals).exports._alloc(unusedBytes);
+    const unusedBytes = ENGINE_BYTES - STACK_BYTES - ENGINE_BYTES_PER_RESULT_BYTE * resultBytesMax;
+    if (unusedBytes > 0) lua.#memory._alloc(unusedBytes);
     // Every engine begins with the same seed, so the nodes would hand out the same numbers.
     const installed = lua.#engine.evalWithArgs(INSTALL, [], [PRELUDE, String(randomInt(2 ** 31))]);
     if (installed !== null)
@@ -93,6 +93,7 @@ export class Lua {
     let result = run('', '');
     if (result === NOT_COMPILED) result = run(script.source, 'new');
     draft.database = database;
+    if (this.#stack.hasOverflowed) throw new RangeError('it is nested too deeply');
     if (running.failure !== undefined) throw running.failure;
     // The prelude catches the script's own errors.
     if (typeof result === 'object' && result !== null && 'err' in result)
@@ -100,9 +101,13 @@ export class Lua {
     return fromLua((result as ReplyValue[])[0] ?? null, script);
   }
 
+  get #memory(): EngineMemory {
+    return (this.#engine as unknown as { readonly exports: EngineMemory }).exports;
+  }
+
   /** The engine has locked its tables, and has no call to change them. The prelude passes their addresses before and after its changes. */
   #toggle(tables: Buffer[]): null {
-    const { HEAPU8: memory } = (this.#engine as unknown as Internals).exports;
+    const { HEAPU8: memory } = this.#memory;
     for (const table of tables) (memory[Number(String(table).split(' ')[1]) + READ_ONLY_OFFSET] as number) ^= 1;
     return null;
   }

@@ -1,0 +1,35 @@
+/**
+ * The C stack of the Lua engine. The engine's own has 64 KiB and no check, and overflows into its static data. This one is a block
+ * of the engine's heap, with a guard region at the end that it grows towards.
+ *
+ * Invariant: while the guard is intact, no script has written beyond the stack.
+ */
+
+/** The calls of the engine's WebAssembly module that its types omit. The build adds `setStackPointer`: see scripts/bundle/threads.js. */
+export interface EngineMemory {
+  readonly HEAPU8: Uint8Array;
+  _alloc(bytes: number): number;
+  setStackPointer(address: number): void;
+}
+
+/** Holds the deepest recursion that Lua's own limits allow: 200 C calls, and within them JSON that is nested 8,000 deep. */
+export const STACK_BYTES = 1536 * 1024;
+/** Longer than any frame of the engine, so that none can step over it. */
+const GUARD = Buffer.alloc(16 * 1024, 'guard');
+const ALIGNMENT = 16;
+
+export class LuaStack {
+  readonly #guard: Uint8Array;
+
+  /** The engine must not be running. */
+  constructor(memory: EngineMemory) {
+    const start = memory._alloc(STACK_BYTES);
+    this.#guard = memory.HEAPU8.subarray(start, start + GUARD.length);
+    this.#guard.set(GUARD);
+    memory.setStackPointer((start + STACK_BYTES) & -ALIGNMENT);
+  }
+
+  get hasOverflowed(): boolean {
+    return !GUARD.equals(this.#guard);
+  }
+}

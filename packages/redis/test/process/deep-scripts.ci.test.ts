@@ -1,0 +1,48 @@
+/** Scripts that nest deeply get the reply of a real Redis, and leave the engine intact for the next script. */
+import { Noise, startTestCluster } from '@kvorum/testing';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { runsOf, seedsUpTo } from '../../../../simulations/test/sample.ts';
+import { DEEP_SCRIPTS } from '../support/deep-scripts.ts';
+import { serveRedis } from '../support/gateway.ts';
+import { hasRedisServer, startRedisServer } from '../support/redis-server.ts';
+import type { RespClient } from '../support/resp-client.ts';
+
+/** It uses the engine's static data: the tables of the parser, of number formats and of cjson. */
+const PLAIN = `return ('%5.2f'):format(cjson.decode('{"price":1.5}').price * 2)`;
+
+describe.runIf(process.env['CI'] !== undefined || hasRedisServer())('a deep script', () => {
+  let redis: RespClient;
+  let gateway: RespClient;
+
+  beforeAll(async () => {
+    const [real, cluster] = await Promise.all([startRedisServer(), startTestCluster({ nodes: 1, partitions: 1 })]);
+    const served = await serveRedis(cluster);
+    [redis, gateway] = await Promise.all([real.open(), served.open()]);
+    return async () => {
+      for (const each of [real, served, cluster]) await each[Symbol.asyncDispose]();
+    };
+  });
+
+  const expectIntact = async (name: string): Promise<void> =>
+    expect(await gateway.call('eval', `${PLAIN} -- ${name}`, 0), name).toBe('$5\r\n 3.00\r\n');
+
+  it.each(DEEP_SCRIPTS)('of $name gets the reply of Redis', async ({ name, script }) => {
+    const noise = new Noise(1);
+    // The prelude takes one of Lua's 200 levels of C calls, so the depths just below that differ.
+    const seeded = seedsUpTo(runsOf(20)).flatMap(() => [1 + noise.below(195), 200 + noise.below(9000)]);
+    for (const depth of [195, 200, 1000, 1001, 3999, 7990, ...seeded]) {
+      // For the same reason, an error that every level has rethrown names its place once less.
+      const replyOf = async (client: RespClient): Promise<string> =>
+        (await client.call('eval', script, 1, 'written', depth)).replace(/(user_script:1: )+/, '$1');
+      expect(await replyOf(gateway), `depth ${depth}`).toBe(await replyOf(redis));
+      await expectIntact(`${name} ${depth}`);
+    }
+  });
+
+  it('that exhausts the stack of the thread writes nothing', async () => {
+    const { script } = DEEP_SCRIPTS.find(({ name }) => name === 'patterns');
+    expect(await gateway.call('eval', script, 1, 'unwritten', 1_000_000)).toMatch(/^-ERR .* wrote nothing/);
+    expect(await gateway.call('exists', 'unwritten')).toBe(':0\r\n');
+    await expectIntact('after the exhausted stack');
+  });
+});
