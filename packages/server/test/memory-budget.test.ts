@@ -1,5 +1,6 @@
 import { defaultLimits, FRAME_BYTES_MAX, settingsWith } from '@kvorum/common';
 import { expect, test } from 'vitest';
+import { cgroupMemory } from '../src/config/cgroup-memory.ts';
 import { memoryBudget } from '../src/config/memory-budget.ts';
 import { limitsWithin, sharesOf } from '../src/config/memory-shares.ts';
 import { memory } from '../src/config/values.ts';
@@ -30,7 +31,7 @@ test('the default budget keeps the limits that bear on speed', () => {
 });
 
 test.for([
-  [undefined, 0, 1024, undefined],
+  [undefined, Infinity, 1024, undefined],
   [undefined, 2 ** 44, 1024, undefined],
   [undefined, 512, 512, undefined],
   [undefined, 4096, 4096, undefined],
@@ -44,7 +45,30 @@ test.for([
     'the container has only 200 MiB of memory, so this node may be killed under load; give it 256 MiB',
   ],
 ] as const)('--memory %s within a limit of %d MiB gives %d MiB', ([given, limit, mib, warning]) => {
-  expect(memoryBudget(given && given * MIB, limit * MIB, MACHINE)).toEqual({ bytes: mib * MIB, warning });
+  const cgroup = { limitBytes: limit * MIB, throttleBytes: Infinity };
+  expect(memoryBudget(given && given * MIB, cgroup, MACHINE)).toEqual({ bytes: mib * MIB, warning });
+});
+
+const v1 = (folder: string) => ({
+  [`/sys/fs/cgroup/memory${folder}/memory.limit_in_bytes`]: `${2048 * MIB}\n`,
+  [`/sys/fs/cgroup/memory${folder}/memory.soft_limit_in_bytes`]: `${128 * MIB}\n`,
+});
+const v2 = (folder: string, max: string | number) => ({
+  [`/sys/fs/cgroup${folder}/memory.max`]: `${max}\n`,
+  [`/sys/fs/cgroup${folder}/memory.high`]: `${512 * MIB}\n`,
+});
+
+test.for([
+  ['v1 with a reservation', '5:cpu,cpuacct:/\n4:memory:/\n', v1(''), 2048, 2048],
+  ['v1, mounted at the container', '4:cpu,memory:/docker/1\n', v1(''), 2048, 2048],
+  ['v1 beside v2', '4:memory:/a:b\n0::/\n', v1('/a:b'), 2048, 2048],
+  ['v2 that throttles', '0::/a.service\n', v2('/a.service', 'max'), 512, 4096],
+  ['v2 with both limits', '0::/\n', v2('', 2048 * MIB), 512, 2048],
+  ['no cgroups', undefined, {}, 1024, 4096],
+] as const)('%s gives the default, and bounds --memory by the hard limit', ([, own, files, byDefault, atMost]) => {
+  const cgroup = cgroupMemory((file) => ({ '/proc/self/cgroup': own, ...files })[file]);
+  const budgets = [undefined, 4096 * MIB].map((given) => memoryBudget(given, cgroup, MACHINE).bytes / MIB);
+  expect(budgets).toEqual([byDefault, atMost]);
 });
 
 test('--memory needs a unit and 256 MiB', () => {

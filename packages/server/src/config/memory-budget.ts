@@ -1,6 +1,7 @@
 /** Chooses a node's memory budget from `--memory` and the container's limit. Stateless. */
 import { totalmem } from 'node:os';
 import { showSize } from '@kvorum/common/internal';
+import { cgroupMemory } from './cgroup-memory.ts';
 import { MEMORY_BYTES_DEFAULT, MEMORY_BYTES_MIN } from './memory-shares.ts';
 
 export interface MemoryBudget {
@@ -9,13 +10,14 @@ export interface MemoryBudget {
   readonly warning?: string;
 }
 
-/** Without a limit, Node.js reports 0, undefined or about 2^64, depending on its version and on that of cgroups. */
+/** Only the hard limit bounds `--memory`. The default also stays below the point where the kernel throttles. */
 export function memoryBudget(
   givenBytes: number | undefined,
-  constrainedBytes = process.constrainedMemory(),
+  { limitBytes, throttleBytes } = cgroupMemory(),
   machineBytes = totalmem(),
 ): MemoryBudget {
-  const isContained = constrainedBytes > 0 && constrainedBytes <= machineBytes;
+  const constrainedBytes = givenBytes === undefined ? Math.min(limitBytes, throttleBytes) : limitBytes;
+  const isContained = constrainedBytes <= machineBytes;
   const bytes = isContained ? constrainedBytes : machineBytes;
   const cause = `the ${isContained ? 'container' : 'machine'} has only ${showSize(bytes)} of memory`;
   if (bytes < MEMORY_BYTES_MIN)

@@ -1,0 +1,38 @@
+/**
+ * Reads the memory limits of this process's cgroup. `process.constrainedMemory()` cannot tell them apart: on cgroup v1 it also
+ * reports the soft limit, which is a container's reservation and bounds nothing. Stateless.
+ */
+import { readFileSync } from 'node:fs';
+
+/** An absent limit is `Infinity`, or on cgroup v1 about 2^63. */
+export interface CgroupMemory {
+  /** The hard limit, at which the kernel kills the process. */
+  readonly limitBytes: number;
+  /** `memory.high` of cgroup v2, above which the kernel slows the process down. */
+  readonly throttleBytes: number;
+}
+
+export function cgroupMemory(read = readIfPresent): CgroupMemory {
+  const cgroups = read('/proc/self/cgroup') ?? '';
+  /** A container may see its own cgroup at the root of the mount, whatever path /proc gives. */
+  const bytesOf = (mount: string, own: string | undefined, file: string): number => {
+    const text = own === undefined ? undefined : (read(`${mount}${own}/${file}`) ?? read(`${mount}/${file}`));
+    return Number(text) > 0 ? Number(text) : Infinity;
+  };
+  const v1 = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*?)\/?$/m.exec(cgroups)?.[1];
+  if (v1 !== undefined)
+    return { limitBytes: bytesOf('/sys/fs/cgroup/memory', v1, 'memory.limit_in_bytes'), throttleBytes: Infinity };
+  const v2 = /^0::(.*?)\/?$/m.exec(cgroups)?.[1];
+  return {
+    limitBytes: bytesOf('/sys/fs/cgroup', v2, 'memory.max'),
+    throttleBytes: bytesOf('/sys/fs/cgroup', v2, 'memory.high'),
+  };
+}
+
+function readIfPresent(file: string): string | undefined {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch {
+    return undefined;
+  }
+}
