@@ -9,7 +9,7 @@ import { ownClientNames } from '@kvorum/common/internal';
 import type { ClusterAction } from './cluster/run-command.ts';
 import { runClusterCommand } from './cluster/run-command.ts';
 import { exitStatus } from './exit-status.ts';
-import { collectServers, parseTimeout, refuseRepeatedFlags } from './flag-values.ts';
+import { collectServers, parseTimeout } from './flag-values.ts';
 import { endByInterrupt } from './interrupt.ts';
 import { Output } from './output.ts';
 import { printError } from './report.ts';
@@ -55,7 +55,6 @@ export async function runAdminProgram(definition: AdminProgram, argv: readonly s
   definition.addCommands(addSecurityFlags(program), async (action, ifUnknown) => {
     status = await inProcess(program.opts<Flags>(), action, ifUnknown);
   });
-  refuseRepeatedFlags(program);
   try {
     await program.parseAsync(argv, { from: 'user' });
     return status;

@@ -1,7 +1,7 @@
 /**
  * Splits the words of a command into flags and operands, and checks what all commands have in common.
  */
-import { equalBytes, parseAddress } from '@kvorum/common';
+import { parseAddress } from '@kvorum/common';
 import type { CommandSpec, FlagSpec } from './command-spec.ts';
 import { commonFlags, usageOf } from './command-spec.ts';
 import { didYouMean } from './did-you-mean.ts';
@@ -40,7 +40,7 @@ export class IncompleteCommand extends UsageError {
   }
 }
 
-/** Flags may stand anywhere before "--"; only words that begin with "--" are flags, so "-5" is a value. */
+/** Flags may stand anywhere before "--"; only words that begin with "--" are flags, so "-5" is a value. The last value of a flag wins. */
 export function splitFlags(spec: CommandSpec, words: readonly Word[]): Given {
   const known = flagsOf(spec);
   const operands: Word[] = [];
@@ -66,8 +66,6 @@ export function splitFlags(spec: CommandSpec, words: readonly Word[]): Given {
     if (inline === undefined) i += 1;
     const value = inline === undefined ? words[i] : withoutPrefix(word, `${name}=`);
     if (value === undefined) throw new UsageError(`${name} needs a value: ${name} ${flag.value}`);
-    if (name !== '--timeout' && name !== '--level' && !equalBytes(value.bytes, (flags.get(name) ?? value).bytes))
-      throw new UsageError(`${name} is given twice, with different values; give it once`);
     flags.set(name, value);
   }
   return { spec, operands, flags, verbatimFrom: undefined };
@@ -93,6 +91,8 @@ const programFlags = ['--server', '--local-port', '--execute', '--ca-file', '--t
 function unknownFlag(spec: CommandSpec, name: string): string {
   if (programFlags.includes(name))
     return `${name} belongs before the command: kvorum client ${name} ... ${spec.name} ...`;
+  if (spec.name === 'get' && name === '--prefix')
+    return 'get reads one key; "scan PREFIX" reads all keys with a prefix';
   const meant = didYouMean(
     name,
     flagsOf(spec).map((flag) => flag.name),

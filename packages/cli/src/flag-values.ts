@@ -1,7 +1,6 @@
 /**
  * Parsers of the flags that all commands which connect to a cluster share.
  */
-import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { parseSeed } from '@kvorum/client';
 import { readDuration } from '@kvorum/common';
@@ -15,20 +14,6 @@ export function collectServers(text: string, before: string[] = []): string[] {
     }
   }
   return [...before, ...servers];
-}
-
-/** Commander keeps only the last value of a flag that is not a list. That is harmless for a timeout or a read level. */
-export function refuseRepeatedFlags(command: Command): void {
-  for (const option of command.options) {
-    if (!option.required || option.long === '--timeout' || option.long === '--level') continue;
-    let first: string | undefined;
-    command.on(`option:${option.name()}`, (value: string) => {
-      first ??= value;
-      if (value !== first && !Array.isArray(command.getOptionValue(option.attributeName())))
-        command.error(`error: ${option.long} is given twice, with different values; give it once`);
-    });
-  }
-  command.commands.forEach(refuseRepeatedFlags);
 }
 
 export function parseClientName(text: string): string {

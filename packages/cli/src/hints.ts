@@ -51,6 +51,7 @@ export function explainName(typed: string): string | undefined {
   if (/^(?:\/\/|\/\*|--$|rem$)/i.test(typed)) return 'a comment begins with "#"';
   if (/^(?:unlock|release|resign)$/i.test(typed))
     return 'a lock is released when "lock NAME -- COMMAND" ends, or by Ctrl-C: see "help lock"; "locks break NAME" forces it';
+  if (/^(?:cluster|token|security)$/.test(typed)) return `it is a program of its own: run "kvorum ${typed}" in a shell`;
   if (typed.includes('\0')) return 'the line has NUL bytes, so it is binary, or UTF-16 in a UTF-8 file';
   return explainLookalike(typed);
 }

@@ -5,7 +5,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import type { ReadLevel } from '@kvorum/client';
 import { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, levelNames, parseLevel } from '@kvorum/client';
 import { escapeNotes } from './commands/writes.ts';
-import { collectServers, parseClientName, parseTimeout, refuseRepeatedFlags } from './flag-values.ts';
+import { collectServers, parseClientName, parseTimeout } from './flag-values.ts';
 import type { SecurityFlags, SecurityOptions } from './security-flags.ts';
 import { addSecurityFlags, securityOptions, securityWords } from './security-flags.ts';
 import { version } from './version.ts';
@@ -160,7 +160,6 @@ export function parseInvocation(argv: readonly string[]): Invocation {
     .configureHelp({ helpWidth: 120, optionDescription: (option) => option.description })
     .passThroughOptions()
     .exitOverride();
-  refuseRepeatedFlags(program);
   program.parse(argv, { from: 'user' });
   const flags = program.opts<Flags>();
   const execute = flags.execute?.join('\n');

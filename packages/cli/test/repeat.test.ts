@@ -165,8 +165,6 @@ test('a cluster without idempotency keys takes the write, and no repeat is offer
 });
 
 test.each([
-  ['put x 1 --ttl 1h --ttl 1s', '--ttl is given twice'],
-  ['put x 1 --if-version 7 --if-version 0', '--if-version is given twice'],
   ['put x 1 --idempotency-key mine', 'an idempotency key is'],
   ['delete x --prefix --idempotency-key k', 'takes no idempotency key'],
   ["txn 'put x 1 --idempotency-key k'", 'applies to a whole transaction'],
@@ -175,9 +173,13 @@ test.each([
   expect(await cluster().client.get('x')).toBeUndefined();
 });
 
-test('a flag of the program is refused with two values, unless it is a list', () => {
-  vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-  expect(() => parseInvocation(['--token-file', 'a', '--token-file', 'b'])).toThrow('given twice');
+test('the last value of a flag wins, as a wrapper script with defaults needs', async () => {
+  expect(await run('put --ttl 1m --if-version 7 wrapped 1 --ttl 5h --if-version 0')).toMatchObject({ status: 0 });
+  expect((await cluster().client.ttl('wrapped'))?.expiresInMs).toBeGreaterThan(4 * 3_600_000);
+});
+
+test('a flag of the program keeps its last value, unless it is a list', () => {
+  expect(parseInvocation(['--token-file', 'a', '--token-file', 'b'])).toEqual(parseInvocation(['--token-file', 'b']));
   expect(parseInvocation(['-s', 'a:1', '-s', 'b:2']).servers).toEqual(['a:1', 'b:2']);
 });
 

@@ -214,6 +214,8 @@ describe('scripts as editors save them', () => {
     ['put a it’s late', 1, 'put quotes around a value with spaces'],
     ['put a 1 # note', 1, 'a comment needs a line of its own'],
     ['// note', 1, 'a comment begins with "#"'],
+    ['cluster status', 1, 'run "kvorum cluster" in a shell'],
+    ['get app/ --prefix', 1, '"scan PREFIX" reads all keys'],
     ['put\u00a0a 1', 1, 'U+00A0 is a no-break'],
     ['put a\u00a01', 1, 'U+00A0 is a no-break'],
     ['scan a –limit 1', 1, 'U+2013 is a typographic dash'],
