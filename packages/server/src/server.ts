@@ -49,6 +49,7 @@ import { createWsDialer } from './adapters/websocket/ws-dialer.ts';
 import { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
 import { limitsWithin, MEMORY_BYTES_DEFAULT } from './config/memory-shares.ts';
 import { checkMayRunOpen } from './core/access/access-control.ts';
+import { counted } from './core/counted.ts';
 import { Node, protocols } from './core/index.ts';
 import { warnUnlessLinearizable } from './core/lab/consistency-warning.ts';
 import type { ServerFlags } from './flags.ts';
@@ -386,7 +387,7 @@ function warnOfIgnoredFlags(flags: ServerFlags, { formed }: Node): void {
   // Behind a seed name, every node keeps the flags that the cluster was formed with.
   if (!flags.formationGiven || formed === undefined || flags.seedName !== undefined) return;
   logger.warn(
-    `the cluster already exists, with ${formed.nodes} nodes and ${formed.partitions} partitions; --cluster-size, --replication and ` +
+    `the cluster already exists, with ${counted(formed.nodes, 'node')} and ${counted(formed.partitions, 'partition')}; --cluster-size, --replication and ` +
       '--partitions count only when a cluster is formed. "kvorum cluster" changes its nodes and its replication factor',
   );
 }

@@ -140,7 +140,7 @@ it('lets readers list within their prefixes, and only the owner or an admin brea
 
   const { id } = claim();
   expect(list('ann/').locks).toMatchObject([{ holders: [{ lease: id, label: 'web-1' }] }]);
-  expect(() => list('')).toThrow(/outside the key prefixes/);
+  expect(() => list('')).toThrow('outside the key prefixes of token cy ("ann/");');
   for (const stranger of [ben, cy]) expect(() => startBreak(stranger, id).wait()).toThrow(/or an admin, may break/);
   expect(startBreak(as('ann'), id).wait()).toBe(true);
 

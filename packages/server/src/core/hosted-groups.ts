@@ -5,6 +5,7 @@
 import type { Address, CheckInState, GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP, nodeName } from '@kvorum/common';
 import type { ErasureStatus } from '@kvorum/common/internal';
+import { counted } from './counted.ts';
 import { GroupNews } from './group-news.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import { reconcile } from './layout/reconcile.ts';
@@ -163,7 +164,7 @@ export class HostedGroups implements Member {
   start(): void {
     const { clusterId, nodes, groups, nodeIds } = this.layout;
     this.#connect(this.layout);
-    const size = `${nodes.length} nodes, ${groups.length - 1} partitions`;
+    const size = `${counted(nodes.length, 'node')}, ${counted(groups.length - 1, 'partition')}`;
     const outside = removalOf(this.layout, this.#options.instance) === 'dead' ? 'waits as a spare' : 'can be stopped';
     const role = this.isNamed
       ? `this is ${nodeName(this.self)}`

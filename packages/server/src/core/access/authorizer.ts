@@ -4,7 +4,8 @@
  * Invariants: every decision is local, so it needs no quorum; no refusal quotes a token, a hash or a key.
  */
 import type { Clock, Credential, RequestBody } from '@kvorum/common';
-import { fingerprintOf } from '@kvorum/common/internal';
+import { decodeUtf8 } from '@kvorum/common';
+import { fingerprintOf, tryDecode } from '@kvorum/common/internal';
 import type { SecurityOptions } from '../node-options.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
@@ -14,6 +15,9 @@ import { includes, isWithin, rankFor } from './rules.ts';
 import type { TableCopy } from './table-copy.ts';
 import type { Token } from './token-table.ts';
 import { initialAdmin } from './token-table.ts';
+
+const SHOWN_PREFIXES_MAX = 5;
+const SHOWN_PREFIX_LENGTH_MAX = 64;
 
 const NO_TOKEN = refusal(
   'unauthenticated',
@@ -126,10 +130,24 @@ export class Authorizer {
     }
     if (prefixes.length > 0 && !isWithin(body, prefixes)) {
       const remedy = 'keep keys, lock names and ranges within one of them, or use another token';
-      return refusal('forbidden', `the request reaches outside the key prefixes of token ${name}; ${remedy}`);
+      return refusal(
+        'forbidden',
+        `the request reaches outside the key prefixes of token ${name} (${showPrefixes(prefixes)}); ${remedy}`,
+      );
     }
     return needed !== 'monitor' && this.#copy.isStale ? STALE : undefined;
   }
+}
+
+/** The first few, quoted and cut, so that a refusal stays one short line. */
+function showPrefixes(prefixes: readonly Uint8Array[]): string {
+  const shown = prefixes.slice(0, SHOWN_PREFIXES_MAX).map((prefix) => {
+    const text = tryDecode(() => decodeUtf8(prefix));
+    if (text === undefined) return 'a binary one';
+    return `${JSON.stringify(text.slice(0, SHOWN_PREFIX_LENGTH_MAX))}${text.length > SHOWN_PREFIX_LENGTH_MAX ? '...' : ''}`;
+  });
+  const more = prefixes.length - shown.length;
+  return `${shown.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
 function describeRank(rank: Rank): string {

@@ -7,6 +7,7 @@
 import type { ChangeGoal, ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { nodeName, NODES_MAX } from '@kvorum/common';
 import { intendedMembers, nodeNames } from '@kvorum/common/internal';
+import { counted } from '../counted.ts';
 import type { IsDown, Planner } from './moves.ts';
 import { EVACUATE, hasQuorum, planMove, replan, replicationOf, without } from './moves.ts';
 import { recover } from './recover.ts';
@@ -102,7 +103,7 @@ function drain(
   if (remaining < replication) {
     const lower = remaining > 0 ? ', or lower the factor with "kvorum cluster set replication"' : '';
     return refuse(
-      `draining ${nodeNames(nodes)} would leave ${countNodes(remaining)}, fewer than the replication factor ${replication}; ${ADD_FIRST}${lower}`,
+      `draining ${nodeNames(nodes)} would leave ${counted(remaining, 'node')}, fewer than the replication factor ${replication}; ${ADD_FIRST}${lower}`,
     );
   }
   const planned = replan(marked, rebalancing(layout), isUnfit, plan);
@@ -139,7 +140,7 @@ function setReplication(layout: Layout, factor: number, isDown: IsDown, plan?: P
   const live = targetNodes(layout, isDown).size;
   if (factor > live) {
     return refuse(
-      `replication factor ${factor} needs ${countNodes(factor)}, but the cluster has ${live} live; ${ADD_FIRST}`,
+      `replication factor ${factor} needs ${counted(factor, 'node')}, but the cluster has ${live} live; ${ADD_FIRST}`,
     );
   }
   return begin(layout, replan(layout, { rebalance: true, replication: factor }, isDown, plan), isDown);
@@ -178,8 +179,4 @@ function refuseTooMany({ nodes }: Layout): Refused | undefined {
   return refuse(
     `a cluster has at most ${NODES_MAX} nodes, and this one would have ${nodes.length}; drain a node first`,
   );
-}
-
-function countNodes(count: number): string {
-  return count === 1 ? '1 node' : `${count} nodes`;
 }

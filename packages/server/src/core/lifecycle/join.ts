@@ -8,6 +8,7 @@
  */
 import type { Address, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
 import { formatAddress, isSameAddress, nodeName } from '@kvorum/common';
+import { counted } from '../counted.ts';
 import type { CheckIn } from '../membership/formation.ts';
 import { moveNode } from '../membership/formation.ts';
 import { spareLayoutRecord } from '../membership/identity.ts';
@@ -256,7 +257,7 @@ export class Joiner {
 
   /** `predecessor` is the member that the layout lists at this node's address. */
   #warnOfSpare(layout: Layout, predecessor: NodeId | undefined, member: Address): void {
-    let message = `cluster ${layout.clusterId} is complete with its ${layout.nodes.length} nodes; this node waits as a spare`;
+    let message = `cluster ${layout.clusterId} is complete with its ${counted(layout.nodes.length, 'node')}; this node waits as a spare`;
     if (predecessor !== undefined) {
       const name = nodeName(predecessor);
       message += `; ${name} had this address, but its data directory is gone`;
