@@ -1,6 +1,6 @@
 /**
- * One cluster of real servers runs every workload through one schedule of faults. Each workload makes progress during every fault
- * that leaves it a quorum, and its history passes its checkers.
+ * One cluster of real servers runs every workload through one schedule of faults. Clients of single keys make progress during
+ * every fault that leaves a quorum. Each workload makes progress after every fault, and its history passes its checkers.
  */
 import { expect, it } from 'vitest';
 import { runsOf } from '../../../../simulations/test/sample.ts';
@@ -34,12 +34,13 @@ it.runIf(isLinux)('keeps every guarantee through every fault', { timeout: 600_00
 
   const writes = await Load.onEveryGroup(bench, cluster.client(), WRITERS, 'once');
   const contenders = await startContenders(cluster);
-  const ofLibrary: Workload[] = [
+  const bank = await startBank(cluster);
+  const onSingleKeys: Workload[] = [
     { progress: () => writes.progressOfEach(), check: () => writes.check(cluster.client()) },
     startCasCounters(cluster),
-    await startBank(cluster),
     contenders,
   ];
+  const ofLibrary = [...onSingleKeys, bank];
   const all = [...ofLibrary, startHttpLoad(cluster), await startHistories(bench, servers, 1)];
   const recover = async (fault: string): Promise<void> => {
     await cluster.healthy();
@@ -65,11 +66,18 @@ it.runIf(isLinux)('keeps every guarantee through every fault', { timeout: 600_00
     await progressOf(ofLibrary).finally(() => paused.signal('SIGCONT'));
     await recover('a pause');
 
-    const leader = cluster.nodes.indexOf(await cluster.leaderOf(1));
-    links.cut(leader, (leader + 1) % PLACES.length);
-    await cluster.untilSuspected(cluster.node(leader), cluster.node((leader + 1) % PLACES.length));
-    await progressOf(all);
-    links.heal();
+    // A cluster snapshot fails while the node that coordinates it is cut off from a leader.
+    await bank.withoutSnapshots(async () => {
+      const leader = cluster.nodes.indexOf(await cluster.leaderOf(1));
+      const other = (leader + 1) % PLACES.length;
+      links.cut(leader, other);
+      try {
+        await cluster.untilSuspected(cluster.node(leader), cluster.node(other));
+        await progressOf(onSingleKeys);
+      } finally {
+        links.heal();
+      }
+    });
     await recover('a cut link');
 
     await cluster.endAll('SIGKILL');

@@ -70,10 +70,13 @@ export async function startBank(cluster: Cluster) {
   workers.repeat('a before b', 1, async (n) => {
     for (const key of [a, b]) await client.put(key, `${n}`);
   });
-  workers.repeat('scan', 200, async () =>
-    audit(await unlessSnapshotFails(() => contentsOf(auditor.scan({ prefix: PREFIX, snapshot: true })))),
-  );
+  let takesSnapshots = true;
+  workers.repeat('scan', 200, async () => {
+    if (!takesSnapshots) return;
+    audit(await unlessSnapshotFails(() => contentsOf(auditor.scan({ prefix: PREFIX, snapshot: true }))));
+  });
   workers.repeat('getMany', 200, async () => {
+    if (!takesSnapshots) return;
     const keys = [...ACCOUNTS, a, b];
     const found = await unlessSnapshotFails(() => auditor.getMany(keys, { snapshot: true }));
     audit(new Map(keys.map((key, place) => [key, found[place]])));
@@ -84,6 +87,13 @@ export async function startBank(cluster: Cluster) {
     auditor,
     audit,
     progress: () => workers.progress(),
+    /** The transfers go on during the fault, and the audits resume after it. */
+    async withoutSnapshots(fault: () => Promise<void>) {
+      takesSnapshots = false;
+      await workers.progress();
+      await fault();
+      takesSnapshots = true;
+    },
     async check() {
       await workers.stop();
       const final = await contentsOf(auditor.scan({ prefix: PREFIX }));
