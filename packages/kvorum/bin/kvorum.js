@@ -5,7 +5,7 @@ const supported = major >= 24 || minor >= { 20: 19, 22: 13, 23: 5 }[major];
 const loader = new URL('../dist/load-bundle.js', import.meta.url).href;
 const notBuilt =
   'kvorum is not built yet: run "npm run build" in the top directory of the checkout first, or install it from a tarball; ' +
-  'an install from git builds nothing with --ignore-scripts or --global\n';
+  'an install from git builds nothing with --ignore-scripts\n';
 
 if (!supported) {
   process.stderr.write(`kvorum needs Node.js 20.19+, 22.13+ or 23.5 and newer, this is ${process.versions.node}\n`);

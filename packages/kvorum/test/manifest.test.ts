@@ -21,9 +21,12 @@ test.each(['name', 'version', 'engines', 'bin', 'types', 'exports', 'dependencie
   },
 );
 
-test.each(['../../../package.json', '../package.json'])('%s has no script that npm warns of at an install', (file) => {
+test.each([
+  ['../../../package.json', ['prepare']],
+  ['../package.json', []],
+])('%s has only the install scripts %j', (file, expected) => {
   const scripts = Object.keys(manifest(file)['scripts'] as object);
-  expect(scripts.filter((name) => /^(?:(?:pre|post)?install|prepare)$/.test(name))).toEqual([]);
+  expect(scripts.filter((name) => /^(?:(?:pre|post)?install|prepare)$/.test(name))).toEqual(expected);
 });
 
 test('npm ci has no dependency to warn of', () => {

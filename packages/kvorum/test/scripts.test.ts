@@ -62,15 +62,15 @@ it('start says that it is building, on standard error', () => {
 });
 
 it.each([
-  ['git-clone-of-a-user', {}],
-  ['checkout', { _PACOTE_NO_PREPARE_: 'another package' }],
-])('postprepare builds in %s, says so, and returns the status of the build', (name, env) => {
+  ['a checkout', 'checkout', {}, 3, /^Building Kvorum.*\n$/],
+  ['a global install from git', 'git-cloneAbC123', { npm_config_global: 'true' }, 1, /with --install-links/],
+])('prepare fails in %s as it should', (_, name, env, expected, message) => {
   const cwd = path.join(temporaryDirectory(), name);
   mkdirSync(cwd);
   writeFileSync(path.join(cwd, 'package.json'), JSON.stringify({ scripts: { build: 'exit 3' } }));
-  const script = fileURLToPath(new URL('scripts/postprepare.js', root));
+  const script = fileURLToPath(new URL('scripts/prepare.js', root));
   const { status, stderr } = spawnSync(process.execPath, [script], { cwd, env: { ...process.env, ...env } });
-  expect([status, `${stderr}`]).toEqual([3, expect.stringMatching(/^Building Kvorum.*\n$/)]);
+  expect([status, `${stderr}`]).toEqual([expected, expect.stringMatching(message)]);
 });
 
 it.each([

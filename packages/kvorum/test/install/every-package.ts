@@ -52,6 +52,7 @@ export function testAllTogether(bench: Bench): void {
   test('@kvorum/server serves the page of @kvorum/dashboard', async () => {
     await expectDashboard(server);
     expect(read(project, 'node_modules/kvorum/bundle/LICENSES')).toMatch(/^preact /m);
+    expect(read(project, 'node_modules/kvorum/bundle/LICENSES')).toMatch(/Lua\.org[^]*Emscripten[^]*musl/);
   });
 
   test('every entry point and every example of a README compiles for node16, and runs', async () => {

@@ -36,6 +36,14 @@ describe('from git', () => {
   testClientInTools(project, 'kvorum', server);
 });
 
+describe('globally from git', () => {
+  const prefix = bench.directory('global from git');
+  beforeAll(() =>
+    install(prefix, '--global', '--install-links', '--prefix', prefix, `git+${pathToFileURL(root).href}`),
+  );
+  testProgram(prefix, 'bin/kvorum');
+});
+
 describe('from the tarball', () => {
   const project = bench.directory('from tarball');
   beforeAll(() => install(project, tarball('kvorum')));
