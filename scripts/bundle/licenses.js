@@ -2,6 +2,9 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
+/** The notices of software that a package contains and does not name. */
+const OMITTED_NOTICES = { 'lua-redis-wasm': [new URL('lua-engine-notices.txt', import.meta.url)] };
+
 export function writeLicenses(directory, chunks) {
   writeFileSync(path.join(directory, 'LICENSES'), licensesOf(chunks));
 }
@@ -19,7 +22,6 @@ function licenseOf(folder) {
   const file = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each));
   const text = file === undefined ? `License: ${license}\n` : readFileSync(path.join(folder, file), 'utf8');
   const notices = readdirSync(folder).filter((each) => /^third.party.notices/i.test(each));
-  return [`${name} ${version}`, text, ...notices.map((each) => readFileSync(path.join(folder, each), 'utf8'))].join(
-    '\n\n',
-  );
+  const files = [...notices.map((each) => path.join(folder, each)), ...(OMITTED_NOTICES[name] ?? [])];
+  return [`${name} ${version}`, text, ...files.map((each) => readFileSync(each, 'utf8'))].join('\n\n');
 }

@@ -46,7 +46,7 @@ function writeIfChanged(file, text) {
 /** The Lua engine loads its WebAssembly and its glue code from files beside itself. A thread's program is text, and has no such place. */
 function embedLua() {
   const folder = path.dirname(createRequire(fromRoot('packages/redis/')).resolve('lua-redis-wasm'));
-  const wasm = readFileSync(path.join(folder, 'redis_lua.wasm'), 'base64');
+  const wasm = withStackPages(readFileSync(path.join(folder, 'redis_lua.wasm'))).toString('base64');
   const replacements = {
     'index.node.mjs': [
       ['await loadGlueFactory(options)', "(await import('./redis_lua.mjs')).default"],
@@ -71,4 +71,12 @@ function embedLua() {
       },
     },
   };
+}
+
+/** Raises the module's fixed memory from 1,024 to 1,048 pages, so that the stack of lua-stack.ts takes nothing from the scripts. */
+function withStackPages(wasm) {
+  const start = wasm.indexOf('0506010180088008', 0, 'hex');
+  if (start === -1) throw new Error('the Lua engine has another memory section; update scripts/bundle/threads.js');
+  wasm.write('0506010198089808', start, 'hex');
+  return wasm;
 }

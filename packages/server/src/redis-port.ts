@@ -43,6 +43,8 @@ export interface RedisPort {
 }
 
 const YOUNG_GENERATION_MIB = 8;
+/** Lua's patterns recurse without a limit. With this stack they get as far as in Redis, which crashes beyond that. */
+const STACK_MIB = 16;
 const BACKLOG = 4096;
 
 export async function openRedisPort(at: Address, parts: RedisPortParts): Promise<RedisPort> {
@@ -52,7 +54,7 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
     settings,
     metrics,
     release: packageVersion(),
-    startThread: (program) => startThread('redis', program, YOUNG_GENERATION_MIB),
+    startThread: (program) => startThread('redis', program, YOUNG_GENERATION_MIB, STACK_MIB),
     onError: (error) => {
       const cause = error instanceof Error ? error.stack : String(error);
       logger.error(`a Redis command failed unexpectedly: ${cause}`, { event: 'redis.failed' });

@@ -13,6 +13,9 @@ export const STOP = 'STOP the script is being stopped';
 /** The size of the sources whose compiled form is kept. */
 const COMPILED_BYTES_MAX = 1024 * 1024;
 
+/** Lua unpacks just under 8,000 values, and a script may pass a few more before those that it has unpacked. */
+const UNPACKED_MAX = 7990;
+
 /** The host unlocks these tables at the first call of `toggle`, and locks them at the second. */
 const HEAD = `
 local host, pcall, tonumber, format, setresp = redis.pcall, pcall, tonumber, string.format, redis.setresp
@@ -30,6 +33,10 @@ local function withNils(reply)
   if type(reply) == 'table' then for key, item in pairs(reply) do reply[key] = withNils(item) end end
   return reply or nil
 end
+local function spread(words, first, last)
+  if last - first < ${UNPACKED_MAX} then return unpack(words, first, last) end
+  return words[first], spread(words, first + 1, last)
+end
 local function try(...)
   local words, count = {...}, select('#', ...)
   for at = 1, count do
@@ -37,7 +44,8 @@ local function try(...)
     if kind == 'number' then words[at] = format('%.17g', words[at])
     elseif kind ~= 'string' then return {err = 'ERR Lua redis lib command arguments must be strings or integers'} end
   end
-  local reply = host(unpack(words, 1, count))
+  local reply
+  if count <= ${UNPACKED_MAX} then reply = host(unpack(words, 1, count)) else reply = host(spread(words, 1, count)) end
   if type(reply) == 'table' and reply.err == '${STOP}' then isStopped = true error(reply) end
   if isResp3 then return withNils(reply) end
   return reply

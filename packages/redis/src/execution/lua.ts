@@ -17,19 +17,22 @@ import type { Reply } from '../resp/reply.ts';
 import { fail, fromBytes, replyOf, toBytes } from '../resp/reply.ts';
 import { INSTALL, NOT_COMPILED, PRELUDE, RUN, STOP } from './lua-prelude.ts';
 import type { EngineMemory } from './lua-stack.ts';
-import { LuaStack, STACK_BYTES } from './lua-stack.ts';
+import { LuaStack } from './lua-stack.ts';
 import { fromLua, toLua } from './lua-values.ts';
 import type { Caller } from './script-calls.ts';
 import { callFromScript } from './script-calls.ts';
 
 /** The deadline of the thread stops a script, because `pcall` can catch the engine's own limit. */
 const FUEL = 2 ** 32 - 1;
+/** The engine's memory besides its stack. */
 const ENGINE_BYTES = 64 * 1024 * 1024;
 const ENGINE_BYTES_PER_RESULT_BYTE = 4;
 /** Each item of a command's reply becomes a buffer on its way into the engine. Only a budget below the default counts it. */
 const REPLY_ITEM_BYTES = 128;
 /** The place of the flag that makes a table read-only, in the engine's struct. */
 const READ_ONLY_OFFSET = 8;
+/** The size of `lua_State`, and the places of its pointer to the global state and of its count of nested C calls. */
+const STATE = { bytes: 120, global: 16, cCalls: 52 };
 
 const redisProps = {
   REDIS_VERSION: { value: '7.0.0' },
@@ -74,12 +77,13 @@ export class Lua {
     });
     lua.#stack = new LuaStack(lua.#memory);
     // The engine has no setting for its memory. A block that is never touched takes a part of it away, and is not resident.
-    const unusedBytes = ENGINE_BYTES - STACK_BYTES - ENGINE_BYTES_PER_RESULT_BYTE * resultBytesMax;
+    const unusedBytes = ENGINE_BYTES - ENGINE_BYTES_PER_RESULT_BYTE * resultBytesMax;
     if (unusedBytes > 0) lua.#memory._alloc(unusedBytes);
     // Every engine begins with the same seed, so the nodes would hand out the same numbers.
     const installed = lua.#engine.evalWithArgs(INSTALL, [], [PRELUDE, String(randomInt(2 ** 31))]);
     if (installed !== null)
       throw new Error(`the Lua prelude has failed: ${String((installed as { err: unknown }).err)}`);
+    lua.#allowOneMoreCall();
     return lua;
   }
 
@@ -103,6 +107,19 @@ export class Lua {
 
   get #memory(): EngineMemory {
     return (this.#engine as unknown as { readonly exports: EngineMemory }).exports;
+  }
+
+  /** The prelude takes one of Lua's 200 nested C calls. A count that starts at -1 gives it back. */
+  #allowOneMoreCall(): void {
+    const memory = new DataView(this.#memory.HEAPU8.buffer);
+    const thread = Number(
+      this.#engine.eval("return tonumber(tostring(coroutine.create(function() end)):match('0x%x+'))"),
+    );
+    const global = memory.getUint32(thread + STATE.global, true);
+    // The main thread lies right before the global state.
+    const main = global - STATE.bytes;
+    if (memory.getUint32(main + STATE.global, true) !== global) throw new Error('the Lua engine has another layout');
+    memory.setInt16(main + STATE.cCalls, -1, true);
   }
 
   /** The engine has locked its tables, and has no call to change them. The prelude passes their addresses before and after its changes. */

@@ -28,12 +28,30 @@ describe.runIf(process.env['CI'] !== undefined || hasRedisServer())('a deep scri
 
   it.each(DEEP_SCRIPTS)('of $name gets the reply of Redis', async ({ name, script }) => {
     const noise = new Noise(1);
-    // The prelude takes one of Lua's 200 levels of C calls, so the depths just below that differ.
-    const seeded = seedsUpTo(runsOf(20)).flatMap(() => [1 + noise.below(195), 200 + noise.below(9000)]);
-    for (const depth of [195, 200, 1000, 1001, 3999, 7990, ...seeded]) {
-      // For the same reason, an error that every level has rethrown names its place once less.
-      const replyOf = async (client: RespClient): Promise<string> =>
-        (await client.call('eval', script, 1, 'written', depth)).replace(/(user_script:1: )+/, '$1');
+    const seeded = seedsUpTo(runsOf(20)).flatMap(() => [1 + noise.below(200), 200 + noise.below(9000)]);
+    for (const depth of [
+      32,
+      33,
+      60,
+      61,
+      99,
+      100,
+      196,
+      197,
+      198,
+      199,
+      200,
+      201,
+      1000,
+      1001,
+      3999,
+      7990,
+      7998,
+      7999,
+      8000,
+      ...seeded,
+    ]) {
+      const replyOf = (client: RespClient): Promise<string> => client.call('eval', script, 1, 'written', depth);
       expect(await replyOf(gateway), `depth ${depth}`).toBe(await replyOf(redis));
       await expectIntact(`${name} ${depth}`);
     }

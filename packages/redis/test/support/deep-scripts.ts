@@ -1,6 +1,7 @@
-/** For each recursive part of the Lua engine, a script that takes it to the depth ARGV[1]. Each first writes KEYS[1]. */
+/** For each recursive part and each other limit of the Lua engine, a script that takes it to the depth or size ARGV[1]. Each first writes KEYS[1]. */
 
 const nested = 'local t = {1} for i = 2, n do t = {t} end';
+const filled = 'local t = {} for i = 1, n do t[i] = i end';
 const depthOf = 'local d = 0 while type(t) == "table" do t, d = t[1], d + 1 end return d';
 const compiles = (open: string, inner: string, close: string): string =>
   `return type(assert(loadstring(string.rep('${open}', n) .. '${inner}' .. string.rep('${close}', n))))`;
@@ -26,6 +27,27 @@ const BODIES = {
     local result = f(190) cjson.decode_max_depth(1000) return result`,
   'unpacked MessagePack': `local t = cmsgpack.unpack(string.rep('\\145', n) .. '\\1') ${depthOf}`,
   patterns: "return #string.match(string.rep('a', n), string.rep('a?', n))",
+  captures: "return select('#', string.match(string.rep('a', n), string.rep('(a)', n)))",
+  locals: compiles('local a ', '', ''),
+  upvalues: `local names = {} for i = 1, n do names[i] = 'v' .. i end names = table.concat(names, ',')
+    return type(assert(loadstring('local ' .. names .. ' return function() return ' .. names .. ' end')))`,
+  registers: "return type(assert(loadstring('return math.max(' .. string.rep('1,', n) .. '1)')))",
+  concatenations: `return #assert(loadstring('return ' .. string.rep('"a"..', n) .. '"a"'))()`,
+  constructors: compiles('x = {', '', '}'),
+  'unpacked values': `${filled} return select('#', unpack(t))`,
+  'unpacked bytes': "return select('#', string.rep('a', n):byte(1, -1))",
+  'arguments of a command': `${filled} redis.call('del', 'list') return redis.call('rpush', 'list', 1, 2, unpack(t))`,
+  'values of a coroutine': `${filled} return select('#', coroutine.wrap(function(...) coroutine.yield(...) end)(unpack(t)))`,
+  'live coroutines':
+    'local t = {} for i = 1, n do t[i] = coroutine.wrap(function() coroutine.yield() end) t[i]() end return #t',
+  'packed MessagePack': `${nested} return cmsgpack.pack(t)`,
+  'values in MessagePack': `${filled} return #cmsgpack.pack(unpack(t))`,
+  'values in a struct': "return select('#', struct.unpack(string.rep('b', n), string.rep('a', n)))",
+  'sparse JSON': 'return #cjson.encode({[1] = 1, [n] = 1})',
+  'a formatted width': "return #string.format('%' .. n .. '.' .. n .. 'f', 1e300)",
+  'a chain of metatables': 'local t = {x = 1} for i = 1, n do t = setmetatable({}, {__index = t}) end return t.x',
+  'errors in error handlers':
+    'local function f(e) if e < n then error(e + 1, 0) end return e end return tostring(select(2, xpcall(function() error(0, 0) end, function(e) return f(tonumber(e)) end)))',
 };
 
 export const DEEP_SCRIPTS = Object.entries(BODIES).map(([name, body]) => ({

@@ -8,7 +8,7 @@ const CODE_RANGE_MIB = 16;
 const HEAP_SETUP_MS = 10;
 
 /** `program` is CommonJS source text. Throws if the system or Node.js refuses a thread. */
-export function startThread(name: string, program: string, youngGenerationMib: number): Worker {
+export function startThread(name: string, program: string, youngGenerationMib: number, stackMib = 4): Worker {
   // Node.js starts no thread without a working directory, which an upgrade may have removed.
   if (!hasWorkingDirectory()) process.chdir('/');
   // Flags and NODE_OPTIONS are meant for the main program: a preloaded module or --input-type would break the thread.
@@ -17,7 +17,11 @@ export function startThread(name: string, program: string, youngGenerationMib: n
     eval: true,
     execArgv: [],
     env: {},
-    resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMib, codeRangeSizeMb: CODE_RANGE_MIB },
+    resourceLimits: {
+      maxYoungGenerationSizeMb: youngGenerationMib,
+      codeRangeSizeMb: CODE_RANGE_MIB,
+      stackSizeMb: stackMib,
+    },
   });
 }
 
