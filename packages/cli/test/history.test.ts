@@ -121,7 +121,7 @@ describe('revert', () => {
     expect([again.status, objectsOf(again.out).at(-1)]).toMatchObject([0, { preview: false, restored: 1, skipped: 0 }]);
     expect(await run('revert --prefix app/ --to 30d')).toMatchObject({
       status: 3,
-      err: expect.stringContaining('earliest moment'),
+      err: expect.stringMatching(/earliest moment is (\S+Z)\. To preview.* revert --prefix \S+ --to \1 --dry-run/),
     });
   });
 

@@ -5,7 +5,7 @@
  */
 import type { RevertedKey, RevertPrefixResult, RevertProgress } from '@kvorum/client';
 import { hideTokens } from '@kvorum/client';
-import { encodeUtf8 } from '@kvorum/common';
+import { encodeUtf8, KvorumError } from '@kvorum/common';
 import { DRY_RUN } from '../cluster/change-commands.ts';
 import { counted } from '../cluster/change-text.ts';
 import { confirmChange } from '../cluster/confirm.ts';
@@ -82,14 +82,13 @@ export async function revertPrefix(args: PrefixRevert, context: CommandContext):
     return output.drained();
   };
 
-  const preview = await client.revertPrefix(prefix, {
-    ...call,
-    ...args.goal,
-    dryRun: true,
-    onKey: (key) => show(key, true),
-  });
+  const preview = await client
+    .revertPrefix(prefix, { ...call, ...args.goal, dryRun: true, onKey: (key) => show(key, true) })
+    .catch((error: unknown) => {
+      throw withEarliestMoment(error, args, context);
+    });
   const total = preview.restored + preview.deleted;
-  const again = commandOf(prefix, preview.plan, context);
+  const again = commandOf(prefix, ['--plan', preview.plan], context);
   const plan = { json: summaryJson(prefix, preview, true), lines: planLines(preview, dryRun) };
   if (total + preview.skipped === 0) context.print({ warning: patternHint('revert', prefix, '--prefix') });
   if (dryRun)
@@ -123,6 +122,19 @@ export async function revertPrefix(args: PrefixRevert, context: CommandContext):
     };
     return client.revertPrefix(prefix, { ...call, plan: fixed, onProgress, onKey: (key) => show(key, false) });
   }
+}
+
+/** Offers the preview of the earliest moment, if the history does not reach back to the given one. */
+function withEarliestMoment(error: unknown, { prefix, goal }: PrefixRevert, context: CommandContext): unknown {
+  if (!(error instanceof KvorumError) || goal.to === undefined) return error;
+  const earliest = /the earliest moment is (\S+)$/.exec(error.detail)?.[1];
+  if (earliest === undefined) return error;
+  const command = commandOf(
+    prefix,
+    ['--to', earliest, ...(goal.restoreTtl ? ['--restore-ttl'] : []), '--dry-run'],
+    context,
+  );
+  return new KvorumError(error.code, `${error.detail}. To preview a revert to it, run: ${command}`, { cause: error });
 }
 
 function keyMessage({ key, action, value, reason }: RevertedKey, isPreview: boolean): Message {
@@ -174,11 +186,11 @@ function summaryJson(prefix: Uint8Array, result: RevertPrefixResult, preview: bo
 }
 
 /** Every byte that a shell or the prompt could misread is an escape. */
-function commandOf(prefix: Uint8Array, plan: string, context: CommandContext): string {
+function commandOf(prefix: Uint8Array, goal: readonly string[], context: CommandContext): string {
   const word = Buffer.from(prefix)
     .toString('latin1')
     .replaceAll(/^-|[^\w/.:-]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
-  const words = ['revert', '--prefix', word === '' ? '--all' : word, '--plan', plan];
+  const words = ['revert', '--prefix', word === '' ? '--all' : word, ...goal];
   return context.keyboard === undefined
     ? hideTokens([...programOf(context), ...words].map(quoteForShell).join(' '))
     : words.join(' ');

@@ -94,6 +94,8 @@ export interface RevertedKey {
   readonly value: Uint8Array | undefined;
   /** The value decoded as UTF-8 on access. */
   readonly text: string | undefined;
+  /** In a dry run, the value that the key has now. Absent if it has none, or is skipped. */
+  readonly current?: Uint8Array;
   /**
    * Why the key is skipped.
    *

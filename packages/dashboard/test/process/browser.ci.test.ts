@@ -297,9 +297,16 @@ describePage('the dashboard', () => {
       await fill(FILTER, 'undo/');
       await shows('.by-name button', 'Revert the keys under');
       await page.evaluate(`[...document.querySelectorAll('.by-name button')].at(-1).click()`);
+      await press('Preview');
+      await press('Preview the earliest moment');
+      await shows('dialog .changes', /delete\s*undo\/b/);
       await fill('dialog input[name=to]', to.toISOString());
       await press('Preview');
       await shows('dialog .changes', /restore\s*undo\/a\s*old/);
+      expect(await texts('dialog .changes del')).toEqual(['new']);
+      const sizes = `[...document.querySelectorAll('dialog input')].map((each) => [each.scrollWidth - each.clientWidth, each.offsetHeight])`;
+      const [[clipped], [, checkboxHeight]] = await page.evaluate(sizes);
+      expect([clipped, checkboxHeight < 20]).toEqual([0, true]);
       await press('Confirm revert');
       await shows('dialog [role=alert]', '1 restored, 1 deleted, 0 skipped');
       expect([await textOf('undo/a'), await textOf('undo/b')]).toEqual(['old', undefined]);

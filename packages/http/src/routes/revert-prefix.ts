@@ -16,7 +16,12 @@ const DECODED_PLUS = /(?<=:[\d.]+) (?=\d\d:\d\d$)/;
 
 const revertedKey = object(
   { action: oneOf(['restore', 'delete', 'skip']) },
-  { ...bytesFields('key'), ...bytesFields('value'), reason: oneOf(['changed', 'missing', 'leased', 'excluded']) },
+  {
+    ...bytesFields('key'),
+    ...bytesFields('value'),
+    ...bytesFields('current'),
+    reason: oneOf(['changed', 'missing', 'leased', 'excluded']),
+  },
 );
 
 const outcome = object({
@@ -92,6 +97,12 @@ function resultToJson({ isAtomic, keys, skippedKeys, ...rest }: RevertPrefixResu
   return { ...rest, atomic: isAtomic, keys: keys.map(keyToJson), skippedKeys: skippedKeys.map(keyToJson) };
 }
 
-function keyToJson({ action, key, value, reason }: RevertedKey): object {
-  return { action, ...bytesField('key', key), ...bytesField('value', value), reason };
+function keyToJson({ action, key, value, current, reason }: RevertedKey): object {
+  return {
+    action,
+    ...bytesField('key', key),
+    ...bytesField('value', value),
+    ...bytesField('current', current),
+    reason,
+  };
 }

@@ -28,7 +28,8 @@ export interface Write {
   readonly expiry: Expiry;
   /** The version that the key must still have; 0 if it must be absent. */
   readonly version: Version;
-  readonly presentBytes: number;
+  /** Undefined if the key is absent. */
+  readonly present: Uint8Array | undefined;
 }
 
 export interface Skip {
@@ -103,7 +104,7 @@ function differenceOf(plan: RevertPlan, name: string, trace: Trace, previewed: V
   // Restored without its lease, the key would never expire.
   if (target.expiry === 'lease' && present.value === undefined) return { key, reason: 'leased' };
   const expiry = expiryFor(target, plan.restoreTtl);
-  return { key, target, expiry, version: present.value ? lastRevision : 0, presentBytes: present.value?.length ?? 0 };
+  return { key, target, expiry, version: present.value ? lastRevision : 0, present: present.value };
 }
 
 /** A permanent value always becomes permanent again. Otherwise a wrong TTL or lease would remove it after the revert. */

@@ -26,7 +26,7 @@ export class RevertBatch {
   add(write: Write, group: GroupId): boolean {
     // The check and the operation each name the key, and read its value.
     const bytes = this.#bytes + 2 * write.key.length + (write.target.value?.length ?? 0);
-    const readBytes = this.#readBytes + 2 * write.presentBytes;
+    const readBytes = this.#readBytes + 2 * (write.present?.length ?? 0);
     const isFull =
       this.writes.length === TRANSACTION_OPERATIONS_MAX ||
       bytes > TRANSACTION_BYTES_MAX ||
@@ -44,7 +44,8 @@ export class RevertBatch {
 /** Whether the history would keep every value that these writes replace in one transaction. */
 export function keepsPreviousValues(writes: readonly Write[]): boolean {
   let bytes = 0;
-  for (const { key, target, presentBytes } of writes) bytes += key.length + (target.value?.length ?? 0) + presentBytes;
+  for (const { key, target, present } of writes)
+    bytes += key.length + (target.value?.length ?? 0) + (present?.length ?? 0);
   return bytes <= RECORDED_BYTES_MAX || writes.length === 1;
 }
 

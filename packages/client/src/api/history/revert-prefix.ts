@@ -164,12 +164,15 @@ class PrefixRevert {
   async #report(outcome: Write | Skip): Promise<void> {
     const [value, reason] = 'reason' in outcome ? [undefined, outcome.reason] : [outcome.target.value, undefined];
     const action = reason !== undefined ? 'skip' : value === undefined ? 'delete' : 'restore';
-    const reverted = withKeyText(withText({ key: outcome.key, action, value, reason } as const));
+    const current = this.#options.dryRun === true && 'present' in outcome ? outcome.present : undefined;
+    const reverted = withKeyText(
+      withText({ key: outcome.key, action, value, reason, ...(current && { current }) } as const),
+    );
     this.#counts[action] += 1;
     const list = action === 'skip' ? this.#skippedKeys : this.#keys;
     if (list.length < LISTED_KEYS_MAX && (action === 'skip' || this.#listedBytes < LISTED_BYTES_MAX)) {
       list.push(reverted);
-      this.#listedBytes += value?.length ?? 0;
+      this.#listedBytes += (value?.length ?? 0) + (current?.length ?? 0);
     }
     await this.#options.onKey?.(reverted);
     await timeSlice();

@@ -16,6 +16,8 @@ export interface RevertedKey {
   readonly keyBase64?: string;
   readonly value?: string;
   readonly valueBase64?: string;
+  readonly current?: string;
+  readonly currentBase64?: string;
   readonly reason?: keyof typeof REASONS;
 }
 

@@ -16,6 +16,9 @@ import { applyRevert, previewRevert, REASONS, RevertInterrupted } from './prefix
 
 const TIME = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'long' });
 
+/** The field shows a whole time, with milliseconds and a zone. */
+const TIME_LENGTH = 30;
+
 interface View {
   readonly preview?: RevertOutcome;
   readonly result?: RevertOutcome;
@@ -41,11 +44,13 @@ export function PrefixRevert({
   useLayoutEffect(() => dialog.current?.showModal(), []);
   useEffect(() => () => controller.abort(), []);
 
-  const load = (event: Event): void => {
+  const earliest = /the earliest moment is (\S+Z)/.exec(error ?? '')?.[1];
+  const load = (event: Event, moment = to.trim()): void => {
     event.preventDefault();
     if (isRunning) return;
+    setTo(moment);
     setView({ progress: 'Reading the history…' });
-    previewRevert(prefix, to.trim(), restoreTtl, controller.signal).then(
+    previewRevert(prefix, moment, restoreTtl, controller.signal).then(
       (outcome) => setView({ preview: outcome }),
       (cause: unknown) => setView({ error: `There is no preview: ${causeOf(cause)}` }),
     );
@@ -79,7 +84,14 @@ export function PrefixRevert({
       </header>
       <form class="row" onSubmit={load} onInput={() => setView({})}>
         <label class="row">
-          To <input name="to" value={to} readOnly={isRunning} onInput={(event) => setTo(event.currentTarget.value)} />
+          To{' '}
+          <input
+            name="to"
+            size={TIME_LENGTH}
+            value={to}
+            readOnly={isRunning}
+            onInput={(event) => setTo(event.currentTarget.value)}
+          />
         </label>
         <label class="row">
           <input type="checkbox" checked={restoreTtl} disabled={isRunning} onInput={() => setRestoreTtl(!restoreTtl)} />
@@ -94,6 +106,9 @@ export function PrefixRevert({
         <p class="notice bad" role="alert">
           {error}
         </p>
+      )}
+      {earliest !== undefined && preview === undefined && (
+        <button onClick={(event) => load(event, earliest)}>Preview the earliest moment</button>
       )}
       {result && (
         <p class={`notice ${result.skipped + result.excluded.length === 0 ? 'good' : 'warn'}`} role="alert">
@@ -128,12 +143,20 @@ function KeyList({ outcome }: { readonly outcome: RevertOutcome }): JSX.Element 
             The keys under <BytesText bytes={fromText(prefix)} /> cannot be restored: the history lacks their changes.
           </li>
         ))}
-        {listed.map(({ action, key, keyBase64, value, valueBase64, reason }) => (
+        {listed.map(({ action, key, keyBase64, value, valueBase64, current, currentBase64, reason }) => (
           <li class="row">
             <span class={action === 'restore' ? 'badge' : 'badge warn'}>{action}</span>
             <BytesText bytes={bytesOf(key, keyBase64)} />
             <span class="muted">
               {reason && REASONS[reason]}
+              {(current ?? currentBase64) !== undefined && (
+                <>
+                  <del>
+                    <BytesText bytes={bytesOf(current, currentBase64)} lengthMax={80} />
+                  </del>
+                  {action === 'restore' && ' → '}
+                </>
+              )}
               {action === 'restore' && <BytesText bytes={bytesOf(value, valueBase64)} lengthMax={80} />}
             </span>
           </li>
