@@ -4,7 +4,7 @@
 import { lstat, stat } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import type { BackupKind, Difference, TokenReport } from '@kvorum/client';
-import { checkBackup, warningOf } from '@kvorum/client/internal';
+import { checkBackup, IncompleteRestore, missingPagesText, warningOf } from '@kvorum/client/internal';
 import { writeNewFile } from '@kvorum/client/new-file';
 import { KvorumError, nodeName } from '@kvorum/common';
 import { SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
@@ -23,6 +23,7 @@ import type { Report } from '../report.ts';
 import { ok } from '../report.ts';
 import { bytesToJson, showBytes } from '../show-bytes.ts';
 import { isSpecialFile, writeSpecialFile } from '../special-file.ts';
+import { escapeControls } from '../terminal-text.ts';
 import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
 
@@ -161,7 +162,7 @@ async function writeTo(
 }
 
 async function restoreBackup({ file, tokens }: BackupCommand, context: CommandContext): Promise<Report> {
-  const { client, output, timeoutMs, signal } = context;
+  const { client, timeoutMs, signal } = context;
   const name = file === '-' ? 'standard input' : file;
   const onProgress = (restored: number): void => context.onProgress(`restore: ${counted(restored, 'key')}`);
   let report: TokenReport | undefined;
@@ -176,17 +177,23 @@ async function restoreBackup({ file, tokens }: BackupCommand, context: CommandCo
       yield chunk;
     }
   }
+  const reportOf = (keys: number, missing?: readonly Uint8Array[]): Report => ({
+    ...(warning !== undefined && { warning }),
+    notices: tokenNotices(report),
+    ...outcomeOf(
+      context,
+      { command: 'restore', file, keys, kind, tokens: report },
+      `${counted(keys, 'key')}${tokenCounts(report)}${kind ? `, from ${KINDS[kind]}` : ''}`,
+      missing,
+    ),
+  });
   try {
     const keys = await readRepeatedly(file, context, (read) =>
       client.restore(() => sampled(read()), { timeoutMs, signal, onProgress, tokens, onTokens, onKind }),
     );
-    return {
-      json: { command: 'restore', file, keys, kind, tokens: report },
-      ...(warning !== undefined && { warning }),
-      lines: [ok(output, `${counted(keys, 'key')}${tokenCounts(report)}${kind ? `, from ${KINDS[kind]}` : ''}`)],
-      notices: tokenNotices(report),
-    };
+    return reportOf(keys);
   } catch (error) {
+    if (error instanceof IncompleteRestore) return reportOf(error.restored, error.missing);
     if (!(error instanceof KvorumError)) throw explain(error, `cannot read ${name}`);
     const { code, outcome } = error;
     const isForImport = code === 'bad-request' && isText(start);
@@ -198,15 +205,31 @@ async function restoreBackup({ file, tokens }: BackupCommand, context: CommandCo
 }
 
 async function verifyFile(file: string, context: CommandContext): Promise<Report> {
-  const { kind, keys, clusterId, madeMs } = await checkBackup(readOnce(file, context)).catch((error: unknown) => {
-    throw explain(error, `cannot read ${file}`);
-  });
+  const { kind, keys, clusterId, madeMs, missing } = await checkBackup(readOnce(file, context)).catch(
+    (error: unknown) => {
+      throw explain(error, `cannot read ${file}`);
+    },
+  );
   const taken = new Date(madeMs).toJSON();
   const warning = warningOf(kind);
   return {
-    json: { command: 'verify', file, keys, kind, clusterId, madeMs },
     ...(warning !== undefined && { warning }),
-    lines: [ok(context.output, `${counted(keys, 'key')} in ${KINDS[kind]} of cluster ${clusterId}, taken ${taken}`)],
+    ...outcomeOf(
+      context,
+      { command: 'verify', file, keys, kind, clusterId, madeMs },
+      `${counted(keys, 'key')} in ${KINDS[kind]} of cluster ${clusterId}, taken ${taken}`,
+      missing,
+    ),
+  };
+}
+
+/** `missing` has the keys whose links have no pages in the file. */
+function outcomeOf({ output }: CommandContext, json: object, line: string, missing?: readonly Uint8Array[]): Report {
+  if (missing === undefined) return { json, lines: [ok(output, line)] };
+  return {
+    json: { ...json, missing: missing.map((key) => bytesToJson('key', key)) },
+    lines: [`${line}, but ${escapeControls(missingPagesText(missing))}`],
+    status: exitStatus.mismatch,
   };
 }
 

@@ -22,6 +22,7 @@ import { ALL_GROUPS, encodeBlock, readBlocks } from './backup-file.ts';
 import { runProcedure, systemHost, toPromise } from './bridge.ts';
 import type { ExportSettings, Part } from './export-group.ts';
 import { exportGroup, exportRetries, exportSnapshotGroup } from './export-group.ts';
+import { MissingPages } from './missing-pages.ts';
 
 /**
  * A `snapshot` is one instant of the whole cluster, and never holds part of a transaction. A `per-partition` backup holds each partition
@@ -214,6 +215,8 @@ export interface BackupFacts {
   readonly hasTtls?: true;
   /** Present if a key is hidden. */
   readonly hasHiddenKeys?: true;
+  /** The keys whose links have no pages. Present if there is one. */
+  readonly missing?: readonly Uint8Array[];
   readonly tokens?: TokenSet;
   /** The highest revision of all groups. Versions after a restore must be above it. */
   readonly revision: Version;
@@ -235,6 +238,8 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
   let revision = 0;
   let hasTtls = false;
   let hasHiddenKeys = false;
+  const pages = new MissingPages();
+  let ofAttempt = new MissingPages();
   for await (const block of readBlocks(chunks)) {
     if (end !== undefined) refuse('data after the end marker');
     if (begin === undefined && block.type !== 'begin') refuse('missing header');
@@ -245,15 +250,18 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
       case 'group':
         section += 1;
         ofSection = 0;
+        ofAttempt = new MissingPages();
         break;
       case 'entries':
         ofSection += block.entries.length;
         hasTtls ||= block.entries.some(({ expiresInMs }) => expiresInMs !== undefined);
         hasHiddenKeys ||= block.entries.some(({ key }) => isHidden(key));
+        for (const { key, value } of block.entries) ofAttempt.add(key, value);
         break;
       case 'group-end':
         if (ofSection !== block.keys) refuse(`a group has ${ofSection} keys, expected ${block.keys}`);
         sections.add(section);
+        pages.addAll(ofAttempt);
         keys += ofSection;
         revision = Math.max(revision, block.revision);
         break;
@@ -267,6 +275,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
   if (end.keys !== keys || end.groups !== sections.size)
     refuse(`found ${keys} keys in ${sections.size} groups, expected ${end.keys} in ${end.groups}`);
   const { clusterId, madeMs } = begin;
+  const missing = pages.keys;
   return {
     clusterId,
     madeMs,
@@ -276,6 +285,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
     sections,
     ...(hasTtls && { hasTtls }),
     ...(hasHiddenKeys && { hasHiddenKeys }),
+    ...(missing.length > 0 && { missing }),
     ...(end.tokens && { tokens: end.tokens }),
   };
 }

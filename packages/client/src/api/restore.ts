@@ -17,6 +17,7 @@ import { readBlocks } from './backup-file.ts';
 import type { BackupFacts } from './backup.ts';
 import { checkBackup } from './backup.ts';
 import { throwIfAborted } from './bridge.ts';
+import { isAmong } from './missing-pages.ts';
 import type { Execute, MarkedGroups } from './restore-markers.ts';
 import { FIRST_GROUP, RestoreMarkers } from './restore-markers.ts';
 
@@ -172,8 +173,11 @@ async function writeKeys(
   onPage: (keys: number) => void,
 ): Promise<void> {
   const tokenOf = (group: GroupId): number => marked?.get(group)?.version ?? 0;
+  const isMissing = isAmong(backup.missing ?? []);
   const writePage = async (entries: readonly BackupEntry[]): Promise<void> => {
-    const writes = entries.map((entry) => execute(restoring(entry, tokenOf(groupOfKey(layout, entry.key)))));
+    const writes = entries
+      .filter(({ key }) => !isMissing(key))
+      .map((entry) => execute(restoring(entry, tokenOf(groupOfKey(layout, entry.key)))));
     await Promise.all(writes);
     onPage(entries.length);
   };

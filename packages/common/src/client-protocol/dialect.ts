@@ -11,6 +11,8 @@ import { protocol12 } from './protocol-12.ts';
 export interface Dialect {
   /** True if a client of this version judges the freshness of each watch only by that watch's own stream. */
   readonly needsEveryProgressReport?: boolean;
+  /** True if a client of this version takes backups from cluster snapshots, and does not ask for their hidden keys. */
+  readonly omitsHiddenKeys?: boolean;
   /** Whether a server of this version can decode the request. */
   supports(request: RequestBody): boolean;
   /** Adds to a received request what its version implies. */

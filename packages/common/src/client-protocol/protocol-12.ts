@@ -2,6 +2,8 @@
 import type { CommandOutcome, ReplyBody, RequestBody } from './client-protocol.ts';
 
 export const protocol12 = {
+  omitsHiddenKeys: true,
+
   supports: (body: RequestBody): boolean => body.type !== 'clients',
 
   upgradeRequest: (request: RequestBody): RequestBody =>

@@ -15,6 +15,7 @@ import type { AppliedStateStorage } from '../storage/storage-ports.ts';
 import { CLUSTER_SNAPSHOT, gate } from '../versions/feature-gate.ts';
 import { Barrier } from './barrier.ts';
 import type { PinMessage } from '../pin-protocol.ts';
+import { beginsBackup, withHiddenKeys } from './old-backups.ts';
 import { Pins } from './pins.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
 import { expired, RENEWAL_ROUNDS, REST_FACTOR } from './snapshot-host.ts';
@@ -31,6 +32,7 @@ interface Snapshot extends Client {
   /** The client's credit at the last heartbeat round. A client that is busy processing shows that it is alive by granting more. */
   credit: number;
   idleRounds: number;
+  isOldBackup?: boolean;
 }
 
 export class ClusterSnapshots {
@@ -76,7 +78,10 @@ export class ClusterSnapshots {
     if (!this.#host.layout().nodes.some(({ id }) => id === node))
       return waiter.reply(expired(`${nodeName(node)} has left the cluster`));
     snapshot.idleRounds = 0;
-    this.#host.readPin(node, { ...request, snapshot: snapshot.barrier.pins.get(node) ?? 0 }, waiter);
+    snapshot.isOldBackup ??= link.dialect.omitsHiddenKeys === true && beginsBackup(request.query);
+    const read = { ...request, snapshot: snapshot.barrier.pins.get(node) ?? 0 };
+    if (snapshot.isOldBackup) this.#host.readPin(node, ...withHiddenKeys(read, waiter));
+    else this.#host.readPin(node, read, waiter);
   }
 
   onMessage(from: NodeId, message: PinMessage): void {
