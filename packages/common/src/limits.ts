@@ -78,6 +78,8 @@ export const HISTORY_BYTES_MIN = 1024 * 1024;
 export const HISTORY_BYTES_MAX = 1024 * 1024 * 1024 * 1024;
 /** Prefixes in each list of the history: those that always keep previous values, and those without history. */
 export const HISTORY_PREFIXES_MAX = 32;
+/** How long a Redis gateway uses the prefixes with previous values that it has read. A change of them waits as long. @internal */
+export const KEPT_PREFIXES_MS = 100;
 /** One such prefix. */
 export const HISTORY_PREFIX_BYTES_MAX = 256;
 /** How long an interrupted revert of a prefix holds the history, and how far a hold extends the history's age. */

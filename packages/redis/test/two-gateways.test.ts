@@ -124,13 +124,16 @@ it("displaces a greedy token's own scripts, and not the older ones of others", a
 });
 
 it.each([
-  ['timeout', /^-TRYAGAIN /],
-  ['too-large', /^\$40/],
-] as const)('answers a SCRIPT LOAD whose write ends in %s with %s', async (code, reply) => {
+  ['timeout', true],
+  ['too-large', false],
+] as const)('answers a SCRIPT LOAD whose write ends in %s; stored later: %s', async (code, isStored) => {
+  const source = `return '${code}' and 9`;
   const put = vi.spyOn(gateways[0].own, 'put').mockRejectedValue(new KvorumError(code, 'not stored'));
   onTestFinished(() => put.mockRestore());
-  expect(await one.call('script', 'load', 'return 9')).toMatch(reply);
-  expect(await one.call('evalsha', shaOf('return 9'), 0)).toBe(':9\r\n');
+  expect(await one.call('script', 'load', source)).toMatch(/^\$40/);
+  expect(await one.call('evalsha', shaOf(source), 0)).toBe(':9\r\n');
+  put.mockRestore();
+  await expect.poll(() => areStored(source), { timeout: 10_000 }).toEqual([isStored]);
 });
 
 it('answers an EVAL whose script cannot be stored yet, and stores it later', async () => {

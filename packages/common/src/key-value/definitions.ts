@@ -80,7 +80,7 @@ export interface CommandDefinition<Command> extends Definition<Command> {
   /** Whether the command needs the role admin. Otherwise the role writer suffices. */
   needsAdmin?(command: Command): boolean;
   /** Describes the command in the audit log, which omits the commands without this method. */
-  auditText?(command: Command): string;
+  auditText?(command: Command): string | undefined;
 }
 
 /** The encoding and metric label of a command's result or a query's answer. */

@@ -209,7 +209,7 @@ export const historySetCommand: CommandDefinition<HistorySetCommand> = {
     const lists = { prefixes: prefixes?.length, excluded: excluded?.length };
     const changed = JSON.stringify({ enabled: isEnabled, ageMs, bytes, ...lists });
     if (purges) return 'purge of the history';
-    return changed === '{}' ? 'read of the history settings' : `change of the history settings: ${changed}`;
+    return changed === '{}' ? undefined : `change of the history settings: ${changed}`;
   },
 };
 

@@ -43,11 +43,14 @@ export function eventKeyOf(nonce: string, channel: string): string {
 }
 
 /** What a draft can ask for besides a key. A query looks like a hidden key, and is never checked at the commit. */
-export type QueryKind = 'page' | 'ttl' | 'keys' | 'receivers' | 'cursor';
+export type QueryKind = 'page' | 'ttl' | 'keys' | 'receivers' | 'cursor' | 'kept';
 
 export function queryOf(kind: QueryKind, argument: string): string {
   return `${HIDDEN}?${kind} ${argument}`;
 }
+
+/** Asks for the prefixes of `--keep-previous`. */
+export const KEPT_PREFIXES = queryOf('kept', '');
 
 /** Whether a guess is the key of a name, or asks for the receivers of a channel. */
 export function isReadAhead(need: string): boolean {

@@ -1,6 +1,7 @@
 /**
  * Turns the values and messages of a draft into changes of stored keys. A collection moves into pages when it outgrows one, and back
- * into its key when it has shrunk to half of one. The sweeper frees the pages that no key links to any more.
+ * into its key when it has shrunk to half of one. Under a prefix of `--keep-previous` it moves only when it outgrows a value, because
+ * pages have no history. The sweeper frees the pages that no key links to any more.
  *
  * State: the pages of the open collections, the messages, and the changes so far.
  */
@@ -10,7 +11,8 @@ import { ATTACHMENT_ID_BYTES, attachmentIdBeside, HIDDEN_KEYS_VERSION } from '@k
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import { toBytes } from '../resp/reply.ts';
 import type { Change, DraftHost, Shape, Ttl } from './draft-host.ts';
-import { eventKeyOf, queryOf } from './names.ts';
+import { parseItems } from './items.ts';
+import { eventKeyOf, isHiddenKey, KEPT_PREFIXES, queryOf } from './names.ts';
 import type { PageHost } from './pages.ts';
 import { PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from './pages.ts';
 import type { Collection, Link, Value } from './value.ts';
@@ -24,17 +26,19 @@ const MOVED_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 const CHANGES_BEFORE_MOVE_MAX = 2000;
 const FREED_PAGES_MAX = 2048;
 
+type Host = Omit<DraftHost, 'nowMs' | 'clock'>;
+
 export class Writes implements PageHost {
   readonly changes: Change[] = [];
   loadedBytes = 0;
-  readonly #host: DraftHost;
+  readonly #host: Host;
   readonly #pages = new Map<Collection, Pages>();
   readonly #messages: Change[] = [];
   #stamp: string | undefined;
   /** The size in pages of the collections that were one value and are due to move. */
   #movedBytes = 0;
 
-  constructor(host: DraftHost) {
+  constructor(host: Host) {
     this.#host = host;
   }
 
@@ -82,9 +86,12 @@ export class Writes implements PageHost {
 
   add(key: string, value: Value | undefined, ttl: Ttl): void {
     if (value === undefined) return void this.changes.push({ type: 'delete', key });
-    const whole = this.#asOneValue(value);
+    const whole = this.#asOneValue(key, value);
     if (whole !== undefined) return this.#put(key, whole, ttl, `the ${typeOf(value)}`);
-    const collection = this.#withoutTrimmedPages(value as Collection);
+    this.addAsPages(key, this.#withoutTrimmedPages(value as Collection), ttl);
+  }
+
+  addAsPages(key: string, collection: Collection, ttl: Ttl): void {
     const pages = this.#pages.get(collection) ?? new Pages(newIdBeside(key, this.#host.layout), this);
     this.#put(key, encodeLink({ id: pages.id, type: collection.type }), ttl, 'the link');
     pages.store(collection, key);
@@ -103,16 +110,23 @@ export class Writes implements PageHost {
   }
 
   /** Undefined if the value belongs into pages. */
-  #asOneValue(value: Value): string | undefined {
+  #asOneValue(key: string, value: Value): string | undefined {
     if (typeof value === 'string') return encodeValue(value);
     if (this.#pages.has(value))
       return treesOf(value).every(({ top }) => top.bytes <= PAGE_BYTES / 2) ? encodeValue(value) : undefined;
     const encoded = encodeValue(value);
     const stays = encoded.length <= PAGE_BYTES || this.#host.layout.clusterVersion < HIDDEN_KEYS_VERSION;
-    if (stays || keepsOrder(value)) return encoded;
+    if (stays || keepsOrder(value) || (encoded.length <= VALUE_BYTES_MAX && this.#isKept(key))) return encoded;
     this.#movedBytes += bytesOf(value);
     const isCrowded = this.#movedBytes > MOVED_BYTES_MAX || this.changes.length > CHANGES_BEFORE_MOVE_MAX;
     return isCrowded && encoded.length <= VALUE_BYTES_MAX ? encoded : undefined;
+  }
+
+  #isKept(key: string): boolean {
+    if (isHiddenKey(key)) return false;
+    if (!this.#host.reads.has(KEPT_PREFIXES)) this.#host.fetch([KEPT_PREFIXES]);
+    const prefixes = parseItems(this.#host.reads.get(KEPT_PREFIXES)?.value ?? '') ?? [];
+    return prefixes.some((prefix) => key.startsWith(prefix));
   }
 
   #put(key: string, value: string, ttl: Ttl, what: string): void {
@@ -122,6 +136,12 @@ export class Writes implements PageHost {
     }
     this.changes.push({ type: 'put', key, value, ttl });
   }
+}
+
+/** The collection in a stored value, if only its history or its age keeps it out of pages. */
+export function largeCollectionIn(stored: string): Collection | undefined {
+  const value = stored.length > PAGE_BYTES ? decodeValue(stored) : '';
+  return typeof value === 'string' || keepsOrder(value) ? undefined : value;
 }
 
 function bytesOf(collection: Collection): number {

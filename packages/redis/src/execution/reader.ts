@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { RecordRead, Reservation } from '@kvorum/client/internal';
 import { isSnapshot } from '@kvorum/client/internal';
 import type { Stored } from '../data/draft-host.ts';
-import { isReadAhead, parseQuery, queryOf } from '../data/names.ts';
+import { isReadAhead, KEPT_PREFIXES, parseQuery, queryOf } from '../data/names.ts';
 import { headKeyOf, smallPagesOf, STAMP_BYTES } from '../data/pages.ts';
 import { decodeLink } from '../data/value.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
@@ -52,6 +52,9 @@ export class Reader {
     this.#hold = hold;
     this.#reservation = reservation;
     this.#isNear = isNear;
+    // Asking for them would make a batch run twice.
+    const value = store.services.keptPrefixes.current;
+    if (value !== undefined) this.#set(KEPT_PREFIXES, { value, version: 0, expiresInMs: undefined });
   }
 
   get keys(): string[] {
@@ -151,6 +154,7 @@ export class Reader {
   async #answer(kind: string, argument: string): Promise<string | undefined> {
     const store = this.#store;
     if (kind === 'cursor') return store.services.cursors.find(argument);
+    if (kind === 'kept') return store.services.keptPrefixes.read();
     if (kind === 'receivers') return String(await store.services.subscribers.receiversOf(argument, this.#tables));
     if (kind === 'keys') return store.list(argument, (bytes) => this.#hold(this.#bytes + bytes));
     const { found } = await this.#readKey(argument.slice(STAMP_BYTES), false);

@@ -9,6 +9,7 @@
  * 4. Any other outcome, an error or a stopped script too, counts only if its reads are those of one instant. Otherwise the steps run
  *    again on reads that are. If that keeps happening, the keys are reserved as in step 3.
  * 5. A read of an overdue key's TTL waits briefly for the key's removal. A client could otherwise write that TTL back without end.
+ * 6. A lone request that is too large because it touches collections that are whole values moves those into pages, and starts again.
  *
  * Invariant: the steps run again only after an attempt that certainly wrote nothing.
  */
@@ -16,11 +17,14 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Reservation } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
+import type { Reads } from '../data/draft-host.ts';
 import type { ServerClock } from '../data/server-clock.ts';
 import { BATCH_KEYS_MAX, RETRY_MS_MAX } from '../limits.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { error, toBytes } from '../resp/reply.ts';
 import type { RedisMetrics } from '../redis-metrics.ts';
+import { ignoreOutage } from '../services/own-cluster.ts';
+import { pageOut } from './page-out.ts';
 import type { Hold } from './read-budget.ts';
 import { Reader } from './reader.ts';
 import type { Step } from './request.ts';
@@ -73,6 +77,8 @@ class Transaction {
   #used: readonly string[] = [];
   /** The reads that the next attempt begins with. */
   #reader: Reader | undefined;
+  /** What the last attempt has read. */
+  #reads: Reads = new Map();
   #mayReadNear = false;
   #mustReserve = false;
   #overdueWaits = 0;
@@ -96,7 +102,7 @@ class Transaction {
       this.#mayReadNear = hasScript(steps);
     }
     do {
-      const done = await this.#attempt();
+      const done = await this.#attempt().catch((cause: unknown) => this.#makeSmaller(cause));
       if (done === undefined) continue;
       if (done.cursors.size > 0) await this.#host.store.services.cursors.save(done.cursors);
       return done.replies;
@@ -127,6 +133,7 @@ class Transaction {
     const isNear = (key: string): boolean => mayReadNear && !(isContended && needs.has(key));
     const reader = this.#reader ?? new Reader(store, withTtl, this.#hold, this.#reservation, isNear);
     this.#mayReadNear = false;
+    this.#reads = reader.values;
     await reader.load([...needs]);
     this.#reader = undefined;
     const result = await this.#runAndCommit(reader).catch(asFailure);
@@ -147,6 +154,15 @@ class Transaction {
     this.#deadlineMs = performance.now() + RETRY_MS_MAX;
     const text = `ERR the script or transaction was stopped, and wrote nothing: ${result.reason}`;
     this.#steps[result.index] = encodeReply(error(text), 2);
+    return undefined;
+  }
+
+  async #makeSmaller(cause: unknown): Promise<undefined> {
+    const isTooLarge = cause instanceof KvorumError && cause.code === 'too-large' && cause.outcome === 'not-applied';
+    if (!isTooLarge || this.#steps.filter(isRequest).length > 1) throw cause;
+    this.#reservation.release();
+    if (!(await pageOut(this.#host.store, this.#reads).catch(ignoreOutage))) throw cause;
+    [this.#reader, this.#used, this.#deadlineMs] = [undefined, [], performance.now() + RETRY_MS_MAX];
     return undefined;
   }
 

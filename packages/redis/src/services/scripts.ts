@@ -61,6 +61,9 @@ export class Scripts {
   readonly #untrimmedBytes = { loaded: Infinity, evaluated: Infinity };
   /** The SHA-1 and the caller of each script that an EVAL has lately stored. */
   readonly #written = new LRUCache<string, true>({ max: WRITTEN_MAX, ttl: REWRITE_MS });
+  /** The loaded scripts whose write has timed out, by SHA-1 and caller. */
+  readonly #unstored = new Map<string, { readonly sha: string; readonly callerId: string }>();
+  #isStoringLate = false;
   #evaluatedWrites = 0;
 
   constructor(cluster: OwnCluster, bytesMax: number) {
@@ -78,14 +81,44 @@ export class Scripts {
     return script;
   }
 
-  /** Returns the SHA-1. Fails if the write times out, because the caller can repeat that. */
+  /** Returns the SHA-1. In an outage the script works at this node, and is stored afterwards. */
   async load(source: string, callerId: string): Promise<string> {
     const script = { sha: shaOf(source), source };
     this.#cached.loaded.set(script.sha, script);
-    await this.#store('loaded', script, callerId).catch((cause: unknown) => {
-      if (!(cause instanceof KvorumError) || cause.retryable || cause.code === 'closed') throw cause;
-    });
+    if (await this.#storeLoaded(script, callerId)) return script.sha;
+    if (this.#unstored.size === WRITTEN_MAX) throw new KvorumError('busy', 'too many scripts wait to be stored');
+    this.#unstored.set(script.sha + callerId, { sha: script.sha, callerId });
     return script.sha;
+  }
+
+  /** Stores the scripts that were loaded in an outage. */
+  async storeLate(): Promise<void> {
+    if (this.#isStoringLate) return;
+    this.#isStoringLate = true;
+    try {
+      for (const [name, { sha, callerId }] of this.#unstored) {
+        const script = this.#cached.loaded.peek(sha);
+        if (script !== undefined && !(await this.#storeLoaded(script, callerId))) return;
+        this.#unstored.delete(name);
+      }
+    } finally {
+      this.#isStoringLate = false;
+    }
+  }
+
+  #isUnstored(sha: string): boolean {
+    return [...this.#unstored.values()].some((each) => each.sha === sha);
+  }
+
+  /** False if another attempt may succeed. */
+  async #storeLoaded(script: Script, callerId: string): Promise<boolean> {
+    try {
+      await this.#store('loaded', script, callerId);
+      return true;
+    } catch (cause) {
+      if (!(cause instanceof KvorumError)) throw cause;
+      return !cause.retryable;
+    }
   }
 
   /** Returns the wait for the write of a script that the caller has not stored lately. */
@@ -107,7 +140,7 @@ export class Scripts {
   async fetch(sha: string): Promise<boolean | undefined> {
     if (!this.#cluster.isFinalized) return this.get(sha) !== undefined;
     const found = await this.#read(sha).catch(ignoreOutage);
-    if (found === undefined) return this.get(sha) && true;
+    if (found === undefined || this.#isUnstored(sha)) return this.get(sha) && true;
     if (found !== false) this.#cached.loaded.set(sha, this.get(sha) ?? found);
     else if (!this.#cached.evaluated.has(sha)) this.#cached.loaded.delete(sha);
     return this.get(sha) !== undefined;

@@ -2,6 +2,7 @@
 import type { Limits } from '@kvorum/common';
 import { BlockedClients } from './blocked-clients.ts';
 import { Cursors } from './cursors.ts';
+import { KeptPrefixes } from './kept-prefixes.ts';
 import { MessageHub } from './message-hub.ts';
 import type { GatewayNode } from './own-cluster.ts';
 import { OwnCluster } from './own-cluster.ts';
@@ -17,20 +18,24 @@ const CLOSE_MS = 200;
 export class Services {
   readonly cluster: OwnCluster;
   readonly cursors: Cursors;
+  readonly keptPrefixes: KeptPrefixes;
   readonly scripts: Scripts;
   readonly subscribers: SubscriberCounts;
   readonly hub: MessageHub;
   readonly blocked: BlockedClients;
   readonly #sweeper: Sweeper;
+  readonly #onError: (error: unknown) => void;
 
   constructor(node: GatewayNode, { redisCacheBytes }: Limits, onError: (error: unknown) => void) {
     const cursorBytes = Math.ceil(redisCacheBytes * CURSOR_SHARE);
     this.cluster = new OwnCluster(node);
     this.cursors = new Cursors(this.cluster, cursorBytes);
+    this.keptPrefixes = new KeptPrefixes(this.cluster);
     this.scripts = new Scripts(this.cluster, redisCacheBytes - cursorBytes);
     this.subscribers = new SubscriberCounts(this.cluster);
     this.hub = new MessageHub(this.cluster, this.subscribers, onError);
     this.blocked = new BlockedClients(this.cluster);
+    this.#onError = onError;
     this.#sweeper = new Sweeper(this.cluster, onError);
   }
 
@@ -40,6 +45,7 @@ export class Services {
     this.hub.tick(nowMs);
     this.blocked.tick(nowMs);
     this.#sweeper.tick();
+    this.scripts.storeLate().catch(this.#onError);
   }
 
   close(): Promise<void> {

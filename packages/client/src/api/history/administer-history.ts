@@ -2,7 +2,7 @@
 import type { KeyRange, Layout } from '@kvorum/common';
 import { clusterVersionOf, keysWith, KvorumError, NO_KEY, operationProblem, defaultLimits } from '@kvorum/common';
 import type { HistoryPolicyResult, HistorySetCommand, PurgeCommand } from '@kvorum/common/internal';
-import { HISTORY_BYTES_MAX, HISTORY_BYTES_MIN, keyAfter } from '@kvorum/common/internal';
+import { HISTORY_BYTES_MAX, HISTORY_BYTES_MIN, KEPT_PREFIXES_MS, keyAfter } from '@kvorum/common/internal';
 import { withOutcome } from '../../core/procedures/errors.ts';
 import type { Submitted } from '../../core/procedures/requests.ts';
 import { badArgument, badRequest, checkFlag, checkInteger, keyBytes, rangeBytes } from '../arguments.ts';
@@ -18,6 +18,9 @@ import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
 import { UNDO_VERSION } from './read-history.ts';
 
+/** A change of nothing, whose result has the settings. */
+export const READ_SETTINGS = commandOf({});
+
 export function historyAdministration(
   context: ClientContext,
   clusterOf: (options: ClusterOptions) => Promise<ClusterContext>,
@@ -32,7 +35,10 @@ export function historyAdministration(
         exclude: true,
       });
       refuseUnknownOptions('cluster.setHistory', options, known.wait);
-      return settingsOf(await sendToAll(context, commandOf(change), options));
+      const settings = settingsOf(await sendToAll(context, commandOf(change), options));
+      if (change.keepPrevious !== undefined)
+        await new Promise<void>((resolve) => context.clock.setTimer(KEPT_PREFIXES_MS, resolve));
+      return settings;
     },
     async purgeHistory(options = {}) {
       refuseUnknownOptions('cluster.purgeHistory', options, { key: true, prefix: true, wait: true, ...known.progress });
@@ -41,12 +47,11 @@ export function historyAdministration(
       const layout = range
         ? await requireVersion(context, UNDO_VERSION, 'purging a key or a prefix', options)
         : await latestLayout(context, options);
-      const read = commandOf({});
       const command: PurgeCommand | HistorySetCommand = range
         ? { type: 'purge', key: range.start, end: range.end }
-        : { ...read, purges: true };
+        : { ...READ_SETTINGS, purges: true };
       const replies = await sendToAll(context, command, options);
-      const settings = settingsOf(range ? await sendToAll(context, read, options) : replies);
+      const settings = settingsOf(range ? await sendToAll(context, READ_SETTINGS, options) : replies);
       if (waits !== true) return settings;
       if (clusterVersionOf(layout) < UNDO_VERSION) return { ...settings, holders: unsupportedHolders(layout) };
       const revisions = new Map(replies.map(({ group, reply }) => [group, reply.served.revision]));

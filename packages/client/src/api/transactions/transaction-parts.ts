@@ -9,6 +9,7 @@ import { readSnapshot } from '../../core/procedures/snapshot-read.ts';
 import type { Operation } from '../../core/task.ts';
 import { awaiting } from '../bridge.ts';
 import type { ClientContext } from '../context.ts';
+import { READ_SETTINGS } from '../history/administer-history.ts';
 import type { GetOptions } from '../key-value.ts';
 import { sourceOf } from '../range-reads.ts';
 import { RestoreMarkers } from '../restore-markers.ts';
@@ -95,6 +96,20 @@ export class TransactionParts {
       resultIn((await context.submit(command, NO_OPTIONS, undefined, group)).reply),
     );
     return ((await markers.read())?.size ?? 0) > 0;
+  }
+
+  /** The history's prefixes with previous values, from the partition with this number modulo their count. Needs the role admin. */
+  async keptPrefixes(partition: number, timeoutMs: number): Promise<readonly Uint8Array[]> {
+    const groups = await this.#context.dataGroups({ timeoutMs });
+    const { reply } = await this.#context.submit(
+      READ_SETTINGS,
+      { timeoutMs },
+      undefined,
+      groups[partition % groups.length],
+    );
+    const result = resultIn(reply);
+    if (result.type !== 'history-policy') throw unexpected(result);
+    return result.prefixes;
   }
 
   newReservation(): Reservation {

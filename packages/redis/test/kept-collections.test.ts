@@ -1,0 +1,52 @@
+/** Under a prefix of `--keep-previous`, a collection stays one value, and so has a history. */
+import { linkOf } from '@kvorum/common/internal';
+import { startTestCluster } from '@kvorum/testing';
+import { afterAll, expect, it } from 'vitest';
+import { serveRedis } from './support/gateway.ts';
+
+const cluster = await startTestCluster({ nodes: 1, partitions: 2 });
+const gateway = await serveRedis(cluster);
+const [{ client }, redis] = [gateway, await gateway.open()];
+afterAll(async () => {
+  await gateway[Symbol.asyncDispose]();
+  await cluster.close();
+});
+
+const itemsOf = (kib: number): string[] => Array.from({ length: kib }, (_, at) => `${at}`.padEnd(1019));
+const isPaged = async (key: string): Promise<boolean> => linkOf((await client.get(key)).value) !== undefined;
+
+await redis.call('rpush', 'kept/earlier', ...itemsOf(8));
+await client.cluster.setHistory({ keepPrevious: ['kept/'] });
+
+it.each([
+  ['a command', (key: string) => redis.call('rpush', key, ...itemsOf(8))],
+  [
+    'a script',
+    (key: string) => redis.call('eval', "redis.call('rpush', KEYS[1], unpack(ARGV))", 1, key, ...itemsOf(8)),
+  ],
+])('reverts the deletion of a list that %s has written', async (name, write) => {
+  const key = `kept/${name}`;
+  await write(key);
+  const { version } = await client.get(key);
+  await redis.call('del', key);
+  await client.revert(key, version);
+  expect(await redis.call('llen', key)).toBe(':8\r\n');
+});
+
+it('pages other keys, a collection that was paged, and one that outgrows a value', async () => {
+  await redis.call('rpush', 'other', ...itemsOf(8));
+  await redis.call('rpush', 'kept/earlier', 'more');
+  await redis.call('rpush', 'kept/large', ...itemsOf(1000));
+  expect(await isPaged('kept/large')).toBe(false);
+  expect(await redis.call('rpush', 'kept/large', ...itemsOf(100))).toBe(':1100\r\n');
+  expect(await Promise.all(['other', 'kept/earlier', 'kept/large'].map(isPaged))).toEqual([true, true, true]);
+});
+
+it('accepts a transaction whose whole values exceed the limit', async () => {
+  const keys = [1, 2, 3, 4, 5].map((each) => `kept/{many}${each}`);
+  for (const key of keys) await redis.call('rpush', key, ...itemsOf(900));
+  await redis.call('expire', keys[0], 1000);
+  const replies = await redis.pipeline([['multi'], ...keys.map((key) => ['rpush', key, 'x']), ['exec']]);
+  expect(replies.at(-1)).toBe(`*5\r\n${':901\r\n'.repeat(5)}`);
+  expect((await client.ttl(keys[0])).expiresInMs).toBeGreaterThan(900_000);
+});
