@@ -16,3 +16,5 @@ export type { Reservation } from './core/procedures/reservation.ts';
 export { isSnapshot } from './core/procedures/snapshot-read.ts';
 export { digestOf, hasIdempotencyKeys, idempotencyKeyExpiryMs } from './api/writes/idempotency-key.ts';
 export { type FileKind, fileKindOf, FROM_CONSUL, FROM_ETCD } from './api/file-kinds.ts';
+export { type Risk, riskOf } from './api/risky-options.ts';
+export { IncompleteRestore, MissingPages, missingPagesText } from './api/missing-pages.ts';

@@ -1,5 +1,5 @@
 /** Options that would make a call unsafe if it ignored them. */
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { createClient, json } from '../src/index.ts';
 import { collect, outcomeOf, refusal, sharedCluster } from './shared-cluster.ts';
 
@@ -68,23 +68,33 @@ const calls: Calls = {
 };
 
 it.each(Object.entries(calls))('%s refuses unknown options and misplaced arguments', async (_, call) => {
-  for (const options of [{ leaseId: 'x' }, json(), 5, [], AbortSignal.abort()])
+  for (const options of [{ leaseId: 'x' }, json(), 5, [1], AbortSignal.abort()])
     await expect(outcomeOf(() => call(options as never))).rejects.toMatchObject(
       refusal('bad-request', /its options are \w+/),
     );
 });
 
-const risky =
-  `ttl TTL ttlMS ttl_ms ttlSeconds tllMs keepTTL EX px exat expireIn expiresAt expirationTtl maxAge leaseId leese
-  NX xx ifVersion ifNotExists if_match version expectedVersion expected prevValue versionstamp cas overwrite onlyIfNew
-  min max maxValue limit gaurd fencingToken token idempotency_key dryRun prefix recursive`.split(/\s+/);
+const lifetimes =
+  'ttl TTL ttlMS ttl_ms ttlSeconds tllMs keepTTL EX px exat expireIn expiresAt expirationTtl maxAge leaseId leese';
+const existence = 'NX xx ifNotExists onlyIfNew';
+const comparisons = 'ifVersion if_match version expectedVersion expected prevValue versionstamp cas';
+const bounds = 'min max maxValue idempotency_key';
+const always = 'gaurd fencingToken token dryRun';
+/** The other writes refuse every unknown option. */
+const riskyFor = {
+  put: [always, lifetimes, existence, comparisons],
+  cas: [always, lifetimes],
+  delete: [always, comparisons],
+};
 
-it.each(Object.entries(writes))('%s refuses what could change the write', async (_, write) => {
+it.each(Object.entries(writes))('%s refuses what could change the write', async (method, write) => {
   const held = await client.mutex('misplaced').acquire();
-  const misplaced = [1000, 'EX', null, [], new Date(), new Map(), Uint8Array.of(1), held, held.lease];
-  for (const options of [...risky.map((name) => ({ [name]: 1000 })), ...misplaced])
+  onTestFinished(() => held.release());
+  const names = (riskyFor[method] ?? [always, lifetimes, existence, comparisons, bounds]).join(' ').split(' ');
+  const misplaced = [1000, 'EX', null, ['EX', 1], new Map([['ttlMs', 1]]), Uint8Array.of(1), held];
+  if (method !== 'delete') misplaced.push(new Date(), held.lease);
+  for (const options of [...names.map((name) => ({ [name]: 1000 })), ...misplaced])
     await expect(write(options as never), JSON.stringify(options)).rejects.toMatchObject(refusal('bad-request'));
-  await held.release();
   expect(await client.get(KEY)).toBeUndefined();
 });
 
@@ -137,7 +147,7 @@ it('refuses an option in the wrong place', async () => {
     (target as Record<string, (...args: unknown[]) => unknown>)[method]?.(...args);
   for (const misuse of [
     () => call(client, 'put', KEY, '1', undefined, ttl),
-    () => call(client, 'delete', KEY, { lease: '00000000000001' }),
+    () => call(client, 'delete', KEY, { recursive: true }),
     () => call(client, 'cas', KEY, { expectedVersion: 0, ...ttl }, '1'),
     () => call(client, 'mutex', 'm', {}, ttl),
     () => call(bucket, 'put', 'k', 1, {}, ttl),
@@ -164,14 +174,15 @@ it('takes the servers as an address, a list or a URL', async () => {
 });
 
 it.each<unknown[]>([
-  ...['', [], null, 7, 'db', 'redis://db:7', 'ws://db:7/2', 'ws://ann:hunter2@db:7', 'ws://db:7?token=hunter2'].map(
-    (each) => [each],
-  ),
-  ...['host', 'port', 'url', 'endpoints', 'server', 'sevrers', 'baseURL', 'ssl', 'password', 'db', 'keyPrefix'].map(
+  ...[null, 7, 'db', 'redis://db:7', 'ws://db:7/2', 'ws://ann:hunter2@db:7', 'ws://db:7?token=hunter2'].map((each) => [
+    each,
+  ]),
+  ...['host', 'port', 'url', 'endpoints', 'server', 'sevrers', 'baseURL', 'ssl', 'password', 'keyPrefix'].map(
     (name) => [{ [name]: 'x' }],
   ),
-  [{ where: 'db:7' }],
-  [{}, 'db:7'],
+  [{ db: 2 }],
+  [{ servers: [] }],
+  [{}, { tls: true }],
   [undefined, 'db:7'],
   ['db:7', { servers: 'db:8' }],
 ])('refuses to create a client of %j', (...args) => {

@@ -110,7 +110,7 @@ export class HttpApi {
       account.requests += 1;
       const hasQuery = mark >= 0 && (caller !== undefined || route.query !== undefined);
       const query = hasQuery ? parseQuery(url.slice(mark + 1), route.query ?? NO_QUERY) : NO_QUERY;
-      refuseIgnoredHeaders(route, request.headers);
+      refuseIgnoredHeaders(route, request.headers, query);
       const call = new RequestCall(response, match.name, query, account, this.#controllers);
       if (hasBody(request))
         call.bytes = await this.#uploads.read(request, response, account, this.#bodyBytesMax(route));

@@ -1,38 +1,57 @@
 /**
- * Refuses a write with a header that its caller expects to decide what is written, and that the route would ignore. Stateless.
+ * Refuses a write with a header that its caller expects to decide what is written, and that the route would ignore. The library's
+ * rules for unknown options apply to the names. Stateless.
  */
 import type { IncomingHttpHeaders } from 'node:http';
+import type { Risk } from '@kvorum/client/internal';
+import { riskOf } from '@kvorum/client/internal';
 import { badRequest, quote } from './errors.ts';
 import type { Route } from './route.ts';
 
-/** RFC 9110 requires a write to ignore If-Modified-Since and If-Range. */
-const REMEDIES = new Map([
-  [
-    'if(?!-modified-since|-range)(?:-.*)?|etag|cas|expected-.*|overwrite',
-    'use If-Match or If-None-Match on a key, or the checks of POST /v1/txn',
-  ],
-  ['(?:keep-?)?ttl.*|expir.*|lease.*', 'use the query parameter ttl, keepTtl or lease'],
-  ['lock(?:-.*)?|guard|fenc.*', 'use the query parameters lock and token'],
-  ['idempoten.*', 'the header is named Idempotency-Key'],
-  ['(?:http-)?method(?:-override)?|dry-?run', 'the request would be executed as it is'],
-]);
+const CONDITIONS = 'use If-Match or If-None-Match on a key, or the checks of POST /v1/txn';
 
-const remedies = [...REMEDIES.values()];
-/** Has one group for each remedy. */
-const SUSPECT = new RegExp(`^(?:x-)?(?:kvorum-)?(?:(${[...REMEDIES.keys()].join(')|(')}))$`);
+const REMEDIES: Partial<Record<Risk, string>> = {
+  comparison: CONDITIONS,
+  existence: CONDITIONS,
+  lifetime: 'use the query parameter ttl, keepTtl or lease',
+  guard: 'use the query parameters lock and token',
+  repeat: 'the header is named Idempotency-Key',
+  dryRun: 'the request would be executed as it is',
+};
 
-export function refuseIgnoredHeaders(route: Route, headers: IncomingHttpHeaders): void {
-  if (route.method === 'GET') return;
+/** A repeated PUT or DELETE changes nothing more, and a deleted key has no lifetime. */
+const RISKS: Record<string, readonly Risk[]> = {
+  PUT: ['comparison', 'existence', 'guard', 'dryRun', 'lifetime'],
+  POST: ['comparison', 'existence', 'guard', 'dryRun', 'lifetime', 'repeat'],
+  DELETE: ['comparison', 'guard', 'dryRun'],
+};
+
+/** The query parameter that stands for each option of the library. */
+const PARAMETERS: Partial<Record<string, string>> = { ttlMs: 'ttl', keepTtl: 'keepTtl', lease: 'lease', guard: 'lock' };
+
+/** The headers that nearly every request has, and `Expires`, which is about caches (RFC 9111). */
+const HARMLESS = /^(?:host|connection|accept.*|content-.*|user-agent|authorization|idempotency-key|expires)$/;
+
+export function refuseIgnoredHeaders(route: Route, headers: IncomingHttpHeaders, query: object): void {
+  const risks = RISKS[route.method];
+  if (risks === undefined) return;
+  const follows = (option: string): boolean =>
+    option === 'idempotencyKey'
+      ? headers['idempotency-key'] !== undefined
+      : Boolean((query as Record<string, unknown>)[PARAMETERS[option] ?? '']);
   for (const name in headers) {
-    const groups = SUSPECT.exec(name);
-    if (groups === null || name === 'idempotency-key') continue;
-    // Some HTTP clients send this with every request, to disable caches.
-    if (name === 'expires' && /^(?:0|-1)$/.test(headers.expires ?? '')) continue;
-    if (name !== 'if-match' && name !== 'if-none-match')
-      throw badRequest(
-        `this route would ignore the header ${quote(name)}; ${remedies[groups.slice(1).findIndex(Boolean)]}`,
-      );
-    if (route.headers?.['If-Match'] === undefined)
+    if (HARMLESS.test(name)) continue;
+    if (name === 'if-match' || name === 'if-none-match') {
+      if (route.headers?.['If-Match'] !== undefined) continue;
       throw badRequest('this route does not take If-Match or If-None-Match; use the checks of POST /v1/txn');
+    }
+    const value = String(headers[name]);
+    const isOverride =
+      /^(?:x-)?(?:http-)?method(?:-override)?$/.test(name) && /^(?:GET|HEAD|PUT|POST|PATCH|DELETE)$/i.test(value);
+    const risk =
+      isOverride && value.toUpperCase() !== route.method
+        ? 'dryRun'
+        : riskOf(name.replace(/^(?:x-)?(?:kvorum-)?/, ''), /^(?:F|false)$/.test(value) ? false : value, risks, follows);
+    if (risk !== undefined) throw badRequest(`this route would ignore the header ${quote(name)}; ${REMEDIES[risk]}`);
   }
 }

@@ -301,16 +301,17 @@ it('explains why an ETag that a proxy has weakened does not match', async () => 
 });
 
 describe('arguments that a write would ignore', () => {
-  it.each([
-    'If-Unmodified-Since',
-    'If-Version',
-    'X-TTL',
-    'Expires',
-    'Kvorum-Lease',
-    'X-Idempotency-Key',
-    'X-HTTP-Method-Override',
-  ])('refuses the header %s', async (name) => {
+  it.each(['If-Version', 'X-TTL', 'Kvorum-Lease', 'X-Dry-Run'])('refuses the header %s', async (name) => {
     expect((await put('ignored', 'v', { [name]: '10' })).status).toBe(400);
+    expect(await cluster.client.get('ignored')).toBeUndefined();
+  });
+
+  it.each([
+    ['POST', '/v1/add/ignored', { 'X-Idempotency-Key': 'a' }],
+    ['PUT', '/v1/kv/ignored', { 'X-HTTP-Method-Override': 'DELETE' }],
+    ['PUT', '/v1/kv/ignored', { Overwrite: 'F' }],
+  ])('refuses %s %s with %j', async (method, path, headers) => {
+    expect((await api.send(method, path, { headers })).status).toBe(400);
     expect(await cluster.client.get('ignored')).toBeUndefined();
   });
 

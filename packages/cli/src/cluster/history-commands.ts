@@ -95,11 +95,12 @@ export async function runPurgeHistory(context: ClusterCommandContext, flags: Pur
   if (holders === undefined) return { json, lines: [ok(output, `${purged}; the nodes go on erasing its values`)] };
   if (holders.length === 0)
     return { json: { ...json, holders }, lines: [ok(output, `${purged}, and its values are erased on all nodes`)] };
+  // The command of 0.3, which took no key, promised only that the changes are unreadable.
+  const needsErasure = flags.wait === true || subject !== undefined;
   return {
     json: { ...json, holders },
     lines: [`${purged}, but these nodes still have its bytes:`, ...holders.map((holder) => `  ${holderLine(holder)}`)],
-    // Until an upgrade is finalized, the command succeeds as it did in the former release.
-    status: holders.every(({ kind }) => kind === 'unsupported') ? exitStatus.done : exitStatus.mismatch,
+    status: needsErasure && holders.some(({ kind }) => kind !== 'unsupported') ? exitStatus.mismatch : exitStatus.done,
   };
 }
 

@@ -30,6 +30,10 @@ export class Base64Evidence {
   #count = 0;
   #encodedTexts = 0;
 
+  get isAllEncodedText(): boolean {
+    return this.#encodedTexts === this.#count;
+  }
+
   get isMostlyEncodedText(): boolean {
     return 2 * this.#encodedTexts > this.#count;
   }

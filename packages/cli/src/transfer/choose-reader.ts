@@ -26,6 +26,7 @@ import { tableReader } from './table-reader.ts';
 
 export interface Choice extends RecordOrigin {
   readonly open: (onRecord: OnRecord) => RecordReader;
+  readonly warnings?: readonly string[];
 }
 
 type JsonObject = Readonly<Record<string, unknown>>;
@@ -37,7 +38,11 @@ const TEXT_BEFORE_JSON = /^\s*([^,;|\t\r\n]{1,999})[\r\n]\s*(?:\[\s*)?\{\s*"/;
 /** The first member of an object that is not a scalar of a listing. Members may come in any order. */
 const LISTING_START =
   /^\s*\{\s*(?:"(?:count|more|next|command)"\s*:\s*"?[\w-]+"?\s*,\s*)*"(header|kvs|entries|results)"\s*:\s*(?:\[\s*)?/;
+const ETCD_HEADER = /^\s*\{\s*"header"\s*:\s*\{\s*"(?:cluster_id|clusterId|member_id|raft_term)"/;
 const EMPTY_LISTING = /^\s*\{\s*"entries"\s*:\s*\[\s*\]\s*(?:\}|,\s*"(?:folders|next)")/;
+/** Consul indents with tabs, unlike the filters that could have decoded its values. */
+const CONSUL_EXPORT = /^\[\r?\n\t\{\r?\n\t\t"key": .*\r?\n\t\t"flags": /;
+const KEY_COMMANDS: readonly unknown[] = ['get', 'scan', 'keys', 'put', 'history', 'watch'];
 const RECORD_MEMBERS = new Set([...KEY_NAMES, ...VALUE_NAMES, ...BOOKKEEPING, ...optionalFields]);
 
 /** Throws a BadInput. */
@@ -48,35 +53,49 @@ export function chooseReader(head: string, options: InputOptions): Choice {
   if (format !== 'csv' && format !== 'tsv' && (isJson || (!hasColumns && JSON_START.test(head))))
     return chooseJson(head, options);
   const isDescribed = hasColumns || format === 'csv' || format === 'tsv';
-  checkIsTable(head, isDescribed);
+  const warnings = checkIsTable(head, isDescribed);
   const stray = format === 'csv' || format === 'tsv' ? undefined : TEXT_BEFORE_JSON.exec(head.slice(0, 2000))?.[1];
   if (stray !== undefined)
     throw new BadInput(lineAt(head, head.indexOf(stray)), `${quote(stray)} is not JSON; delete this line`);
   const layout = findLayout(head, options);
   const plain = layout.delimiter === '\t' ? 'tsv' : 'csv';
-  return { known: format, plain, open: (onRecord) => tableReader(layout, head, onRecord) };
+  return { known: format, plain, warnings, open: (onRecord) => tableReader(layout, head, onRecord) };
 }
 
 function chooseJson(head: string, { format }: InputOptions): Choice {
-  const listing = listingOf(head);
+  const start = head.indexOf('{');
+  const { object: first, end } = objectAt(head, start);
+  const listing = listingOf(head, first);
   if (listing !== undefined) {
     if (listing === etcdListing && format !== undefined && format !== 'etcd')
       throw new BadInput(undefined, 'it is the output of etcd; give --format etcd to decode it');
     const known = listing === etcdListing ? 'etcd' : (format ?? 'json');
     return { known, plain: 'json', open: (onRecord) => listingReader(listing, onRecord) };
   }
-  const start = head.indexOf('{');
-  const { object: first, end } = objectAt(head, start);
   // The reader will name the line of a syntax error.
   const isInvalid = first === undefined && end > start;
-  if (format !== 'json' && !isInvalid && !KEY_NAMES.some((name) => name in (first ?? {}))) checkIsPlainJson(head);
-  if (/^\s*\[/.test(head)) return { known: format, plain: 'json', open: arrayReader };
+  const isPlain = format !== 'json' && !isInvalid && !KEY_NAMES.some((name) => name in (first ?? {}));
+  const warnings = isPlain ? checkIsPlainJson(head) : [];
+  if (/^\s*\[/.test(head)) {
+    const known = format ?? (CONSUL_EXPORT.test(head) ? 'consul' : undefined);
+    return { known, plain: 'json', container: 'array', warnings, open: arrayReader };
+  }
   if (format !== 'jsonl' && !hasRecords(head, first, end, format))
-    return { known: format, plain: 'json', open: objectReader };
-  return { known: format, plain: 'jsonl', open: /^\s*\{\s*[\r\n]/.test(head) ? recordsReader : linesReader };
+    return { known: format, plain: 'json', warnings, open: objectReader };
+  if (/^\s*\{\s*[\r\n]/.test(head)) return { known: format, plain: 'jsonl', warnings, open: recordsReader };
+  return { known: format, plain: 'jsonl', container: 'lines', warnings, open: linesReader };
 }
 
-function listingOf(head: string): Listing | undefined {
+/** An object with other members than a listing's is one of keys. */
+function listingOf(head: string, whole: JsonObject | undefined): Listing | undefined {
+  const listing = resembledListing(head);
+  if (listing === undefined || ETCD_HEADER.test(head)) return listing;
+  const { recordsName, moreName, otherNames } = listing;
+  const names = [recordsName, moreName, ...otherNames];
+  return Object.keys(whole ?? {}).every((name) => names.includes(name)) ? listing : undefined;
+}
+
+function resembledListing(head: string): Listing | undefined {
   const start = LISTING_START.exec(head);
   if (start === null) return undefined;
   const first = (head[start[0].length] === '{' ? objectAt(head, start[0].length).object : undefined) ?? {};
@@ -100,15 +119,19 @@ function hasRecords(head: string, first: JsonObject | undefined, end: number, fo
   // The reader will explain what is wrong, or the object is too large to be a record.
   if (first === undefined) return format !== 'json' && /^\s*\{ ?"(?:key|command)"\s*:/.test(head);
   const hasKey = KEY_NAMES.some((name) => name in first);
-  if (/^\s*\{/.test(head.slice(end)) || (hasKey && toolOf(first) !== undefined)) return true;
+  const hasValue = VALUE_NAMES.some((name) => name in first);
+  const tool = hasKey ? toolOf(first) : undefined;
+  if (/^\s*\{/.test(head.slice(end)) || tool === 'etcd' || (tool !== undefined && hasValue)) return true;
   if (format === 'json') return false;
   const names = Object.keys(first);
-  if (hasKey && (format !== undefined || ('command' in first && ('version' in first || 'found' in first)))) return true;
+  const isResult = KEY_COMMANDS.includes(first['command']) && ('version' in first || 'found' in first);
+  if (hasKey && (format !== undefined || isResult)) return true;
   if (names.length === 1 && Object.hasOwn(Object(first['error']) as object, 'outcome')) return true;
-  if (!hasKey || !VALUE_NAMES.some((name) => name in first)) return false;
+  if (!hasKey || !hasValue) return false;
   const other = names.find((name) => !RECORD_MEMBERS.has(name));
   // For base64 the decoder gives the better advice.
   if (other === undefined || VALUE_NAMES.some((name) => isEncodedText(String(first[name])))) return true;
+  if (!('key' in first && 'value' in first)) return false;
   const remedy = 'give --format jsonl if it is one record, or --format json if each member is a key';
   throw new BadInput(
     lineAt(head, head.indexOf('{')),

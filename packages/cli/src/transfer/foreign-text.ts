@@ -1,5 +1,6 @@
 /**
  * Recognizes the output of other programs, and of Kvorum's other commands, that would pass for a table or for an object of keys.
+ * A text that a user's own data could resemble gets a warning instead of a refusal.
  */
 import { FROM_CONSUL, FROM_ETCD } from '@kvorum/client/internal';
 import { BadInput } from './entry.ts';
@@ -25,14 +26,14 @@ const certainTexts: Signatures = [
   ],
   [/^"(?:ClusterID|Key)" : /, `is the output of "etcdctl -w fields"; run: ${FROM_ETCD}`],
   [/^CreateIndex +\d+\r?\nFlags /, `is the output of "consul kv get -detailed"; run: ${FROM_CONSUL}`],
-  [/^HTTP\/[\d.]+ \d{3}\b/, 'begins with HTTP headers; save only the body, for example with curl without -i'],
   [/^\s*(?:retry: \d+|event: \w+)\r?\n/, `is a stream of events, not a list of keys; ${USE_EXPORT}`],
 ];
 
 /** A title or a row could look like these, so they count only without a header. */
 const likelyTexts: Signatures = [
+  [/^HTTP\/[\d.]+ \d{3}\b/, 'begins with HTTP headers; save only the body, for example with curl without -i'],
   [
-    /^(?:(?:SET|SETEX|MSET|HSET|SADD|ZADD|[LR]PUSH) \S+ \S|SELECT \d+\s)/,
+    /^(?:(?:(?:SET|SETEX|MSET|HSET|SADD|ZADD|[LR]PUSH) \S+ \S.*|SELECT \d+)(?:\r?\n|$)){2}/,
     `looks like Redis commands; ${REDIS_PORT} < FILE`,
   ],
   [/^ *1[)#] "/, 'looks like the text that redis-cli prints; write the keys and values as CSV or JSON'],
@@ -40,23 +41,31 @@ const likelyTexts: Signatures = [
   [/^[\w.-]+\/[\w./-]*:[^,;|\t\r\n]*[\r\n]/, `looks like the output of "consul kv get -recurse"; run: ${FROM_CONSUL}`],
   [/^(?:PUT\r?\n)?(?:[\w.:-]*\/\w[\w.:/-]*|(?:\\x[\da-f]{2})+)\r?\n/, ETCD_TEXT],
   [/^(?:[\w.:/-]+\r?\n.*\r?\n){2}(?:[\w.:/-]+\r?\n|$)/, ETCD_TEXT],
-  [/^(?=[^\t\r\n]+\t)[^]*?\\x[\da-f]{2}/, `looks like the output of "scan", which shows bytes as \\xHH; ${USE_EXPORT}`],
 ];
 
-const objects: Signatures = [
+const possibleTexts: Signatures = [
+  [/^(?=[^\t\r\n]+\t)[^]*?\\x[\da-f]{2}/, `is the output of "scan", which shows bytes as \\xHH; ${USE_EXPORT}`],
+];
+
+const NO_ETCD_GET = `is output of etcd, but not that of one "get"; run: ${FROM_ETCD}`;
+const NO_CONSUL_LIST = `is output of Consul, but not a list of keys; run: ${FROM_CONSUL}`;
+
+const certainObjects: Signatures = [
   [
-    /^\s*\{\s*"action"\s*:[^]*"(?:modifiedIndex|dir)"\s*:/,
+    /^\s*\{\s*"action"\s*:\s*"\w+"\s*,\s*"node"\s*:[^]*"(?:modifiedIndex|dir)"\s*:/,
     `is a reply of etcd's v2 API; run: ${ETCD_2_FILTER} FILE | kvorum client import -`,
   ],
-  [/"(?:mod_revision|raft_term)"\s*:/, `is output of etcd, but not that of one "get"; run: ${FROM_ETCD}`],
+  [/^\s*(?:\[|\{\s*"(?:[hH]eader|result|kv)"\s*:\s*\{)[^]*"(?:mod_revision|raft_term)"\s*:/, NO_ETCD_GET],
+  [/^\s*(?:\{\s*"Results"\s*:\s*)?\[\s*\{\s*"KV"\s*:\s*\{/, NO_CONSUL_LIST],
   [
-    /"LockIndex"\s*:|"flags"\s*:\s*\d+\s*,\s*"value"\s*:\s*"[\w+/=]*"|"KV"\s*:\s*\{\s*"Verb"/,
-    `is output of Consul, but not a list of keys; run: ${FROM_CONSUL}`,
-  ],
-  [
-    /^\s*\{\s*"error"\s*:\s*"[^]*"(?:code"\s*:\s*\d|outcome"\s*:\s*"(?:unknown|not-applied)")|^\s*\{\s*"errorCode"\s*:\s*\d+,\s*"message"/,
+    /^\s*\{\s*"error"\s*:\s*"[^]*"(?:code"\s*:\s*\d\d?\s*,\s*"message"|outcome"\s*:\s*"(?:unknown|not-applied)")|^\s*\{\s*"errorCode"\s*:\s*\d+,\s*"message"[^]*"index"/,
     'is the error reply of a server, not a list of keys; repeat the request that wrote the file',
   ],
+];
+
+const possibleObjects: Signatures = [
+  [/"(?:mod_revision|raft_term)"\s*:/, NO_ETCD_GET],
+  [/"LockIndex"\s*:|"flags"\s*:\s*\d+\s*,\s*"value"\s*:\s*"[\w+/=]*"/, NO_CONSUL_LIST],
   [
     /^\s*\{\s*"command"\s*:\s*"(?:txn|count|status|backup|restore|verify|import|locks|watch|history)"\s*,/,
     `is the result of a Kvorum command, not a list of keys; ${USE_EXPORT}`,
@@ -65,17 +74,25 @@ const objects: Signatures = [
 
 const HEADER = /(?:^|[,;|\t])[ "]*(?:key|value)[ "]*(?:[,;|\t]|$)/im;
 
-/** Throws a BadInput. `isDescribed` tells that the user has named the format or the columns. */
-export function checkIsTable(head: string, isDescribed: boolean): void {
+/** Returns warnings, or throws a BadInput. `isDescribed` tells that the user has named the format or the columns. */
+export function checkIsTable(head: string, isDescribed: boolean): string[] {
   const sample = head.slice(0, SAMPLE_LENGTH);
   refuseAny(certainTexts, sample);
-  if (!isDescribed && !HEADER.test(sample))
-    refuseAny(likelyTexts, sample, '; if it is a table, give it a header with "key" and "value"');
+  if (isDescribed || HEADER.test(sample)) return [];
+  refuseAny(likelyTexts, sample, '; if it is a table, give it a header with "key" and "value"');
+  return warnOfAny(possibleTexts, sample);
 }
 
-/** For JSON that does not begin with a record. Throws a BadInput. */
-export function checkIsPlainJson(head: string): void {
-  refuseAny(objects, head.slice(0, SAMPLE_LENGTH));
+/** For JSON that does not begin with a record. Returns warnings, or throws a BadInput. */
+export function checkIsPlainJson(head: string): string[] {
+  const sample = head.slice(0, SAMPLE_LENGTH);
+  refuseAny(certainObjects, sample);
+  return warnOfAny(possibleObjects, sample);
+}
+
+function warnOfAny(signatures: Signatures, sample: string): string[] {
+  const found = signatures.find(([pattern]) => pattern.test(sample));
+  return found === undefined ? [] : [`the input is taken as it is written, but perhaps it ${found[1]}`];
 }
 
 function refuseAny(signatures: Signatures, sample: string, otherwise = ''): void {

@@ -1,6 +1,7 @@
 /**
  * The command `import`: checks the whole input, then writes it.
  */
+import { MissingPages, missingPagesText } from '@kvorum/client/internal';
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
 import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
 import { counted } from '../cluster/change-text.ts';
@@ -11,8 +12,10 @@ import { exitStatus } from '../exit-status.ts';
 import { fileFault } from '../file-fault.ts';
 import { readOnce } from '../input-file.ts';
 import type { Report } from '../report.ts';
+import { escapeControls } from '../terminal-text.ts';
 import { UsageError } from '../words.ts';
 import { EntrySpool } from './entry-spool.ts';
+import type { Entry } from './entry.ts';
 import { BadInput, quote } from './entry.ts';
 import { findDuplicates } from './find-duplicates.ts';
 import type { Parsed } from './read-entries.ts';
@@ -21,6 +24,7 @@ import { relinked } from './relink.ts';
 import { Tally, writeEntries } from './write-entries.ts';
 
 const DUPLICATES_NAMED_MAX = 10;
+const LINK_BYTES_MAX = 64;
 /** Progress is shown at each percent, and at least this often. */
 const PROGRESS_KEYS = 10_000;
 
@@ -68,7 +72,19 @@ async function check(command: ImportCommand, spool: EntrySpool, context: Command
     context.onProgress(`import: checked ${counted(spool.count, 'key')}`);
     return spool.flush();
   };
-  const parsed = await readEntries(readOnce(command.file, context), command, { add: spool.add, flush });
+  const pages = new MissingPages();
+  const add = (entry: Entry): void => {
+    spool.add(entry);
+    // Links and hidden keys are never text.
+    if (typeof entry.key !== 'string' || typeof entry.value !== 'string')
+      pages.add(Buffer.from(entry.key), Buffer.from(entry.value.slice(0, LINK_BYTES_MAX)));
+  };
+  const { format, warnings } = await readEntries(readOnce(command.file, context), command, { add, flush });
+  const missing = pages.keys;
+  const parsed = {
+    format,
+    warnings: missing.length > 0 ? [...warnings, escapeControls(missingPagesText(missing))] : warnings,
+  };
   const duplicates = await findDuplicates(spool, DUPLICATES_NAMED_MAX + 1, context.signal);
   const [first] = duplicates;
   if (first === undefined) return parsed;

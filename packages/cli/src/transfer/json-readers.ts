@@ -157,7 +157,9 @@ function recordVisitor(depth: number, onRecord: OnRecord): Visitor {
     value(path, source, line) {
       const name = path[depth - 1];
       if (name === undefined) throw notRecord(line);
-      if (members.has(name)) throw new BadInput(line, `the record has ${quote(name)} twice`);
+      // The last value of a member counts, as in `JSON.parse`. A second key shows that two records have run together.
+      if (name === 'key' && members.has(name) && members.get(name) !== memberOf(source))
+        throw new BadInput(line, 'the record has "key" twice');
       length += name.length + source.length;
       if (members.size === MEMBERS_MAX || length > ENTRY_TEXT_MAX) throw new BadInput(line, 'the record is too large');
       members.set(name, memberOf(source));

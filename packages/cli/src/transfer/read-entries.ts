@@ -2,11 +2,12 @@
  * Parses an input: bytes become text, a reader finds the records in it, and the decoder makes entries of them.
  */
 import type { Format, InputOptions } from '../commands/transfer.ts';
+import type { Choice } from './choose-reader.ts';
 import { chooseReader } from './choose-reader.ts';
 import { decodeText } from './decode-text.ts';
 import type { OnEntry } from './entry.ts';
 import { ENTRY_TEXT_MAX } from './entry.ts';
-import { RecordDecoder } from './record-decoder.ts';
+import { NotEncoded, RecordDecoder } from './record-decoder.ts';
 
 export interface Parsed {
   /** Undefined for an empty input. */
@@ -39,7 +40,7 @@ export async function readEntries(
     const head = pieces.join('');
     if (head.length <= ENTRY_TEXT_MAX && head.trim() === '')
       return { format: undefined, warnings: ['the input is empty'] };
-    const choice = chooseReader(head, options);
+    const choice = withPlainText(chooseReader(head, options), head);
     const decoder = new RecordDecoder(choice, sink.add);
     const reader = choice.open(decoder.add);
     for (const source of [pieces, texts]) {
@@ -48,9 +49,25 @@ export async function readEntries(
         await sink.flush();
       }
     }
-    const warnings = [...reader.end(), ...decoder.end()];
+    const warnings = [...(choice.warnings ?? []), ...reader.end(), ...decoder.end()];
     return { format: decoder.format, warnings };
   } finally {
     await texts.return();
   }
+}
+
+/** An application's own records may have a member such as `flags`. If the head shows that they are not base64, they are text. */
+function withPlainText(choice: Choice, head: string): Choice {
+  if (choice.known !== undefined || choice.container === 'array' || !/flags|revision|index/i.test(head)) return choice;
+  const decoder = new RecordDecoder(choice, () => undefined);
+  try {
+    const reader = choice.open(decoder.add);
+    reader.write(head);
+    if (head.length <= ENTRY_TEXT_MAX) reader.end();
+    decoder.end();
+  } catch (error) {
+    const warning = 'the records have the members of etcd or Consul, but not all are base64; they are taken as text';
+    if (error instanceof NotEncoded) return { ...choice, known: choice.plain, warnings: [warning] };
+  }
+  return choice;
 }

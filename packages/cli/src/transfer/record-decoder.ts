@@ -15,9 +15,11 @@ import {
   BOOKKEEPING,
   checkIsRecord,
   isAbsentKey,
+  isChange,
   isOwnRecord,
   KEY_NAMES,
   toolOf,
+  USE_EXPORT,
   VALUE_NAMES,
 } from './record-kinds.ts';
 
@@ -30,7 +32,12 @@ export interface RecordOrigin {
   readonly known: Format | undefined;
   /** The format that takes these records as text. */
   readonly plain: Format;
+  /** `export` writes lines, and Consul an array. */
+  readonly container?: 'lines' | 'array';
 }
+
+/** The records have the members of etcd or Consul, but not their base64. */
+export class NotEncoded extends BadInput {}
 
 export class RecordDecoder {
   readonly #origin: RecordOrigin;
@@ -45,7 +52,7 @@ export class RecordDecoder {
   readonly #keys = new Base64Evidence();
   readonly #values = new Base64Evidence();
   readonly #ignored = new Set<string>();
-  readonly #counts = { etcd: 0, etcdValues: 0, absent: 0, nulls: 0, leased: 0, flagged: 0, locked: 0 };
+  readonly #counts = { etcd: 0, etcdValues: 0, absent: 0, nulls: 0, leased: 0, flagged: 0, locked: 0, changes: 0 };
 
   constructor(origin: RecordOrigin, onEntry: OnEntry) {
     this.#origin = origin;
@@ -89,19 +96,23 @@ export class RecordDecoder {
     else if (tool !== decodedAs && value !== '') this.#undecoded = tool;
     if (!fields.keyEncoding && tool !== 'consul' && (tool || this.#keys.isAllValid)) this.#keys.add(key);
     if (!fields.encoding && given && (tool || this.#values.isAllValid)) this.#values.add(given);
+    if (isChange(members)) this.#counts.changes += 1;
     if (given === null && origin === undefined) this.#counts.nulls += 1;
     if (origin === 'etcd') this.#counts.etcd += 1;
     if (origin === 'etcd' && value !== '') this.#counts.etcdValues += 1;
     this.#noteLeftOut(members, [keyName, valueName], origin);
   };
 
-  /** Returns warnings. Throws a BadInput if base64 would be stored as text. */
+  /** Returns warnings. Throws a BadInput if a tool's base64 would be stored as text. */
   end(): string[] {
-    this.#checkEvidence();
-    const { etcd, etcdValues, absent, nulls, leased, flagged, locked } = this.#counts;
+    const doubt = this.#checkEvidence();
+    const { etcd, etcdValues, absent, nulls, leased, flagged, locked, changes } = this.#counts;
     const tool = this.#origin.known === undefined ? this.#undecoded : undefined;
     const ignored = [...this.#ignored];
     return [
+      doubt,
+      changes > 0 &&
+        `${counted(changes, 'record')} of a watch or the history may have been undone since; for the current keys, ${USE_EXPORT}`,
       tool && `the records have the members of ${TOOL_NAMES[tool]}, but are not base64; they are taken as text`,
       ignored.length > 0 && `ignored the member${ignored.length > 1 ? 's' : ''} ${quoteAll(ignored)}`,
       absent > 0 && `left out ${counted(absent, 'key')} that did not exist`,
@@ -124,7 +135,7 @@ export class RecordDecoder {
     const plain = (tool === 'etcd' ? [key, value] : [value]).find((text) => !isPaddedBase64(text));
     if (plain === undefined) return tool;
     const remedy = `import the unchanged output of ${TOOL_NAMES[tool]}, or give --format ${this.#origin.plain} if all keys and values are text`;
-    throw new BadInput(line, `${quote(plain)} is not base64, unlike what precedes it; ${remedy}`);
+    throw new NotEncoded(line, `${quote(plain)} is not base64, unlike what precedes it; ${remedy}`);
   }
 
   #noteLeftOut(members: Members, used: readonly (string | undefined)[], origin: Tool | undefined): void {
@@ -138,34 +149,40 @@ export class RecordDecoder {
     }
   }
 
-  #checkEvidence(): void {
-    const [{ known, plain }, tool, keys, values] = [this.#origin, this.#undecoded, this.#keys, this.#values];
+  /** Returns a warning if the text could be base64, and throws if it can hardly be anything else. */
+  #checkEvidence(): string | undefined {
+    const [{ known, plain, container }, tool, keys, values] = [this.#origin, this.#undecoded, this.#keys, this.#values];
     if (known === undefined && this.#hasOnlyWords === true) {
       const remedy = `give --format consul to decode them, or --format ${plain} to keep them`;
-      throw new BadInput(
+      throw new NotEncoded(
         undefined,
         `the records have the members of Consul, but their values look like text; ${remedy}`,
       );
     }
     // A named format settles the doubt, unless the members contradict it.
-    if (tool === undefined && (this.#hasOwnRecords || (known !== undefined && known !== 'consul'))) return;
+    if (tool === undefined && (this.#hasOwnRecords || (known !== undefined && known !== 'consul'))) return undefined;
     const isSuspect = (evidence: Base64Evidence): boolean =>
       evidence.isMostlyEncodedText
         ? evidence.isAllValid || tool !== undefined
         : evidence.isAllValid && evidence.hasPaddedText;
-    const refuse = (what: string, { example = '' }: Base64Evidence, format: Tool): never => {
+    const doubt = (what: string, { example = '' }: Base64Evidence, format: Tool, refuses: boolean): string => {
+      const problem = `the ${what}, such as ${quote(example)}, look like base64`;
+      const remedy = `give --format ${format} to decode them`;
+      if (tool === undefined && known === undefined && !refuses) return `${problem}, but are taken as text; ${remedy}`;
       const canKeep = known === undefined && (tool === undefined || !(isSuspect(keys) || isSuspect(values)));
-      const remedy = `give --format ${format} to decode them${canKeep ? `, or --format ${plain} to keep them` : ''}`;
-      throw new BadInput(undefined, `the ${what}, such as ${quote(example)}, look like base64; ${remedy}`);
+      throw new BadInput(undefined, `${problem}; ${remedy}${canKeep ? `, or --format ${plain} to keep them` : ''}`);
     };
+    // An export of 0.3 has no member that marks it.
+    const mayBeExport = container === 'lines' && this.#ignored.size === 0 && this.#counts.nulls === 0;
     const mayBeBinary = tool === 'etcd' && known === undefined && keys.isAllValid && values.isAllValid;
     if (isSuspect(keys) || mayBeBinary) {
-      if (values.isAllValid || isSuspect(values)) refuse('keys and values', keys, 'etcd');
+      if (values.isAllValid || isSuspect(values))
+        return doubt('keys and values', keys, 'etcd', !mayBeExport && isSuspect(values));
       const problem = 'the keys are base64, but the values are not; import the unchanged output of etcd';
       if (tool === 'etcd') throw new BadInput(undefined, problem);
-      if (known === undefined && keys.hasPaddedText)
-        throw new BadInput(undefined, `${problem}, or give --format ${plain} to keep them`);
+      if (known === undefined && keys.hasPaddedText) return 'the keys look like base64, but are taken as text';
     }
-    if (isSuspect(values)) refuse('values', values, 'consul');
+    const isConsulsShape = container === 'array' && values.isAllEncodedText;
+    return isSuspect(values) ? doubt('values', values, 'consul', isConsulsShape) : undefined;
   }
 }

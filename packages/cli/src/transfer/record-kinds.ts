@@ -35,16 +35,21 @@ export function isAbsentKey(members: Members): boolean {
   return members['found'] === 'false' || members['version'] === '0';
 }
 
-/** Throws a BadInput for an error, and for a change of a key, which a later change may have undone. */
-export function checkIsRecord(members: Members, line: number): void {
+/** Whether a watch or the history has printed the record. */
+export function isChange(members: Members): boolean {
   const { command, type, version } = members;
+  if (command === 'watch' || command === 'history') return true;
+  return Boolean(version) && /^(?:put|delete|expired)$/.test(type ?? '') && ('time' in members || 'group' in members);
+}
+
+/** Throws a BadInput for an error, and for a change that is no put. */
+export function checkIsRecord(members: Members, line: number): void {
   if ('error' in members && !('key' in members))
     throw new BadInput(
       line,
       'the command that wrote this file failed here, so keys are missing; to import the rest, delete this line',
     );
-  const isChange = version && /^(?:put|delete|expired)$/.test(type ?? '') && ('time' in members || 'group' in members);
-  if (command === 'watch' || command === 'history' || isChange)
+  if (isChange(members) && !VALUE_NAMES.some((name) => name in members))
     throw new BadInput(line, `the record is a change from a watch or the history, not a current key; ${USE_EXPORT}`);
   if ('kv' in members && !('key' in members))
     throw new BadInput(line, `the record is an event of an etcd watch, not a current key; run: ${FROM_ETCD}`);

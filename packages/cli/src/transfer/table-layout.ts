@@ -128,10 +128,11 @@ function withHeader(head: string, row: Row, lines: readonly Line[], options: Inp
   };
   let key = choose(options.keyColumn, 'key');
   let value = choose(options.valueColumn, 'value');
+  const missing = key === undefined ? 'key' : value === undefined ? 'value' : undefined;
   if (header.length === 2 && key !== undefined) value ??= 1 - key;
   if (header.length === 2 && value !== undefined) key ??= 1 - value;
   if (key === undefined || value === undefined) {
-    const cause = `the columns ${quoteAll(header)} are ambiguous, since none is named "${key === undefined ? 'key' : 'value'}"`;
+    const cause = `the columns ${quoteAll(header)} are ambiguous, since none is named "${missing}"`;
     throw new BadInput(line, `${cause}; ${CHOOSE}, or give --no-header if this line is data`);
   }
   const columns: [keyof Fields, number][] = [
@@ -147,7 +148,10 @@ function withHeader(head: string, row: Row, lines: readonly Line[], options: Inp
   const isGuessed = [options.keyColumn ?? 'key', options.valueColumn ?? 'value'].every(
     (column) => isNumber(column) || find(column) === undefined,
   );
+  const isChosen = options.keyColumn !== undefined || options.valueColumn !== undefined;
+  const assumed = quote(header[missing === 'key' ? key : value] ?? '');
   const warnings = [
+    ...(missing && !isChosen ? [`no column is named "${missing}", so the ${missing}s are taken from ${assumed}`] : []),
     ...(isGuessed ? [`line ${line} is taken as the header; give --no-header if it is data`] : []),
     ...(above > 0 ? [`skipped ${counted(above, 'line')} above the header on line ${line}`] : []),
     ...(ignored.length > 0 ? [`ignored the column${ignored.length > 1 ? 's' : ''} ${quoteAll(ignored)}`] : []),

@@ -9,6 +9,7 @@ import { countLineEnds } from './decode-text.ts';
 import type { OnRecord, RecordReader } from './entry.ts';
 import { BadInput, ENTRY_TEXT_MAX, quote, quoteAll } from './entry.ts';
 import type { TableLayout } from './table-layout.ts';
+import { Totals } from './totals.ts';
 
 const QUOTING = 'a cell that begins with a quote must end with one, and quotes inside it are doubled';
 
@@ -24,6 +25,7 @@ export function tableReader(layout: TableLayout, head: string, onRecord: OnRecor
     (index) => !header?.[index]?.trim() && columns.every(([, used]) => used !== index),
   );
   const ignored = new Set<number>();
+  const totals = new Totals();
   let toSkip = layout.skipped.length;
   let line = layout.skipped.lines + 1;
   let text = '';
@@ -54,6 +56,7 @@ export function tableReader(layout: TableLayout, head: string, onRecord: OnRecor
     for (const [field, index] of columns) fields[field] = cells[index] ?? null;
     if (fields['value'] !== '') noteLine = undefined;
     else if (blankLine === line - 1) noteLine ??= line;
+    totals.add(fields['key'] ?? '', fields['value'] ?? '', line);
     onRecord(fields, line);
   }
 
@@ -107,7 +110,7 @@ export function tableReader(layout: TableLayout, head: string, onRecord: OnRecor
         warnings.push(`line ${noteLine} may be a note, but is taken as a key with an empty value`);
       const numbers = unnamed.filter((index) => ignored.has(index)).map((index) => String(index + 1));
       if (numbers.length > 0) warnings.push(`ignored the column${numbers.length > 1 ? 's' : ''} ${quoteAll(numbers)}`);
-      return warnings;
+      return [...warnings, ...totals.warnings()];
     },
   };
 }

@@ -41,12 +41,12 @@ const lines = (...records: object[]): string => records.map((record) => json(rec
 
 async function refusalOf(text: string | Buffer, format?: Format): Promise<string> {
   return parse(text, { format }).then(
-    () => 'accepted',
+    ({ warnings }) => `accepted: ${warnings.join('\n')}`,
     (error: Error) => error.message,
   );
 }
 
-/** Follows the remedy of the refusal that ends with `purpose`. */
+/** Follows the remedy of the refusal or warning that ends with `purpose`. */
 async function afterRemedy(text: string, purpose: string, format?: Format) {
   const advised = new RegExp(`--format (\\w+) to ${purpose}`).exec(await refusalOf(text, format))?.[1];
   expect(advised).toBeDefined();
@@ -60,10 +60,13 @@ describe.each(Object.entries(containers))('records as %s', (_, write) => {
     expect(await parse(write(records.slice(0, 1)))).toMatchObject({ pairs: PAIRS.slice(0, 1), warnings: [] });
   });
 
-  test.each([etcd, consul])('with only key and value are refused, with a remedy that works: %#', async (make) => {
+  test.each([etcd, consul])('with only key and value get a remedy that works: %#', async (make) => {
     const records = PAIRS.map(([key, value]) => make(key, value)).map(({ key, value = null }) => ({ key, value }));
     expect(await afterRemedy(write(records), 'decode')).toEqual(PAIRS);
-    expect((await afterRemedy(write(records), 'keep'))[0]).toEqual([records[0]?.key, records[0]?.value]);
+    // An export of 0.3 can have such values, and is no array.
+    const isRefused = make === etcd || write(records).startsWith('[');
+    const kept = isRefused ? await afterRemedy(write(records), 'keep') : (await parse(write(records))).pairs;
+    expect(kept[0]).toEqual([records[0]?.key, records[0]?.value]);
   });
 
   test.each<[Maker, Format]>([
@@ -93,7 +96,7 @@ test.each([
   PAIRS.map((pair) => pair.map((text) => json(base64(text))).join()).join('\n'),
   PAIRS.map(([key, value]) => `${key}\t${base64(value)}`).join('\n'),
   json(Object.fromEntries(PAIRS.map((pair) => pair.map(base64)))),
-])('base64 in a table or an object is refused, with a remedy that works: %j', async (text) => {
+])('base64 in a table or an object gets a remedy that works: %j', async (text) => {
   expect(await afterRemedy(text, 'decode')).toEqual(PAIRS);
 });
 
@@ -167,34 +170,46 @@ test.each<[string | Buffer, string]>([
   ['REDIS0010', 'a Redis RDB file'],
   ['*3\r\n$3\r\nset\r\n$1\r\na\r\n$3\r\n1,2\r\n', 'redis-cli -p PORT --pipe'],
   ['SET a 1,2\nSET b 3,4\n', 'redis-cli -p PORT'],
-  ['a\tone\\x0atwo\nb\t2\n', EXPORT],
-  [json({ command: 'history', type: 'put', key: 'a', value: 'old', version: 2 }), EXPORT],
-  [json({ entries: [{ type: 'put', key: 'a', value: 'old', version: 2, time: '2026' }] }), EXPORT],
-  [json({ command: 'count', count: 3 }), EXPORT],
   [json({ command: 'put', key: 'a', version: 3 }), 'has no "value"'],
   [json({ error: 'no quorum', code: 'unavailable', outcome: 'not-applied' }), 'the error reply of a server'],
-  ['{"key":"a","value":"1"}\n{"key":"b","value":"1","value":"2"}', 'line 2: the record has "value" twice'],
+  [json({ command: 'history', type: 'delete', key: 'a', version: 2 }), EXPORT],
+  ['{"key":"a","value":"1"}\n{"key":"b","value":"1","key":"c","value":"2"}', 'line 2: the record has "key" twice'],
 ])('refuses %j', async (input, message) => {
-  expect(await refusalOf(input)).toContain(message);
+  await expect(parse(input)).rejects.toThrow(message);
 });
 
-test('unmarked values are refused even if most of them are binary', async () => {
+test.each([
+  ['a\tone\\x0atwo\nb\t2\n', EXPORT],
+  [json({ command: 'history', key: 'a', value: 'old', version: 2 }), EXPORT],
+  [json({ command: 'count', count: 3 }), EXPORT],
+  [json({ items: recordsOf(consul) }), CONSUL],
+  [lines({ key: base64('shop'), value: 'Corner Bakery' }), 'the keys look like base64'],
+  [lines({ key: 'on', flags: 0, value: 'true' }, { key: 'port', flags: 0, value: '8080' }), 'taken as text'],
+  ['key,value\napples,3\npears,4\nTotal,7\n', '"Total" on line 4 may be a row of totals'],
+  ['key;value\na;1 000,50 kr\nb;2,25 kr\nc;3 kr\nAlla;1 005,75 kr\n', '"Alla" on line 5 may be a row of totals'],
+  ['key,value\na,1\nNorth Total,1\nb,2\nGrand Total,3\n', 'line 3, "Grand Total" on line 5 may be rows'],
+  ['key,comment\na,first\n', 'no column is named "value", so the values are taken from "comment"'],
+  ['id,value\na,1\n', 'no column is named "key", so the keys are taken from "id"'],
+])('says what it has assumed about %j', async (text, warning) => {
+  expect((await parse(text)).warnings).toContainEqual(expect.stringContaining(warning));
+});
+
+test.each(['key,value\na,1\nb,2\nc,3\n', 'key,value\ntotal_limit,5\nsummary,x\n'])(
+  'finds no totals in %j',
+  async (text) => {
+    expect((await parse(text)).warnings).toEqual([]);
+  },
+);
+
+test('unmarked values get a remedy even if most of them are binary', async () => {
   const text = lines({ key: 'a', value: '//4BAg==' }, { key: 'b', value: base64('hello') });
   expect((await afterRemedy(text, 'decode'))[1]).toEqual(['b', 'hello']);
 });
 
-test("etcd's keys are not stored as base64 after a filter has decoded only the values", async () => {
-  const text = lines({ key: base64('shop'), value: 'Corner Bakery' });
-  expect(await afterRemedy(text, 'keep')).toEqual([['c2hvcA==', 'Corner Bakery']]);
-});
-
 test("Consul's decoded values are not decoded again if they are valid base64 by chance", async () => {
-  const text = lines({ key: 'on', flags: 0, value: 'true' }, { key: 'port', flags: 0, value: '8080' });
+  const text = json([
+    { key: 'on', flags: 0, value: 'true' },
+    { key: 'port', flags: 0, value: '8080' },
+  ]);
   expect((await afterRemedy(text, 'keep')).map(([, value]) => value)).toEqual(['true', '8080']);
-});
-
-test("Consul's records are not stored as the values of an object", async () => {
-  const records = recordsOf(consul);
-  for (const wrapped of [{ items: records }, { first: records[0] }])
-    expect(await refusalOf(json(wrapped))).toContain('consul kv export');
 });

@@ -24,6 +24,7 @@ import { finalizeUpgrade } from './finalize.ts';
 import type { CallOptions } from './key-value.ts';
 import { currentLayout, requireVersion } from './current-layout.ts';
 import { historyAdministration } from './history/administer-history.ts';
+import { IncompleteRestore } from './missing-pages.ts';
 import type { NodeStatus } from './node-status.ts';
 import { parseNodeStatus } from './node-status.ts';
 import { countKeys } from './range-reads.ts';
@@ -43,11 +44,11 @@ export function clusterCalls(context: ClientContext): Client['cluster'] {
     ...clusterChanges((options) => clusterContext(context, options)),
     ...historyAdministration(context, (options) => clusterContext(context, options)),
     enforceSecurity: async (options = {}) => {
-      refuseRiskyOptions('cluster.enforceSecurity', options, known.wait);
+      refuseRiskyOptions('cluster.enforceSecurity', options, known.wait, { risks: ['dryRun'] });
       return enforceSecurity(await clusterContext(context, options));
     },
     finalize: async (options = {}) => {
-      refuseRiskyOptions('cluster.finalize', options, known.call);
+      refuseRiskyOptions('cluster.finalize', options, known.call, { risks: ['dryRun'] });
       return finalizeUpgrade(await clusterContext(context, options));
     },
   };
@@ -84,7 +85,7 @@ export async function restore(
   read: () => AsyncIterable<Uint8Array>,
   options: BackupTokenOptions,
 ): Promise<number> {
-  refuseRiskyOptions('restore', options, RESTORE_OPTIONS);
+  refuseRiskyOptions('restore', options, RESTORE_OPTIONS, { risks: ['dryRun', 'scope'] });
   const { core } = context;
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
   const settings = backupSettings(context, options);
@@ -110,6 +111,7 @@ export async function restore(
     return restoreInto(target, backup, onProgress);
   });
   reportTokens(await tokens.finish(), options);
+  if (backup.missing !== undefined) throw new IncompleteRestore(backup.keys - backup.missing.length, backup.missing);
   return backup.keys;
 }
 

@@ -19,7 +19,7 @@ import type {
   WriteOptions,
 } from './key-value.ts';
 import type { UpdateQueue } from './transactions/update-queue.ts';
-import { isRecord, known, refuseUnknownOptions } from './unknown-options.ts';
+import { known, refuseUnknownOptions } from './unknown-options.ts';
 import type { MirrorOptions, Watch } from './watch/watch.ts';
 import type { TouchResult, TtlResult } from './writes/key-expiry.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from './writes/prefix-deletion.ts';
@@ -192,7 +192,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   }
 
   async revert(key: string, version: Version, options: RevertOptions = {}): Promise<RevertResult> {
-    if (!isRecord(options)) throw badArgument('the options of revert must be an object', options);
+    checkOptions(options);
     const format = this.#format;
     const check = (value: Uint8Array) => format.entryOf(key, { version, value });
     const ruled: BucketRevertOptions = {
@@ -234,7 +234,8 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
 
   #withTarget<Options extends Pick<BucketWatchOptions, 'key' | 'prefix'>>(method: string, options: Options) {
     const format = this.#format;
-    if (!isRecord(options)) throw badArgument(`${method} takes options such as { key } or { prefix }`, options);
+    if (typeof options !== 'object' || options === null)
+      throw badArgument(`${method} takes options such as { key } or { prefix }`, options);
     const { key, prefix, ...rest } = options;
     if (key !== undefined && prefix !== undefined)
       throw badRequest(`${method} takes either { key } or { prefix }, or neither for the whole bucket`);

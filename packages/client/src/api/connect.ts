@@ -5,7 +5,15 @@ import type { Address, Dialer, GroupId } from '@kvorum/common';
 import { toClientName } from '@kvorum/common/internal';
 import type { Seen } from '../core/index.ts';
 import type { ClientTimings } from '../core/index.ts';
-import { badRequest, checkLocalPort, checkSeeds, checkTimeout, DEFAULT_TIMEOUT_MS } from './arguments.ts';
+import {
+  badRequest,
+  checkLocalPort,
+  checkOptions,
+  checkSeeds,
+  checkTimeout,
+  DEFAULT_TIMEOUT_MS,
+  parseSeed,
+} from './arguments.ts';
 import { callError } from './call-error.ts';
 import type { CallOptions, Client, ConnectOptions, Servers } from './client.ts';
 import type { ClientsRequest, NodeClients } from './cluster/survey-clients.ts';
@@ -13,12 +21,13 @@ import { ClientContext } from './context.ts';
 import { resolveCredentials } from './credentials.ts';
 import type { RangeOptions, ScanResult } from './key-value.ts';
 import { NetworkClient } from './network-client.ts';
-import { connectRisk } from './risky-options.ts';
+import type { Risk } from './risky-options.ts';
+import { isDefaultAddress } from './risky-options.ts';
 import { parseToken } from './session-token.ts';
 import type { TransactionParts } from './transactions/transaction-parts.ts';
 import type { OpenTransport } from './transport.ts';
 import { dialerTransport, webSocketTransport } from './transport.ts';
-import { isRecord, refuseRiskyOptions } from './unknown-options.ts';
+import { refuseRiskyOptions } from './unknown-options.ts';
 
 /** Connects to the cluster at an address, a URL, or a list of them. */
 export function connect(servers: Servers, options?: Omit<ConnectOptions, 'servers'>): Promise<Client>;
@@ -32,10 +41,10 @@ export function connect(servers: Servers, options?: Omit<ConnectOptions, 'server
  */
 export function connect(options?: ConnectOptions): Promise<Client>;
 export async function connect(...args: unknown[]): Promise<Client> {
-  const options = optionsOf('connect', args);
-  const client = newClient(options);
+  const given = argumentsOf('connect', args);
+  const client = newClient(given);
   try {
-    await client.ready({ signal: options.signal });
+    await client.ready({ signal: given.options.signal });
     return client;
   } catch (error) {
     await client.close();
@@ -52,7 +61,7 @@ export function createClient(servers: Servers, options?: Omit<ConnectOptions, 's
  */
 export function createClient(options?: ConnectOptions): Client;
 export function createClient(...args: unknown[]): Client {
-  return newClient(optionsOf('createClient', args));
+  return newClient(argumentsOf('createClient', args));
 }
 
 /**
@@ -117,28 +126,35 @@ const CONNECT_OPTIONS = {
   tokenFile: true,
 } as const;
 
-function optionsOf(method: 'connect' | 'createClient', args: readonly unknown[]): ConnectOptions {
+interface Arguments {
+  readonly method: 'connect' | 'createClient';
+  readonly servers: unknown;
+  readonly options: ConnectOptions;
+  readonly extra: unknown;
+}
+
+function argumentsOf(method: Arguments['method'], args: readonly unknown[]): Arguments {
   // `list.map(connect)` also passes an index and the list.
   const isMapped = typeof args[1] === 'number' && Array.isArray(args[2]);
   const [first, second, third] = isMapped ? [args[0]] : args;
-  const check = (options: unknown, extra: unknown): void =>
-    refuseRiskyOptions(method, options as ConnectOptions, CONNECT_OPTIONS, extra, connectRisk);
-  if (isRecord(first)) {
-    check(first, second);
-    return first;
-  }
-  check(second, third);
-  const options: ConnectOptions = second ?? {};
-  if (first === undefined) return options;
-  if (options.servers !== undefined)
+  if (typeof first === 'object' && first !== null && !Array.isArray(first) && !(first instanceof URL))
+    return { method, servers: (first as ConnectOptions).servers, options: first, extra: second };
+  const options = checkOptions<ConnectOptions>(typeof second === 'function' ? {} : (second ?? {}));
+  if (first !== undefined && options.servers !== undefined && String(first) !== String(options.servers))
     throw badRequest(`${method}() got addresses both as its first argument and as servers; give one`);
-  return { ...options, servers: first as Servers };
+  // Up to 0.3 an address in this place was ignored, which was right for any spelling of the default.
+  const isLooseDefault = isDefaultAddress(first) && parseSeed(String(first)) === undefined;
+  return { method, servers: first === undefined || isLooseDefault ? options.servers : first, options, extra: third };
 }
 
-function newClient(options: ConnectOptions): Client {
-  const seeds = checkSeeds(options.servers);
+function newClient({ method, servers: given, options, extra }: Arguments): Client {
+  const seeds = checkSeeds(given);
   const schemes = new Set(seeds.flatMap(({ scheme }) => scheme ?? []));
   const credentials = resolveCredentials(options, schemes, process.env);
+  const risks: Risk[] = ['address', 'keyspace', 'dryRun'];
+  if (credentials === undefined) risks.push('tls');
+  if (credentials?.().token === undefined) risks.push('credential');
+  refuseRiskyOptions(method, options, CONNECT_OPTIONS, { risks, extra, beside: { servers: given } });
   const transport = webSocketTransport({
     credentials,
     localPort: checkLocalPort(options.localPort),

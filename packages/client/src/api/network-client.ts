@@ -63,7 +63,6 @@ import { publicAtomic, publicBucket, publicLock, publicMethods } from './public-
 import { countKeys, scanKeys, scanValues } from './range-reads.ts';
 import type { Convert } from './results.ts';
 import { addResult, casResult, deleteResult, getResult, putResult } from './results.ts';
-import { deleteRisk } from './risky-options.ts';
 import { formatToken } from './session-token.ts';
 import { getSnapshot, wantsSnapshot } from './snapshot-reads.ts';
 import { statusEvents } from './status-events.ts';
@@ -73,13 +72,7 @@ import { runTransaction } from './transactions/run-transaction.ts';
 import { TransactionParts } from './transactions/transaction-parts.ts';
 import type { Atomic, Transaction, TransactionOptions } from './transactions/transactions.ts';
 import { UpdateQueue } from './transactions/update-queue.ts';
-import {
-  known,
-  refuseExtra,
-  refuseRiskyOptions,
-  refuseUnknownOptions,
-  warnOfUnknownOptions,
-} from './unknown-options.ts';
+import { known, refuseExtra, refuseUnknownOptions, warnOfUnknownOptions } from './unknown-options.ts';
 import type { Verification } from './verify.ts';
 import { openMirror } from './watch/open-mirror.ts';
 import { OpenWatch } from './watch/open-watch.ts';
@@ -91,6 +84,7 @@ import type { TouchResult, TtlResult } from './writes/key-expiry.ts';
 import {
   addCommand,
   casCommand,
+  checkWriteOptions,
   isPlainWrite,
   persist,
   putCommand,
@@ -101,7 +95,6 @@ import {
 import type { DeletePrefixOptions, DeletePrefixResult } from './writes/prefix-deletion.ts';
 
 const NO_OPTIONS = {};
-const WRITE_OPTIONS = { ...known.write, ...known.internal };
 const LOCK_OPTIONS = { ttlMs: true, label: true } as const;
 
 export class NetworkClient implements Client {
@@ -175,7 +168,7 @@ export class NetworkClient implements Client {
     options: WriteOptions = NO_OPTIONS,
     extra?: unknown,
   ): Promise<CasResult> {
-    return this.#write('cas', key, () => casCommand(key, expectation, next), options, extra, casResult);
+    return this.#write('cas', key, () => casCommand(key, expectation, next, options), options, extra, casResult);
   }
 
   add(key: Bytes, delta: number | bigint, options: WriteOptions = NO_OPTIONS, extra?: unknown): Promise<AddResult> {
@@ -188,7 +181,7 @@ export class NetworkClient implements Client {
 
   deletePrefix(prefix: Bytes, options: DeletePrefixOptions = {}, extra?: unknown): Promise<DeletePrefixResult> {
     return this.#boundary.run('deletePrefix', prefix, () => {
-      refuseExtra('deletePrefix', extra);
+      refuseExtra('deletePrefix', extra, options);
       return deletePrefix(this.#context, prefix, options);
     });
   }
@@ -269,15 +262,13 @@ export class NetworkClient implements Client {
     method: 'put' | 'cas' | 'add' | 'delete',
     key: Bytes,
     create: () => BasicCommand,
-    options: WriteOptions,
+    given: WriteOptions,
     extra: unknown,
     convert: Convert<Result>,
   ): Promise<Result> {
+    let options = given;
     try {
-      if (options !== NO_OPTIONS || extra !== undefined) {
-        if (method === 'delete') refuseRiskyOptions<GuardOptions>(method, options, known.repeatable, extra, deleteRisk);
-        else refuseRiskyOptions(method, options, WRITE_OPTIONS, extra);
-      }
+      if (given !== NO_OPTIONS || extra !== undefined) options = checkWriteOptions(method, given, extra);
     } catch (error) {
       return this.#boundary.run(method, key, () => {
         throw error;
@@ -295,14 +286,14 @@ export class NetworkClient implements Client {
 
   revert(key: Bytes, version: Version, options: RevertOptions = {}, extra?: unknown): Promise<RevertResult> {
     return this.#boundary.run('revert', key, () => {
-      refuseExtra('revert', extra);
+      refuseExtra('revert', extra, options);
       return revert(this.#context, key, version, options);
     });
   }
 
   revertPrefix(prefix: Bytes, options: RevertPrefixOptions, extra?: unknown): Promise<RevertPrefixResult> {
     return this.#boundary.run('revertPrefix', prefix, () => {
-      refuseExtra('revertPrefix', extra);
+      refuseExtra('revertPrefix', extra, options);
       return revertPrefix(this.#context, prefix, options);
     });
   }
@@ -335,7 +326,7 @@ export class NetworkClient implements Client {
 
   lease(options: LeaseOptions, extra?: unknown): Promise<Lease> {
     return this.#boundary.run('lease', undefined, () => {
-      refuseExtra('lease', extra);
+      refuseExtra('lease', extra, options);
       return grantLease(this.#leaseContext, options);
     });
   }
@@ -363,7 +354,7 @@ export class NetworkClient implements Client {
 
   restore(read: () => AsyncIterable<Uint8Array>, options: BackupTokenOptions = {}, extra?: unknown): Promise<number> {
     return this.#boundary.run('restore', undefined, () => {
-      refuseExtra('restore', extra);
+      refuseExtra('restore', extra, options, ['dryRun', 'scope']);
       return restore(this.#context, read, options);
     });
   }

@@ -77,7 +77,7 @@ function wrap(boundary: Boundary, prefix: string, target: object, name: string, 
   const argumentCount = WRITING.findIndex((names) => names.includes(name));
   methods[name] = (...args: unknown[]): unknown => {
     const start = () => {
-      if (argumentCount > 0) refuseExtra(operation, args[argumentCount]);
+      if (argumentCount > 0) refuseExtra(operation, args[argumentCount], args[argumentCount - 1]);
       return method.apply(target, name === 'run' || name === 'update' ? args.map(keepingErrors) : args);
     };
     if (!ITERATING.has(name)) return boundary.run(operation, keyOf(args[0]), start, kind);

@@ -1,117 +1,148 @@
 /**
- * Recognizes the unknown options that a caller must have expected to have an effect: misspelt ones, those of another method, and
- * those of other stores. Stateless.
+ * Recognizes the unknown options that are unsafe to ignore: the call would write something other than what its caller asked for,
+ * or go without a protection that the caller requested. Stateless.
+ *
+ * An option is risky only if its whole name is one that Kvorum or another store uses, its value asks for something, and the call
+ * has no option of its own for the same purpose. Anything else may belong to the application, and programs of 0.3 pass such options.
  */
-import { closestName } from '@kvorum/common';
-import { parseSeed } from './arguments.ts';
+import { editDistance } from '@kvorum/common/internal';
 
-/** Returns the remedy if ignoring the option is unsafe. */
-export type Risk = (name: string, options: Readonly<Record<string, unknown>>) => string | undefined;
+export type Risk = keyof typeof REMEDIES;
 
-interface Family {
-  /** Matches the lowercase words of a name, joined by spaces. */
-  readonly pattern: RegExp;
-  /** Lowercase names whose misspellings belong to the family. */
-  readonly spellings: readonly string[];
-  readonly remedy: string;
-}
+export const REMEDIES = {
+  lifetime: 'put, cas and add take a lifetime as ttlMs, keepTtl or lease',
+  guard: 'pass a held lock as guard to a write that takes one',
+  comparison: 'for a condition, use cas() or atomic().check()',
+  existence: 'for a condition, use cas() or atomic().check()',
+  bound: 'for a bound, use atomic().add(key, delta, { min, max })',
+  repeat: 'pass an idempotency key from createIdempotencyKey() as idempotencyKey',
+  conversion: 'the call would store the value as it is given',
+  format: 'a bucket takes a codec and a schema in its options',
+  transaction: 'within a transaction, write through tx',
+  recursion: 'to delete the keys under a prefix, use deletePrefix()',
+  dryRun: 'the call has no dry run, and would be executed',
+  scope: 'the call would not be restricted by it',
+  tls: 'the options for security are tls, token and tokenFile',
+  credential: 'the options for security are tls, token and tokenFile',
+  keyspace: 'a client writes every key as it is given; bucket() adds a prefix',
+  address: 'give the addresses as servers, such as { servers: "HOST:PORT" }',
+} as const;
 
-/** `words` match anywhere in a name, and `names` only as a whole. Both are patterns, separated by spaces. */
-function family(remedy: string, words: string, names: string, spellings: readonly string[] = []): Family {
-  const anyOf = (list: string): string => `(?:${list.replaceAll(' ', '|')})`;
-  return { pattern: new RegExp(`\\b${anyOf(words)}\\b|^${anyOf(names)}$`), spellings, remedy };
-}
-
-const writeFamilies = [
-  family('pass a key from createIdempotencyKey() as idempotencyKey', 'idempoten\\w* dedup\\w* once', 'nonce', [
-    'idempotencykey',
-  ]),
-  family(
-    'put, cas and add take a lifetime as ttlMs, keepTtl or lease',
-    '(?:keep|p)?ttl\\w* p?expir\\w* [ep]x(?:at)? exp lease\\w* life\\w* live age persist\\w* ephemeral retention retain until evict\\w*',
-    'tll tl tlt duration\\b.* sec(?:ond)?s ms millis\\w* minutes hours days valid.for keep session(?:.id)? delete.after.*',
-    ['ttlms', 'keepttl', 'lease', 'expires'],
-  ),
-  family(
-    'pass a held lock as guard to a write that takes one',
-    'guard\\w* lock\\w* mutex fenc\\w* acquire release',
-    'tokens? held',
-    ['guard', 'tokens'],
-  ),
-  family(
-    'for a condition, use cas() or atomic().check()',
-    'if\\w* unless when where only [nx]x gt lt cas expect\\w* (?:pre)?cond\\w* checks? compare match\\w* exists? existing absent present missing ' +
-      'version\\w* rev revision etag prev previous old overwrite override replace clobber upsert insert create exclusive unique',
-    '(?:modify.)?index current(?:.value)? update mode flags?',
-    ['version', 'expected', 'expectedversion', 'ifversion', 'overwrite'],
-  ),
-  family(
-    'for a bound, use atomic().add(key, delta, { min, max })',
-    'bound\\w* floor ceil\\w* cap clamp\\w* saturate overflow negative lower upper least most',
-    '(?:min|max)(?:imum)?(?:.?(?:val|value|count|sum|total|balance))? limit',
-  ),
-  family(
-    'it would be ignored, and the call would write something else',
-    'dry\\w* simulate preview prefix\\w* recurs\\w* range namespace bucket db database filter include exclude ' +
-      'append merge initial default encoding codec schema tx txn transaction role',
-    'keys? value delta by amount step from to start end all force ignore.value',
-  ),
+/** The risks of a write of any kind. */
+export const WRITE_RISKS: readonly Risk[] = [
+  'lifetime',
+  'guard',
+  'comparison',
+  'existence',
+  'bound',
+  'format',
+  'dryRun',
 ];
 
-const addressFamily = family(
-  'give the addresses as servers, such as { servers: "HOST:PORT" }',
-  'servers? host\\w* ports? urls? uris? endpoints? addr\\w* nodes? seeds? peers? members? brokers? cluster sentinels? dsn href',
-  'socket(?:.path)? path ips? target contact.points connection(?:.?string)?',
-  ['servers'],
-);
+/** The options that serve the purpose of a risky one. A call that has one of them does what its caller wants. */
+const OWN_OPTIONS: Partial<Record<Risk, readonly string[]>> = {
+  lifetime: ['ttlMs', 'keepTtl', 'lease', 'expiresAtMs'],
+  guard: ['guard'],
+  repeat: ['idempotencyKey'],
+  address: ['servers'],
+};
 
-const connectFamilies = [
-  family(
-    'the options for security are tls, token and tokenFile',
-    'tls ssl secure https ca cert\\w* token\\w* auth\\w* credentials? pass(?:word)? secret',
-    'user(?:.?name)? key(?:.file)? api.key protocol scheme',
-    ['token', 'tokenfile'],
-  ),
-  family(
-    'a client writes every key as it is given; bucket() adds a prefix or a TTL',
-    'db database namespace prefix bucket ttl\\w* expir\\w* lease guard dry\\w* readonly',
-    'read.only',
-  ),
-];
+type Test = (value: unknown) => boolean;
 
-function remedyIn(families: readonly Family[], name: string): string | undefined {
-  const words = name
-    .replaceAll(/(?<=[a-z\d])(?=[A-Z])|[^A-Za-z\d]+/g, ' ')
-    .trim()
-    .toLowerCase();
-  const isMisspelt = ({ spellings }: Family): boolean => closestName(name, spellings) !== undefined;
-  return (families.find(({ pattern }) => pattern.test(words)) ?? families.find(isMisspelt))?.remedy;
+const NOTHING: readonly unknown[] = [null, false, 0, -1, Infinity, '', '0', 'false', 'off', 'no', 'none', 'disable'];
+/** The address that a client uses without `servers`, or a part of it. */
+const DEFAULT_ADDRESS = /^(?:(?:ws|http):\/\/)?(?:localhost|127\.0\.0\.1|0\.0\.0\.0)?:?(?:45678)?(?:\/[a-z/]*)?$/i;
+
+const isSet: Test = (value) => !NOTHING.includes(value);
+const isGiven: Test = (value) => value !== null && value !== false;
+const isTrue: Test = (value) => value === true || value === 1 || value === 'true';
+const isText: Test = (value) => typeof value === 'string' && isSet(value);
+const isNumber: Test = (value) => typeof value === 'bigint' || Number.isFinite(value);
+const isPositive: Test = (value) => /^[1-9]\d*$/.test(typeof value === 'object' ? '' : String(value));
+const isOtherAddress: Test = (value) =>
+  [value].flat().some((each) => (isText(each) || isPositive(each) || each instanceof URL) && !isDefaultAddress(each));
+
+const UNIT = '(?:in)?(?:ms|millis|milliseconds|s|secs?|seconds|minutes|hours|days)?';
+const COMPARED = '(?:version|versionstamp|value|rev|revision|etag|index)';
+
+/** Each pattern lists whole names, in lowercase and without punctuation. */
+const RULES = (
+  [
+    ['lifetime', `(?:p?ttl|timetolive|maxage|life(?:time|span)|validfor|deleteafter)${UNIT}`, isSet],
+    ['lifetime', `p?expir(?:e|es|y|ation)(?:in|at|after|ttl|time|date)?${UNIT}`, isSet],
+    ['lifetime', '[ep]x(?:at)? exp keepttl lease(?:id)? ephemeral', isSet],
+    ['guard', 'guard lock(?:token)? fence fencing(?:token)?', isSet],
+    ['guard', 'token', Number.isInteger],
+    [
+      'comparison',
+      `(?:if|expect|expected|prev|previous|old)${COMPARED} expected cas modifyindex versionstamp`,
+      isGiven,
+    ],
+    ['comparison', 'if unless onlyif if(?:not)?(?:eq|equals?|match) (?:pre)?conditions? checks? compare gt lt', isSet],
+    ['comparison', 'version rev revision', Number.isInteger],
+    ['existence', '[nx]x (?:only)?if(?:not)?(?:exists?|absent|present|missing|new) ifnonematch createonly', isSet],
+    ['existence', 'overwrite replace upsert', (value) => value === false],
+    ['existence', 'prevexists?', (value) => typeof value === 'boolean'],
+    ['bound', '(?:min|max)(?:imum|value)? floor ceiling (?:lower|upper)bound', isNumber],
+    ['bound', 'initial(?:value)?', isPositive],
+    ['repeat', 'idempoten(?:cy|ce|t)(?:key|token|id)? dedup(?:e|lication)?(?:key|id)', isSet],
+    ['conversion', 'append merge', isTrue],
+    ['conversion', 'encoding', (value) => value === 'base64' || value === 'hex'],
+    ['transaction', 'tx txn transaction', (value) => has(value, 'attempt', 'put')],
+    ['recursion', 'prefix withprefix recurse recursive', isTrue],
+    ['format', 'codec schema', isSet],
+    ['dryRun', 'dry(?:run)? simulate', isSet],
+    ['scope', 'prefix(?:es)? filter include exclude role', isSet],
+    ['tls', '(?:use)?(?:ssl|tls) sslmode secure https (?:tls|ssl)?(?:ca|cacert|cert)(?:file)?', isSet],
+    ['tls', 'protocol scheme', (value) => /^(?:https|wss):?$/.test(typeof value === 'string' ? value : '')],
+    ['credential', '(?:access|auth|api|bearer)?token(?:file|path)? pass(?:word)? apikey authorization', isText],
+    ['credential', 'auth credentials?', (value) => isText(value) || has(value, 'password') || has(value, 'token')],
+    ['keyspace', 'db database', isPositive],
+    ['keyspace', 'keyprefix', isText],
+    [
+      'address',
+      '(?:kvorum|base)?(?:servers?|hosts?|hostname|port|urls?|uri|endpoints?|addr|address(?:es)?)',
+      isOtherAddress,
+    ],
+    ['address', 'kvorum nodes seeds connectionstring', isOtherAddress],
+  ] satisfies [Risk, string, Test][]
+).map(([risk, names, asks]) => ({ risk, pattern: new RegExp(`^(?:${names.replaceAll(' ', '|')})$`), asks }));
+
+/** A name that is one typing error away from one of these counts as that one. */
+const SPELLINGS = ['ttlms', 'keepttl', 'lease', 'guard', 'expectedversion', 'idempotencykey', 'servers', 'tokenfile'];
+
+/** Returns the one of `risks` that ignoring the option would run. `follows` tells which options the call has and honours. */
+export function riskOf(
+  name: string,
+  value: unknown,
+  risks: readonly Risk[],
+  follows: (name: string) => boolean,
+): Risk | undefined {
+  const plain = name.toLowerCase().replaceAll(/[^a-z\d]/g, '');
+  const meant = SPELLINGS.find((spelling) => editDistance(plain, spelling) === 1) ?? plain;
+  return RULES.find(
+    ({ risk, pattern, asks }) =>
+      risks.includes(risk) &&
+      (pattern.test(plain) || pattern.test(meant)) &&
+      asks(value) &&
+      ![name, ...(OWN_OPTIONS[risk] ?? [])].some(follows),
+  )?.risk;
 }
 
-/** These settings ask for what a write does anyway. An access token is not a fencing token. */
-const DEFAULT_SETTING =
-  /^(?:(?:overwrite|replace|upsert|force)=true|(?:dry_?run|recursive|[nx]x)=false|encoding=utf-?8|token=kvorum_.*)$/i;
-/** These versions are the calling program's, not the key's. */
-const PROGRAM_VERSION = /^(?:app|api|client|service|sdk)_?version$/i;
+/** Whether an argument that stands in place of options, or after them, has a meaning that is not in its fields. */
+export function isMisplaced(argument: unknown, risks: readonly Risk[]): boolean {
+  if (argument instanceof Date || has(argument, 'id', 'revoke')) return risks.includes('lifetime');
+  if (has(argument, 'name', 'token', 'release')) return risks.includes('guard');
+  if (argument instanceof Map) return argument.size > 0;
+  return (
+    argument instanceof Promise || ((Array.isArray(argument) || argument instanceof Uint8Array) && argument.length > 0)
+  );
+}
 
-/** Flags an option that looks like a condition, a bound, a lifetime, or anything else that decides what is written. */
-export const writeRisk: Risk = (name, { [name]: value }) => {
-  const isDefault =
-    (typeof value === 'boolean' || typeof value === 'string') && DEFAULT_SETTING.test(`${name}=${value}`);
-  return isDefault || PROGRAM_VERSION.test(name) ? undefined : remedyIn(writeFamilies, name);
-};
+export function isDefaultAddress(value: unknown): boolean {
+  return DEFAULT_ADDRESS.test(String(value));
+}
 
-/** A program may give `put` and `delete` the same options, and a deleted key has no TTL. */
-export const deleteRisk: Risk = (name, options) =>
-  name === 'ttlMs' || name === 'keepTtl' ? undefined : writeRisk(name, options);
-
-/** Flags a credential or a setting that decides what is written. Without `servers`, also flags an address under any name, since the default would be used. */
-export const connectRisk: Risk = (name, { [name]: value, servers }) => {
-  if (servers !== undefined) return remedyIn(connectFamilies, name);
-  const hasAddress = [value].flat().some((each) => each instanceof URL || isAddress(each));
-  return hasAddress ? addressFamily.remedy : remedyIn([addressFamily, ...connectFamilies], name);
-};
-
-function isAddress(value: unknown): boolean {
-  return typeof value === 'string' && value.split(',').some((part) => parseSeed(part.trim()) !== undefined);
+function has(value: unknown, ...names: string[]): boolean {
+  return typeof value === 'object' && value !== null && names.every((name) => name in value);
 }

@@ -6,7 +6,7 @@
 import type { KvorumError } from '@kvorum/common';
 import { badRequest, describe } from './arguments.ts';
 import type { Risk } from './risky-options.ts';
-import { writeRisk } from './risky-options.ts';
+import { isMisplaced, REMEDIES, riskOf, WRITE_RISKS } from './risky-options.ts';
 
 /** Options of the HTTP API and the command line. Some calls accept them, and no message lists them. */
 const internal = { idempotency: true, isFirstAttempt: true } as const;
@@ -54,39 +54,42 @@ const NOT_REPEATABLE = '; put, cas, add, delete, touch, persist, revert and atom
 /** The unknown names that each method has warned of. */
 const warned = new Map<string, Set<string>>();
 
-/** Warns once per process for each unknown name, but throws `bad-request` if `riskOf` finds it unsafe to ignore. */
+/** What a call cannot ignore, and the arguments that it has besides its options. */
+interface Care {
+  readonly risks: readonly Risk[];
+  /** The argument after the options. */
+  readonly extra?: unknown;
+  /** Another argument, whose fields the call honours. */
+  readonly beside?: unknown;
+}
+
+/** Warns once per process for each unknown name. */
 export function warnOfUnknownOptions<Options>(
   method: string,
   options: Options | null | undefined,
   names: Names<Options>,
-  riskOf?: Risk,
 ): void {
   if (typeof options !== 'object') return;
-  const given = options as Record<string, unknown>;
-  for (const name in given) {
-    if (Object.hasOwn(names, name) || given[name] === undefined || hasOwnRefusal(names, name)) continue;
-    const remedy = riskOf?.(name, given);
-    if (remedy !== undefined) throw noSuchOption(method, name, names, `; ${remedy}`);
-    const earlier = warned.get(method) ?? new Set();
-    if (earlier.has(name) || earlier.size === WARNINGS_MAX) continue;
-    warned.set(method, earlier.add(name));
-    process.emitWarning(`${method}() ignores the unknown option "${name}"; ${listOf(names)}`, {
-      type: 'KvorumWarning',
-      code: 'KVORUM_UNKNOWN_OPTION',
-    });
-  }
+  for (const name in options) if (isUnknown(name, options, names)) warn(method, name, names);
 }
 
-/** Throws `bad-request` for anything that is unsafe to ignore, and warns of the rest. `extra` is the argument after the options. */
+/** Throws `bad-request` for anything that is unsafe to ignore, and warns of the rest. */
 export function refuseRiskyOptions<Options>(
   method: string,
   options: Options | null | undefined,
   names: Names<Options>,
-  extra?: unknown,
-  riskOf = writeRisk,
+  { risks, extra, beside }: Care,
 ): void {
-  checkShape(method, options, names, extra);
-  warnOfUnknownOptions(method, options, names, riskOf);
+  if (isMisplaced(options, risks)) throw notOptions(method, options, names);
+  refuseExtra(method, extra, options, risks);
+  if (typeof options !== 'object') return;
+  for (const name in options) {
+    if (!isUnknown(name, options, names)) continue;
+    const follows = (own: string): boolean => (own in names && isSetIn(options, own)) || isSetIn(beside, own);
+    const risk = riskOf(name, options[name], risks, follows);
+    if (risk !== undefined) throw noSuchOption(method, name, names, `; ${REMEDIES[risk]}`);
+    warn(method, name, names);
+  }
 }
 
 /** Throws `bad-request` for an unknown name, and for options that are not an object. `extra` is the argument after the options. */
@@ -96,7 +99,10 @@ export function refuseUnknownOptions<Options>(
   names: Names<Options>,
   extra?: unknown,
 ): void {
-  checkShape(method, options, names, extra);
+  const isObject = typeof options === 'object' && options !== null && !Array.isArray(options);
+  if (options !== undefined && (!isObject || isMisplaced(options, WRITE_RISKS)))
+    throw notOptions(method, options, names);
+  refuseExtra(method, extra, options);
   const given = options as Record<string, unknown> | undefined;
   for (const name in given) {
     if (Object.hasOwn(names, name) || (name === 'ttl' && hasOwnRefusal(names, name))) continue;
@@ -121,21 +127,43 @@ function hasOwnRefusal(names: object, name: string): boolean {
   return (name === 'ttl' && 'ttlMs' in names) || (name === 'lock' && 'guard' in names);
 }
 
-function checkShape(method: string, options: unknown, names: object, extra: unknown): void {
-  if (options !== undefined && !isRecord(options))
-    throw badRequest(`${method}() got ${describe(options)} as its options; ${listOf(names)}`);
-  refuseExtra(method, extra);
+function isUnknown(name: string, options: unknown, names: object): boolean {
+  return !Object.hasOwn(names, name) && fieldOf(options, name) !== undefined && !hasOwnRefusal(names, name);
 }
 
-/** Throws `bad-request` for an argument beyond the last one that the method takes. */
-export function refuseExtra(method: string, extra: unknown): void {
-  if (extra !== undefined) throw badRequest(`${method}() got too many arguments; it would ignore ${describe(extra)}`);
+function fieldOf(options: unknown, name: string): unknown {
+  return (Object(options) as Record<string, unknown>)[name];
 }
 
-/** False for an array, a date, a map, a promise, a signal, a lease and the like, whose meaning is not in their fields. */
-export function isRecord(value: unknown): value is object {
-  if (typeof value !== 'object' || value === null) return false;
-  if (Object.getPrototypeOf(value) === Object.prototype) return true;
-  const hasFields = /^\[object (?:Object|Module|AbortController)\]$/.test(Object.prototype.toString.call(value));
-  return hasFields && !(Symbol.asyncDispose in value);
+function isSetIn(options: unknown, name: string): boolean {
+  return (fieldOf(options, name) ?? false) !== false;
+}
+
+function warn(method: string, name: string, names: object): void {
+  const earlier = warned.get(method) ?? new Set();
+  if (earlier.has(name) || earlier.size === WARNINGS_MAX) return;
+  warned.set(method, earlier.add(name));
+  process.emitWarning(`${method}() ignores the unknown option "${name}"; ${listOf(names)}`, {
+    type: 'KvorumWarning',
+    code: 'KVORUM_UNKNOWN_OPTION',
+  });
+}
+
+function notOptions(method: string, given: unknown, names: object): KvorumError {
+  return badRequest(`${method}() got ${describe(given)} as its options; ${listOf(names)}`);
+}
+
+/**
+ * Throws `bad-request` if the argument after the options is unsafe to ignore. Any other is ignored, because `map`, timers and event
+ * emitters pass arguments that nobody meant for the call.
+ */
+export function refuseExtra(method: string, extra: unknown, options: unknown, risks = WRITE_RISKS): void {
+  if (typeof extra !== 'object' || extra === null) return;
+  const refusal = (what: string) => badRequest(`${method}() got too many arguments; it would ignore ${what}`);
+  if (!Array.isArray(extra) && isMisplaced(extra, risks)) throw refusal(describe(extra));
+  for (const name in extra) {
+    const value = fieldOf(extra, name);
+    if (value !== undefined && riskOf(name, value, risks, (own) => isSetIn(options, own)) !== undefined)
+      throw refusal(`"${name}" in the last one`);
+  }
 }

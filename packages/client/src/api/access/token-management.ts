@@ -19,7 +19,10 @@ const FIELDS: readonly string[] = ['name', 'role', 'prefixes', 'expiresAtMs'] sa
 export function tokenManagement(contextOf: (options: ClusterOptions) => Promise<ClusterContext>): Tokens {
   return {
     async create(request, options = {}) {
-      refuseRiskyOptions('tokens.create', options, known.wait);
+      refuseRiskyOptions('tokens.create', options, known.wait, {
+        risks: ['dryRun', 'scope', 'lifetime'],
+        beside: request,
+      });
       const grant = checkGrant(request);
       const context = await contextOf(options);
       const { token, hash } = generateToken();
@@ -35,7 +38,7 @@ export function tokenManagement(contextOf: (options: ClusterOptions) => Promise<
     },
 
     async revoke(name, options = {}) {
-      refuseRiskyOptions('tokens.revoke', options, known.wait);
+      refuseRiskyOptions('tokens.revoke', options, known.wait, { risks: ['dryRun'] });
       checkName(name);
       const context = await contextOf(options);
       // The reply to a revocation cannot tell whether the token existed, because the request may have been retried.

@@ -35,8 +35,8 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     },
 
     async change(request, options = {}) {
-      refuseRiskyOptions('cluster.change', options, known.progress);
-      refuseRiskyOptions('the request of cluster.change', request, REQUEST_FIELDS);
+      refuseRiskyOptions('cluster.change', options, known.progress, { risks: ['dryRun'] });
+      refuseRiskyOptions('the request of cluster.change', request, REQUEST_FIELDS, { risks: ['dryRun'] });
       const context = await contextOf(options);
       const before = await surveyBeforeChange(context);
       const change = await resolveChange(context, before.layout, request);
@@ -66,7 +66,7 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     },
 
     async recover(confirmed, options = {}) {
-      refuseRiskyOptions('cluster.recover', options, known.progress);
+      refuseRiskyOptions('cluster.recover', options, known.progress, { risks: ['dryRun'] });
       const context = await contextOf(options);
       const survivors = await survey(context, LOST_AFTER_MS);
       const plan = requireLoss(survivors);

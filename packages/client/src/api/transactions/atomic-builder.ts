@@ -47,7 +47,7 @@ export class AtomicBuilder implements Atomic {
   }
 
   guard(guard: Guard, extra?: unknown): this {
-    refuseExtra('guard', extra);
+    refuseExtra('guard', extra, undefined);
     return this.#append(this.#checks, guardCheck(guard));
   }
 

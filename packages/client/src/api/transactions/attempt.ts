@@ -19,6 +19,7 @@ import { withText } from '../results.ts';
 import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import { addStep, putStep } from './steps.ts';
 import type { BucketTransaction, CounterOptions, Transaction, TransactionRead } from './transactions.ts';
+import { goesUnhandled } from './unhandled-rejection.ts';
 
 interface TransactionScope<Result> {
   readonly guard: TransactionCheck | undefined;
@@ -26,7 +27,7 @@ interface TransactionScope<Result> {
   /** Rejects if `key` cannot be in one transaction with `firstKey`. The commit checks the keys that are only written. */
   read(key: Uint8Array, firstKey: Uint8Array): Promise<KeyRead>;
   /** Resolves in a later turn of the event loop. */
-  nextTurn(): Promise<void>;
+  readonly nextTurn: () => Promise<void>;
 }
 
 /**
@@ -123,18 +124,18 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     });
   }
 
-  /**
-   * After the body has returned, a failed read fails the transaction, and its own promise never settles: nobody awaits the code that
-   * waits for it, so a rejection would be unhandled and end the process.
-   */
+  /** After the body has returned, a failed read fails the transaction unless the application handles the failure. */
   #track<Value>(read: () => Promise<Value>): Promise<Value> {
     if (this.#phase === 'ended') return Promise.reject(hasEnded());
     if (this.#phase !== 'running') this.#lateReadCount += 1;
+    // A loop that catches every failure must end too.
+    if (this.#lateReadCount > 2 * LATE_READS_MAX) return new Promise(() => undefined);
     const reading = this.#lateReadCount > LATE_READS_MAX ? Promise.reject(unawaited('kept reading')) : read();
     return new Promise((resolve) => {
-      const onError = (error: unknown): void => {
+      const onError = async (error: unknown): Promise<void> => {
         if (this.#phase === 'running' || this.#phase === 'thrown') resolve(reading);
-        else this.#lateFailure ??= { error };
+        else if (await goesUnhandled(error, () => resolve(reading), this.#scope.nextTurn))
+          this.#lateFailure ??= { error };
       };
       const pending: Promise<unknown> = reading.then(resolve, onError).then(() => this.#pendingReads.delete(pending));
       this.#pendingReads.add(pending);

@@ -32,6 +32,10 @@ export function createIdempotencyKey(): string {
   return `${Math.floor(backgroundClock.wallMs() / 1000)}-${randomBytes(12).toString('hex')}`;
 }
 
+export function isIdempotencyKey(key: unknown): boolean {
+  return typeof key === 'string' && KEY.test(key);
+}
+
 /** The wall-clock time at which a key expires. Throws `bad-request` for anything that is not a key. */
 export function idempotencyKeyExpiryMs(key: unknown): number {
   const seconds = typeof key === 'string' ? KEY.exec(key)?.[1] : undefined;

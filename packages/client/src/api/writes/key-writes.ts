@@ -10,12 +10,41 @@ import type { ClientContext } from '../context.ts';
 import type { Bytes, CallOptions, Expectation, GuardOptions, ServedBy, WriteOptions } from '../key-value.ts';
 import type { Convert } from '../results.ts';
 import { unexpected } from '../results.ts';
-import { refuseRiskyOptions } from '../unknown-options.ts';
+import type { Risk } from '../risky-options.ts';
+import { known, refuseRiskyOptions } from '../unknown-options.ts';
 import type { Verdict } from './commit.ts';
 import { atomicCommand, commit } from './commit.ts';
-import { idempotencyOf } from './idempotency-key.ts';
+import { idempotencyOf, isIdempotencyKey } from './idempotency-key.ts';
 import type { TouchResult, TtlResult } from './key-expiry.ts';
 import { checkCounterExpiry, checkExpiry, guardOf, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
+
+const STORING: readonly Risk[] = ['lifetime', 'guard', 'conversion', 'transaction', 'dryRun'];
+const WRITE_OPTIONS = { ...known.write, ...known.internal };
+
+/** The options of each write, and what it cannot ignore. */
+const WRITES = {
+  put: { names: WRITE_OPTIONS, risks: [...STORING, 'comparison', 'existence'] },
+  cas: { names: WRITE_OPTIONS, risks: STORING },
+  add: { names: WRITE_OPTIONS, risks: [...STORING, 'comparison', 'existence', 'bound', 'repeat'] },
+  delete: { names: known.repeatable, risks: ['guard', 'comparison', 'transaction', 'recursion', 'dryRun'] },
+} satisfies Record<string, { names: object; risks: readonly Risk[] }>;
+
+/**
+ * Returns the options that the write honours. Up to 0.3, `idempotencyKey` could only be the application's own, so one in another form
+ * counts as an unknown option.
+ */
+export function checkWriteOptions(method: keyof typeof WRITES, options: WriteOptions, extra: unknown): WriteOptions {
+  const { names, risks } = WRITES[method];
+  const key = checkOptions(options).idempotencyKey;
+  if (key === undefined || isIdempotencyKey(key)) {
+    refuseRiskyOptions<object>(method, options, names, { risks, extra });
+    return options;
+  }
+  const others = Object.keys(names).filter((name) => name !== 'idempotencyKey');
+  refuseRiskyOptions<object>(method, options, Object.fromEntries(others.map((name) => [name, true])), { risks, extra });
+  const kept = [...others, 'ttl', 'lock'].filter((name) => name in options);
+  return Object.fromEntries(kept.map((name) => [name, options[name as keyof WriteOptions]]));
+}
 
 export function putCommand(key: Bytes, value: Bytes): BasicCommand {
   return { type: 'put', key: keyBytes(key), value: valueBytes(value) };
@@ -25,14 +54,19 @@ export function addCommand(key: Bytes, delta: number | bigint): BasicCommand {
   return { type: 'add', key: keyBytes(key), delta: counterDelta(delta) };
 }
 
-export function casCommand(key: Bytes, expectation: Expectation, next: Bytes): BasicCommand {
+export function casCommand(key: Bytes, expectation: Expectation, next: Bytes, options?: WriteOptions): BasicCommand {
   const given: unknown = expectation;
   const named = typeof given === 'object' && given !== null ? given : {};
   const byVersion = 'expectedVersion' in named;
   if ('expected' in named === byVersion) {
     throw badRequest('cas takes either { expected } or { expectedVersion }');
   }
-  refuseRiskyOptions('the expectation of cas', named, { expected: true, expectedVersion: true });
+  refuseRiskyOptions(
+    'the expectation of cas',
+    named,
+    { expected: true, expectedVersion: true },
+    { risks: STORING, beside: options },
+  );
   const common = { key: keyBytes(key), next: valueBytes(next, 'the next value') };
   if (byVersion) return { type: 'cas-version', ...common, expectedVersion: checkVersion(named.expectedVersion) };
   const { expected } = named as { expected: Bytes | undefined | null };

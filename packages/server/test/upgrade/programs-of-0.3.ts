@@ -1,0 +1,192 @@
+/**
+ * Calls that gave the right result on 0.3, and come near something that a later release refuses. They run against this checkout in
+ * CI, and against 0.3 itself in the release check, which shows that they were right there.
+ */
+import { writeFileSync } from 'node:fs';
+import { beforeAll, describe, expect, it, vi } from 'vitest';
+import { freePort, sharedBench } from '../process/support/bench.ts';
+import { Cluster } from '../process/support/cluster.ts';
+import type { Release } from '../process/support/release.ts';
+import { outputOf } from '../process/support/release.ts';
+import { RespClient } from '../../../redis/test/support/resp-client.ts';
+
+const json = JSON.stringify;
+const lines = (...records: object[]): string => records.map((record) => `${json(record)}\n`).join('');
+const base64 = (text: string): string => Buffer.from(text).toString('base64');
+
+const SETTINGS = [
+  { prefix: 'shop/', namespace: 'production', ttlMs: 1000, bucket: 'avatars' },
+  { ssl: false, password: null, db: 0, keyPrefix: '', secure: false, dryRun: false },
+  { port: 3000, host: '0.0.0.0', databaseUrl: 'postgres://db/shop', database: 'shop', db: { pool: 5 } },
+  { user: 'worker', jwtSecret: 'x', sessionTtl: 5, tokens: true, authProvider: 'none' },
+];
+
+const WRITE_OPTIONS = [
+  { sessionId: 's1', session: 's1', requestId: 'r', idempotencyKey: 'order-7', nonce: 5 },
+  { prefix: 'tmp/', limit: 10, from: 'a', to: 'z', level: 'linearizable', snapshot: true, attempts: 3, all: true },
+  { key: 'k', value: 'v', role: 'admin', mode: 'production', index: 3, amount: 5, duration: 9, seconds: 1 },
+  { version: '1.2.0', schemaVersion: 2, lockedBy: 'ann', cacheTtl: 5, token: 'abc', uniqueId: 7, release: 'r1' },
+  { nx: false, ex: 0, expiresAt: null, ifVersion: null, dryRun: false, overwrite: true, encoding: 'utf8' },
+  new Request('http://127.0.0.1/'),
+  new AbortController().signal,
+  Object.assign(new (class Context {})(), { timeoutMs: 5000, [Symbol.asyncDispose]: () => undefined }),
+  [],
+];
+
+const HEADERS = [
+  { 'If-Unmodified-Since': 'Sat, 01 Jan 2000 00:00:00 GMT' },
+  { Expires: 'Sat, 01 Jan 2000 00:00:00 GMT', ETag: '"7"' },
+  { 'X-TTL': '0', 'X-Dry-Run': 'false', Overwrite: 'T', 'X-HTTP-Method-Override': 'PUT' },
+  { 'X-Idempotency-Key': 'a', 'X-Lock-Owner': 'ann', 'X-Expected-Entity-Length': '1', 'X-Lease-Region': 'eu' },
+];
+
+/** Each file, the key to look at, and its value. */
+const FILES: [string, string, string][] = [
+  [lines({ key: 'secret', value: base64('hunter2') }), 'secret', base64('hunter2')],
+  [lines({ key: base64('name'), value: base64('Ann') }), base64('name'), base64('Ann')],
+  [json({ password: base64('hunter2'), user: base64('admin') }), 'user', base64('admin')],
+  [`key,value\npassword,${base64('hunter2')}\n`, 'password', base64('hunter2')],
+  [lines({ key: 'on', value: 'true', flags: 0 }, { key: 'name', value: 'a b', flags: 1 }), 'on', 'true'],
+  [json([{ key: 'bytes', flags: 0, value: 'AQID' }], null, '\t'), 'bytes', '\x01\x02\x03'],
+  ['{"key":"a","value":"default","value":"chosen"}\n{"key":"b","value":""}\n', 'a', 'chosen'],
+  [lines({ command: 'history', type: 'put', key: 'a', value: 'old', version: 2 }, { key: 'b', value: '' }), 'a', 'old'],
+  [json({ command: 'backup', schedule: 'daily' }), 'schedule', 'daily'],
+  [json({ action: 'build', dir: '/tmp' }), 'dir', '/tmp'],
+  [json({ error: 'Something failed', code: 500 }), 'code', '500'],
+  [json({ key: 'abc', flags: 3 }), 'flags', '3'],
+  [json({ header: { title: 'News', revision: 3 }, body: 'text' }), 'body', 'text'],
+  [json({ entries: [], next: 'b', title: 'Diary' }), 'title', 'Diary'],
+  ['path\tC:\\x64\\bin\nhome\t1\n', 'path', 'C:\\x64\\bin'],
+  ['HTTP/1.1 200 OK\r\n\r\nkey,value\r\na,1\r\n', 'a', '1'],
+];
+
+export function describePrograms(releaseOf: () => Promise<Release> | Release): void {
+  const bench = sharedBench();
+  let [release, cluster, client, servers, redisPort] = [] as never[];
+  const textOf = async (key: string): Promise<string | undefined> => (await client.get(key))?.text;
+
+  beforeAll(async () => {
+    vi.spyOn(process, 'emitWarning').mockReturnValue();
+    [release, redisPort] = [await releaseOf(), await freePort()];
+    cluster = await Cluster.plan(bench, 1, { partitions: 2 });
+    cluster.start(0, { program: release.server, flags: ['--redis-port', `${redisPort}`] });
+    await cluster.healthy();
+    [client, servers] = [await cluster.connect({}, release), cluster.node(0).endpoint];
+  });
+
+  describe('the library', () => {
+    it.each(SETTINGS)('connects with the settings %j', async (settings) => {
+      await using other = await release.library.connect({ servers, ...settings }, { timeoutMs: 5000 });
+      expect(other.layout.clusterId).toBe(client.layout.clusterId);
+    });
+
+    it.each([[{ host: 'localhost', port: 45678 }], [{ cache: 'redis:6379' }], ['localhost'], [''], [45678]])(
+      'takes %j for the default address',
+      async (given) => {
+        await using other = release.library.createClient(given);
+        expect(other.servers).toEqual([{ host: '127.0.0.1', port: 45678 }]);
+      },
+    );
+
+    it.each([...WRITE_OPTIONS.entries()])('writes with the options number %i', async (at, options) => {
+      const key = `options/${at}`;
+      await client.put(key, '1', options);
+      expect(await client.cas(key, { expected: '1' }, '2', options)).toMatchObject({ applied: true });
+      expect(await client.delete(key, options)).toMatchObject({ existed: true });
+    });
+
+    it('takes one object for several calls', async () => {
+      const options = { lease: await client.lease({ ttlMs: 30_000 }), expectedVersion: 0, EX: 30 };
+      expect(await client.cas('shared', options, '1', options)).toMatchObject({ applied: true });
+      const found = await client.get('shared');
+      await client.cas('shared', { ...found, expectedVersion: found.version }, '2');
+      expect(await client.add('shared', 1, { limit: 10, amount: 1 })).toMatchObject({ value: 3n });
+      expect(await client.delete('shared', { lease: options.lease, ex: 30, nx: true })).toMatchObject({
+        existed: true,
+      });
+    });
+
+    it('ignores the arguments that a callback gets', async () => {
+      const bucket = client.bucket('surplus', {}, null);
+      await Promise.all([{ id: 1 }].map(client.put.bind(client, 'surplus/a', '1', {})));
+      await Promise.all([7].map(bucket.put.bind(bucket, 'b', 2, {})));
+      await client.atomic().put('surplus/c', '3', undefined, 0).commit({}, 'event');
+      await (await client.mutex('surplus', {}, 1).acquire({}, 2)).release();
+      expect(await client.count({ prefix: 'surplus/' })).toBe(3);
+    });
+
+    it('commits although a pending read fails, if the program handles that', async () => {
+      await client.put('typed/invalid', 'not JSON');
+      const bucket = client.bucket('typed');
+      const attempt = async (tx) => {
+        try {
+          for (;;) await tx.get('a');
+        } catch {
+          return undefined;
+        }
+      };
+      await client.transaction(
+        (tx) => {
+          tx.in(bucket).get('invalid').catch(String);
+          void Promise.allSettled([tx.in(bucket).get('invalid'), attempt(tx)]);
+          tx.put('prefetched', '1');
+        },
+        { timeoutMs: 60_000 },
+      );
+      expect(await textOf('prefetched')).toBe('1');
+    });
+  });
+
+  describe('the HTTP API', () => {
+    const send = async (method: string, path: string, body: string, headers = {}): Promise<number> =>
+      (await fetch(`http://${servers}/v1/${path}`, { method, body, headers })).status;
+
+    it.each(HEADERS)('puts with the headers %j', async (headers) => {
+      expect(await send('PUT', 'kv/headers', json(headers), headers)).toBe(200);
+      expect(await textOf('headers')).toBe(json(headers));
+    });
+
+    it('takes the last value of a repeated field', async () => {
+      const body = '{"checks":[],"operations":[{"type":"put","key":"twice","value":"a","value":"b"}],"checks":[]}';
+      expect(await send('POST', 'txn', body)).toBe(200);
+      expect(await textOf('twice')).toBe('b');
+    });
+  });
+
+  describe('the command line', () => {
+    it('takes the last value of a repeated flag', async () => {
+      await outputOf(
+        release.kvorum('client', '-s', '127.0.0.1:1', '-s', servers, 'put', 'flag', 'v', '--ttl', '1s', '--ttl', '1h'),
+      );
+      expect((await client.ttl('flag')).expiresInMs).toBeGreaterThan(60_000);
+    });
+
+    it('imports the files that it imported', async () => {
+      const commands = FILES.flatMap(([text], at) => {
+        const file = bench.directory(`import-${at}`);
+        writeFileSync(file, text);
+        return ['-e', `import ${file} --prefix file${at}/`];
+      });
+      await outputOf(release.kvorum('client', '-s', servers, ...commands));
+      const values = await Promise.all(FILES.map(([, key], at) => textOf(`file${at}/${key}`)));
+      expect(values).toEqual(FILES.map(([, , value]) => value));
+    });
+
+    it('purges the history during a snapshot scan', async () => {
+      const scan = client.scan({ snapshot: true });
+      await scan.next();
+      await outputOf(release.kvorum('cluster', 'purge', 'history', '--yes', '-s', servers));
+      await scan.return();
+    });
+  });
+
+  it('the Redis port keeps the history of a list of 8 KiB', async () => {
+    await client.cluster.setHistory({ keepPrevious: ['list'] });
+    const redis = await RespClient.open(redisPort);
+    await redis.call('rpush', 'list', 'a'.repeat(4096), 'b'.repeat(4096));
+    const { version } = await client.get('list');
+    await redis.call('del', 'list');
+    await client.revert('list', version);
+    expect(await redis.call('llen', 'list')).toBe(':2\r\n');
+  });
+}

@@ -1,0 +1,54 @@
+/** The programs of 0.3 on that release, and its backup job on this one. */
+import { Readable } from 'node:stream';
+import { describe, expect, it } from 'vitest';
+import { RespClient } from '../../../redis/test/support/resp-client.ts';
+import { freePort, testBench } from '../process/support/bench.ts';
+import { Cluster } from '../process/support/cluster.ts';
+import { outputOf, Release } from '../process/support/release.ts';
+import { describePrograms } from './programs-of-0.3.ts';
+
+describe('on 0.3', () => describePrograms(() => Release.of('0.3')));
+
+async function serve(release: Release) {
+  const [cluster, port] = [await Cluster.plan(testBench(), 1, { partitions: 3 }), await freePort()];
+  cluster.start(0, { program: release.server, flags: ['--redis-port', `${port}`] });
+  await cluster.healthy();
+  return { cluster, redis: await RespClient.open(port), at: ['client', '-s', cluster.node(0).endpoint] };
+}
+
+/** Backs up a large list, a database and a small key with the client of 0.3, and restores them with this release. */
+async function backUpAndRestore(servers: Release) {
+  const old = await Release.of('0.3');
+  const [source, target] = [await serve(servers), await serve(Release.current)];
+  const items = Array.from({ length: 1500 }, (_, at) => `${at}`.padEnd(1000));
+  await source.redis.pipeline([
+    ['rpush', 'orders', ...items],
+    ['set', 'small', 1],
+    ['select', 2],
+    ['set', 'other', 2],
+  ]);
+  const scanned = await Readable.from((await source.cluster.connect({}, old)).scan({ snapshot: true })).toArray();
+  expect(scanned).toMatchObject([{ keyText: 'orders' }, { keyText: 'small' }]);
+  const file = source.cluster.bench.directory('nightly');
+  await outputOf(old.kvorum(...source.at, 'backup', file));
+  const verified = await Release.current.kvorum('client', 'verify', file);
+  const restored = await Release.current.kvorum(...target.at, 'restore', file);
+  const replies = await target.redis.pipeline([
+    ['llen', 'orders'],
+    ['exists', 'small'],
+    ['select', 2],
+    ['exists', 'other'],
+  ]);
+  return { verified, restored, replies: replies.map((reply) => reply.trim()) };
+}
+
+it('gives the backup job of 0.3 all Redis data', async () => {
+  const whole = { verified: { status: 0 }, restored: { status: 0 }, replies: [':1500', ':1', '+OK', ':1'] };
+  expect(await backUpAndRestore(Release.current)).toMatchObject(whole);
+});
+
+it('names the collection that the job has omitted on 0.4, and restores the rest', async () => {
+  const named = { status: 3, output: expect.stringContaining('large Redis collection "orders"') };
+  const incomplete = { verified: named, restored: named, replies: [':0', ':1', '+OK', ':0'] };
+  expect(await backUpAndRestore(await Release.of('0.4'))).toMatchObject(incomplete);
+});
