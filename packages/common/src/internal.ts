@@ -68,6 +68,7 @@ export {
   AUTHOR_BYTES_MAX,
   pastChangeBytes,
   pastKinds,
+  READ_HISTORY_POLICY,
   readHistoryPolicy,
   writeHistoryPolicy,
 } from './key-value/history.ts';

@@ -104,6 +104,17 @@ export type HistorySetCommand = {
   readonly isDetailed?: true | undefined;
 } & { readonly [Name in keyof HistoryPolicy]: HistoryPolicy[Name] | undefined };
 
+/** A change of nothing, whose result has the policy. @internal */
+export const READ_HISTORY_POLICY: HistorySetCommand = {
+  type: 'history-set',
+  key: new Uint8Array(),
+  purges: false,
+  isEnabled: undefined,
+  ageMs: undefined,
+  bytes: undefined,
+  prefixes: undefined,
+};
+
 /** Delays the trimming of a group's history while a revert of the range from `key` to `end` runs. Result: `written`. @internal */
 export interface HistoryHoldCommand {
   readonly type: 'history-hold';

@@ -2,7 +2,13 @@
 import type { KeyRange, Layout } from '@kvorum/common';
 import { clusterVersionOf, keysWith, KvorumError, NO_KEY, operationProblem, defaultLimits } from '@kvorum/common';
 import type { HistoryPolicyResult, HistorySetCommand, PurgeCommand } from '@kvorum/common/internal';
-import { HISTORY_BYTES_MAX, HISTORY_BYTES_MIN, KEPT_PREFIXES_MS, keyAfter } from '@kvorum/common/internal';
+import {
+  HISTORY_BYTES_MAX,
+  HISTORY_BYTES_MIN,
+  KEPT_PREFIXES_MS,
+  keyAfter,
+  READ_HISTORY_POLICY,
+} from '@kvorum/common/internal';
 import { withOutcome } from '../../core/procedures/errors.ts';
 import type { Submitted } from '../../core/procedures/requests.ts';
 import { badArgument, badRequest, checkFlag, checkInteger, keyBytes, rangeBytes } from '../arguments.ts';
@@ -17,9 +23,6 @@ import { resultIn, textDecoder, unexpected } from '../results.ts';
 import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
 import { UNDO_VERSION } from './read-history.ts';
-
-/** A change of nothing, whose result has the settings. */
-export const READ_SETTINGS = commandOf({});
 
 export function historyAdministration(
   context: ClientContext,
@@ -49,9 +52,9 @@ export function historyAdministration(
         : await latestLayout(context, options);
       const command: PurgeCommand | HistorySetCommand = range
         ? { type: 'purge', key: range.start, end: range.end }
-        : { ...READ_SETTINGS, purges: true };
+        : { ...READ_HISTORY_POLICY, purges: true };
       const replies = await sendToAll(context, command, options);
-      const settings = settingsOf(range ? await sendToAll(context, READ_SETTINGS, options) : replies);
+      const settings = settingsOf(range ? await sendToAll(context, READ_HISTORY_POLICY, options) : replies);
       if (waits !== true) return settings;
       if (clusterVersionOf(layout) < UNDO_VERSION) return { ...settings, holders: unsupportedHolders(layout) };
       const revisions = new Map(replies.map(({ group, reply }) => [group, reply.served.revision]));

@@ -1,6 +1,7 @@
 /** The reads and the commit of an optimistic transaction, for a gateway that decides itself what to batch and when to retry. Stateless. */
 import type { TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { groupOfKey, keysWith, KvorumError } from '@kvorum/common';
+import { READ_HISTORY_POLICY } from '@kvorum/common/internal';
 import type { PinnedRead } from '../../core/procedures/read-host.ts';
 import { readHost } from '../../core/procedures/read-host.ts';
 import { Reservation } from '../../core/procedures/reservation.ts';
@@ -9,7 +10,6 @@ import { readSnapshot } from '../../core/procedures/snapshot-read.ts';
 import type { Operation } from '../../core/task.ts';
 import { awaiting } from '../bridge.ts';
 import type { ClientContext } from '../context.ts';
-import { READ_SETTINGS } from '../history/administer-history.ts';
 import type { GetOptions } from '../key-value.ts';
 import { sourceOf } from '../range-reads.ts';
 import { RestoreMarkers } from '../restore-markers.ts';
@@ -102,7 +102,7 @@ export class TransactionParts {
   async keptPrefixes(partition: number, timeoutMs: number): Promise<readonly Uint8Array[]> {
     const groups = await this.#context.dataGroups({ timeoutMs });
     const { reply } = await this.#context.submit(
-      READ_SETTINGS,
+      READ_HISTORY_POLICY,
       { timeoutMs },
       undefined,
       groups[partition % groups.length],
