@@ -124,7 +124,13 @@ it('takes shared options that change no write', async () => {
     expect(await client.delete('shared', options)).toMatchObject({ existed: true });
   }
   // The earlier warning must not let another value pass.
-  for (const options of [{ overwrite: false }, { dryRun: true }, { token: 7 }])
+  for (const options of [
+    { overwrite: false },
+    { dryRun: true },
+    { token: 7 },
+    { expected: null },
+    { keepTtl: true, ex: 60 },
+  ])
     await expect(client.put('shared', '1', options as never)).rejects.toMatchObject(refusal('bad-request'));
   warn.mockRestore();
 });
@@ -171,6 +177,8 @@ it('takes the servers as an address, a list or a URL', async () => {
   }
   await using secure = createClient(new URL('wss://127.0.0.1:443'));
   expect(secure.servers).toEqual([{ host: '127.0.0.1', port: 443 }]);
+  await using plain = createClient(new URL('http://localhost'));
+  expect(plain.servers).toEqual([{ host: 'localhost', port: 80 }]);
 });
 
 it.each<unknown[]>([
@@ -181,6 +189,9 @@ it.each<unknown[]>([
     (name) => [{ [name]: 'x' }],
   ),
   [{ db: 2 }],
+  [{ requireTls: true }],
+  [{ nodes: [{ host: 'db', port: 7 }] }],
+  [{}, 'db:7'],
   [{ servers: [] }],
   [{}, { tls: true }],
   [undefined, 'db:7'],

@@ -29,8 +29,9 @@ const RISKS: Record<string, readonly Risk[]> = {
 /** The query parameter that stands for each option of the library. */
 const PARAMETERS: Partial<Record<string, string>> = { ttlMs: 'ttl', keepTtl: 'keepTtl', lease: 'lease', guard: 'lock' };
 
-/** The headers that nearly every request has, and `Expires`, which is about caches (RFC 9111). */
-const HARMLESS = /^(?:host|connection|accept.*|content-.*|user-agent|authorization|idempotency-key|expires)$/;
+/** Only these names are looked at. `Expires` is about caches (RFC 9111), and `ETag` is no precondition. */
+const SUSPECT =
+  /^(?:x-)?(?:kvorum-)?(if(?:-.*)?|cas|expected-.*|overwrite|(?:keep-?)?ttl.*|expir.*|lease.*|lock(?:-.*)?|guard|fenc.*|idempoten.*|(?:http-)?method(?:-override)?|dry-?run)$/;
 
 export function refuseIgnoredHeaders(route: Route, headers: IncomingHttpHeaders, query: object): void {
   const risks = RISKS[route.method];
@@ -40,18 +41,18 @@ export function refuseIgnoredHeaders(route: Route, headers: IncomingHttpHeaders,
       ? headers['idempotency-key'] !== undefined
       : Boolean((query as Record<string, unknown>)[PARAMETERS[option] ?? '']);
   for (const name in headers) {
-    if (HARMLESS.test(name)) continue;
+    const option = SUSPECT.exec(name)?.[1];
+    if (option === undefined || name === 'expires' || name === 'idempotency-key') continue;
     if (name === 'if-match' || name === 'if-none-match') {
       if (route.headers?.['If-Match'] !== undefined) continue;
       throw badRequest('this route does not take If-Match or If-None-Match; use the checks of POST /v1/txn');
     }
-    const value = String(headers[name]);
-    const isOverride =
-      /^(?:x-)?(?:http-)?method(?:-override)?$/.test(name) && /^(?:GET|HEAD|PUT|POST|PATCH|DELETE)$/i.test(value);
-    const risk =
-      isOverride && value.toUpperCase() !== route.method
-        ? 'dryRun'
-        : riskOf(name.replace(/^(?:x-)?(?:kvorum-)?/, ''), /^(?:F|false)$/.test(value) ? false : value, risks, follows);
+    const value = String(headers[name]).toUpperCase();
+    const isOtherMethod =
+      option.includes('method') && /^(?:GET|HEAD|PUT|POST|PATCH|DELETE)$/.test(value) && value !== route.method;
+    const risk = isOtherMethod
+      ? 'dryRun'
+      : riskOf(option, /^F(?:ALSE)?$/.test(value) ? false : value.toLowerCase(), risks, follows);
     if (risk !== undefined) throw badRequest(`this route would ignore the header ${quote(name)}; ${REMEDIES[risk]}`);
   }
 }

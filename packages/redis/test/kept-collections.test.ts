@@ -46,7 +46,16 @@ it('accepts a transaction whose whole values exceed the limit', async () => {
   const keys = [1, 2, 3, 4, 5].map((each) => `kept/{many}${each}`);
   for (const key of keys) await redis.call('rpush', key, ...itemsOf(900));
   await redis.call('expire', keys[0], 1000);
+  await redis.call('watch', keys[1]);
   const replies = await redis.pipeline([['multi'], ...keys.map((key) => ['rpush', key, 'x']), ['exec']]);
   expect(replies.at(-1)).toBe(`*5\r\n${':901\r\n'.repeat(5)}`);
   expect((await client.ttl(keys[0])).expiresInMs).toBeGreaterThan(900_000);
+});
+
+it('pages nothing for a request that is too large anyway', async () => {
+  await redis.call('rpush', 'kept/bystander', ...itemsOf(50));
+  const script =
+    "redis.call('rpush', KEYS[1], 'x') for i = 1, 12 do redis.call('set', 'o' .. i, string.rep('x', 1e6)) end";
+  expect(await redis.call('eval', script, 1, 'kept/bystander')).toMatch(/^-ERR/);
+  expect(await isPaged('kept/bystander')).toBe(false);
 });

@@ -163,7 +163,7 @@ export class RecordDecoder {
     if (tool === undefined && (this.#hasOwnRecords || (known !== undefined && known !== 'consul'))) return undefined;
     const isSuspect = (evidence: Base64Evidence): boolean =>
       evidence.isMostlyEncodedText
-        ? evidence.isAllValid || tool !== undefined
+        ? evidence.isAllValid || tool === 'etcd'
         : evidence.isAllValid && evidence.hasPaddedText;
     const doubt = (what: string, { example = '' }: Base64Evidence, format: Tool, refuses: boolean): string => {
       const problem = `the ${what}, such as ${quote(example)}, look like base64`;

@@ -137,13 +137,17 @@ function argumentsOf(method: Arguments['method'], args: readonly unknown[]): Arg
   // `list.map(connect)` also passes an index and the list.
   const isMapped = typeof args[1] === 'number' && Array.isArray(args[2]);
   const [first, second, third] = isMapped ? [args[0]] : args;
-  if (typeof first === 'object' && first !== null && !Array.isArray(first) && !(first instanceof URL))
-    return { method, servers: (first as ConnectOptions).servers, options: first, extra: second };
-  const options = checkOptions<ConnectOptions>(typeof second === 'function' ? {} : (second ?? {}));
+  if (typeof first === 'object' && first !== null && !Array.isArray(first) && !(first instanceof URL)) {
+    const extra = typeof second === 'string' ? { servers: second } : second;
+    return { method, servers: (first as ConnectOptions).servers, options: first, extra };
+  }
+  const options = checkOptions<ConnectOptions>(
+    typeof second === 'function' || isDefaultAddress(second) ? {} : (second ?? {}),
+  );
   if (first !== undefined && options.servers !== undefined && String(first) !== String(options.servers))
     throw badRequest(`${method}() got addresses both as its first argument and as servers; give one`);
   // Up to 0.3 an address in this place was ignored, which was right for any spelling of the default.
-  const isLooseDefault = isDefaultAddress(first) && parseSeed(String(first)) === undefined;
+  const isLooseDefault = !(first instanceof URL) && isDefaultAddress(first) && parseSeed(String(first)) === undefined;
   return { method, servers: first === undefined || isLooseDefault ? options.servers : first, options, extra: third };
 }
 

@@ -41,7 +41,7 @@ export const WRITE_RISKS: readonly Risk[] = [
 
 /** The options that serve the purpose of a risky one. A call that has one of them does what its caller wants. */
 const OWN_OPTIONS: Partial<Record<Risk, readonly string[]>> = {
-  lifetime: ['ttlMs', 'keepTtl', 'lease', 'expiresAtMs'],
+  lifetime: ['ttlMs', 'lease', 'expiresAtMs'],
   guard: ['guard'],
   repeat: ['idempotencyKey'],
   address: ['servers'],
@@ -57,10 +57,15 @@ const isSet: Test = (value) => !NOTHING.includes(value);
 const isGiven: Test = (value) => value !== null && value !== false;
 const isTrue: Test = (value) => value === true || value === 1 || value === 'true';
 const isText: Test = (value) => typeof value === 'string' && isSet(value);
-const isNumber: Test = (value) => typeof value === 'bigint' || Number.isFinite(value);
+const isNumber: Test = (value) => typeof value !== 'object' && /^-?\d+(?:\.\d+)?$/.test(String(value));
+const isInteger: Test = (value) => typeof value === 'bigint' || Number.isInteger(value);
 const isPositive: Test = (value) => /^[1-9]\d*$/.test(typeof value === 'object' ? '' : String(value));
 const isOtherAddress: Test = (value) =>
-  [value].flat().some((each) => (isText(each) || isPositive(each) || each instanceof URL) && !isDefaultAddress(each));
+  [value]
+    .flat()
+    .some((each) =>
+      isText(each) || isPositive(each) || each instanceof URL ? !isDefaultAddress(each) : has(each, 'host', 'port'),
+    );
 
 const UNIT = '(?:in)?(?:ms|millis|milliseconds|s|secs?|seconds|minutes|hours|days)?';
 const COMPARED = '(?:version|versionstamp|value|rev|revision|etag|index)';
@@ -75,13 +80,22 @@ const RULES = (
     ['guard', 'token', Number.isInteger],
     [
       'comparison',
-      `(?:if|expect|expected|prev|previous|old)${COMPARED} expected cas modifyindex versionstamp`,
+      `(?:(?:only)?if|expect|expected|prev|previous|old)${COMPARED} ifmatch cas modifyindex versionstamp`,
       isGiven,
     ],
-    ['comparison', 'if unless onlyif if(?:not)?(?:eq|equals?|match) (?:pre)?conditions? checks? compare gt lt', isSet],
-    ['comparison', 'version rev revision', Number.isInteger],
-    ['existence', '[nx]x (?:only)?if(?:not)?(?:exists?|absent|present|missing|new) ifnonematch createonly', isSet],
-    ['existence', 'overwrite replace upsert', (value) => value === false],
+    [
+      'comparison',
+      'if unless onlyif if(?:not)?(?:eq|equals?|match) (?:pre)?conditions? checks? compare gt lt etag',
+      isSet,
+    ],
+    ['comparison', 'expected', (value) => value !== false],
+    ['comparison', 'version rev revision', isInteger],
+    [
+      'existence',
+      '[nx]x (?:only)?if(?:not)?(?:exists?|absent|present|missing|new) ifnonematch createonly must(?:not)?exist no(?:overwrite|clobber|replace)',
+      isSet,
+    ],
+    ['existence', '(?:allow)?(?:overwrite|replace) upsert', (value) => value === false],
     ['existence', 'prevexists?', (value) => typeof value === 'boolean'],
     ['bound', '(?:min|max)(?:imum|value)? floor ceiling (?:lower|upper)bound', isNumber],
     ['bound', 'initial(?:value)?', isPositive],
@@ -91,25 +105,37 @@ const RULES = (
     ['transaction', 'tx txn transaction', (value) => has(value, 'attempt', 'put')],
     ['recursion', 'prefix withprefix recurse recursive', isTrue],
     ['format', 'codec schema', isSet],
-    ['dryRun', 'dry(?:run)? simulate', isSet],
+    ['dryRun', '(?:is)?dry(?:run)? simulate preview', isSet],
     ['scope', 'prefix(?:es)? filter include exclude role', isSet],
-    ['tls', '(?:use)?(?:ssl|tls) sslmode secure https (?:tls|ssl)?(?:ca|cacert|cert)(?:file)?', isSet],
+    [
+      'tls',
+      '(?:use|enable|require|force)?(?:ssl|tls)(?:enabled|required|mode|options|config)? secure https (?:tls|ssl)?(?:ca|cacert|cert)(?:file)?',
+      isSet,
+    ],
     ['tls', 'protocol scheme', (value) => /^(?:https|wss):?$/.test(typeof value === 'string' ? value : '')],
-    ['credential', '(?:access|auth|api|bearer)?token(?:file|path)? pass(?:word)? apikey authorization', isText],
+    [
+      'credential',
+      '(?:access|auth|api|bearer|kvorum)?token(?:file|path)? pass(?:word)? (?:api|auth)key authorization',
+      isText,
+    ],
+    ['tls', 'credentials', (value) => has(value, 'rootCertificate')],
     ['credential', 'auth credentials?', (value) => isText(value) || has(value, 'password') || has(value, 'token')],
     ['keyspace', 'db database', isPositive],
     ['keyspace', 'keyprefix', isText],
     [
       'address',
-      '(?:kvorum|base)?(?:servers?|hosts?|hostname|port|urls?|uri|endpoints?|addr|address(?:es)?)',
+      '(?:kvorum|base|server)?(?:servers?|hosts?|hostname|port|urls?|uri|endpoints?|addr|address(?:es)?)',
       isOtherAddress,
     ],
-    ['address', 'kvorum nodes seeds connectionstring', isOtherAddress],
+    ['address', 'kvorum cluster nodes seeds serverlist socket connectionstring', isOtherAddress],
   ] satisfies [Risk, string, Test][]
 ).map(([risk, names, asks]) => ({ risk, pattern: new RegExp(`^(?:${names.replaceAll(' ', '|')})$`), asks }));
 
 /** A name that is one typing error away from one of these counts as that one. */
 const SPELLINGS = ['ttlms', 'keepttl', 'lease', 'guard', 'expectedversion', 'idempotencykey', 'servers', 'tokenfile'];
+
+/** These are no typing errors. */
+const WORDS = /^(?:leases|leash|least|leave|guards)$/;
 
 /** Returns the one of `risks` that ignoring the option would run. `follows` tells which options the call has and honours. */
 export function riskOf(
@@ -119,7 +145,7 @@ export function riskOf(
   follows: (name: string) => boolean,
 ): Risk | undefined {
   const plain = name.toLowerCase().replaceAll(/[^a-z\d]/g, '');
-  const meant = SPELLINGS.find((spelling) => editDistance(plain, spelling) === 1) ?? plain;
+  const meant = (WORDS.test(plain) ? [] : SPELLINGS).find((spelling) => editDistance(plain, spelling) === 1) ?? plain;
   return RULES.find(
     ({ risk, pattern, asks }) =>
       risks.includes(risk) &&

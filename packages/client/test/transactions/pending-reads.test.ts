@@ -1,5 +1,5 @@
 /** Transactions whose function returns while reads are pending. An unhandled rejection fails this file. */
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import type { Transaction } from '../../src/index.ts';
 import { refusal, sharedCluster } from '../shared-cluster.ts';
 
@@ -20,20 +20,16 @@ const leaks: Record<string, [(tx: Transaction) => Promise<unknown>, RegExp]> = {
     /wrote after/,
   ],
   'a write to a bucket': [async (tx) => tx.in(bucket).put('k', await tx.in(bucket).get('k')), /wrote after/],
-};
-
-it.each(Object.entries(leaks))('commits nothing after %s', async (_, [leak, message]) => {
-  const running = client.transaction((tx) => {
-    tx.put('debit', '1');
-    void leak(tx);
-  });
-  await expect(running).rejects.toMatchObject({ ...refusal('', message), code: expect.any(String) as unknown });
-  expect(await client.getMany(['debit', 'credit'])).toEqual([undefined, undefined]);
-});
-
-const unhandled: typeof leaks = {
   'a read that fails': [
     async (tx) => tx.put('credit', String(await tx.in(bucket).get('invalid').then(Boolean))),
+    /invalid/,
+  ],
+  'a read whose failure is rethrown': [
+    (tx) =>
+      tx
+        .in(bucket)
+        .get('invalid')
+        .catch((cause) => Promise.reject(new Error('wrapped', { cause }))),
     /invalid/,
   ],
   'an endless loop of reads': [
@@ -44,22 +40,14 @@ const unhandled: typeof leaks = {
   ],
 };
 
-it.each(Object.entries(unhandled))(
-  'commits nothing, and lets the process live, after %s',
-  async (_, [leak, message]) => {
-    // Like most programs, this one has no listener.
-    const listeners = process.listeners('unhandledRejection');
-    process.removeAllListeners('unhandledRejection');
-    onTestFinished(() => listeners.forEach((listener) => process.on('unhandledRejection', listener)));
-    const running = client.transaction((tx) => {
-      tx.put('debit', '1');
-      void leak(tx);
-    });
-    await expect(running).rejects.toThrow(message);
-    expect(await client.getMany(['debit', 'credit'])).toEqual([undefined, undefined]);
-    expect(process.listenerCount('unhandledRejection')).toBe(0);
-  },
-);
+it.each(Object.entries(leaks))('commits nothing after %s', async (_, [leak, message]) => {
+  const running = client.transaction((tx) => {
+    tx.put('debit', '1');
+    void leak(tx);
+  });
+  await expect(running).rejects.toMatchObject({ ...refusal('', message), code: expect.any(String) as unknown });
+  expect(await client.getMany(['debit', 'credit'])).toEqual([undefined, undefined]);
+});
 
 it('waits for pending reads, and commits if no write follows', async () => {
   const seen: unknown[] = [];

@@ -1,34 +1,61 @@
 /**
  * Moves collections from their keys into pages, for a request that is too large while they are whole values. Each moves in its own
- * transaction, which changes nothing that a command could show. Stateless.
+ * transaction, which changes only its version. Stateless.
  */
-import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
-import type { Reads } from '../data/draft-host.ts';
+import type { Version } from '@kvorum/common';
+import { TRANSACTION_READ_BYTES_MAX } from '@kvorum/common';
+import { HIDDEN_KEYS_VERSION, LARGE_TRANSACTION_BYTES_MAX } from '@kvorum/common/internal';
+import type { Change, Reads } from '../data/draft-host.ts';
 import { isHiddenKey } from '../data/names.ts';
 import type { Collection } from '../data/value.ts';
+import { decodeLink } from '../data/value.ts';
 import { largeCollectionIn, Writes } from '../data/writes.ts';
 import { RESULT_BYTES_MAX } from '../limits.ts';
 import type { Store } from './store.ts';
 
-/** Whole values below this total are not what makes a request too large. */
-const WORTHWHILE_BYTES = 32 * 1024;
+interface Whole {
+  readonly key: string;
+  readonly value: string;
+  readonly version: Version;
+}
 
-/** Returns whether a collection of `reads` has moved, so that the request may fit now. */
-export async function pageOut(store: Store, reads: Reads): Promise<boolean> {
+/** `changes` are those that the request could not commit. Returns whether a collection has moved, so that the request may fit now. */
+export async function pageOut(
+  store: Store,
+  reads: Reads,
+  changes: readonly Change[],
+  onMoved: (key: string, before: Version, after: Version) => void,
+): Promise<boolean> {
   const layout = await store.services.cluster.ready();
-  const whole = [...reads].flatMap(([key, stored]) =>
-    stored && !isHiddenKey(key) && largeCollectionIn(stored.value) ? [{ key, ...stored }] : [],
-  );
-  const bytes = whole.reduce((sum, { value }) => sum + value.length, 0);
-  if (bytes < WORTHWHILE_BYTES || layout.clusterVersion < HIDDEN_KEYS_VERSION) return false;
+  if (layout.clusterVersion < HIDDEN_KEYS_VERSION) return false;
   // New pages need no read.
   const host = { reads, layout, resultBytesMax: RESULT_BYTES_MAX, fetch: () => undefined };
   let hasMoved = false;
-  for (const { key, value, version } of whole) {
+  for (const { key, value, version } of obstaclesIn(reads, changes, store.budget.bytesMax)) {
     const writes = new Writes({ ...host, pageCache: new Map() });
     writes.addAsPages(key, largeCollectionIn(value) as Collection, 'keep');
-    const changed = await store.commit([[key, version]], writes.finish(), store.parts.newReservation(), layout);
-    hasMoved ||= changed.length === 0;
+    await store.commit([[key, version]], writes.finish(), store.parts.newReservation(), layout, (after) => {
+      hasMoved = true;
+      onMoved(key, version, after);
+    });
   }
   return hasMoved;
+}
+
+/** A move ends a collection's history, so only those move that are too much to read, or without which the writes fit. */
+function obstaclesIn(reads: Reads, changes: readonly Change[], budgetBytes: number): Whole[] {
+  const whole = [...reads].flatMap(([key, stored]) =>
+    stored && !isHiddenKey(key) && largeCollectionIn(stored.value) ? [{ key, ...stored }] : [],
+  );
+  if (bytesOf(whole) > Math.min(budgetBytes, TRANSACTION_READ_BYTES_MAX) / 2) return whole;
+  const puts = changes.filter((change) => change.type === 'put');
+  const rewritten = new Set(puts.map(({ key }) => key));
+  const written = whole.filter(({ key }) => rewritten.has(key));
+  // A collection that outgrows its value writes its pages, which are up to three times as large.
+  const hasOutgrown = written.some(({ key }) => puts.some((put) => put.key === key && decodeLink(put.value)));
+  return hasOutgrown || bytesOf(puts) - bytesOf(written) <= LARGE_TRANSACTION_BYTES_MAX ? written : [];
+}
+
+function bytesOf(entries: readonly Pick<Whole, 'key' | 'value'>[]): number {
+  return entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
 }

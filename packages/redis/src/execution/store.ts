@@ -86,16 +86,18 @@ export class Store {
     changes: readonly Change[],
     reservation: Reservation,
     layout: Shape,
+    onCommitted?: (version: Version) => void,
   ): Promise<string[]> {
     const checked = [...versions, ...largeMarker(versions.length, changes, layout)];
     const checks = checked.map(([key, version]) => ({ type: 'version', key: toBytes(key), version }) as const);
     try {
       const verdict = await this.parts.commit(checks, changes.map(operationOf), reservation);
+      if (verdict.type === 'committed') onCommitted?.(verdict.version);
       return verdict.type === 'committed' ? [] : verdict.failed.map(({ index }) => versions[index]?.[0] as string);
     } catch (cause) {
       if (!changes.some(hasShortTtl) || !mayRefuseShortTtl(cause)) throw cause;
       const lengthened = changes.map((change) => (hasShortTtl(change) ? { ...change, ttl: KEY_TTL_MS_MIN } : change));
-      return this.commit(versions, lengthened, reservation, layout);
+      return this.commit(versions, lengthened, reservation, layout, onCommitted);
     }
   }
 

@@ -17,7 +17,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Reservation } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
-import type { Reads } from '../data/draft-host.ts';
+import type { Change, Reads } from '../data/draft-host.ts';
 import type { ServerClock } from '../data/server-clock.ts';
 import { BATCH_KEYS_MAX, RETRY_MS_MAX } from '../limits.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
@@ -77,8 +77,9 @@ class Transaction {
   #used: readonly string[] = [];
   /** The reads that the next attempt begins with. */
   #reader: Reader | undefined;
-  /** What the last attempt has read. */
+  /** What the last attempt has read, and what it has tried to commit. */
   #reads: Reads = new Map();
+  #changes: readonly Change[] = [];
   #mayReadNear = false;
   #mustReserve = false;
   #overdueWaits = 0;
@@ -133,7 +134,7 @@ class Transaction {
     const isNear = (key: string): boolean => mayReadNear && !(isContended && needs.has(key));
     const reader = this.#reader ?? new Reader(store, withTtl, this.#hold, this.#reservation, isNear);
     this.#mayReadNear = false;
-    this.#reads = reader.values;
+    [this.#reads, this.#changes] = [reader.values, []];
     await reader.load([...needs]);
     this.#reader = undefined;
     const result = await this.#runAndCommit(reader).catch(asFailure);
@@ -161,7 +162,14 @@ class Transaction {
     const isTooLarge = cause instanceof KvorumError && cause.code === 'too-large' && cause.outcome === 'not-applied';
     if (!isTooLarge || this.#steps.filter(isRequest).length > 1) throw cause;
     this.#reservation.release();
-    if (!(await pageOut(this.#host.store, this.#reads).catch(ignoreOutage))) throw cause;
+    const keepWatching = (key: string, before: number, after: number): void => {
+      this.#steps = this.#steps.map((step) =>
+        isRequest(step) && step.watched?.get(key) === before
+          ? { ...step, watched: new Map(step.watched).set(key, after) }
+          : step,
+      );
+    };
+    if (!(await pageOut(this.#host.store, this.#reads, this.#changes, keepWatching).catch(ignoreOutage))) throw cause;
     [this.#reader, this.#used, this.#deadlineMs] = [undefined, [], performance.now() + RETRY_MS_MAX];
     return undefined;
   }
@@ -175,6 +183,7 @@ class Transaction {
     if (done.type !== 'done' || done.changes.length === 0) return done;
     if (this.#steps.some(isWithdrawn))
       return void (this.#steps = this.#steps.map((step) => (isWithdrawn(step) ? '' : step)));
+    this.#changes = done.changes;
     const versions = done.used.map((key) => [key, reader.values.get(key)?.version ?? 0] as const);
     const changed = await store.commit(versions, done.changes, this.#reservation, layout);
     metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);

@@ -37,6 +37,7 @@ const HEADERS = [
   { 'If-Unmodified-Since': 'Sat, 01 Jan 2000 00:00:00 GMT' },
   { Expires: 'Sat, 01 Jan 2000 00:00:00 GMT', ETag: '"7"' },
   { 'X-TTL': '0', 'X-Dry-Run': 'false', Overwrite: 'T', 'X-HTTP-Method-Override': 'PUT' },
+  { 'X-Exp': 'variant-b', 'X-Check': '1', 'Max-Age': '5', 'X-Dry-Run': 'False' },
   { 'X-Idempotency-Key': 'a', 'X-Lock-Owner': 'ann', 'X-Expected-Entity-Length': '1', 'X-Lease-Region': 'eu' },
 ];
 
@@ -47,6 +48,7 @@ const FILES: [string, string, string][] = [
   [json({ password: base64('hunter2'), user: base64('admin') }), 'user', base64('admin')],
   [`key,value\npassword,${base64('hunter2')}\n`, 'password', base64('hunter2')],
   [lines({ key: 'on', value: 'true', flags: 0 }, { key: 'name', value: 'a b', flags: 1 }), 'on', 'true'],
+  [lines(...['aGVsbG8=', 'd29ybGQ=', 'a b'].map((value, at) => ({ key: `${at}`, value, flags: 0 }))), '0', 'aGVsbG8='],
   [json([{ key: 'bytes', flags: 0, value: 'AQID' }], null, '\t'), 'bytes', '\x01\x02\x03'],
   ['{"key":"a","value":"default","value":"chosen"}\n{"key":"b","value":""}\n', 'a', 'chosen'],
   [lines({ command: 'history', type: 'put', key: 'a', value: 'old', version: 2 }, { key: 'b', value: '' }), 'a', 'old'],

@@ -18,6 +18,8 @@ import { idempotencyOf, isIdempotencyKey } from './idempotency-key.ts';
 import type { TouchResult, TtlResult } from './key-expiry.ts';
 import { checkCounterExpiry, checkExpiry, guardOf, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
 
+type Fields = Readonly<Record<string, unknown>>;
+
 const STORING: readonly Risk[] = ['lifetime', 'guard', 'conversion', 'transaction', 'dryRun'];
 const WRITE_OPTIONS = { ...known.write, ...known.internal };
 
@@ -67,6 +69,9 @@ export function casCommand(key: Bytes, expectation: Expectation, next: Bytes, op
     { expected: true, expectedVersion: true },
     { risks: STORING, beside: options },
   );
+  for (const name of ['expected', 'expectedVersion'])
+    if (![undefined, (named as Fields)[name]].includes((options as Fields | undefined)?.[name]))
+      throw badRequest(`cas() got another "${name}" in its options; give the condition only as its second argument`);
   const common = { key: keyBytes(key), next: valueBytes(next, 'the next value') };
   if (byVersion) return { type: 'cas-version', ...common, expectedVersion: checkVersion(named.expectedVersion) };
   const { expected } = named as { expected: Bytes | undefined | null };
