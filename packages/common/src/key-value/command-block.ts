@@ -72,7 +72,7 @@ export class CommandCursor extends CommandSpan {
 
   /** Decodes the current command. Its key and values are views of the block. */
   decode(): Command {
-    return readCommand(new Reader(this.bytes, this.start));
+    return this.decoded ?? readCommand(new Reader(this.bytes, this.start));
   }
 }
 

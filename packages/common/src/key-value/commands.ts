@@ -22,7 +22,7 @@ import type { Failed } from './failure.ts';
 import { failedResult } from './failure.ts';
 import type { FenceCommand, Fenced } from './fence.ts';
 import { fenceCommand, fencedResult } from './fence.ts';
-import { anyBytes, byTag, readKind, readTag } from './fields.ts';
+import { anyBytes, byTag, readKind, readTag, typeOfTag } from './fields.ts';
 import type { HistoryHoldCommand, HistoryPolicyResult, HistorySetCommand } from './history.ts';
 import { historyHoldCommand, historyPolicyResult, historySetCommand } from './history.ts';
 import type { IdempotentCommand } from './idempotency.ts';
@@ -99,6 +99,7 @@ const results: ResultDefinitions<CommandResult> = {
 };
 
 const commandsByTag = byTag(commands);
+const definitionsByTag = commandsByTag.map((type) => type && definitionOfCommand(type));
 const resultsByTag = byTag(results);
 
 /** The cast is needed because the compiler cannot relate a command to the table entry for its type. */
@@ -151,16 +152,20 @@ export class CommandSpan {
   keyEnd = 0;
   /** The weight of what follows the key. For a basic command, the size of its values. */
   valueBytes = 0;
+  /** The command, if it could only be skipped by decoding it. @internal */
+  protected decoded: Command | undefined = undefined;
 
   /** Skips the reader's next command and records its span. Throws the same errors as {@link readCommand}. */
   passOver(reader: Reader): this {
     this.start = reader.offset;
-    this.type = readTag(reader, commandsByTag);
+    const tag = reader.u8();
+    this.type = typeOfTag(tag, commandsByTag);
     const keyBytes = reader.skipBytes(anyBytes);
     this.keyEnd = reader.offset;
     this.keyStart = this.keyEnd - keyBytes;
-    const definition = definitionOfCommand(this.type);
-    this.valueBytes = definition.skip?.(reader) ?? definition.payloadBytes(definition.read(reader, NO_KEY));
+    const definition = definitionsByTag[tag] as CommandDefinition<Command>;
+    this.decoded = definition.skip === undefined ? definition.read(reader, reader.since(this.keyStart)) : undefined;
+    this.valueBytes = definition.skip?.(reader) ?? definition.payloadBytes(this.decoded as Command);
     this.end = reader.offset;
     return this;
   }

@@ -58,7 +58,11 @@ export function byTag<K extends string>(
 
 /** Reads a type tag. Tags are only ever added, so an unknown one comes from a newer release. */
 export function readTag<K extends string>(reader: Reader, types: readonly (K | undefined)[]): K {
-  const tag = reader.u8();
+  return typeOfTag(reader.u8(), types);
+}
+
+/** @internal */
+export function typeOfTag<K extends string>(tag: number, types: readonly (K | undefined)[]): K {
   const type = types[tag];
   if (type === undefined) throw new OtherFormat('an operation', tag, types.length - 1);
   return type;
