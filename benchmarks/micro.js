@@ -23,6 +23,7 @@ import { SequencePaxos } from '@kvorum/consensus';
 import { checkHistory } from '@kvorum/linearizability';
 import { encodeBatch, protocols } from '@kvorum/server/core';
 import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
+import { lookUpSealed } from '../packages/server/dist/core/storage/look-up.js';
 import { openFiles } from '../packages/server/dist/adapters/storage/storage-files.js';
 import { WriteAheadLog } from '../packages/server/dist/adapters/storage/write-ahead-log/write-ahead-log.js';
 import { Gateway } from '../packages/server/dist/core/requests/gateway.js';
@@ -233,8 +234,8 @@ function applied(then) {
   const metrics = new MetricsRegistry();
   const machine = new CoordinationMachine(GROUP, storage, { cache: new RecordCache(2 ** 24), metrics });
   const state = new GroupState(GROUP, storage, machine, { settings: defaultSettings, metrics });
-  // The stamp turns the history on. A leader that gets such batches is busy, so its puts read nothing.
-  const elapsed = { elapsedMs: 0, outageMs: 0, stamp: { wallMs: 0, shares: 1, clusterVersion: 4, isBusy: true } };
+  // The stamp turns the history on.
+  const elapsed = { elapsedMs: 0, outageMs: 0, stamp: { wallMs: 0, shares: 1, clusterVersion: 5 } };
   state.apply(0, encodeBatch({ ...elapsed, commands: [{ type: 'open-session' }] }));
   const payloads = Array.from({ length: 2 * ROUNDS }, (_, round) => {
     const execute = {
@@ -255,6 +256,8 @@ function applied(then) {
 
 function takeRecords(state) {
   const flush = state.startFlush();
+  for (let step = flush.steps?.next().value; step !== undefined;)
+    step = flush.steps.next(step.keys && lookUpSealed(() => undefined, step.keys, Infinity)).value;
   for (const record of flush.records) void record;
   flush.flushed();
 }

@@ -105,7 +105,7 @@ function addCommands(program: Command, run: RunAction): void {
     .option('--size <SIZE>', 'the size for all partitions together, such as 512MiB or 10GB (initially 1GiB)')
     .option(
       '--keep-previous <PREFIX>',
-      'under this prefix, even a busy partition keeps the value that a put replaces; repeatable; replaces the list; \\xHH is a byte',
+      'under this prefix, a Redis collection stays one value up to 1MiB, so that it can be reverted; repeatable; replaces the list; \\xHH is a byte',
       (text, before?: string[] | false) => [...(before || []), text],
     )
     .option('--no-keep-previous', 'clear the list of those prefixes')

@@ -184,7 +184,7 @@ export class GroupModel {
     const [revision, logMs, { proposedMs }] = [this.#revision, this.#logMs, this.#at];
     const { origin } = this.retention;
     for (const key of locks.exclusive)
-      if (typeof key === 'string') this.retention.add(revision, key.length + 2 * INTENT_VALUE_BYTES_MAX);
+      if (typeof key === 'string') this.retention.add(revision, 0, key.length + 2 * INTENT_VALUE_BYTES_MAX);
     this.#intentTimes.set(revision, origin.wallMs);
     this.intents.add(revision, locks, () => {
       const now = [this.#revision, this.#logMs, this.#at] as const;
@@ -242,18 +242,19 @@ export class GroupModel {
     this.setLifetime(key, { type: 'none' });
   }
 
-  /** Precedes the change. The removal of a leased key keeps no previous value. */
+  /** Precedes the change. Before cluster version 5, the removal of a leased key keeps no previous value. */
   #record(type: ModelChange['type'], key: string, value: string | undefined): void {
     const revision = this.#revision;
     const { wallMs, decidedMs, prefixes, keeps } = this.#intentOrigin ?? this.retention.origin;
-    const isSkipped = keeps === 'none' || (keeps !== 'all' && type === 'put' && this.isPlainPut);
+    const isSkipped = keeps === 'none' || (keeps === 'all-but-plain-puts' && type === 'put' && this.isPlainPut);
     const isChosen = !isSkipped || prefixes.some((prefix) => key.startsWith(prefix));
-    const previous = isChosen && (type === 'put' || !this.#leaseOfKey.has(key)) ? this.values.get(key) : undefined;
+    const previous =
+      isChosen && (keeps === 'all' || type === 'put' || !this.#leaseOfKey.has(key)) ? this.values.get(key) : undefined;
     const absentFrom = this.#absentFrom.get(key);
     this.#absentFrom.delete(key);
     this.#changes.push({ type, key, value, revision, at: this.#at, wallMs, decidedMs, previous, absentFrom });
     if (this.#intentOrigin === undefined)
-      this.retention.add(revision, key.length + (value?.length ?? 0) + (previous?.value.length ?? 0));
+      this.retention.add(revision, key.length + (value?.length ?? 0), previous?.value.length ?? 0);
   }
 
   leaseOf(key: string): LeaseId | undefined {

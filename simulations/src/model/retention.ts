@@ -22,14 +22,17 @@ export interface Origin {
   /** The keys that always keep their previous values. */
   readonly prefixes: readonly string[];
   /** The changes of other keys that do. */
-  readonly keeps: 'none' | 'all' | 'all-but-plain-puts';
+  readonly keeps: 'none' | 'all-but-plain-puts' | 'all-but-leased' | 'all';
 }
 
 /** The bounds on the step that trims a change. */
 interface Step {
   readonly revision: Version;
-  /** In the count of `#bytes`. */
+  /** Its own start and the earliest start of its step, in the count of `#bytes`. */
+  readonly startByte: number;
   readonly earliestByte: number;
+  /** At most the size of all earlier changes without their previous values. */
+  readonly ownByte: number;
   readonly logMs: number;
   readonly latestLogMs: number;
 }
@@ -47,6 +50,7 @@ export class Retention {
   #steps: Step[] = [];
   /** At least the size of all changes so far. */
   #bytes = 0;
+  #ownBytes = 0;
   /** 0 until an entry has had a stamp. */
   #shares = 0;
   #logMs = 0;
@@ -60,7 +64,8 @@ export class Retention {
     const prefixes = this.#policy.prefixes.map((prefix) => decodeUtf8(prefix));
     const { wallMs: lastMs, keeps: kept } = this.origin;
     const isVersion4 = kept !== 'none' || stamp?.clusterVersion !== undefined;
-    const keeps = !isVersion4 ? 'none' : stamp?.isBusy === true ? 'all-but-plain-puts' : 'all';
+    const ofVersion4 = stamp?.isBusy === true ? 'all-but-plain-puts' : 'all-but-leased';
+    const keeps = kept === 'all' || (stamp?.clusterVersion ?? 0) >= 5 ? 'all' : isVersion4 ? ofVersion4 : 'none';
     const stampMs = stamp?.wallMs ?? lastMs;
     const wallMs = isVersion4 && lastMs - stampMs <= HISTORY_SKEW_MS_MAX ? Math.max(lastMs, stampMs) : stampMs;
     this.origin = { wallMs, decidedMs: at.decidedMs, prefixes, keeps };
@@ -79,12 +84,16 @@ export class Retention {
     if (this.#budget === 0) this.#raise(revision, revision);
   }
 
-  /** `bytes` is at least the size of the key, the value and the previous value. */
-  add(revision: Version, bytes: number): void {
-    const earliestByte = Math.max(0, this.#bytes - this.#budget / STEPS);
+  /** `bytes` is the size of the key and the value. A deferred previous value counts only later, so it may not end a step. */
+  add(revision: Version, bytes: number, previousBytes: number): void {
+    const [startByte, ownByte, stepBytes] = [this.#bytes, this.#ownBytes, this.#budget / STEPS];
+    const first =
+      this.origin.keeps === 'all' ? this.#steps.find((step) => step.ownByte >= ownByte - stepBytes) : undefined;
+    const earliestByte = Math.max(0, Math.min(startByte - stepBytes, first?.startByte ?? startByte));
     const latestLogMs = this.#logMs + this.#policy.ageMs / STEPS;
-    this.#steps.push({ revision, earliestByte, logMs: this.#logMs, latestLogMs });
-    this.#bytes += bytes + OVERHEAD_BYTES_MAX;
+    this.#steps.push({ revision, startByte, earliestByte, ownByte, logMs: this.#logMs, latestLogMs });
+    this.#bytes += bytes + previousBytes + OVERHEAD_BYTES_MAX;
+    this.#ownBytes += bytes;
   }
 
   configure(command: HistorySetCommand, revision: Version): void {

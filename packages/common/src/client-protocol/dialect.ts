@@ -6,6 +6,7 @@ import type { ReplyBody, RequestBody } from './client-protocol.ts';
 import { protocol10 } from './protocol-10.ts';
 import { protocol11 } from './protocol-11.ts';
 import { protocol12 } from './protocol-12.ts';
+import { protocol13 } from './protocol-13.ts';
 
 /** @internal */
 export interface Dialect {
@@ -31,5 +32,6 @@ const current: Dialect = {
 export function dialectOf(protocolVersion: number | undefined): Dialect {
   if (protocolVersion === 10) return protocol10;
   if (protocolVersion === 11) return protocol11;
-  return protocolVersion === 12 ? protocol12 : current;
+  if (protocolVersion === 12) return protocol12;
+  return protocolVersion === 13 ? protocol13 : current;
 }

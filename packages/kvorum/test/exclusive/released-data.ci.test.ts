@@ -53,47 +53,55 @@ it.concurrent('opens directories with a history, and resumes a watch from it', a
   expect(await served(at('.'), { prepare })).toEqual(expected);
 });
 
-it.concurrent('continues the reverts that the fixture has interrupted, and keeps its purges', async ({ at }) => {
-  const expected = valuesOf(unpack('format-7-undo', at('.')));
-  type Sent = { init: RequestInit; text: string };
-  const recorded = JSON.parse(readFileSync(at('undo.json'), 'utf8')) as {
-    prefix: string;
-    plan: string;
-    entries: { transaction: string }[];
-    secret: string;
-    requests: [unrelated: Sent, purged: Sent];
-  }[];
-  expect(recorded).toHaveLength(2);
-  const prepare = async (client: Client, [address]: readonly string[]): Promise<void> => {
-    const repeat = async ({ init }: Sent) => (await fetch(`http://${address}/v1/txn`, init)).text();
-    await client.count();
-    for (const { secret, requests } of recorded) {
-      expect(await client.history({ key: secret }).next()).toMatchObject({ done: true });
-      expect(await repeat(requests[1])).toContain('idempotency-expired');
-    }
-    // Only a result that is stored with its keys survives this.
-    await client.cluster.purgeHistory({ key: 'unrelated' });
-    for (const { prefix, plan, entries, requests } of recorded) {
-      expect(requests[0].text).toContain('"bad"');
-      expect(await repeat(requests[0])).toBe(requests[0].text);
+it.concurrent.for([
+  { format: 7, finalizes: false },
+  { format: 7, finalizes: true },
+  { format: 8, finalizes: false },
+])(
+  'continues the interrupted reverts of a fixture, and keeps its purges: %j',
+  async ({ format, finalizes }, { at }) => {
+    const expected = valuesOf(unpack(`format-${format}-undo`, at('.')));
+    type Sent = { init: RequestInit; text: string };
+    const recorded = JSON.parse(readFileSync(at('undo.json'), 'utf8')) as {
+      prefix: string;
+      plan: string;
+      entries: { transaction: string }[];
+      secret: string;
+      requests: [unrelated: Sent, purged: Sent];
+    }[];
+    expect(recorded).toHaveLength(2);
+    const prepare = async (client: Client, [address]: readonly string[]): Promise<void> => {
+      const repeat = async ({ init }: Sent) => (await fetch(`http://${address}/v1/txn`, init)).text();
+      await client.count();
+      if (finalizes) expect(await client.cluster.finalize()).toEqual({ clusterVersion: 5, changed: true });
+      for (const { secret, requests } of recorded) {
+        expect(await client.history({ key: secret }).next()).toMatchObject({ done: true });
+        expect(await repeat(requests[1])).toContain('idempotency-expired');
+      }
+      // Only a result that is stored with its keys survives this.
+      await client.cluster.purgeHistory({ key: 'unrelated' });
+      for (const { prefix, plan, entries, requests } of recorded) {
+        expect(requests[0].text).toContain('"bad"');
+        expect(await repeat(requests[0])).toBe(requests[0].text);
 
-      const found = [];
-      for await (const { keyText, version, time, transaction, ttlMs, previous } of client.history({ prefix }))
-        found.push({ keyText, version, time, transaction, ttlMs, previous: previous?.text });
-      expect(JSON.parse(JSON.stringify(found))).toEqual(entries);
-      // One transaction of eight puts, and nine single puts.
-      expect([found.length, new Set(found.map(({ transaction }) => transaction)).size]).toEqual([17, 10]);
+        const found = [];
+        for await (const { keyText, version, time, transaction, ttlMs, previous } of client.history({ prefix }))
+          found.push({ keyText, version, time, transaction, ttlMs, previous: previous?.text });
+        expect(JSON.parse(JSON.stringify(found))).toEqual(entries);
+        // One transaction of eight puts, and nine single puts.
+        expect([found.length, new Set(found.map(({ transaction }) => transaction)).size]).toEqual([17, 10]);
 
-      const { exclude, heldForMs } = await client.cluster.setHistory({});
-      expect([exclude, heldForMs > 0]).toEqual([['cache/'], true]);
-      expect(await client.revertPrefix(prefix, { plan })).toMatchObject({ restored: 8, excluded: [`${prefix}gap/`] });
-      expect(((await client.ttl(`${prefix}0`))?.expiresInMs ?? 0) / YEAR_MS).toBeCloseTo(1);
-      for (let i = 0; i < 8; i += 1) expected.set(hex(Buffer.from(prefix + i)), hex(Buffer.from('good')));
-    }
-    expect(await client.cluster.setHistory({})).toMatchObject({ heldForMs: 0 });
-  };
-  expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expected);
-});
+        const { exclude, heldForMs } = await client.cluster.setHistory({});
+        expect([exclude, heldForMs > 0]).toEqual([['cache/'], true]);
+        expect(await client.revertPrefix(prefix, { plan })).toMatchObject({ restored: 8, excluded: [`${prefix}gap/`] });
+        expect(((await client.ttl(`${prefix}0`))?.expiresInMs ?? 0) / YEAR_MS).toBeCloseTo(1);
+        for (let i = 0; i < 8; i += 1) expected.set(hex(Buffer.from(prefix + i)), hex(Buffer.from('good')));
+      }
+      expect(await client.cluster.setHistory({})).toMatchObject({ heldForMs: 0 });
+    };
+    expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expected);
+  },
+);
 
 it.concurrent('opens directories with value files', async ({ at }) => {
   const expected = unpack('format-6-values', at('.'));
@@ -233,7 +241,7 @@ describe.concurrent('the data of release bef07cfe', () => {
     const prepare = async (client: Client): Promise<void> => {
       expect(await client.verify()).toMatchObject({ keys: 2705, differing: 0 });
       expect(readFileSync(at('n4/FORMAT'), 'utf8')).toBe('5\n');
-      expect(await client.cluster.finalize()).toEqual({ clusterVersion: 4, changed: true });
+      expect(await client.cluster.finalize()).toEqual({ clusterVersion: 5, changed: true });
       await expectTtls(client);
     };
     expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expectedValues(42));
@@ -255,7 +263,7 @@ it.concurrent.for(['directories', 'backup'])('opens the %s of release 6a8b7657',
   }
   const prepare = async (client: Client): Promise<void> => {
     if (source === 'backup') await client.restore(() => createReadStream(fixturePath('6a8b7657.backup')));
-    else expect(await client.cluster.finalize()).toEqual({ clusterVersion: 4, changed: true });
+    else expect(await client.cluster.finalize()).toEqual({ clusterVersion: 5, changed: true });
   };
   const values = valuesOf(await served(at('.'), { prepare }));
   for (let i = 0; i < 3000; i += 1) {

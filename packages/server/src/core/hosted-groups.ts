@@ -24,8 +24,6 @@ import type { ReplicaHost } from './replication/group-replica.ts';
 import { GroupReplica } from './replication/group-replica.ts';
 import type { NodeServices } from './replication/node-services.ts';
 import { noServices } from './replication/node-services.ts';
-import type { QueuedCommands } from './replication/put-load.ts';
-import { PutLoad } from './replication/put-load.ts';
 import type { ReplicaEvent } from './replication/replication-protocol.ts';
 import { UnknownProtocol } from './replication/replication-protocol.ts';
 import type { Exports } from './requests/exports.ts';
@@ -281,11 +279,6 @@ export class HostedGroups implements Member {
     };
     const open = (services: NodeServices): GroupReplica =>
       new GroupReplica(protocol, { ...context, ...services }, host);
-    const load = new PutLoad({
-      storage: stateStorage,
-      history: () => replica.logState?.coordination?.history,
-      pendingRequests: () => this.#pendingRequests,
-    });
     const openDataGroup = (changes: NodeServices['changes']): GroupReplica =>
       open({
         ...budgets,
@@ -294,7 +287,7 @@ export class HostedGroups implements Member {
         shouldPaceExpiry: () => this.#parts.diskGuard.shouldPaceDeletes(group),
         spareForHistory: () => this.#parts.diskGuard.spareForHistory(group),
         historyShares: () => this.#historyShares,
-        stamp: (queued) => this.#stampOf(group, load, queued),
+        stamp: () => this.#stampOf(replica),
       });
     const replica: GroupReplica =
       group === METADATA_GROUP ? open(budgets) : this.watches.openGroup(group, openDataGroup);
@@ -302,17 +295,11 @@ export class HostedGroups implements Member {
     return replica;
   }
 
-  get #pendingRequests(): number {
-    let count = 0;
-    for (const replica of this.replicas.values()) count += replica.pendingRequests;
-    return count;
-  }
-
   get #historyShares(): number {
     return supports(this.layout, 'history') ? this.layout.groups.length - 1 : 0;
   }
 
-  #stampOf(group: GroupId, load: PutLoad, queued: QueuedCommands): Stamp | undefined {
+  #stampOf({ group, logState }: GroupReplica): Stamp | undefined {
     const { layout } = this;
     const shares = this.#historyShares;
     if (shares === 0) return undefined;
@@ -320,8 +307,8 @@ export class HostedGroups implements Member {
     const spareBytes = this.#parts.diskGuard.spareForHistory(group);
     const clusterVersion = supports(layout, 'overdueAbsent') ? clusterVersionOf(layout) : undefined;
     const keptReplyBytesMax = clusterVersion && this.#parts.memoryGuard.keptReplyShare(shares);
-    const isBusy = clusterVersion !== undefined && load.isBusyWith(queued, shares, this.#ports.clock.monotonicMs());
-    return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, isBusy };
+    const deferred = clusterVersion === undefined ? undefined : logState?.coordination?.history.uncounted;
+    return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, deferred };
   }
 
   #onClosed(group: GroupId): void {

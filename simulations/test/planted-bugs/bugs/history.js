@@ -46,4 +46,33 @@ export const historyBugs = [
       },
     ],
   },
+  {
+    ...common,
+    name: 'previous-value-skips-overlay',
+    wrong: 'A change takes the stored record as its previous value, although an unflushed change has replaced that.',
+    bound: 'history of',
+    edits: [{ at: 'Overlay.#index', find: 'if (isNew) this.#replaced.add(', replace: 'if (true) this.#replaced.add(' }],
+  },
+  {
+    ...common,
+    name: 'flush-drops-previous-values',
+    wrong: 'A flush overwrites keys without storing their previous values.',
+    bound: 'history of',
+    edits: [{ at: 'PreviousValues.startFlush', find: 'steps: flush.steps(),', replace: '' }],
+  },
+  {
+    ...common,
+    name: 'deferred-count-lost-at-restart',
+    wrong: 'After a restart, the open segment numbers its deferred changes from zero again.',
+    bound: 'history of',
+    edits: [{ at: 'HistoryTable.constructor', find: 'deferredCountIn(open.written)', replace: '0' }],
+  },
+  {
+    ...common,
+    name: 'intent-keeps-no-previous-value',
+    wrong: 'A prepare defers its previous values, and the overlay does not keep them.',
+    scenario: 'chaos-transactions',
+    bound: 'history of',
+    edits: [{ at: 'Overlay.keepPresent', find: 'this.get(key)', replace: '{ found: undefined }' }],
+  },
 ];

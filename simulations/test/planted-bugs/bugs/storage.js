@@ -188,10 +188,11 @@ export const storageBugs = [
     edits: [
       {
         at: 'Flusher.#write',
-        find: 'this.#storage.commit(mutations, () => {',
+        find: 'this.#storage.commit(mutations, done);',
         replace:
-          'this.#storage.commit(mutations.map(({ group, records }) => ({ group, records: records.slice(0, 1) })), () => undefined);\n' +
-          'this.#storage.commit(mutations.map(({ group, records }) => ({ group, records: records.slice(1) })), () => {',
+          'const only = (isIndex) => mutations.map(({ group, records }) => ({ group, records: { *[Symbol.iterator]() {\n' +
+          '  for (const record of records) if ((record.bytes[record.start] === 0x6d) === isIndex) yield record; } } }));\n' +
+          'this.#storage.commit(only(true), () => this.#clock.setTimer(100, () => this.#storage.commit(only(false), done)));',
       },
     ],
   },

@@ -11,7 +11,7 @@ export interface HistoryChange {
   readonly ageMs?: number | undefined;
   /** The size limit for all partitions together, at least 1 MiB. Each partition has an equal share. */
   readonly bytes?: number | undefined;
-  /** Under these prefixes, a put always records the value that it replaces, even in a busy partition. Replaces the current list. */
+  /** Under these prefixes, a Redis collection stays one value up to 1 MiB, so that it can be reverted. Replaces the current list. */
   readonly keepPrevious?: readonly Bytes[] | undefined;
   /** The changes under these prefixes are not recorded. Replaces the current list. */
   readonly exclude?: readonly Bytes[] | undefined;
@@ -21,7 +21,7 @@ export interface HistorySettings {
   readonly enabled: boolean;
   readonly ageMs: number;
   readonly bytes: number;
-  /** The prefixes under which puts always record the previous value, decoded as UTF-8. */
+  /** The prefixes under which Redis collections stay one value, decoded as UTF-8. */
   readonly keepPrevious: readonly string[];
   readonly exclude: readonly string[];
   /** The current size of the history in all partitions, counting one replica of each. */

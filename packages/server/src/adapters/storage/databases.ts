@@ -19,6 +19,7 @@ import type {
   StateSnapshot,
 } from '../../core/index.ts';
 import { compareKey, decodeLogHead, encodeLogHead, readSealed, seal, unseal } from '../../core/index.ts';
+import { lookUpSealed } from '../../core/storage/look-up.ts';
 import { CommitQueue } from './commit-queue.ts';
 import type { DiskReads } from './disk-reads.ts';
 import type { DiskRoom } from './disk-room.ts';
@@ -382,6 +383,16 @@ class TreeStateStorage implements OwnState, StateUpkeep {
       .map(({ group, records }) => ({ prefix: prefixOf(group), records, onTombstone }))
       .sort((a, b) => compareKey(a.prefix, b.prefix));
     commits.addAlone(() => tree.commitInOrder(runs), done);
+  }
+
+  lookUp(group: GroupId, keys: Uint8Array, bytesMax: number, done: (found: Uint8Array) => void): void {
+    const { tree, commits } = this.#database;
+    if (!(tree instanceof ThreadedTree)) throw new Error('the state is open for reading only');
+    const prefix = dataKey(group, this.#generation(group).current, empty);
+    let found: Uint8Array | undefined;
+    const read = async (): Promise<void> => void (found = await tree.lookUp(prefix, keys, bytesMax));
+    // An abandoned tree counts as empty.
+    commits.addAlone(read, () => done(found ?? lookUpSealed(() => undefined, keys, bytesMax)));
   }
 
   install(group: GroupId): StateInstall {

@@ -12,7 +12,9 @@
  * State: the due groups, and the one transaction in flight, which takes due groups up to a total cost of `flushBytes`.
  */
 import type { CancelTimer, Clock, GroupId, Histogram, NodeId, Settings } from '@kvorum/common';
+import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateMutation } from '../storage/storage-ports.ts';
+import { runFlushSteps } from './flush-steps.ts';
 import type { GroupReplica } from './group-replica.ts';
 
 export interface FlusherHost {
@@ -28,6 +30,12 @@ export interface FlusherHost {
 interface Waiting {
   readonly groups: Set<GroupId>;
   readonly done: () => void;
+}
+
+/** A group's part of the transaction in flight. */
+interface Started {
+  readonly replica: GroupReplica;
+  readonly flush: Flush;
 }
 
 /** A flush counts as stalled after this multiple of a WAL write's limit, because it is larger and may wait for a compaction. */
@@ -211,49 +219,74 @@ export class Flusher {
 
   #write(): void {
     if (this.#stopped) return;
-    const mutations: StateMutation[] = [];
-    const flushed: (() => void)[] = [];
+    const started: Started[] = [];
+    const served: (() => void)[] = [];
     let bytes = 0;
     for (const group of this.#due) {
       bytes += this.#costOf(group);
-      if (mutations.length > 0 && bytes > this.#worthBytes) break;
+      if (started.length > 0 && bytes > this.#worthBytes) break;
       this.#due.delete(group);
       this.#unflushedSinceMs.delete(group);
       const replica = this.#host.replicas.get(group);
       this.#writingBytes += replica?.applied?.unflushedBytes ?? 0;
       const flush = replica?.applied?.startFlush();
       this.#count(group);
-      const served = this.#waiting.filter(({ groups }) => groups.has(group));
-      if (flush !== undefined) mutations.push({ group, records: flush.records });
-      flushed.push(() => {
-        for (const { groups } of served) groups.delete(group);
-        flush?.flushed();
-        if (flush !== undefined) replica?.input({ type: 'flushed', retainFrom: this.#host.retainFrom(group) });
-      });
+      if (replica !== undefined && flush !== undefined) started.push({ replica, flush });
+      for (const { groups } of this.#waiting) if (groups.has(group)) served.push(() => groups.delete(group));
     }
     const startedMs = this.#clock.monotonicMs();
-    const done = (): void => {
-      // After `stop`, the callbacks would write more while the storages are being closed.
-      if (this.#stopped) return;
-      this.#writingBytes = 0;
-      for (const mutation of mutations) this.#host.onWritten(mutation);
-      for (const callback of flushed) callback();
-      const told = this.#waiting.filter(({ groups }) => groups.size === 0);
-      this.#waiting = this.#waiting.filter(({ groups }) => groups.size > 0);
-      this.#isBusy = false;
-      const [next] = this.#due;
-      if (next !== undefined) this.#add(next);
-      for (const waiting of told) waiting.done();
-    };
-    if (mutations.length === 0) {
-      done();
-      return;
-    }
-    this.#writingSinceMs = startedMs;
-    this.#storage.commit(mutations, () => {
-      this.#writingSinceMs = undefined;
-      this.#duration.observe((this.#clock.monotonicMs() - startedMs) / 1000);
-      done();
+    this.#prepare(started, 0, () => {
+      const valid = started.filter((each) => this.#isValid(each));
+      const mutations = valid.map(({ replica, flush }) => ({ group: replica.group, records: flush.records }));
+      const done = (): void => {
+        this.#writingSinceMs = undefined;
+        if (mutations.length > 0) this.#duration.observe((this.#clock.monotonicMs() - startedMs) / 1000);
+        // After `stop`, the callbacks would write more while the storages are being closed.
+        if (this.#stopped) return;
+        this.#writingBytes = 0;
+        for (const mutation of mutations) this.#host.onWritten(mutation);
+        for (const callback of served) callback();
+        this.#onFlushed(valid);
+      };
+      if (mutations.length === 0) return done();
+      this.#writingSinceMs = this.#clock.monotonicMs();
+      this.#storage.commit(mutations, done);
     });
+  }
+
+  /** Runs the steps of the flushes from this one on. Each step restarts the time after which the disk counts as stalled. */
+  #prepare(started: readonly Started[], from: number, done: () => void): void {
+    const place = started.findIndex(({ flush }, at) => at >= from && flush.steps !== undefined);
+    const one = started[place];
+    if (one?.flush.steps === undefined) return done();
+    const host = {
+      clock: this.#clock,
+      storage: this.#storage,
+      bytesMax: this.#worthBytes,
+      mayGoOn: () => {
+        this.#writingSinceMs = this.#clock.monotonicMs();
+        return this.#isValid(one);
+      },
+      onWritten: (mutation: StateMutation) => this.#host.onWritten(mutation),
+    };
+    runFlushSteps(host, one.replica.group, one.flush.steps, () => this.#prepare(started, place + 1, done));
+  }
+
+  /** While the steps run, the replica may be closed or get a replica snapshot. */
+  #isValid({ replica, flush }: Started): boolean {
+    return !this.#stopped && this.#host.replicas.get(replica.group) === replica && flush.isVoid?.() !== true;
+  }
+
+  #onFlushed(written: readonly Started[]): void {
+    for (const { replica, flush } of written) {
+      flush.flushed();
+      replica.input({ type: 'flushed', retainFrom: this.#host.retainFrom(replica.group) });
+    }
+    const told = this.#waiting.filter(({ groups }) => groups.size === 0);
+    this.#waiting = this.#waiting.filter(({ groups }) => groups.size > 0);
+    this.#isBusy = false;
+    const [next] = this.#due;
+    if (next !== undefined) this.#add(next);
+    for (const waiting of told) waiting.done();
   }
 }

@@ -147,11 +147,6 @@ export class GroupReplica extends DeprecatedGroupView {
     return this.#intentWaits?.staleUpTo ?? 0;
   }
 
-  /** @internal */
-  get pendingRequests(): number {
-    return this.#waiting.size;
-  }
-
   heartbeat(): Uint8Array | undefined {
     return (this.#heartbeat ??= this.#replica.heartbeat());
   }

@@ -264,7 +264,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const hasQueued = this.#hasProposals;
     if (!hasQueued && (nowMs < this.#tickAtMs || this.#tickInMs(nowMs) > 0)) return;
     const passed = this.#time.passed(nowMs);
-    const stamp = this.#seat.stamp(this.#proposals.queued);
+    const stamp = this.#seat.stamp();
     const proposals = hasQueued
       ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, stamp)
       : [this.#proposals.tick(passed, nowMs, stamp)];

@@ -3,7 +3,6 @@ import type { ReadBudget } from '../read-budget.ts';
 import type { Stamp } from '../state/batch.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
 import { unwatched } from '../state/change-sink.ts';
-import type { QueuedCommands } from './put-load.ts';
 import type { WorkBudget } from './work-budget.ts';
 
 export interface NodeServices {
@@ -15,8 +14,8 @@ export interface NodeServices {
   readonly wake: () => void;
   /** The budget that the reply to a read is charged to; undefined if there is none. */
   readonly budgetOf: (ticket: number) => ReadBudget | undefined;
-  /** The stamp of the entries that propose these commands now. Without stamps, the group keeps no history. */
-  readonly stamp: (queued: QueuedCommands) => Stamp | undefined;
+  /** The stamp of the entries that are proposed now. Without stamps, the group keeps no history. */
+  readonly stamp: () => Stamp | undefined;
   /** The `spareBytes` of that stamp. */
   readonly spareForHistory: () => number | undefined;
   /** The `shares` of that stamp; 0 if there is none. */

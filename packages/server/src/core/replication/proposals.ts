@@ -86,10 +86,6 @@ export class Proposals {
     return this.#queue.length > 0;
   }
 
-  get queued(): readonly QueuedCommand[] {
-    return this.#queue;
-  }
-
   /** Encodes the queued commands in as few entries as possible. `revision` is the group's applied revision. */
   propose(passed: Elapsed, nowMs: number, revision: Version, stamp?: Stamp): readonly Proposal[] {
     if (this.#queue.length === 0) return none;

@@ -42,8 +42,10 @@ export interface Stamp {
   readonly clusterVersion?: number | undefined;
   /** The group's share of the leader's memory for kept replies. It needs `clusterVersion`. */
   readonly keptReplyBytesMax?: number | undefined;
-  /** The entry's plain puts do not read the values that they replace. It needs `clusterVersion`, and ends the entry. */
+  /** The entry's plain puts keep no previous values. Only a leader of release 0.4 sets it, with `clusterVersion`. */
   readonly isBusy?: boolean | undefined;
+  /** The size of the deferred previous values of the span that begins with this segment. It needs cluster version 5, and ends the entry. */
+  readonly deferred?: { readonly span: number; readonly bytes: number } | undefined;
 }
 
 export interface Batch extends Elapsed {
@@ -78,6 +80,8 @@ const NO_TOMBSTONE_LIMIT = 2 ** 34;
 const NO_EXPIRY_LIMIT = 2 ** 14 - 1;
 /** Likewise for an absent `keptReplyBytesMax` before `isBusy`. */
 const NO_REPLY_LIMIT = 2 ** 34;
+/** The largest size of a span's deferred values. It exceeds every budget of the history. @internal */
+export const DEFERRED_BYTES_MAX = 2 ** 46;
 /** The latest time that a `Date` can hold. */
 const WALL_MS_MAX = 8.64e15;
 
@@ -105,7 +109,8 @@ function readLastStamp(reader: Reader): Stamp {
   const replyBytes = reader.remaining === 0 ? NO_REPLY_LIMIT : reader.uint();
   const keptReplyBytesMax = replyBytes === NO_REPLY_LIMIT ? undefined : replyBytes;
   const isBusy = reader.remaining === 0 ? undefined : reader.bool();
-  return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, isBusy };
+  const deferred = reader.remaining === 0 ? undefined : { span: reader.uint(), bytes: reader.uint(DEFERRED_BYTES_MAX) };
+  return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, isBusy, deferred };
 }
 
 function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Version): void {
@@ -154,8 +159,10 @@ export function encodeBatch(
   else if (expiredKeysMax !== undefined) writer.uint(tombstoneBytesMax ?? NO_TOMBSTONE_LIMIT).uint(expiredKeysMax);
   else if (tombstoneBytesMax !== undefined) writer.uint(tombstoneBytesMax);
   if (stamp?.clusterVersion !== undefined) writer.uint(stamp.clusterVersion);
-  if (stamp?.isBusy === true) writer.uint(stamp.keptReplyBytesMax ?? NO_REPLY_LIMIT).bool(true);
+  if (stamp?.isBusy === true || stamp?.deferred !== undefined)
+    writer.uint(stamp.keptReplyBytesMax ?? NO_REPLY_LIMIT).bool(stamp.isBusy === true);
   else if (stamp?.keptReplyBytesMax !== undefined) writer.uint(stamp.keptReplyBytesMax);
+  if (stamp?.deferred !== undefined) writer.uint(stamp.deferred.span).uint(stamp.deferred.bytes);
   return writer.finish(arena);
 }
 

@@ -28,12 +28,14 @@ import { conflictOfRead, locksOfSteps } from './commands/conflicts.ts';
 import { answer, execute, executorOf } from './commands/executors.ts';
 import { OverdueTable } from './overdue.ts';
 import { HistoryTable } from './history/history-table.ts';
+import { PreviousValues } from './history/previous-values.ts';
 import { ResultTable } from './idempotency/result-table.ts';
 import { DecisionTable } from './intents/decision-table.ts';
 import { IntentTable } from './intents/intent-table.ts';
 import type { NamedLocks } from './intents/lock-set.ts';
 import { keyLock } from './intents/lock-set.ts';
 import { decodeKeyRecord } from './key-value/key-record.ts';
+import { KeyTable } from './key-value/key-table.ts';
 import { Keyspace } from './keyspace.ts';
 import type { RecordCache } from './key-value/record-cache.ts';
 import { LeaseTable } from './leases/lease-table.ts';
@@ -68,8 +70,10 @@ export interface LoadedTables extends Tables {
 
 export function loadTables(place: GroupStorage, { cache, metrics, changes = unwatched }: MachineOptions): LoadedTables {
   const intents = new IntentTable(place);
-  const history = new HistoryTable(place);
-  const keys = new Keyspace(place, cache, metrics, changes, { intents, history });
+  const table = new KeyTable(place, cache);
+  const previous = new PreviousValues(place, table);
+  const history = new HistoryTable(place, previous);
+  const keys = new Keyspace(place, table, metrics, changes, { intents, history });
   const leases = new LeaseTable(place, keys, metrics, intents);
   const decisions = new DecisionTable(place);
   const results = new ResultTable(place);
@@ -87,6 +91,7 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
     history,
     overdue,
     purges,
+    previous,
   ];
   const timed = all.filter((table) => 'expire' in table);
   return { group: place.group, keys, leases, results, intents, decisions, history, overdue, purges, all, timed };

@@ -280,7 +280,9 @@ export class GroupState {
   startFlush(): Flush | undefined {
     if (!this.hasUnflushed) return undefined;
     const { index } = this.applied;
-    return flushAll(this.#tables, () => (this.#durableIndex = Math.max(this.#durableIndex, index)));
+    const tables = this.#tables;
+    const flush = flushAll(tables, () => (this.#durableIndex = Math.max(this.#durableIndex, index)));
+    return { ...flush, isVoid: () => this.#beingReplaced || this.#tables !== tables };
   }
 
   /** Checks a record of a replica snapshot. Throws CorruptRecord if it is corrupt. */

@@ -21,9 +21,7 @@ import type { Probe } from './probe.ts';
 import type { GroupStorage } from './side-records.ts';
 import type { ApplyContext } from './state-machine.ts';
 import type { KeyRecord, Lifetime } from './key-value/key-record.ts';
-import type { KeyAndRecord } from './key-value/key-table.ts';
-import { KeyTable } from './key-value/key-table.ts';
-import type { RecordCache } from './key-value/record-cache.ts';
+import type { KeyAndRecord, KeyTable } from './key-value/key-table.ts';
 import { RestoreTable } from './key-value/restore-table.ts';
 
 /** Why a key is removed. A fence or a recovery drops keys without an event. */
@@ -52,12 +50,12 @@ export class Keyspace implements Records {
 
   constructor(
     place: GroupStorage,
-    cache: RecordCache,
+    table: KeyTable,
     metrics: Metrics,
     changes: ChangeSink,
     { intents, history }: Neighbours,
   ) {
-    this.table = new KeyTable(place, cache);
+    this.table = table;
     this.restore = new RestoreTable(place);
     this.leased = new LeasedKeys(place);
     this.timers = new TimerIndex(place, (timer, context) => this.#onTimer(timer, context));
@@ -137,7 +135,8 @@ export class Keyspace implements Records {
     this.#history.preparing(home);
     for (const { key, record } of changes) {
       const value = record?.value ?? NO_KEY;
-      this.#record(record ? PUT : DELETE, revision, key, 0, key.length, value, 0, value.length, record);
+      if (this.#record(record ? PUT : DELETE, revision, key, 0, key.length, value, 0, value.length, record))
+        this.table.keepPresent(key);
     }
     this.#history.prepared(revision);
   }
@@ -182,9 +181,21 @@ export class Keyspace implements Records {
     lifetime: Lifetime | undefined,
     found?: KeyRecord,
   ): void {
+    let defers = false;
     if (cause !== 'touch' && cause !== 'dropped') {
       const kind = cause === 'put' ? PUT : cause === 'delete' ? DELETE : EXPIRED;
-      this.#record(kind, version, key, keyStart, keyEnd, value ?? NO_KEY, valueStart, valueEnd, lifetime, found);
+      defers = this.#record(
+        kind,
+        version,
+        key,
+        keyStart,
+        keyEnd,
+        value ?? NO_KEY,
+        valueStart,
+        valueEnd,
+        lifetime,
+        found,
+      );
     }
 
     if (value !== undefined && isEvent(key, keyStart, keyEnd) && this.#history.hidesKeys) {
@@ -193,9 +204,9 @@ export class Keyspace implements Records {
     }
 
     if (value === undefined) {
-      this.table.remove(key);
+      this.table.remove(key, defers);
       this.restore.onRemoved(key, cause === 'expired');
-    } else this.table.put(key, keyStart, keyEnd, version, value, valueStart, valueEnd, lifetime);
+    } else this.table.put(key, keyStart, keyEnd, version, value, valueStart, valueEnd, lifetime, defers);
 
     if ((lifetime?.deadlineMs ?? lifetime?.lease) !== undefined)
       this.#expiringVersionMax = Math.max(this.#expiringVersionMax, version);
@@ -210,7 +221,7 @@ export class Keyspace implements Records {
     else if (cause === 'delete' || cause === 'expired') this.changes[cause](key, version);
   }
 
-  /** Must precede the change. The removal of a leased key keeps no previous value, so that the end of a lease reads nothing. */
+  /** Must precede the change. Returns whether the previous value is deferred, so that the keys' table must keep it. */
   #record(
     kind: number,
     revision: Version,
@@ -222,13 +233,25 @@ export class Keyspace implements Records {
     valueEnd: number,
     lifetime: Lifetime | undefined,
     found?: KeyRecord,
-  ): void {
-    if (!this.#history.admit(revision, key, keyStart, keyEnd)) return;
+  ): boolean {
+    const history = this.#history;
+    if (!history.admit(revision, key, keyStart, keyEnd)) return false;
+    const previous = history.defers ? found : this.#readPrevious(kind, key, keyStart, keyEnd, found);
+    return history.add(kind, revision, key, keyStart, keyEnd, value, valueStart, valueEnd, lifetime, previous);
+  }
+
+  /** The rule before cluster version 5. The removal of a leased key keeps no previous value, so that the end of a lease reads nothing. */
+  #readPrevious(
+    kind: number,
+    key: Uint8Array,
+    start: number,
+    end: number,
+    found?: KeyRecord,
+  ): KeyRecord | 'absent' | undefined {
     const keepsPrevious =
-      this.#history.keepsPrevious(kind, key, keyStart, keyEnd) &&
+      this.#history.keepsPrevious(kind, key, start, end) &&
       (kind === PUT || this.leased.leaseOf(bytesToMapKey(key)) === undefined);
-    const previous = keepsPrevious ? (found ?? this.get(key.subarray(keyStart, keyEnd)) ?? 'absent') : undefined;
-    this.#history.add(kind, revision, key, keyStart, keyEnd, value, valueStart, valueEnd, lifetime, previous);
+    return keepsPrevious ? (found ?? this.get(key.subarray(start, end)) ?? 'absent') : undefined;
   }
 
   /** A leased key has no timer, so the end of a lease reads nothing. */

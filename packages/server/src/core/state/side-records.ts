@@ -32,6 +32,8 @@ export const sideKinds = {
   historySegment: 13,
   expiryTime: 14,
   purges: 15,
+  previousValues: 16,
+  previousSizes: 17,
 } as const;
 
 const readOnDemand: readonly unknown[] = [
@@ -40,6 +42,7 @@ const readOnDemand: readonly unknown[] = [
   sideKinds.result,
   sideKinds.resultDeadline,
   sideKinds.historySegment,
+  sideKinds.previousValues,
 ];
 
 /** Whether a replica reads this record only when it needs it, and not when it opens. */
@@ -264,10 +267,11 @@ export function flushOf(records: readonly StateRecord[]): Flush {
   return { records: spansOf(records), flushed: () => undefined };
 }
 
-/** One flush of several tables, whose keys must ascend from each to the next. Calls `onFlushed` once it is on disk. */
+/** One flush of several tables, whose keys must ascend from each to the next, and of which one at most has steps. Calls `onFlushed` once it is on disk. */
 export function flushAll(tables: readonly Table[], onFlushed?: () => void): Flush {
   const parts = tables.map((table) => table.startFlush());
   return {
+    steps: parts.find(({ steps }) => steps !== undefined)?.steps,
     records: { [Symbol.iterator]: () => inOneOrder(...parts.map(({ records }) => records)) },
     flushed: () => {
       for (const { flushed } of parts) flushed();

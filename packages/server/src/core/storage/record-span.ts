@@ -56,8 +56,20 @@ export function spansOf(records: Iterable<StateRecord>): Iterable<RecordSpan> {
   };
 }
 
+/** A lookup is answered as `lookUpIn` does. A write is on disk before the next step. @internal */
+export type FlushStep =
+  | { readonly type: 'look-up'; readonly keys: Uint8Array }
+  | { readonly type: 'write'; readonly records: Iterable<RecordSpan> };
+
+/** @internal */
+export type FlushSteps<Result = void> = Generator<FlushStep, Result, Uint8Array | undefined>;
+
 /** The changes that a flush writes, as of its start. Call `flushed` once they are on disk. */
 export interface Flush {
+  /** These run to their end before `records` is read. Without that, the history lacks the values that the flush overwrites. @internal */
+  readonly steps?: FlushSteps | undefined;
+  /** Whether a replica snapshot is replacing, or has replaced, the state. The flush must then not be written. @internal */
+  isVoid?(): boolean;
   /** The records, in key order. */
   readonly records: Iterable<RecordSpan>;
   readonly flushed: () => void;

@@ -38,6 +38,13 @@ export function unseal(record: Uint8Array, what: string, format: number, oldest 
   return record.subarray(HEAD_BYTES);
 }
 
+/** Like `unseal` without the checksum, for the record at this offset. Returns the offset of its body. @internal */
+export function bodyStartOf(bytes: Uint8Array, start: number, what: string, format: number): number {
+  const found = bytes[start + CHECKSUM_BYTES] as number;
+  if (found !== format) throw new UnknownFormat(what, found, format);
+  return start + HEAD_BYTES;
+}
+
 function checkFormat(record: Uint8Array, what: string, format: number, oldest: number): void {
   checkSeal(record, what);
   const found = record[CHECKSUM_BYTES] as number;

@@ -24,6 +24,7 @@ import {
   referencedSumOf,
   tableName,
 } from './table-format.ts';
+import { TableCursor } from './table-cursor.ts';
 import type { IndexDirectory } from './table-index.ts';
 import { PAGE_ENTRIES, TableIndex } from './table-index.ts';
 
@@ -117,6 +118,10 @@ export class DiskTable extends SharedFile implements SortedTable {
     const entry = place % PAGE_ENTRIES;
     if (!mayHave(hash, page.bytes, page.valueStart(entry) + FILTER_AT, filterEndOf(page, entry))) return undefined;
     return this.#findInBlock(page, place, key);
+  }
+
+  cursor(): TableCursor {
+    return new TableCursor(this.#index, (page, place, memoryFor) => this.#read(page, place, memoryFor));
   }
 
   #findInBlock(page: Block, place: number, key: Uint8Array): Found {

@@ -10,6 +10,7 @@
 import type { KeyRange } from '@kvorum/common';
 import type { RecordSpan, StateRecord, StateSnapshot } from '../../../core/index.ts';
 import { CorruptRecord, inOneOrder } from '../../../core/index.ts';
+import type { Seek } from '../../../core/storage/look-up.ts';
 import { NoRoom } from '../disk-room.ts';
 import type { StorageFiles } from '../storage-files.ts';
 import type { TreeSpace } from '../volume.ts';
@@ -176,6 +177,11 @@ export class LsmTree {
   /** Throws CorruptRecord. */
   get(key: Uint8Array): Uint8Array | undefined {
     return this.#version.get(key);
+  }
+
+  /** Reads keys in ascending order, within this turn. */
+  seeker(): Seek {
+    return this.#version.seeker();
   }
 
   /** Reads a range as it is now, regardless of later writes. */

@@ -5,6 +5,7 @@
 import type { KeyRange } from '@kvorum/common';
 import { fnv1a } from '@kvorum/common';
 import type { StateSnapshot } from '../../../core/index.ts';
+import type { Seek } from '../../../core/storage/look-up.ts';
 import type { Block } from './block.ts';
 import type { DiskTable } from './disk-table.ts';
 import { bytesOf } from './garbage.ts';
@@ -38,8 +39,18 @@ export class TreeVersion {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
+    return this.#find(this.all, key);
+  }
+
+  /** Like `get`, for keys in ascending order. It bypasses the cache of blocks. */
+  seeker(): Seek {
+    const cursors = [...this.recent, ...this.tables.map((table) => table.cursor())];
+    return (key) => this.#find(cursors, key);
+  }
+
+  #find(tables: readonly Pick<SortedTable, 'find'>[], key: Uint8Array): Uint8Array | undefined {
     const hash = fnv1a(key);
-    for (const table of this.all) {
+    for (const table of tables) {
       const found = table.find(key, hash);
       if (found instanceof ValueReference) return this.values.get(found);
       if (found !== undefined) return found === REMOVED ? undefined : found;

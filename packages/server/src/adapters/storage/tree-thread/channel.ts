@@ -65,7 +65,10 @@ export class Channel<Remote extends Calls<Remote>, RemoteState> {
   }
 
   #send(message: Message): void {
-    this.#port.postMessage([this.#ownState(), message]);
+    // A result that is an array of bytes moves to the other thread.
+    const moved =
+      message.type === 'result' && message.result instanceof Uint8Array ? [message.result.buffer as ArrayBuffer] : [];
+    this.#port.postMessage([this.#ownState(), message], moved);
   }
 
   #receive(message: Message): void {

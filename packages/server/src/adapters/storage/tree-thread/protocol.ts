@@ -16,6 +16,8 @@ export interface TreeCalls {
   /** Both calls commit the staged records, followed by these blocks. The staged records are consumed even if the call rejects. */
   commit(blocks: readonly Uint8Array[]): Promise<void>;
   commitInOrder(blocks: readonly Uint8Array[]): Promise<void>;
+  /** Like `lookUpIn`, for keys that all lack this prefix. */
+  lookUp(prefix: Uint8Array, keys: Uint8Array, bytesMax: number): Uint8Array;
   estimateGarbage(): Promise<{ readonly garbage: Garbage; readonly live: readonly LiveSample[] }>;
   compact(liveBytes: number, garbageShareMax?: number, isThorough?: boolean): Promise<void>;
   /** The mirror has closed this table or set of value files. */

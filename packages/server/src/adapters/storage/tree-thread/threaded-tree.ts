@@ -24,7 +24,7 @@ import { ThreadDied } from './thread-died.ts';
 import { TreeMirror } from './tree-mirror.ts';
 
 /** The interface that `LsmTree` and `ThreadedTree` share. */
-export type Tree = Omit<LsmTree, 'commitInOrder'>;
+export type Tree = Omit<LsmTree, 'commitInOrder' | 'seeker'>;
 
 export interface ThreadedTreeOptions extends Omit<TreeOptions, 'newId' | 'isObsolete' | 'onVersion'> {
   /** Compactions drop the records of other generations. The owner changes the map in place. */
@@ -148,6 +148,12 @@ export class ThreadedTree implements Tree {
   /** The keys must ascend within each run, and from one run to the next. */
   commitInOrder(runs: readonly RecordRun[]): Promise<void> {
     return this.#commits.run(() => this.#commit('commitInOrder', runs));
+  }
+
+  /** Like `lookUpIn`, for keys that all lack this prefix. The thread does the reads. */
+  lookUp(prefix: Uint8Array, keys: Uint8Array, bytesMax: number): Promise<Uint8Array> {
+    // A message would carry the whole buffer of a view.
+    return this.#call('lookUp', prefix, keys.slice(), bytesMax);
   }
 
   /** `onLive` gets only the keys. A closed tree counts as empty. */

@@ -7,8 +7,10 @@
 import { randomInt } from 'node:crypto';
 import type { MessagePort } from 'node:worker_threads';
 import { parentPort } from 'node:worker_threads';
-import { copyBytes } from '@kvorum/common';
+import { copyBytes, Writer } from '@kvorum/common';
 import type { StateRecord } from '../../../core/index.ts';
+import type { Seek } from '../../../core/storage/look-up.ts';
+import { lookUpIn } from '../../../core/storage/look-up.ts';
 import { garbageLimit } from '../../process/heap.ts';
 import type { FileCalls } from '../file-calls.ts';
 import { isOfFormerGeneration } from '../generations.ts';
@@ -22,8 +24,12 @@ import { errorToSend } from './sent-error.ts';
 import { RecordReceiver } from './staging.ts';
 import { VersionPublisher } from './version-publisher.ts';
 
-/** Only garbage estimates and compactions in parts look up keys here, and the latter do so in order. */
+/** Only garbage estimates and compactions in parts use the cache here, and the latter read in order. */
 const CACHE_BYTES = 4 * 1024 * 1024;
+
+/** On a slow disk a lookup answers for fewer keys after this time, so that the flush does not count as stalled. */
+const LOOKUP_MS_MAX = 500;
+const KEYS_PER_CLOCK_READ = 8;
 
 const publisher = new VersionPublisher();
 const receiver = new RecordReceiver();
@@ -49,6 +55,21 @@ const calls: TreeCalls = {
   stage: (blocks) => receiver.stage(blocks),
   commit: (blocks) => tree().commit(Array.from(receiver.take(blocks), copyOf)),
   commitInOrder: (blocks) => tree().commitInOrder(receiver.take(blocks)),
+  lookUp: (prefix, keys, bytesMax) => {
+    const full = new Writer().raw(prefix);
+    const startSeeking = (): Seek => {
+      const seek = tree().seeker();
+      return (key) => seek(full.truncate(prefix.length).part(key, 0, key.length).written);
+    };
+    let endMs = performance.now() + LOOKUP_MS_MAX;
+    let calls = 0;
+    const isLate = (): boolean => {
+      if (++calls % KEYS_PER_CLOCK_READ !== 0 || performance.now() < endMs) return false;
+      endMs = performance.now() + LOOKUP_MS_MAX;
+      return true;
+    };
+    return lookUpIn(startSeeking, keys, bytesMax, isLate);
+  },
   estimateGarbage: async () => {
     const live: LiveSample[] = [];
     const garbage = await tree().estimateGarbage(({ key }, bytes) => live.push({ key: copyBytes(key), bytes }));

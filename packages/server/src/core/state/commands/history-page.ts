@@ -1,10 +1,12 @@
 /** Answers the query for a page of a group's history, by reading its segments from the newest to the oldest. Stateless. */
-import { PAGE_BYTES_MAX, PAGE_BYTES_READ_MAX } from '@kvorum/common';
+import { copyBytes, PAGE_BYTES_MAX, PAGE_BYTES_READ_MAX } from '@kvorum/common';
 import type { HistoryAnswer, HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
 import { pastChangeBytes } from '@kvorum/common/internal';
 import { COLD, overlap } from '../../storage/cold-read.ts';
 import type { HistoryTable } from '../history/history-table.ts';
-import { SegmentCursor } from '../history/segment.ts';
+import type { Previous } from '../history/previous-records.ts';
+import type { PreviousReader } from '../history/previous-values.ts';
+import { pastExpiryOf, SegmentCursor } from '../history/segment.ts';
 
 /** An offset past every change of a segment. */
 const END = 2 ** 31;
@@ -12,6 +14,12 @@ const END = 2 ** 31;
 const SEGMENTS_PER_PAGE_MAX = 128;
 /** After a cold segment, this many further ones are loaded in parallel. */
 const READ_AHEAD = 16;
+
+interface Match {
+  readonly change: PastChange;
+  /** -1 unless the previous value is deferred. */
+  readonly ordinal: number;
+}
 
 /** Throws `COLD`. */
 export function historyPage(history: HistoryTable, query: HistoryQuery): HistoryAnswer {
@@ -22,7 +30,7 @@ export function historyPage(history: HistoryTable, query: HistoryQuery): History
 function changesPage(history: HistoryTable, query: HistoryQuery): HistoryAnswer {
   const { openNumber, spans } = history;
   const oldest = spans.find(({ wallMsMax }) => wallMsMax >= query.sinceWallMs)?.first ?? Infinity;
-  const { before } = query;
+  const { before, version } = query;
   let position = before !== undefined && before.segment <= openNumber ? before : { segment: openNumber, offset: END };
   const lowest = Math.max(oldest, position.segment - SEGMENTS_PER_PAGE_MAX);
   const changes: PastChange[] = [];
@@ -30,12 +38,18 @@ function changesPage(history: HistoryTable, query: HistoryQuery): HistoryAnswer 
   while (position.segment >= lowest && readBytes < PAGE_BYTES_READ_MAX) {
     const bytes = segmentBytes(history, position.segment);
     readBytes += bytes.length;
-    for (const change of matchesBefore(position, bytes, history, query).reverse()) {
-      changes.push(change);
-      pageBytes += pastChangeBytes(change);
-      if (changes.length === query.changesMax || pageBytes >= PAGE_BYTES_MAX)
+    const matches = matchesBefore(position, bytes, history, query).reverse();
+    const previous = history.previous.readerOf(position.segment);
+    for (const place of matches.keys()) {
+      const change = completed(matches, place, previous);
+      if (version === undefined || version === change.revision || version === change.previous?.version) {
+        changes.push(change);
+        pageBytes += pastChangeBytes(change);
+      }
+      if (changes.length === query.changesMax || pageBytes >= PAGE_BYTES_MAX || previous.bytes >= PAGE_BYTES_READ_MAX)
         return { type: 'history', changes, next: change.position };
     }
+    readBytes += previous.bytes;
     position = { segment: position.segment - 1, offset: END };
   }
   return { type: 'history', changes, next: position.segment >= oldest ? position : undefined };
@@ -51,19 +65,45 @@ function segmentBytes(history: HistoryTable, number: number): Uint8Array {
   }
 }
 
+/** Returns a match with its deferred previous value. If that is cold, those of the next matches are loaded too. */
+function completed(matches: readonly Match[], place: number, reader: PreviousReader): PastChange {
+  const { change, ordinal } = matches[place] as Match;
+  try {
+    return ordinal < 0 ? change : withPrevious(change, reader.get(ordinal));
+  } catch (error) {
+    const following = matches.slice(place + 1, place + 1 + READ_AHEAD);
+    if (error === COLD) overlap(following, (each) => each.ordinal >= 0 && reader.get(each.ordinal));
+    throw error;
+  }
+}
+
+function withPrevious(change: PastChange, found: Previous): PastChange {
+  if (found === undefined) return change;
+  const { details } = change;
+  if (found === 'absent') return { ...change, details: details && { ...details, wasAbsent: true } };
+  const previous = { version: found.version, value: copyBytes(found.value) };
+  return { ...change, previous, details: details && { ...details, previousExpiry: pastExpiryOf(found) } };
+}
+
+/** With a version, it also returns the changes whose deferred previous value may have that version. */
 function matchesBefore(
   { segment, offset }: HistoryPosition,
   bytes: Uint8Array,
   history: HistoryTable,
   { key: start, end, sinceWallMs, version, isDetailed }: HistoryQuery,
-): PastChange[] {
+): Match[] {
   const range = { start, end };
-  const matches: PastChange[] = [];
+  const matches: Match[] = [];
+  const defers = history.defersIn(segment);
   for (const change = new SegmentCursor(bytes); change.next() && change.start < offset;) {
-    if (version !== undefined && change.revision !== version && change.previousVersion !== version) continue;
+    const ordinal = defers ? change.ordinal : -1;
+    if (version !== undefined && change.revision !== version) {
+      const mayReplace = ordinal < 0 ? change.previousVersion === version : change.revision > version;
+      if (!mayReplace) continue;
+    }
     if (change.wallMs < sinceWallMs || !change.isIn(range) || history.isPending(change.revision)) continue;
-    if (!history.isPurged(change)) matches.push(change.decode(segment, isDetailed));
-    else if (isDetailed && version === undefined) matches.push(traceOf(change, segment));
+    if (!history.isPurged(change)) matches.push({ change: change.decode(segment, isDetailed), ordinal });
+    else if (isDetailed && version === undefined) matches.push({ change: traceOf(change, segment), ordinal: -1 });
   }
   return matches;
 }

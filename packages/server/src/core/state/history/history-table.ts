@@ -16,15 +16,18 @@ import type {
 import { HISTORY_HOLD_MS, HISTORY_PREFIXES_MAX, isHidden, kindPrefixOf } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
+import type { Stamp } from '../batch.ts';
 import type { KeyRecord, Lifetime } from '../key-value/key-record.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
 import type { ApplyContext, Table } from '../state-machine.ts';
+import type { PreviousValues } from './previous-values.ts';
 import { hasGapAfter, prefixOf, reachOf, timelineAfterUpgrade, widenGap } from './reach.ts';
 import { budgetOf, policyInForce } from './retention.ts';
 import type { Purge, Segment, SegmentCursor } from './segment.ts';
 import {
   decideRevision,
+  deferredCountIn,
   EXPIRED,
   PUT,
   segmentName,
@@ -47,7 +50,7 @@ const SEGMENT_MS = 10_000;
 const SEGMENT_HEAD_BYTES = 64;
 /** A span is closed once it covers this fraction (1 / SPANS) of the budget, or of the maximum age. */
 const SPANS = 64;
-/** A previous value is left out if its segment would exceed this. Only a transaction that replaces several large values can:
+/** A previous value is deferred, or before cluster version 5 left out, if its segment would exceed this. Only a transaction that replaces several large values can:
  * a batch of a delete by prefix has less than 2 MiB, and the segment a little before it. */
 const PREVIOUS_BYTES_MAX = 2.25 * 1024 * 1024;
 const OPEN_BYTES_KEPT = 4 * SEGMENT_BYTES;
@@ -55,6 +58,7 @@ const REMOVALS_PER_ENTRY_MAX = 256;
 /** With more gaps than this, the floor rises above the oldest. */
 const GAPS_MAX = 4 * HISTORY_PREFIXES_MAX;
 const TICK_MS_MIN = 25;
+const DEFERRING_VERSION = 5;
 
 const NO_PREFIXES: HistoryPolicy['prefixes'] = [];
 
@@ -69,6 +73,7 @@ export class HistoryTable implements Table {
   isLarge = false;
   /** The size of the previous values that the current entry has read. */
   previousBytes = 0;
+  readonly previous: PreviousValues;
   readonly #summary: Summary;
   readonly #record: SingleRecord<Summary>;
   readonly #segments: SideRecords<Segment>;
@@ -76,6 +81,10 @@ export class HistoryTable implements Table {
   #unflushedBytes = 0;
   #endedThrough: Version = 0;
   #bytes: number;
+  /** The number of changes in the open segment that do not say what they replaced. */
+  #deferredCount: number;
+  /** Where each pending revision begins in its segment. It is lost at a restart, and a finish then scans the segment. */
+  readonly #pendingAt = new Map<Version, number>();
 
   // These fields describe the entry that is being applied.
   #logMs = 0;
@@ -88,13 +97,15 @@ export class HistoryTable implements Table {
   /** The home of the intent whose changes are being added; otherwise 0. */
   #home: GroupId = 0;
 
-  constructor(place: GroupStorage) {
+  constructor(place: GroupStorage, previous: PreviousValues) {
+    this.previous = previous;
     this.#record = new SingleRecord(place, summaryRecord, emptySummary());
     // The record keeps its initial value, which must not keep a grown buffer.
     const { open, ...rest } = this.#record.value;
     this.#summary = { ...rest, open: new Writer(new Uint8Array(0)).raw(open.written) };
     this.#segments = new SideRecords(place, segmentRecord);
     this.#bytes = this.spans.reduce((sum, { bytes }) => sum + bytes, 0);
+    this.#deferredCount = deferredCountIn(open.written);
   }
 
   // ---- Reading ----
@@ -121,6 +132,28 @@ export class HistoryTable implements Table {
   /** Whether the group has a hidden key space. It comes with cluster version 4, like the timeline. */
   get hidesKeys(): boolean {
     return this.#summary.timeline !== undefined;
+  }
+
+  /** Whether a change that has not read its previous value leaves it to the flush. */
+  get defers(): boolean {
+    return this.#summary.defersFrom !== undefined;
+  }
+
+  defersIn(segment: number): boolean {
+    return segment >= (this.#summary.defersFrom ?? Infinity);
+  }
+
+  /** The span whose stored previous values exceed most what the log has counted, for the next stamp. */
+  get uncounted(): (NonNullable<Stamp['deferred']> & { readonly excess: number }) | undefined {
+    const { uncounted } = this.previous;
+    let most;
+    if (uncounted.size === 0) return undefined;
+    for (const [span, bytes] of uncounted) {
+      const excess = bytes - (this.spans.findLast(({ first }) => first === span)?.deferredBytes ?? bytes);
+      if (excess <= 0) uncounted.delete(span);
+      else if (excess > (most?.excess ?? 0)) most = { span, bytes, excess };
+    }
+    return most;
   }
 
   reachOf(range: KeyRange): HistoryReach {
@@ -171,14 +204,15 @@ export class HistoryTable implements Table {
     return change.isErased || this.purges.some((purge) => change.revision < purge.revision && change.isIn(purge));
   }
 
-  /** Whether a plain put of the next entry is likely to keep a previous value. */
+  /** Whether a plain put of the next entry is likely to read its previous value. */
   get mayPutsRead(): boolean {
+    if (this.defers) return false;
     return this.#summary.policy.prefixes.length > 0 || this.#keepsByDefault(true);
   }
 
-  /** Whether the next entry is likely to keep the previous value of the key. */
+  /** Whether the next entry is likely to read the previous value of the key. */
   willKeepPrevious(key: Uint8Array, isPlainPut: boolean): boolean {
-    if (this.excludes(key, 0, key.length)) return false;
+    if (this.defers || this.excludes(key, 0, key.length)) return false;
     return (
       this.#keepsByDefault(isPlainPut) || prefixOf(key, 0, key.length, this.#summary.policy.prefixes) !== undefined
     );
@@ -198,7 +232,9 @@ export class HistoryTable implements Table {
     const { spans, stamp, firstStored, openNumber, holds, isRecording } = this.#summary;
     const policy = policyInForce(this.#summary, spareBytes);
     const [oldest] = spans;
-    const isOverBudget = this.#bytes > budgetOf(policy, stamp.shares, spareBytes);
+    const budget = budgetOf(policy, stamp.shares, spareBytes);
+    // A smaller excess waits for the next entry.
+    const isOverBudget = this.#bytes > budget || (this.uncounted?.excess ?? 0) > budget / SPANS;
     const canStart = !isRecording && budgetOf(policy, shares, spareBytes) > 0;
     if (firstStored < (oldest?.first ?? openNumber) || isOverBudget || canStart) return TICK_MS_MIN - elapsedMs;
     if (oldest === undefined) return Infinity;
@@ -232,8 +268,23 @@ export class HistoryTable implements Table {
     if (summary.holds.size > 0)
       for (const [name, untilLogMs] of summary.holds) if (untilLogMs <= logMs) summary.holds.delete(name);
     if (logMs - summary.openSinceLogMs >= SEGMENT_MS) this.closeSegment();
+    if (!this.defers && (stamp?.clusterVersion ?? 0) >= DEFERRING_VERSION) {
+      this.closeSegment();
+      summary.defersFrom = summary.openNumber;
+    }
+    if (stamp?.deferred !== undefined && this.defers) this.#count(stamp.deferred);
     this.#trim(revision);
     this.#removeTrimmed();
+  }
+
+  /** Adds a span's deferred previous values to its size. A report may repeat or precede an earlier one. */
+  #count(report: NonNullable<Stamp['deferred']>): void {
+    const span = this.#summary.spans.findLast(({ first }) => first === report.span);
+    if (span === undefined || report.bytes <= span.deferredBytes) return;
+    const added = report.bytes - span.deferredBytes;
+    span.deferredBytes += added;
+    span.bytes += added;
+    this.#bytes += added;
   }
 
   /** Called after the commands of an entry. A large open segment would stay in memory, and be written again by every flush. */
@@ -258,7 +309,7 @@ export class HistoryTable implements Table {
     return this.#prefixes.length > 0 && prefixOf(key, start, end, this.#prefixes) !== undefined;
   }
 
-  /** The key and the value lie between the given offsets. `previous` is undefined if it was not read. */
+  /** The key and the value lie between the given offsets. `previous` is undefined if it was not read. Returns whether it is deferred. */
   add(
     kind: number,
     revision: Version,
@@ -270,7 +321,7 @@ export class HistoryTable implements Table {
     valueEnd: number,
     lifetime: Lifetime | undefined,
     previous: KeyRecord | 'absent' | undefined,
-  ): void {
+  ): boolean {
     const span = this.#spanFor(revision);
     const { open, stamp, timeline } = this.#summary;
     const start = open.length;
@@ -280,8 +331,10 @@ export class HistoryTable implements Table {
       if (timeline === undefined) writeOrigin(open, timeMs, author);
       else writeTimedOrigin(open, timeMs, author, this.#home);
       this.#writtenAuthor = author;
+      if (this.#home !== 0 && !this.#pendingAt.has(revision)) this.#pendingAt.set(revision, start);
     }
-    if (previous !== undefined) this.#addPrevious(previous, start);
+    const isDeferred = (previous === undefined || !this.#addPrevious(previous, start)) && this.defers;
+    if (isDeferred) this.previous.defer(this.#summary.openNumber, span.first, this.#deferredCount++);
     if (lifetime !== undefined && timeline !== undefined) writeExpiry(open, lifetime);
     open.u8(kind).uint(revision);
     open.uint(keyEnd - keyStart).part(key, keyStart, keyEnd);
@@ -295,6 +348,7 @@ export class HistoryTable implements Table {
     span.bytes += bytes;
     this.#bytes += bytes;
     this.#unflushedBytes += bytes;
+    return isDeferred;
   }
 
   /** Marks the changes up to the call of `prepared` as those of an intent. */
@@ -325,7 +379,11 @@ export class HistoryTable implements Table {
     if (number === undefined) return;
     const bytes = this.editSegment(number);
     const span = spans.findLast(({ first }) => first <= number);
-    if (bytes === undefined || span === undefined || !decideRevision(bytes, decision))
+    if (
+      bytes === undefined ||
+      span === undefined ||
+      !decideRevision(bytes, decision, this.#pendingAt.get(decision.revision))
+    )
       timeline?.onLost(decision.timeMs);
     else span.wallMsMax = Math.max(span.wallMsMax, decision.timeMs);
   }
@@ -334,6 +392,7 @@ export class HistoryTable implements Table {
     const { pending } = this.#summary;
     const number = pending.get(revision);
     pending.delete(revision);
+    this.#pendingAt.delete(revision);
     if (isCommitted || number === undefined) return;
     const bytes = this.editSegment(number);
     if (bytes !== undefined) voidRevision(bytes, revision);
@@ -383,13 +442,18 @@ export class HistoryTable implements Table {
     return this.#summary.timeline !== undefined && this.#summary.isRecording && !(isPlainPut && this.#isBusy);
   }
 
-  #addPrevious(previous: KeyRecord | 'absent', start: number): void {
+  /** Returns false if the value is too large for the segment. */
+  #addPrevious(previous: KeyRecord | 'absent', start: number): boolean {
     const { open, timeline } = this.#summary;
-    if (previous === 'absent') return timeline && writeAbsent(open);
+    if (previous === 'absent') {
+      if (timeline !== undefined) writeAbsent(open);
+      return true;
+    }
     this.previousBytes += previous.value.length;
-    if (start + previous.value.length > PREVIOUS_BYTES_MAX || (this.isLarge && timeline !== undefined)) return;
+    if (start + previous.value.length > PREVIOUS_BYTES_MAX || (this.isLarge && timeline !== undefined)) return false;
     if (timeline !== undefined) writeExpiry(open, previous);
     writePrevious(open, previous);
+    return true;
   }
 
   /** Before cluster version 4, an origin depends only on the entry and the author. */
@@ -416,7 +480,15 @@ export class HistoryTable implements Table {
     if (!goesOn || open.length >= SEGMENT_BYTES) this.closeSegment();
     if (goesOn) return last;
     const first = this.#summary.openNumber;
-    const span = { first, fromLogMs: this.#logMs, toLogMs: this.#logMs, through: revision, wallMsMax: 0, bytes: 0 };
+    const span = {
+      first,
+      fromLogMs: this.#logMs,
+      toLogMs: this.#logMs,
+      through: revision,
+      wallMsMax: 0,
+      bytes: 0,
+      deferredBytes: 0,
+    };
     spans.push(span);
     return span;
   }
@@ -432,6 +504,7 @@ export class HistoryTable implements Table {
       isLarge && open.length > (7 / 8) * open.memory.length ? open.written : this.#memory.copy(open.written);
     this.#segments.create(segmentName(summary.openNumber), { through, bytes });
     summary.openNumber += 1;
+    this.#deferredCount = 0;
     summary.open = isLarge ? new Writer(new Uint8Array(0)) : open.truncate(0);
     this.#writtenAuthor = undefined;
   }
@@ -451,6 +524,8 @@ export class HistoryTable implements Table {
     if (budget > 0 && !summary.isRecording) this.reset(revision, 'overtaken');
     summary.isRecording = budget > 0;
     this.#spanBytes = budget / SPANS;
+    this.previous.firstSegment = spans[0]?.first ?? summary.openNumber;
+    this.previous.budget = budget;
     this.#record.set(summary);
   }
 
@@ -471,7 +546,10 @@ export class HistoryTable implements Table {
   #removeTrimmed(): void {
     const summary = this.#summary;
     const end = Math.min(summary.spans[0]?.first ?? summary.openNumber, summary.firstStored + REMOVALS_PER_ENTRY_MAX);
-    for (; summary.firstStored < end; summary.firstStored += 1) this.#segments.remove(segmentName(summary.firstStored));
+    for (; summary.firstStored < end; summary.firstStored += 1) {
+      this.#segments.remove(segmentName(summary.firstStored));
+      if (this.defersIn(summary.firstStored)) this.previous.remove(summary.firstStored);
+    }
   }
 
   // ---- Table ----

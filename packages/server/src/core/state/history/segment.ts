@@ -1,6 +1,7 @@
 /**
  * The encoding of a segment: the changes of consecutive whole revisions, oldest first. A change is encoded as a watch sends it. These
- * annotations may precede it: its origin, which holds until the next one, what it replaced, and the expiry of either value.
+ * annotations may precede it: its origin, which holds until the next one, what it replaced, and the expiry of either value. From
+ * cluster version 5, a change that does not say what it replaced has deferred that (previous-values.ts).
  */
 import type { GroupId, KeyRange, Version, Versioned } from '@kvorum/common';
 import { copyBytes, DecodeError, FRAME_BYTES_MAX, Reader, Writer } from '@kvorum/common';
@@ -59,6 +60,12 @@ export function checkSegment(bytes: Uint8Array): void {
   for (const change = new SegmentCursor(bytes); change.next();) void change.author;
 }
 
+export function deferredCountIn(bytes: Uint8Array): number {
+  let count = 0;
+  for (const change = new SegmentCursor(bytes); change.next(true);) count = Math.max(count, change.ordinal + 1);
+  return count;
+}
+
 export function writeOrigin(writer: Writer, wallMs: number, author: string): void {
   writer.u8(ORIGIN).uint(wallMs).text(author);
 }
@@ -73,9 +80,14 @@ export function writeAbsent(writer: Writer): void {
   writer.u8(ABSENT);
 }
 
-export function writeExpiry(writer: Writer, { deadlineMs, lease, ttlMs }: Lifetime): void {
-  if (lease !== undefined) writePastExpiry(writer.u8(EXPIRY), 'lease');
-  else if (deadlineMs !== undefined) writePastExpiry(writer.u8(EXPIRY), ttlMs ?? 'unknown');
+export function pastExpiryOf({ deadlineMs, lease, ttlMs }: Lifetime): PastExpiry {
+  if (lease !== undefined) return 'lease';
+  return deadlineMs === undefined ? undefined : (ttlMs ?? 'unknown');
+}
+
+export function writeExpiry(writer: Writer, lifetime: Lifetime): void {
+  const expiry = pastExpiryOf(lifetime);
+  if (expiry !== undefined) writePastExpiry(writer.u8(EXPIRY), expiry);
 }
 
 export function writePrevious(writer: Writer, { version, value }: Versioned): void {
@@ -88,11 +100,15 @@ export function voidRevision(bytes: Uint8Array, revision: Version): void {
     if (change.revision === revision) bytes[change.start] = change.kind | VOID;
 }
 
-/** Gives the changes of an intent the time and id of their transaction, in place. Returns false if their origin has no room for them. */
-export function decideRevision(bytes: Uint8Array, { revision, decidedAt, timeMs }: Decision): boolean {
-  for (const change = new SegmentCursor(bytes); change.next();) {
+/**
+ * Gives the changes of an intent the time and id of their transaction, in place. They lie after the offset `from`, and so does their
+ * origin. Returns false if that has no room for them.
+ */
+export function decideRevision(bytes: Uint8Array, { revision, decidedAt, timeMs }: Decision, from = 0): boolean {
+  const rest = bytes.subarray(from);
+  for (const change = new SegmentCursor(rest); change.next();) {
     if (change.revision !== revision || change.decisionAt === 0) continue;
-    bytes.set(new Writer().f64(timeMs).f64(decidedAt).finish(), change.decisionAt);
+    rest.set(new Writer().f64(timeMs).f64(decidedAt).finish(), change.decisionAt);
     return true;
   }
   return false;
@@ -114,6 +130,8 @@ export class SegmentCursor {
   end = 0;
   /** 0 if the change keeps no previous value. */
   previousVersion: Version = 0;
+  /** The number of earlier changes in the segment that do not say what they replaced, void ones too. -1 if this one says it. */
+  ordinal = -1;
   /** The offset of the decision in the change's origin; 0 unless that is an intent's. */
   decisionAt = 0;
   readonly #bytes: Uint8Array;
@@ -126,6 +144,7 @@ export class SegmentCursor {
   #home: GroupId = 0;
   #decidedAt: Version = 0;
   #wasAbsent = false;
+  #deferredCount = 0;
   #expiry: PastExpiry;
   #previousExpiry: PastExpiry;
 
@@ -232,5 +251,6 @@ export class SegmentCursor {
     this.#keyStart = this.#keyEnd - keyBytes;
     if (kind === PUT) reader.skipBytes(FRAME_BYTES_MAX);
     this.end = reader.offset;
+    this.ordinal = this.previousVersion === 0 && !this.#wasAbsent ? this.#deferredCount++ : -1;
   }
 }

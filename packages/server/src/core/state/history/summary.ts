@@ -31,7 +31,10 @@ export interface Span {
   through: Version;
   /** No change in it has a later wall-clock time. */
   wallMsMax: number;
+  /** Includes `deferredBytes`. */
   bytes: number;
+  /** The size of its deferred previous values, as far as the log has reported it. */
+  deferredBytes: number;
 }
 
 export interface Summary {
@@ -57,6 +60,8 @@ export interface Summary {
   gaps: HistoryGap[];
   /** The log time at which each hold lapses. */
   readonly holds: Map<string, number>;
+  /** From the first entry of cluster version 5 on: the first segment whose changes defer the previous values that they lack. */
+  defersFrom: number | undefined;
 }
 
 export function emptySummary(): Summary {
@@ -75,6 +80,7 @@ export function emptySummary(): Summary {
     timeline: undefined,
     gaps: [],
     holds: new Map(),
+    defersFrom: undefined,
   };
 }
 
@@ -98,6 +104,9 @@ export const summaryRecord: RecordKind<Summary> = {
     summary.timeline.write(writer);
     writeGaps(writer, summary.gaps);
     writer.list([...summary.holds], (w, [name, untilLogMs]) => w.text(name).uint(untilLogMs));
+    if (summary.defersFrom === undefined) return;
+    writer.uint(summary.defersFrom);
+    for (const { deferredBytes } of summary.spans) writer.uint(deferredBytes);
   },
   read: (reader) => {
     const summary = {
@@ -113,7 +122,10 @@ export const summaryRecord: RecordKind<Summary> = {
       open: new Writer(new Uint8Array(0)).raw(reader.bytes(FRAME_BYTES_MAX)),
       pending: new Map(reader.list(FRAME_BYTES_MAX, (r) => [r.uint(), r.uint(NUMBER_MAX)] as const)),
       ...readVersion4(reader),
+      defersFrom: reader.remaining === 0 ? undefined : reader.uint(NUMBER_MAX),
     };
+    if (summary.defersFrom !== undefined)
+      for (const span of summary.spans) span.deferredBytes = reader.uint(span.bytes);
     checkSegment(summary.open.written);
     const numbers = [summary.firstStored, ...summary.spans.map(({ first }) => first), summary.openNumber];
     if (numbers.some((number, place) => number < (numbers[place - 1] ?? 0)))
@@ -139,5 +151,6 @@ function readSpan(reader: Reader): Span {
     through: reader.uint(),
     wallMsMax: reader.uint(),
     bytes: reader.uint(NUMBER_MAX),
+    deferredBytes: 0,
   };
 }

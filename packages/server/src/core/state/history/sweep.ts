@@ -26,8 +26,10 @@ export function sweepSegments(history: HistoryTable, end: number, context: Apply
     context.workBytes += bytes.length;
     let copy: Uint8Array | undefined;
     for (const change = new SegmentCursor(bytes); change.next(true);)
-      if (!change.isErased && history.isPurged(change))
+      if (!change.isErased && history.isPurged(change)) {
         change.eraseIn((copy ??= history.editSegment(end) as Uint8Array));
+        if (change.ordinal >= 0 && history.defersIn(end)) history.previous.erase(end, change.ordinal);
+      }
   }
   return end > history.firstStored ? end : 0;
 }

@@ -1,7 +1,7 @@
 /** The stored record of a key: flags, its version, an optional deadline in log time, lease and original TTL, and its value. */
 import type { PageEntry, Reader, Version, Writer } from '@kvorum/common';
 import { DecodeError } from '@kvorum/common';
-import { beginUnsealed, readSealed } from '../../storage/sealed-record.ts';
+import { beginUnsealed, bodyStartOf, readSealed } from '../../storage/sealed-record.ts';
 
 /** What ends a key: a deadline, a lease, or neither. */
 export interface Lifetime {
@@ -36,8 +36,19 @@ export function keptLifetime(found: Lifetime): Lifetime | undefined {
 }
 
 /** Writes the part of a key's record that precedes the value. `sealAt` completes the record. */
-export function beginKeyRecord(writer: Writer, { version, deadlineMs, lease, ttlMs }: Omit<KeyRecord, 'value'>): void {
-  beginUnsealed(writer, FORMAT);
+export function beginKeyRecord(writer: Writer, record: Omit<KeyRecord, 'value'>): void {
+  writeKeyFields(beginUnsealed(writer, FORMAT), record.version, record);
+}
+
+/** Copies the body of a record whose checksum is known to be right. Throws UnknownFormat. */
+export function copyKeyRecordBody(writer: Writer, bytes: Uint8Array, start: number, end: number): void {
+  writer.part(bytes, bodyStartOf(bytes, start, 'a value', FORMAT), end);
+}
+
+/** Writes the part of a record's body that precedes the value. */
+export function writeKeyFields(writer: Writer, version: Version, lifetime: Lifetime | undefined): void {
+  if (lifetime === undefined) return void writer.u8(0).uint(version);
+  const { deadlineMs, lease, ttlMs } = lifetime;
   const flags = (deadlineMs === undefined ? 0 : HAS_DEADLINE) | (lease === undefined ? 0 : HAS_LEASE);
   writer.u8(ttlMs === undefined ? flags : flags | HAS_TTL).uint(version);
   if (deadlineMs !== undefined) writer.uint(deadlineMs);
@@ -57,7 +68,8 @@ export function decodeKeyRecord(record: Uint8Array): KeyRecord {
   return readSealed(record, 'a value', FORMAT, readKeyRecord);
 }
 
-function readKeyRecord(reader: Reader): KeyRecord {
+/** Reads a record's body, to the reader's end. */
+export function readKeyRecord(reader: Reader): KeyRecord {
   const flags = reader.u8();
   if ((flags & ~FLAGS) !== 0) throw new DecodeError(`unknown flags ${flags}`);
   const version = reader.uint();

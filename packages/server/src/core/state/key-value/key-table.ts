@@ -19,6 +19,8 @@ import { decodeKeyRecord } from './key-record.ts';
 import type { Change } from './overlay.ts';
 import { Overlay } from './overlay.ts';
 import type { RecordCache } from './record-cache.ts';
+import type { ReplacedValues } from './replaced-values.ts';
+import { OLDER, REMOVED } from './replaced-values.ts';
 
 /** The bytes that a scan reads from the storage at a time. */
 const READ_BYTES = 16 * 1024;
@@ -73,6 +75,27 @@ export class KeyTable implements Table {
   get(key: Uint8Array): KeyRecord | undefined {
     const change = this.#changeOf(key);
     return change === undefined ? this.#stored(key) : change.found;
+  }
+
+  /** What the changes of the flush in flight have replaced, and the size of those changes. */
+  get flushing(): { readonly replaced: ReplacedValues; readonly bytes: number } {
+    return { replaced: (this.#flushing as Overlay).replaced, bytes: this.#flushingBytes };
+  }
+
+  /** What an unflushed change has replaced. The storage must not have that change yet. */
+  replacedAt(place: number, isFlushing: boolean): KeyRecord | undefined {
+    const { replaced } = isFlushing ? this.flushing : this.#overlay;
+    const version = replaced.versionAt(place);
+    if (version !== OLDER) return version === REMOVED ? undefined : replaced.recordAt(place);
+    const key = replaced.sliceAt(place);
+    const change = isFlushing ? undefined : this.#flushing?.get(key);
+    return change === undefined ? this.#stored(key) : change.found;
+  }
+
+  /** Keeps the key's present record for `replacedAt`, without reading it. The key's bytes must never change. */
+  keepPresent(key: Uint8Array): void {
+    this.#overlay.keepPresent(key);
+    this.#overlayBytes += key.length + CHANGE_BYTES;
   }
 
   /** The view for queries while keys may be overdue. It bypasses the cache, which holds no lifetimes. */
@@ -213,14 +236,15 @@ export class KeyTable implements Table {
     valueStart: number,
     valueEnd: number,
     lifetime?: Lifetime,
+    keepsReplaced = false,
   ): void {
-    this.#overlay.append(key, keyStart, keyEnd, version, value, valueStart, valueEnd, lifetime);
+    this.#overlay.append(key, keyStart, keyEnd, version, value, valueStart, valueEnd, lifetime, keepsReplaced);
     this.#emptyRanges.onWrite(key, keyStart, keyEnd);
     this.#overlayBytes += keyEnd - keyStart + valueEnd - valueStart + CHANGE_BYTES;
   }
 
-  remove(key: Uint8Array): void {
-    this.#overlay.remove(key);
+  remove(key: Uint8Array, keepsReplaced = false): void {
+    this.#overlay.remove(key, keepsReplaced);
     this.#overlayBytes += key.length + CHANGE_BYTES;
   }
 

@@ -12,9 +12,11 @@ import { BufferRuns } from '../../storage/buffer-runs.ts';
 import { compareKey, countBefore } from '../../storage/key-order.ts';
 import { RecordSpan } from '../../storage/record-span.ts';
 import { sealAt } from '../../storage/sealed-record.ts';
+import { comparePlaces, sortedPlaces } from '../../storage/sorted-keys.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
 import type { KeyRecord, Lifetime } from './key-record.ts';
 import { beginKeyRecord, lifetimeIn } from './key-record.ts';
+import { OLDER, REMOVED, ReplacedValues } from './replaced-values.ts';
 
 /** A key as a map key, and its current record; undefined if the key was removed. */
 export type Change = readonly [name: string, found: KeyRecord | undefined];
@@ -26,14 +28,14 @@ const PIECE = 2;
 const START = 3;
 const END = 4;
 const HASH = 5;
+/** Until a change is indexed, the place of its hash tells whether to keep what it replaces. */
+const KEEPS_REPLACED = HASH;
 const FIELDS = 6;
 
 /** The most changes that wait to be indexed. Indexing this many takes a millisecond or two. */
 const APPENDED_MAX = 8192;
 const SLOTS_MIN = 16;
 const KEY_BYTES_MIN = 64;
-/** The version of a removed key. */
-const REMOVED = -1;
 /** A longer probe sequence means that keys were chosen to collide, so the table is rehashed with another seed. */
 const DISTANCE_MAX = 100;
 
@@ -55,6 +57,21 @@ export class Overlay {
   #seed = 0;
   /** The numbers of the changes that have been sorted so far, in key order. */
   #inOrder: number[] = [];
+  readonly #replaced = new ReplacedValues();
+
+  /** Has one entry for each change with `keepsReplaced`, and for each call of `keepPresent`. */
+  get replaced(): ReplacedValues {
+    this.#index();
+    return this.#replaced;
+  }
+
+  /** Keeps the key's present record, for a change that is applied later. */
+  keepPresent(key: Uint8Array): void {
+    const change = this.get(key);
+    if (change === undefined) return this.#replaced.add(OLDER, key, 0, key.length);
+    const { version = REMOVED, value = NO_VALUE } = change.found ?? {};
+    this.#replaced.add(version, value, 0, value.length, change.found && lifetimeIn(change.found));
+  }
 
   /** The key's latest change; undefined if it has none. */
   get(key: Uint8Array): { readonly found: KeyRecord | undefined } | undefined {
@@ -64,7 +81,7 @@ export class Overlay {
     return taken === 0 ? undefined : { found: this.#found(taken - 1) };
   }
 
-  /** The copy shares only the values, which never change. */
+  /** The copy is for reading keys. It shares only the values, which never change. */
   copy(): Overlay {
     const copy = new Overlay();
     copy.#keys.raw(this.#keys.written);
@@ -80,8 +97,8 @@ export class Overlay {
     return copy;
   }
 
-  remove(key: Uint8Array): void {
-    this.append(key, 0, key.length, REMOVED, NO_VALUE, 0, 0);
+  remove(key: Uint8Array, keepsReplaced = false): void {
+    this.append(key, 0, key.length, REMOVED, NO_VALUE, 0, 0, undefined, keepsReplaced);
   }
 
   /** Sets a key to a value, each given as a slice. The bytes of the value must never change. */
@@ -94,6 +111,7 @@ export class Overlay {
     start: number,
     end: number,
     lifetime?: Lifetime,
+    keepsReplaced = false,
   ): void {
     const change = this.#count + this.#appended;
     const kept = lifetime && lifetimeIn(lifetime);
@@ -106,6 +124,7 @@ export class Overlay {
     this.#changes[at + PIECE] = this.#pieces.length - 1;
     this.#changes[at + START] = this.#runs.offset + start;
     this.#changes[at + END] = this.#runs.offset + end;
+    this.#changes[at + KEEPS_REPLACED] = keepsReplaced ? 1 : 0;
     this.#versions[change] = version;
     this.#appended += 1;
     if (this.#appended === APPENDED_MAX) this.#index();
@@ -135,6 +154,10 @@ export class Overlay {
       if (isNew) this.#slots[slot] = this.#count += 1;
       const latest = (this.#slots[slot] as number) - 1;
       const at = latest * FIELDS;
+      if (this.#of(change, KEEPS_REPLACED) === 1) {
+        if (isNew) this.#replaced.add(OLDER, memory, start, end);
+        else this.#keepReplaced(latest);
+      }
       this.#versions[latest] = this.#versions[change] as number;
       if (this.#lifetimes.size > 0) this.#moveLifetime(change, latest);
       for (let field = isNew ? KEY_START : PIECE; field <= END; field += 1)
@@ -143,6 +166,17 @@ export class Overlay {
       const distance = (slot - hash) & (this.#slots.length - 1);
       if (distance > DISTANCE_MAX) this.#rehash(slots);
     }
+  }
+
+  #keepReplaced(change: number): void {
+    const version = this.#versions[change] as number;
+    this.#replaced.add(
+      version,
+      this.#memoryOf(change),
+      this.#of(change, START),
+      this.#of(change, END),
+      this.#lifetimeOf(change),
+    );
   }
 
   #moveLifetime(from: number, to: number): void {
@@ -258,56 +292,17 @@ export class Overlay {
     this.#index();
     const order = this.#inOrder;
     if (order.length === this.#count) return order;
-    const { memory } = this.#keys;
-    const startOf = (change: number): number => this.#of(change, KEY_START);
-    const endOf = (change: number): number => this.#of(change, KEY_END);
-    const compare = (a: number, b: number): number =>
-      compareKey(memory, memory, startOf(b), endOf(b), startOf(a), endOf(a));
+    const keys = { bytes: this.#keys.memory, bounds: this.#changes, stride: FIELDS };
     let unmoved = order.length;
-    const added = this.#sorted(unmoved, compare);
+    const added = sortedPlaces(keys, unmoved, this.#count);
     for (const change of added) order.push(change);
     // Merges in place from the back, so that keys added in ascending order move no others.
     for (let left = added.length; left > 0; left -= 1) {
       const change = added[left - 1] as number;
-      const place = countBefore(unmoved, (each) => compare(order[each] as number, change) < 0);
+      const place = countBefore(unmoved, (each) => comparePlaces(keys, order[each] as number, change) < 0);
       for (; unmoved > place; unmoved -= 1) order[unmoved - 1 + left] = order[unmoved - 1] as number;
       order[place + left - 1] = change;
     }
     return order;
-  }
-
-  /**
-   * Sorts the changes from this one on. The four bytes after the keys' common prefix are sorted as numbers, which takes no call per
-   * comparison. Only keys that agree in those bytes are compared in full.
-   */
-  #sorted(from: number, compare: (a: number, b: number) => number): number[] {
-    const count = this.#count - from;
-    const { memory } = this.#keys;
-    const first = this.#of(from, KEY_START);
-    let common = this.#of(from, KEY_END) - first;
-    for (let change = from; change < this.#count; change += 1) {
-      const start = this.#of(change, KEY_START);
-      const length = Math.min(common, this.#of(change, KEY_END) - start);
-      for (common = 0; common < length && memory[start + common] === memory[first + common];) common += 1;
-    }
-    // Drop low bits if needed, so that the bytes and the change's index together still fit a safe integer.
-    const coarse = Math.max(1, count / 2 ** 21);
-    const marks = new Float64Array(count);
-    for (let place = 0; place < count; place += 1) {
-      const end = this.#of(from + place, KEY_END);
-      let bytes = 0;
-      for (let at = this.#of(from + place, KEY_START) + common, last = at + 4; at < last; at += 1)
-        bytes = 256 * bytes + (at < end ? (memory[at] as number) : 0);
-      marks[place] = Math.floor(bytes / coarse) * count + place;
-    }
-    marks.sort();
-    const changes: number[] = [];
-    for (let start = 0, end = 0; start < count; start = end) {
-      const base = Math.floor((marks[start] as number) / count) * count;
-      for (; end < count && (marks[end] as number) < base + count; end += 1)
-        changes.push((from + (marks[end] as number) - base) | 0);
-      if (end - start > 1) for (const change of changes.splice(start).sort(compare)) changes.push(change);
-    }
-    return changes;
   }
 }

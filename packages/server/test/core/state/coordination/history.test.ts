@@ -2,7 +2,7 @@ import type { Command } from '@kvorum/common';
 import { bytesToMapKey, decodeChanges, Arena, keysWith, NO_EXPIRY } from '@kvorum/common';
 import type { HistoryQuery, PastChange } from '@kvorum/common/internal';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { runsOf } from '../../../../../../simulations/test/sample.ts';
 import { decodeBatch, encodeBatch } from '../../../../src/core/state/batch.ts';
 import type { HistoryTable } from '../../../../src/core/state/history/history-table.ts';
@@ -10,7 +10,7 @@ import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.
 import { HistoryReader } from '../../../../src/core/watch/history-reader.ts';
 import { abort, commit, intentOf, prepare } from '../../transactions/commands.ts';
 import { b, historyOf, put, remove, setHistory, text } from '../../values.ts';
-import { atomic, deleteRange, execute, grant, GROUP, leased, putWith, revoke, Rig, step, ttl } from './rig.ts';
+import { atomic, deleteRange, execute, grant, GROUP, leased, names, putWith, revoke, Rig, step, ttl } from './rig.ts';
 
 const HOUR_MS = 3_600_000;
 const STAMP = { wallMs: 5, shares: 1, spareBytes: undefined };
@@ -253,6 +253,54 @@ describe('from cluster version 4', () => {
     end(rig);
     rig.tick(0);
     expect(bytesOf(rig)).toBeLessThanOrEqual(100_000);
+  });
+});
+
+describe('from cluster version 5', () => {
+  const MIB = 1024 * 1024;
+  const previousOf = (rig: Rig) => changesOf(rig).map(({ previous }) => previous?.value.length);
+
+  function deferring(): Rig {
+    const rig = new Rig();
+    rig.stamp = { ...STAMP, clusterVersion: 5 };
+    return rig;
+  }
+
+  it('reads nothing for a put or a transaction', () => {
+    const rig = deferring();
+    rig.run(put('a', 'one'));
+    const get = vi.spyOn(rig.reopen().storage, 'get');
+    rig.runAll([put('a', 'three'), atomic([step.put('a', ''), step.put('b', '')])]);
+    expect(get).not.toHaveBeenCalled();
+    expect(previousOf(rig)).toEqual([undefined, 5, 3, undefined]);
+  });
+
+  it('keeps a value that was never recorded or flushed', () => {
+    const rig = deferring();
+    rig.runAll([setHistory({ isDetailed: true, excluded: [b('a')] }), put('a', 'one')]);
+    rig.run(setHistory({ isDetailed: true, excluded: [] }));
+    rig.run(put('a', ''));
+    expect([previousOf(rig), previousOf(rig.reopen())]).toEqual([[3], [3]]);
+  });
+
+  it('keeps all previous values of a large transaction', () => {
+    const rig = deferring();
+    for (const key of names(6)) rig.run(put(key, 'x'.repeat(MIB)));
+    rig.flush().run(atomic(names(6).map((key) => step.delete(key))));
+    expect(previousOf(rig.reopen()).slice(0, 6)).toEqual(Array(6).fill(MIB));
+  });
+
+  it('stores no more than its budget when small puts replace large values, and asks the leader to trim them', () => {
+    const rig = deferring();
+    rig.run(setHistory({ isEnabled: false }));
+    for (const key of names(20)) rig.run(put(key, 'x'.repeat(MIB / 4)));
+    rig.flush().run(setHistory({ isEnabled: true, bytes: MIB }));
+    for (const key of names(20)) rig.run(put(key, ''));
+    const storedBytes = () => storedOf(rig, sideKinds.previousValues).reduce((sum, { value }) => sum + value.length, 0);
+    expect(storedBytes()).toBeLessThan(1.3 * MIB);
+    rig.stamp = { ...rig.stamp, deferred: tableOf(rig).uncounted };
+    rig.tick(25);
+    expect([changesOf(rig), storedBytes()]).toEqual([[], 0]);
   });
 });
 

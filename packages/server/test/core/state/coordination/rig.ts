@@ -19,6 +19,8 @@ import { GroupState } from '../../../../src/core/state/group-state.ts';
 import { RecordCache } from '../../../../src/core/state/key-value/record-cache.ts';
 import type { ChangeSink } from '../../../../src/core/state/change-sink.ts';
 import { b, text } from '../../values.ts';
+import type { Flush } from '../../../../src/core/storage/record-span.ts';
+import { lookUpSealed } from '../../../../src/core/storage/look-up.ts';
 
 export const GROUP = 1;
 
@@ -196,15 +198,26 @@ export class Replica<Storage extends AppliedStateStorage> {
 }
 
 export class Rig extends Replica<MemoryStateStorage> {
+  #found: Uint8Array | undefined;
+
   constructor() {
     super(new MemoryStateStorage());
   }
 
   flush(): this {
     const flush = this.state.startFlush();
+    while (this.step(flush));
     this.storage.write(GROUP, flush?.records ?? []);
     flush?.flushed();
     return this;
+  }
+
+  /** Runs the next step that precedes the flush. False if there is none. */
+  step(flush: Flush | undefined, bytesMax = 1 << 20): boolean {
+    const step = flush?.steps?.next(this.#found).value;
+    if (step?.type === 'write') this.storage.write(GROUP, step.records);
+    else if (step !== undefined) this.#found = lookUpSealed((key) => this.storage.get(GROUP, key), step.keys, bytesMax);
+    return step !== undefined;
   }
 
   /** Continues from the storage alone. */

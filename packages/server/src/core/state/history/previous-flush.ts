@@ -1,0 +1,250 @@
+/**
+ * Prepares the records of deferred previous values for one flush: it looks up the stored records that the flush will overwrite, erases
+ * purged values, and removes those of trimmed segments.
+ *
+ * One byte can replace a mebibyte, so records beyond a bound are written ahead of the flush. After a crash they are found again, and
+ * kept. State: the records that are not written yet, and the size of each span's values.
+ */
+import type { GroupId } from '@kvorum/common';
+import { Writer } from '@kvorum/common';
+import { compareKey } from '../../storage/key-order.ts';
+import { FoundRecords } from '../../storage/look-up.ts';
+import type { FlushSteps } from '../../storage/record-span.ts';
+import { RecordSpan } from '../../storage/record-span.ts';
+import { DEFERRED_BYTES_MAX } from '../batch.ts';
+import { copyKeyRecordBody } from '../key-value/key-record.ts';
+import type { ReplacedValues } from '../key-value/replaced-values.ts';
+import { OLDER, REMOVED } from '../key-value/replaced-values.ts';
+import { MACHINE_RECORD } from '../state-machine.ts';
+import type { PackedRecord, Part } from './previous-records.ts';
+import { decodePart, encodePart, entryCountOf, ERASED_ENTRY, HEAD, partKey, PartWriter } from './previous-records.ts';
+
+/** Consecutive deferred changes of one segment. */
+export interface Run {
+  readonly segment: number;
+  /** The first segment of its span. */
+  readonly span: number;
+  /** The number of the first change among the deferred ones of its segment, and among those of its overlay. */
+  readonly ordinal: number;
+  readonly place: number;
+  count: number;
+}
+
+/** What has happened to the previous values between two flushes. */
+export interface Pending {
+  /** The oldest first. */
+  readonly runs: Run[];
+  /** The ordinals of the purged changes, by segment. */
+  readonly erased: Map<number, Set<number>>;
+  readonly removed: number[];
+}
+
+export interface FlushLimits {
+  /** No segment below this one is retained. */
+  readonly firstSegment: number;
+  /** The group's share of the history's size. */
+  readonly budget: number;
+  /** The most that the flush itself carries. */
+  readonly heldBytesMax: number;
+}
+
+/** The size of a span whose values exceed the budget and were not all stored. It makes the leader trim the span. */
+const OVERFLOWED = DEFERRED_BYTES_MAX;
+/** Values up to this size are stored under any budget. */
+const BUDGET_MIN = 256 * 1024;
+
+export class PreviousFlush {
+  /** The size of the values of each retained span, by its first segment. */
+  readonly spanBytes: Map<number, number>;
+  readonly #group: GroupId;
+  readonly #pending: Pending;
+  readonly #replaced: ReplacedValues;
+  readonly #limits: FlushLimits;
+  #records: PackedRecord[] = [];
+  #heldBytes = 0;
+  #budgetLeft: number;
+
+  constructor(
+    group: GroupId,
+    pending: Pending,
+    replaced: ReplacedValues,
+    spanBytes: ReadonlyMap<number, number>,
+    limits: FlushLimits,
+  ) {
+    this.spanBytes = new Map([...spanBytes].filter(([span]) => span >= limits.firstSegment));
+    this.#group = group;
+    this.#pending = pending;
+    this.#replaced = replaced;
+    this.#limits = limits;
+    this.#budgetLeft = Math.max(limits.budget, BUDGET_MIN);
+  }
+
+  /** The records that remain for the flush, once the steps have ended. */
+  records(): Iterable<RecordSpan> {
+    return inKeyOrder(this.#records);
+  }
+
+  *steps(): FlushSteps {
+    const { runs, erased, removed } = this.#pending;
+    const isRetained = (segment: number): boolean => segment >= this.#limits.firstSegment;
+    // The newest come first, because the history sheds the oldest if the budget does not hold all.
+    yield* this.#append(runs.filter(({ segment }) => isRetained(segment)).reverse());
+    if (erased.size > 0) yield* this.#writeAhead();
+    for (const [segment, ordinals] of erased) if (isRetained(segment)) yield* this.#erase(segment, ordinals);
+    yield* this.#remove(removed);
+  }
+
+  *#append(runs: readonly Run[]): FlushSteps {
+    const replaced = this.#replaced;
+    const lookups = new Lookups();
+    for (const { segment, place, count } of runs) {
+      lookups.add().bytes(partKey(segment, HEAD));
+      for (let at = place; at < place + count; at += 1)
+        if (replaced.versionAt(at) === OLDER) replaced.writeKey(lookups.add(), at, MACHINE_RECORD);
+    }
+    for (const run of runs) {
+      const bytes = this.#budgetLeft < 0 ? 0 : yield* this.#appendRun(run, lookups);
+      const total = this.#budgetLeft < 0 ? OVERFLOWED : bytes + (this.spanBytes.get(run.span) ?? 0);
+      this.spanBytes.set(run.span, Math.min(total, OVERFLOWED));
+    }
+  }
+
+  /** Returns the size of the run's values. */
+  *#appendRun({ segment, ordinal, place, count }: Run, lookups: Lookups): FlushSteps<number> {
+    const replaced = this.#replaced;
+    if (lookups.isEmpty) yield* lookups.refill();
+    const head = this.#decode(lookups.take());
+    const parts = new PartWriter(segment, head);
+    const storedCount = head === undefined ? 0 : entryCountOf(head);
+    // Values that are missing here were removed ahead of a flush that never completed.
+    for (let missing = storedCount; missing < ordinal; missing += 1) {
+      parts.begin().raw(ERASED_ENTRY);
+      this.#hold(parts.end());
+    }
+    let bytes = 0;
+    for (let at = 0; at < count && bytes <= this.#budgetLeft; at += 1) {
+      const version = replaced.versionAt(place + at);
+      if (version === OLDER && lookups.isEmpty) yield* lookups.refill();
+      const writer = parts.begin();
+      if (version === OLDER) lookups.takeBody(writer);
+      else if (version !== REMOVED) replaced.writeRecord(writer, place + at);
+      bytes += parts.entryBytes;
+      if (ordinal + at < storedCount) parts.cancel();
+      else this.#hold(parts.end());
+      if (!this.#isFull) continue;
+      // The head names the parts, so that they can be removed even if the flush never completes.
+      this.#hold(parts.head());
+      yield* this.#writeAhead();
+    }
+    this.#hold(parts.finish());
+    if (this.#isFull) yield* this.#writeAhead();
+    this.#budgetLeft -= bytes;
+    return bytes;
+  }
+
+  *#erase(segment: number, ordinals: ReadonlySet<number>): FlushSteps {
+    const head = yield* this.#read(segment, HEAD);
+    if (head === undefined) return;
+    let first = 0;
+    for (const [number, count] of [...head.counts.entries(), [HEAD, head.entries.length] as const]) {
+      const isErased = Array.from({ length: count }, (_, at) => ordinals.has(first + at));
+      first += count;
+      if (!isErased.includes(true)) continue;
+      const part = number === HEAD ? head : yield* this.#read(segment, number);
+      if (part === undefined) continue;
+      const entries = part.entries.map((entry, at) => (isErased[at] ? ERASED_ENTRY : entry));
+      this.#hold(encodePart(segment, number, { ...part, entries }));
+      if (this.#isFull) yield* this.#writeAhead();
+    }
+  }
+
+  /** Few segments have parts, so the others' heads are not read. */
+  *#remove(segments: readonly number[]): FlushSteps {
+    const lookups = new Lookups();
+    for (const segment of segments) lookups.add().bytes(partKey(segment, 0));
+    for (const segment of segments) {
+      if (lookups.isEmpty) yield* lookups.refill();
+      const head = lookups.take() && (yield* this.#read(segment, HEAD));
+      for (const number of [...(head?.counts.keys() ?? []), HEAD]) {
+        const bytes = partKey(segment, number);
+        this.#hold({ bytes, valueStart: bytes.length });
+      }
+    }
+  }
+
+  *#read(segment: number, number: number): FlushSteps<Part | undefined> {
+    const found = yield { type: 'look-up', keys: new Writer().bytes(partKey(segment, number)).finish() };
+    return this.#decode(new FoundRecords(found as Uint8Array).at(0));
+  }
+
+  #decode(record: Uint8Array | undefined): Part | undefined {
+    return record && decodePart(this.#group, record);
+  }
+
+  get #isFull(): boolean {
+    return this.#heldBytes > this.#limits.heldBytesMax;
+  }
+
+  #hold(record: PackedRecord | undefined): void {
+    if (record === undefined) return;
+    this.#records.push(record);
+    this.#heldBytes += record.bytes.length;
+  }
+
+  *#writeAhead(): FlushSteps {
+    const records = this.#records;
+    [this.#records, this.#heldBytes] = [[], 0];
+    if (records.length > 0) yield { type: 'write', records: inKeyOrder(records) };
+  }
+}
+
+function inKeyOrder(records: PackedRecord[]): Iterable<RecordSpan> {
+  return {
+    *[Symbol.iterator]() {
+      const span = new RecordSpan();
+      records.sort((a, b) => compareKey(a.bytes, b.bytes, 0, b.valueStart, 0, a.valueStart));
+      for (const { bytes, valueStart } of records)
+        yield span.moveTo(bytes, 0, valueStart, bytes.length, valueStart === bytes.length);
+    },
+  };
+}
+
+/** Reads a list of keys in as few steps as the storage allows, and hands out their records in order. */
+class Lookups {
+  readonly #keys = new Writer(new Uint8Array(0));
+  /** The offset of each key. */
+  readonly #starts: number[] = [];
+  #found: FoundRecords | undefined;
+  #taken = 0;
+  #takenAtRefill = 0;
+
+  /** Returns the writer for the next key, which goes with its length. */
+  add(): Writer {
+    this.#starts.push(this.#keys.length);
+    return this.#keys;
+  }
+
+  get isEmpty(): boolean {
+    return this.#taken === this.#takenAtRefill + (this.#found?.count ?? 0);
+  }
+
+  /** After a partial answer, a request for all the other keys would waste most of its reads. */
+  *refill(): FlushSteps {
+    const count = 2 * (this.#found?.count ?? Infinity);
+    this.#takenAtRefill = this.#taken;
+    const keys = this.#keys.written.subarray(this.#starts[this.#taken], this.#starts[this.#taken + count]);
+    this.#found = new FoundRecords((yield { type: 'look-up', keys }) as Uint8Array);
+  }
+
+  /** Takes a key's record, and writes its body; nothing if it is absent. */
+  takeBody(writer: Writer): void {
+    const found = this.#found as FoundRecords;
+    const place = this.#taken++ - this.#takenAtRefill;
+    if (found.startOf(place) < found.endOf(place))
+      copyKeyRecordBody(writer, found.bytes, found.startOf(place), found.endOf(place));
+  }
+
+  take(): Uint8Array | undefined {
+    return this.#found?.at(this.#taken++ - this.#takenAtRefill);
+  }
+}

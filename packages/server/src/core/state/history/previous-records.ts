@@ -1,0 +1,147 @@
+/**
+ * The stored form of a segment's deferred previous values. docs/reference/disk-format.md specifies it.
+ *
+ * The values are entries in the order of their changes. Full parts come first, and the head has the rest, with the number of entries in
+ * each part. Invariant: the records depend only on the entries, not on the flushes that wrote them.
+ */
+import type { GroupId } from '@kvorum/common';
+import { decodeAll, DecodeError, mapKeyToBytes, Reader, Writer } from '@kvorum/common';
+import { beginUnsealed, readSealed, sealAt } from '../../storage/sealed-record.ts';
+import { decodeStored } from '../../storage/storage-ports.ts';
+import type { KeyRecord } from '../key-value/key-record.ts';
+import { readKeyRecord } from '../key-value/key-record.ts';
+import { SIDE_RECORD, sideKinds } from '../side-records.ts';
+import { segmentName } from './segment.ts';
+
+/** What a change has replaced; undefined if a purge has erased it. */
+export type Previous = KeyRecord | 'absent' | undefined;
+
+/** The part number of a head. It sorts last, so a replica snapshot that has a head also has its parts. */
+export const HEAD = 2 ** 32 - 1;
+/** An entry is the body of a key's record, or empty if the key was absent, or this. */
+export const ERASED_ENTRY = Uint8Array.of(0);
+
+const FORMAT = 1;
+/** A part ends with the entry that reaches this size. */
+const PART_BYTES = 128 * 1024;
+const PREFIX = String.fromCharCode(SIDE_RECORD, sideKinds.previousValues);
+
+export interface Part {
+  readonly entries: readonly Uint8Array[];
+  /** The number of entries in each part. Only a head has any. */
+  readonly counts: readonly number[];
+}
+
+/** A storage key, directly followed by its record. A tombstone has nothing after its key. */
+export interface PackedRecord {
+  readonly bytes: Uint8Array;
+  readonly valueStart: number;
+}
+
+export function partKey(segment: number, part: number): Uint8Array {
+  return mapKeyToBytes(
+    PREFIX +
+      segmentName(segment) +
+      String.fromCharCode(part >>> 24, (part >>> 16) & 255, (part >>> 8) & 255, part & 255),
+  );
+}
+
+export function isPartKey(key: Uint8Array): boolean {
+  return key[0] === SIDE_RECORD && key[1] === sideKinds.previousValues;
+}
+
+/** Throws CorruptRecord or UnknownFormat. */
+export function decodePart(group: GroupId, record: Uint8Array): Part {
+  return readSealed(record, `the previous values of group ${group}`, FORMAT, (reader) => {
+    const body = reader.raw(reader.remaining);
+    const countsEnd = body.length - 4;
+    const entriesEnd = countsEnd < 0 ? -1 : countsEnd - 4 * new Reader(body, countsEnd).u32();
+    if (entriesEnd < 0) throw new DecodeError('it lists too many parts');
+    const [entries, counts] = [[] as Uint8Array[], [] as number[]];
+    for (const each = new Reader(body.subarray(0, entriesEnd)); each.remaining > 0;) entries.push(each.sized());
+    for (let at = entriesEnd; at < countsEnd; at += 4) counts.push(new Reader(body, at).u32());
+    return { entries, counts };
+  });
+}
+
+/** Throws CorruptRecord. */
+export function decodeEntry(entry: Uint8Array): Previous {
+  if (entry.length <= ERASED_ENTRY.length) return entry.length === 0 ? 'absent' : undefined;
+  return decodeStored('a previous value', () => decodeAll(entry, readKeyRecord));
+}
+
+export function entryCountOf({ entries, counts }: Part): number {
+  return counts.reduce((sum, count) => sum + count, entries.length);
+}
+
+export function encodePart(segment: number, number: number, { entries, counts }: Part): PackedRecord {
+  const writer = beginPart();
+  for (const entry of entries) writer.u32(entry.length).raw(entry);
+  return finishPart(writer, segment, number, counts);
+}
+
+/** Appends entries to the values of a segment. Write each into `writer`, between `begin` and `end`. */
+export class PartWriter {
+  writer = beginPart();
+  readonly #segment: number;
+  readonly #counts: number[];
+  #count: number;
+  #entryStart = 0;
+
+  constructor(segment: number, head: Part | undefined) {
+    this.#segment = segment;
+    this.#counts = [...(head?.counts ?? [])];
+    this.#count = head?.entries.length ?? 0;
+    for (const entry of head?.entries ?? []) this.writer.u32(entry.length).raw(entry);
+  }
+
+  begin(): Writer {
+    this.#entryStart = this.writer.beginSized();
+    return this.writer;
+  }
+
+  /** The size of the entry so far, with its length. */
+  get entryBytes(): number {
+    return this.writer.length - this.#entryStart + 4;
+  }
+
+  /** Takes the entry back. */
+  cancel(): void {
+    this.writer.truncate(this.#entryStart - 4);
+  }
+
+  /** Returns the part that the entry has filled, if any. */
+  end(): PackedRecord | undefined {
+    this.writer.endSized(this.#entryStart);
+    this.#count += 1;
+    if (this.writer.length < PART_BYTES) return undefined;
+    const part = finishPart(this.writer, this.#segment, this.#counts.length, []);
+    this.#counts.push(this.#count);
+    [this.writer, this.#count] = [beginPart(), 0];
+    return part;
+  }
+
+  /** The head for the entries so far. More may follow. */
+  head(): PackedRecord {
+    return finishPart(new Writer().raw(this.writer.written), this.#segment, HEAD, this.#counts);
+  }
+
+  /** Like `head`, and ends the writer. */
+  finish(): PackedRecord {
+    return finishPart(this.writer, this.#segment, HEAD, this.#counts);
+  }
+}
+
+const SOME_KEY = partKey(0, 0);
+
+function beginPart(): Writer {
+  return beginUnsealed(new Writer().raw(SOME_KEY), FORMAT);
+}
+
+function finishPart(writer: Writer, segment: number, number: number, counts: readonly number[]): PackedRecord {
+  for (const count of counts) writer.u32(count);
+  const bytes = writer.u32(counts.length).finish();
+  bytes.set(partKey(segment, number));
+  sealAt(bytes, SOME_KEY.length, bytes.length);
+  return { bytes, valueStart: SOME_KEY.length };
+}

@@ -1,0 +1,151 @@
+/**
+ * The previous values that changes have deferred. From cluster version 5, a change that has not read its key stores no previous value
+ * in its segment; the flush that overwrites the key stores it here. docs/internals/history.md describes the design.
+ *
+ * State: what has happened since the last flush, the same for the flush in flight, and the size of each span's values. Invariant: a
+ * deferred change's previous value is stored here no later than the change itself; until then the keys' table still has it.
+ */
+import { FRAME_BYTES_MAX } from '@kvorum/common';
+import type { Flush } from '../../storage/record-span.ts';
+import { inOneOrder, spansOf } from '../../storage/record-span.ts';
+import type { StateRecord } from '../../storage/storage-ports.ts';
+import { DEFERRED_BYTES_MAX } from '../batch.ts';
+import type { KeyTable } from '../key-value/key-table.ts';
+import type { GroupStorage, RecordKind } from '../side-records.ts';
+import { encodeRecord, SIDE_RECORD, sideKinds, storedRecord } from '../side-records.ts';
+import type { Table } from '../state-machine.ts';
+import type { Pending } from './previous-flush.ts';
+import { PreviousFlush } from './previous-flush.ts';
+import type { Part, Previous } from './previous-records.ts';
+import { decodeEntry, decodePart, ERASED_ENTRY, HEAD, isPartKey, partKey } from './previous-records.ts';
+
+/** Reads the previous values of one segment, until the state changes. */
+export interface PreviousReader {
+  /** The bytes that it has read. */
+  readonly bytes: number;
+  /** `ordinal` counts the segment's deferred changes. Throws `COLD`. */
+  get(ordinal: number): Previous;
+}
+
+/** A flush carries previous values up to this multiple of its keys' size, and at least this much. */
+const HELD = { factor: 1.5, bytesMin: 512 * 1024 };
+
+const sizesRecord: RecordKind<ReadonlyMap<number, number>> = {
+  prefix: [SIDE_RECORD, sideKinds.previousSizes],
+  what: (group) => `the sizes of the previous values of group ${group}`,
+  write: (writer, sizes) =>
+    void writer.list(
+      [...sizes].sort(([a], [b]) => a - b),
+      (w, [span, bytes]) => w.uint(span).uint(bytes),
+    ),
+  read: (reader) => new Map(reader.list(FRAME_BYTES_MAX, (r) => [r.uint(), r.uint(DEFERRED_BYTES_MAX)] as const)),
+};
+
+const nothingPending = (): Pending => ({ runs: [], erased: new Map(), removed: [] });
+
+export class PreviousValues implements Table {
+  /** The first retained segment and the group's budget. The history sets both. */
+  firstSegment = 0;
+  budget = 0;
+  /** A copy of the stored sizes, from which the history deletes each span once the log has counted its size. */
+  uncounted: Map<number, number>;
+  readonly #place: GroupStorage;
+  readonly #keys: KeyTable;
+  #spanBytes: ReadonlyMap<number, number>;
+  #pending = nothingPending();
+  #flushing: Pending | undefined;
+
+  constructor(place: GroupStorage, keys: KeyTable) {
+    this.#place = place;
+    this.#keys = keys;
+    this.#spanBytes = storedRecord(place, sizesRecord, '') ?? new Map();
+    this.uncounted = new Map(this.#spanBytes);
+  }
+
+  /** Notes the next change whose previous value the keys' table keeps. */
+  defer(segment: number, span: number, ordinal: number): void {
+    const { runs } = this.#pending;
+    const last = runs.length === 0 ? undefined : runs[runs.length - 1];
+    if (last?.segment === segment) last.count += 1;
+    else runs.push({ segment, span, ordinal, place: last === undefined ? 0 : last.place + last.count, count: 1 });
+  }
+
+  erase(segment: number, ordinal: number): void {
+    const { erased } = this.#pending;
+    erased.set(segment, (erased.get(segment) ?? new Set<number>()).add(ordinal));
+  }
+
+  remove(segment: number): void {
+    this.#pending.removed.push(segment);
+  }
+
+  readerOf(segment: number): PreviousReader {
+    const { group, storage } = this.#place;
+    const parts = new Map<number, Part | undefined>();
+    const partOf = (number: number): Part | undefined => {
+      if (parts.has(number)) return parts.get(number);
+      const record = storage.get(group, partKey(segment, number));
+      reader.bytes += record?.length ?? 0;
+      return parts.set(number, record && decodePart(group, record)).get(number);
+    };
+    const storedEntry = (ordinal: number): Uint8Array | undefined => {
+      const head = partOf(HEAD);
+      for (const [number, count] of head?.counts.entries() ?? []) {
+        if (ordinal < count) return partOf(number)?.entries[ordinal] ?? ERASED_ENTRY;
+        ordinal -= count;
+      }
+      return head?.entries[ordinal];
+    };
+    const reader = {
+      bytes: 0,
+      get: (ordinal: number): Previous => {
+        // The stored entry comes first: the storage may already have the flush that is in flight, and so the new keys.
+        const entry = storedEntry(ordinal);
+        if (entry !== undefined) return decodeEntry(entry);
+        const previous = this.#unflushed(segment, ordinal);
+        if (typeof previous === 'object') reader.bytes += previous.value.length;
+        return previous;
+      },
+    };
+    return reader;
+  }
+
+  #unflushed(segment: number, ordinal: number): Previous {
+    for (const pending of [this.#pending, this.#flushing]) {
+      const run = pending?.runs.findLast((each) => each.segment === segment);
+      if (run === undefined || ordinal < run.ordinal) continue;
+      return this.#keys.replacedAt(run.place + ordinal - run.ordinal, pending === this.#flushing) ?? 'absent';
+    }
+    return undefined;
+  }
+
+  checkRecord({ key, value }: StateRecord): void {
+    if (value !== undefined && isPartKey(key)) decodePart(this.#place.group, value).entries.forEach(decodeEntry);
+  }
+
+  /** Called after the keys' table has started its flush. */
+  startFlush(): Flush {
+    const pending = this.#pending;
+    const { runs, erased, removed } = pending;
+    if (runs.length + erased.size + removed.length === 0) return { records: [], flushed: () => undefined };
+    [this.#flushing, this.#pending] = [pending, nothingPending()];
+    const { replaced, bytes } = this.#keys.flushing;
+    const limits = {
+      firstSegment: this.firstSegment,
+      budget: this.budget,
+      heldBytesMax: Math.max(HELD.bytesMin, HELD.factor * bytes),
+    };
+    const flush = new PreviousFlush(this.#place.group, pending, replaced, this.#spanBytes, limits);
+    const sizes = (): StateRecord =>
+      encodeRecord(sizesRecord, '', flush.spanBytes.size === 0 ? undefined : flush.spanBytes);
+    return {
+      steps: flush.steps(),
+      records: { [Symbol.iterator]: () => inOneOrder(flush.records(), spansOf([sizes()])) },
+      flushed: () => {
+        this.#flushing = undefined;
+        this.#spanBytes = flush.spanBytes;
+        this.uncounted = new Map(flush.spanBytes);
+      },
+    };
+  }
+}
