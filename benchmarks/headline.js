@@ -4,10 +4,10 @@
  */
 import { spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
-import path from 'node:path';
 import { PARTITIONS_MAX } from '@kvorum/common';
 import { compare, Driver } from './lib/driver.js';
-import { benchmark, builtCheckouts, numbers, outputFile, positiveInteger } from './lib/flags.js';
+import { benchmark, numbers, outputFile, positiveInteger } from './lib/flags.js';
+import { loads } from './lib/headline-loads.js';
 import { median, ratios } from './lib/statistics.js';
 import { showFailures, showSpread, table } from './lib/table.js';
 import * as etcd from './stores/etcd.js';
@@ -17,22 +17,8 @@ import * as limit from './stores/limit.js';
 /** The JIT compiler is busy for most of the first ten seconds of load, so the first row warms up this many times as long. */
 const FIRST_WARM_UP_FACTOR = 4;
 
-/** `outstanding` counts the calls in flight of all clients. */
-const loads = [
-  { name: 'put, 16 clients, 1 in flight each', operation: 'put', connected: 16, outstanding: 16 },
-  { name: 'put, 200 clients, 1 each', operation: 'put', connected: 200, outstanding: 200 },
-  { name: 'put, 100 clients, 10 each', operation: 'put', connected: 100, outstanding: 1000 },
-  { name: 'linearizable get, 200 clients, 1 each', operation: 'get', connected: 200, outstanding: 200 },
-  { name: 'put, 1 client, 1,000 in flight', operation: 'put', connected: 1, outstanding: 1000 },
-  { name: 'put, 1 client, 1 in flight', operation: 'put', connected: 1, outstanding: 1 },
-  { name: 'linearizable get, 1 client, 1 in flight', operation: 'get', connected: 1, outstanding: 1 },
-  { name: 'put of 4 KiB, 8 clients, 100 in all', operation: 'put', connected: 8, outstanding: 100, valueBytes: 4096 },
-  { name: 'linearizable get, 1 client, 1,000 in flight', operation: 'get', connected: 1, outstanding: 1000 },
-];
-
 const flags = benchmark('headline', 'Measures Kvorum beside etcd, if that is installed, and the limit of replication.')
   .option('--rows <list>', `the rows to measure, of 1 to ${loads.length}`, numbers(1, loads.length))
-  .option('--baseline <checkout...>', 'measure beside these built checkouts instead', builtCheckouts)
   .option('--partitions <list>', 'the first number is compared with any others', numbers(1, PARTITIONS_MAX), [12])
   .option('--keys <n>', 'different keys', positiveInteger, 100_000)
   .option('--value-bytes <n>', 'of each value, unless the row names a size', positiveInteger, 100)
@@ -78,10 +64,7 @@ await Driver.stop(drivers);
 
 /** The first is this checkout. */
 function contenders() {
-  const others = [
-    ...flags.partitions.slice(1).map((partitions) => ({ name: `${partitions} partitions`, partitions })),
-    ...(flags.baseline ?? []).map((checkout) => ({ name: path.basename(checkout), checkout })),
-  ];
+  const others = flags.partitions.slice(1).map((partitions) => ({ name: `${partitions} partitions`, partitions }));
   if (others.length === 0) {
     if (spawnSync('etcd', ['--version']).error === undefined) others.push({ name: 'etcd', start: etcd.start });
     else process.stderr.write('etcd is not on the PATH, so the table has no columns for it\n');

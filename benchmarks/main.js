@@ -9,7 +9,9 @@ const COUNT_ALLOCATIONS = ['--expose-gc', '--min-semi-space-size=256', '--max-se
 
 /** Each benchmark is the file of its name. */
 const benchmarks = {
-  headline: 'independent clients, beside etcd and the limit of replication, or beside another checkout (default)',
+  headline: 'independent clients, beside etcd and the limit of replication (default)',
+  compare: 'CPU time per operation against other checkouts, in lockstep',
+  scaling: 'the capacity of 3, 6 and 12 nodes, projected from the busiest node',
   throughput: 'rate, latency and CPU time for any combination of loads',
   coordination: 'watches, locks, transactions, TTLs and leases, beside etcd',
   contention: 'turns of transactions and MULTIs on the same keys, also when short of CPU',
@@ -37,7 +39,6 @@ const benchmarks = {
   playground: 'size, load time and responsiveness of the playground',
   report: "responsiveness of the simulator's report page",
 };
-const aliases = new Map([['compare', ['headline', '--rows', '5,6,7,9', '--baseline']]]);
 
 const usage = `Usage: npm run bench -- [SUBCOMMAND] [FLAGS]
 
@@ -54,9 +55,7 @@ function main(args) {
     process.stdout.write(usage);
     return 0;
   }
-  const [name, ...flags] = first.startsWith('-')
-    ? ['throughput', ...args]
-    : [...(aliases.get(first) ?? [first]), ...rest];
+  const [name, ...flags] = first.startsWith('-') ? ['throughput', ...args] : [first, ...rest];
   if (!Object.hasOwn(benchmarks, name)) {
     process.stderr.write(`there is no benchmark "${name}"\n\n${usage}`);
     return 1;

@@ -41,7 +41,7 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 process.exit();
 
-async function run(clients, { operation: name, from, keys, zipf, valueBytes, outstanding, rate, ms }) {
+async function run(clients, { operation: name, from, keys, zipf, valueBytes, outstanding, rate, ms, calls }) {
   const value = randomFillSync(new Uint8Array(valueBytes));
   if (name === 'fill') return { count: await fill(clients[0], { from, keys, value }) };
   const operation = operations[name];
@@ -49,6 +49,13 @@ async function run(clients, { operation: name, from, keys, zipf, valueBytes, out
   const key = zipf ? () => keyOf(Math.floor(keys ** Math.random()) - 1) : () => randomKey(keys);
   const call = (number) => operation(clients[number % clients.length], key(), value, key);
   if (rate !== undefined) return openLoop(rate, during(ms), call);
+  if (calls !== undefined) {
+    const each = async (_, caller) => {
+      for (let made = 0; made < calls; made += 1) await call(caller);
+    };
+    await Promise.all(Array.from({ length: outstanding }, each));
+    return { count: outstanding * calls };
+  }
   // Fewer callers than clients use the clients in turn, so that every connection is used.
   let next = 0;
   return closedLoop(outstanding, during(ms), outstanding < clients.length ? () => call(next++) : call);

@@ -8,14 +8,14 @@ import { during, inParallel, millisecondsOf, openLoop } from '../lib/load.js';
 
 const WATCHED = 'watched/';
 
-/** Takes the options of a cluster, and the number of clients that will be `connected`. */
-export async function start({ connected = 1, checkout, ...options } = {}) {
+/** Takes the options of a cluster, the number of clients that will be `connected`, and their `timeoutMs`. */
+export async function start({ connected = 1, timeoutMs, checkout, ...options } = {}) {
   const flags = connected > defaultLimits.clientConnectionsMax ? ['--connections-max', 2 * connected] : [];
   const cluster = await Cluster.start({ ...options, checkout, flags });
   return {
     cluster,
     pids: cluster.pids,
-    clients: [clientOf(cluster.access, checkout)],
+    clients: [clientOf({ ...cluster.access, timeoutMs }, checkout)],
     // A group flushes its state once it has been quiet for a whole interval.
     postponesMs: 2 * defaultTimings.flushIntervalMs,
     async counts() {
