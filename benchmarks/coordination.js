@@ -51,6 +51,7 @@ const command = benchmark('coordination', 'Measures watches, locks, transactions
   .option('--transfers <n>', 'transfers of each kind', positiveInteger, 5000)
   .option('--backups <n>', 'backups beside the writers', positiveInteger, 10)
   .option('--keys <n>', 'keys that expire together', positiveInteger, 100_000)
+  .option('--idle', 'no client writes while they expire')
   .option('--leases <n>', 'leases, each with one key', positiveInteger, 10_000)
   .option('--lease-ttl-ms <ms>', 'TTL of these leases', positiveInteger, 10_000)
   .addHelpText('after', PARTS)

@@ -1,7 +1,7 @@
 /**
  * Many keys whose TTLs end at the same moment. A watcher sees them expire while another client writes one put at a time. Lateness
  * counts from the earliest moment at which a key may expire, so it includes the latency of the key's put and of its event.
- * As a control, the same client then writes for as long again, with nothing to expire.
+ * As a control, the same client then writes for as long again, with nothing to expire. With `--idle`, nobody writes.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ELECTIONS } from '../lib/cluster.js';
@@ -17,7 +17,7 @@ const KEYS_PER_MS = 2;
 const MARGIN_MS = 2000;
 const EXPIRY_MS_MAX = 60_000;
 
-export async function expiry(cluster, { keys }) {
+export async function expiry(cluster, { keys, idle }) {
   const [client, prober] = await Promise.all([cluster.connect(), cluster.connect()]);
   const value = new Uint8Array(100);
   const deadlineMs = performance.now() + keys / KEYS_PER_MS + MARGIN_MS;
@@ -43,12 +43,12 @@ export async function expiry(cluster, { keys }) {
   const probe = async () => {
     await closedLoop(1, () => probes < 100 && leftMs() > 0, put);
     await delay(Math.max(0, leftMs()));
-    return closedLoop(1, () => lateness.length < keys, put);
+    return closedLoop(1, () => !idle && lateness.length < keys, put);
   };
   const [, puts] = await Promise.all([observe(), probe()]);
   const after = await cluster.metrics();
   await untilQuiet(cluster.pids);
-  const control = await closedLoop(1, during(lateness.at(-1)), put);
+  const control = await closedLoop(1, during(idle ? 0 : lateness.at(-1)), put);
   const afterControl = await cluster.metrics();
   const latencyOf = (run) => [summarize(run).p99Ms, summarize(run).longestMs];
   const row = table(['Expiry', 'Result']);

@@ -116,6 +116,7 @@ export class Applier<T extends LogTypes> {
 
   #applyIfWarm(payload: Uint8Array, nowMs: number): boolean {
     const batch = this.#state.decode(payload);
+    if (batch.commands.length > 0) this.#seat.workBudget.onRequest();
     return this.#prefetcher.prefetch(
       () => this.#state.probe(batch.commands, batch),
       () => this.#applyEntry(payload, batch, nowMs),

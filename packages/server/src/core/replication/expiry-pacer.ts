@@ -4,7 +4,8 @@
  *
  * `expiredKeysMax` bounds the CPU time of expiry:
  * 1. A full entry expires `expiriesPerTurnMax` keys, or fewer where they are slow to apply.
- * 2. A group with overdue keys earns one full entry per interval, however many entries it has. The node's overdue groups share one rate.
+ * 2. A group with overdue keys earns one full entry per interval, however many entries it has. The node's overdue groups share one rate,
+ *    which is higher while the node has no requests.
  * 3. Where a round trip is longer than the interval, entries grow beyond full ones.
  * 4. An entry may expire as many more keys as its commands can set deadlines, so that expiry keeps up with any rate of writes.
  *
@@ -24,7 +25,7 @@ import { dueAfterMs } from './ticker.ts';
 /** Rule 1. A much smaller entry would cost more to replicate than to apply. */
 const FULL_ENTRY = { ms: 1.5, shareMin: 1 / 8 };
 /** Rule 2: the node expires `expiriesPerTurnMax` keys per period, which is this many times as long as applying them takes. */
-const PERIOD = { factor: 8, msMin: 2 };
+const PERIOD = { factor: 8, factorWhileIdle: 1, msMin: 2 };
 /** Rule 3 has a longer period, so that short delays do not enlarge entries. */
 const GROWTH_PERIOD_MS_MIN = 32;
 const TRICKLE_INTERVAL_MS = 1000;
@@ -107,7 +108,8 @@ export class ExpiryPacer {
   }
 
   get #periodMs(): number {
-    return Math.max(PERIOD.msMin, PERIOD.factor * this.#seat.workBudget.costMs);
+    const { isIdle, costMs } = this.#seat.workBudget;
+    return Math.max(PERIOD.msMin, (isIdle ? PERIOD.factorWhileIdle : PERIOD.factor) * costMs);
   }
 
   get #overdueGroups(): number {

@@ -248,10 +248,13 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return !this.#isCandidate && this.#successor === 0 && !countsRounds && this.#log.isSteady === true;
   }
 
-  /** Whether a reader, a watch, a deadline or a proposal from before a leadership transfer waits for this follower to apply entries. */
+  /**
+   * Whether a reader, a watch, a near deadline or a proposal from before a leadership transfer waits for this follower to apply entries.
+   * For later deadlines it suffices that every heartbeat round steps the group.
+   */
   get #isAwaited(): boolean {
     const isRead = this.#reads.hasLocalReaders || this.#reads.isWaiting;
-    return isRead || this.#proposals.pendingBytes > 0 || this.#seat.isObserved() || this.#time.hasDeadlines;
+    return isRead || this.#proposals.pendingBytes > 0 || this.#seat.isObserved() || this.#time.hasNearDeadline;
   }
 
   /** Hands the queued reads and writes to the log. */
@@ -333,6 +336,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   #onInput(input: ReplicaInput): void {
     switch (input.type) {
       case 'request':
+        this.#seat.workBudget.onRequest();
         this.#onRequest(input.ticket, input.request);
         return;
       case 'message':

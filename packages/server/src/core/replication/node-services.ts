@@ -33,7 +33,7 @@ export interface NodeServices {
   /** The number of replicas that share the node's memory. */
   readonly hostedGroups: () => number;
   /** Spreads costly entries of the node's groups over turns. */
-  readonly workBudget: Pick<WorkBudget, 'postpones' | 'charge' | 'costMs'>;
+  readonly workBudget: Pick<WorkBudget, 'postpones' | 'charge' | 'costMs' | 'onRequest' | 'isIdle'>;
 }
 
 /** For a replica outside a node: it has no limits, no history and no watches, and applies entries at once. */
@@ -51,5 +51,5 @@ export const noServices: NodeServices = {
   isDiskBehind: () => false,
   mayApply: () => true,
   hostedGroups: () => 1,
-  workBudget: { postpones: () => false, charge: () => undefined, costMs: 0 },
+  workBudget: { postpones: () => false, charge: () => undefined, costMs: 0, onRequest: () => undefined, isIdle: false },
 };

@@ -15,7 +15,7 @@ import { entriesAfter } from './log-view.ts';
 import type { NodeServices } from './node-services.ts';
 import { noTime } from './proposals.ts';
 import type { LogSeat } from './replication-protocol.ts';
-import { readHorizon, silenceMsMax, tickInMs } from './ticker.ts';
+import { hasNearDeadline, readHorizon, silenceMsMax, tickInMs } from './ticker.ts';
 import { TimeEstimate } from './time-estimate.ts';
 
 export class TickSchedule<T extends LogTypes> {
@@ -58,6 +58,10 @@ export class TickSchedule<T extends LogTypes> {
     const historyMs = coordination?.history.tickInMs(applied.logMs, passed.elapsedMs, spareBytes, shares);
     const purgeMs = coordination?.purges.tickInMs(passed.elapsedMs);
     return Math.min(tickInMs(machine, applied, passed, this.expiryPacer), historyMs ?? Infinity, purgeMs ?? Infinity);
+  }
+
+  get hasNearDeadline(): boolean {
+    return hasNearDeadline(this.#state.machine, this.#state.applied);
   }
 
   /** Undefined unless a deadline may lie between the applied time and the horizon of a read that arrives now. */

@@ -60,6 +60,10 @@ export function silenceMsMax(machine: StateMachine, applied: LogTime): number {
   return dueInMs === Infinity ? 0 : intervalMs(dueInMs);
 }
 
+export function hasNearDeadline(machine: StateMachine, applied: LogTime): boolean {
+  return (machine.dueInMs?.(applied) ?? Infinity) <= NEAR_MS;
+}
+
 function intervalMs(dueInMs: number): number {
   return dueInMs <= NEAR_MS ? NEAR_INTERVAL_MS : FAR_INTERVAL_MS;
 }

@@ -4,12 +4,12 @@
  *
  * 1. Once the turn's budget is spent, a replica postpones the entries that no request on this node waits for.
  * 2. After such a turn the node pauses that work for a _rest_. A write needs several turns on several nodes, which then follow each other
- *    quickly.
+ *    quickly. A node that has lately had no request is _idle_, and does not rest.
  * 3. Postponed replicas queue, and the first one always applies its entries when the rest ends.
  * 4. A replica with more than a few entries postpones nothing, so that followers keep up with their leaders.
  *
- * State: the work of this turn, the cost of recent work, whether the node rests, the queue, and the replicas that have left the queue and
- * not applied yet.
+ * State: the work of this turn, the cost of recent work, the time of the last request, whether the node rests, the queue, and the
+ * replicas that have left the queue and not applied yet.
  */
 import type { Clock, GroupId, Limits } from '@kvorum/common';
 import { KEY_WORK_BYTES } from '../state/state-machine.ts';
@@ -19,11 +19,12 @@ const POSTPONED_ENTRIES_MAX = 8;
 const TURN_MS_MAX = 2;
 /** A rest lasts `factor` times as long as the work of `expiriesPerTurnMax` keys, so a saturated machine rests longer. */
 const REST = { factor: 3, msMin: 1, msMax: 16 };
+const IDLE_AFTER_MS = 250;
 /** The cost is a moving average. It begins high, so the first few thousand keys go slowly: the JIT compiler needs the CPU then. */
 const COST = { msAtFirst: 8, msMax: 16, averagedTurns: 32 };
 
 export class WorkBudget {
-  readonly #clock: Pick<Clock, 'setTimer'>;
+  readonly #clock: Pick<Clock, 'setTimer' | 'monotonicMs'>;
   readonly #bytesMax: number;
   readonly #wake: (group: GroupId) => void;
   readonly #queue = new Set<GroupId>();
@@ -31,8 +32,10 @@ export class WorkBudget {
   #spentShare = 0;
   #costMs = COST.msAtFirst;
   #isResting = false;
+  /** Undefined after a request, until `isIdle` reads the clock. */
+  #requestMs: number | undefined;
 
-  constructor(clock: Pick<Clock, 'setTimer'>, limits: Limits, wake: (group: GroupId) => void) {
+  constructor(clock: Pick<Clock, 'setTimer' | 'monotonicMs'>, limits: Limits, wake: (group: GroupId) => void) {
     this.#clock = clock;
     this.#bytesMax = limits.expiriesPerTurnMax * KEY_WORK_BYTES;
     this.#wake = wake;
@@ -41,6 +44,16 @@ export class WorkBudget {
   /** How long the work of `expiriesPerTurnMax` keys has lately taken. */
   get costMs(): number {
     return this.#costMs;
+  }
+
+  get isIdle(): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    return nowMs - (this.#requestMs ??= nowMs) >= IDLE_AFTER_MS;
+  }
+
+  /** Called when a replica gets a request, or applies one that another node got. */
+  onRequest(): void {
+    this.#requestMs = undefined;
   }
 
   /** Returns true if the group must not apply its entries now. It is then woken in a later turn. */
@@ -65,7 +78,7 @@ export class WorkBudget {
     const isSpent = this.#spentShare >= 1;
     this.#spentShare = 0;
     if (this.#isResting) return;
-    if (!isSpent) return this.#grantFirst();
+    if (!isSpent || this.isIdle) return this.#grantFirst();
     this.#isResting = true;
     this.#clock.setTimer(Math.max(REST.msMin, Math.min(REST.msMax, REST.factor * this.#costMs)), () => {
       this.#isResting = false;

@@ -8,11 +8,11 @@ import { FEW_TOMBSTONE_BYTES } from '../../../src/core/state/tombstone-limit.ts'
 import { execute, names, putAll, ttl } from '../state/coordination/rig.ts';
 import { put } from '../values.ts';
 
-function rig({ overdueGroups = 1, limitsExpiry = true, costMs = 0.5 } = {}) {
+function rig({ overdueGroups = 1, limitsExpiry = true, costMs = 0.5, isIdle = false } = {}) {
   const group = { dueInMs: 0, needsPause: false, logLength: 5, applied: { index: 5, logMs: 0, leaseMs: 0 } };
   const seat = {
     settings: defaultSettings,
-    workBudget: { costMs },
+    workBudget: { costMs, isIdle },
     limitsExpiry: () => limitsExpiry,
     overdueGroups: () => overdueGroups,
     shouldPaceExpiry: () => group.needsPause,
@@ -41,6 +41,10 @@ function rig({ overdueGroups = 1, limitsExpiry = true, costMs = 0.5 } = {}) {
 describe('the limit on expired keys', () => {
   it('is absent without deadlines, and while release 0.2 may read the entry', () => {
     expect([rig().keysMax(Infinity, 0), rig({ limitsExpiry: false }).keysMax(0, 0)]).toEqual([undefined, undefined]);
+  });
+
+  it('is earned sooner while the node has no requests', () => {
+    expect([false, true].map((isIdle) => rig({ costMs: 1.5, isIdle }).pacer.intervalMs())).toEqual([12, 2]);
   });
 
   it('grows with the deadlines that the commands can set', () => {

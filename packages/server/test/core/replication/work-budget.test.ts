@@ -29,6 +29,21 @@ it('postponed groups apply in their order, after a rest, and at once if they fal
   expect(woken).toEqual([3, 2, 1]);
 });
 
+it('a node rests only while it has requests', () => {
+  const clock = new ManualClock();
+  const budget = new WorkBudget(clock, defaultLimits, () => undefined);
+  const restsAfter = (ms) => {
+    clock.advance(ms);
+    budget.postpones(1, 1);
+    budget.charge(1, 10);
+    budget.endTurn();
+    return budget.postpones(1, 1);
+  };
+  expect([restsAfter(0), restsAfter(200), restsAfter(100)]).toEqual([true, true, false]);
+  budget.onRequest();
+  expect(restsAfter(0)).toBe(true);
+});
+
 it('the cost of work begins high, follows the measurements, and forgets a pause of the process', () => {
   const budget = new WorkBudget(new ManualClock(), defaultLimits, () => undefined);
   const costAfter = (turns, durationMs) => {
@@ -38,7 +53,10 @@ it('the cost of work begins high, follows the measurements, and forgets a pause 
   expect([costAfter(0, 0), costAfter(150, 1), costAfter(1, 60_000), costAfter(150, 1)]).toEqual([8, 1, 16, 1]);
 });
 
-it('a mass expiry in many groups takes a bounded part of each turn', () => {
+it.each([
+  { isIdle: false, entriesMax: 2 },
+  { isIdle: true, entriesMax: 8 },
+])('a mass expiry in many groups takes a bounded part of each turn: %j', ({ isIdle, entriesMax }) => {
   const [partitions, keysPerGroup, limit] = [8, 40, 10];
   const settings = settingsWith({ limits: { expiriesPerTurnMax: limit } });
   const cluster = MemoryCluster.form(3, { partitions, settings });
@@ -68,9 +86,12 @@ it('a mass expiry in many groups takes a bounded part of each turn', () => {
     }),
   );
   // At first, a node expires 10 keys in 64 ms.
-  cluster.run(2000 + ((partitions * keysPerGroup) / limit) * 64);
+  for (let ms = 0; ms < 2000 + ((partitions * keysPerGroup) / limit) * 64; ms += 100) {
+    if (!isIdle) cluster.send(1, toGroup({ type: 'open-session', group: 1 }));
+    cluster.run(100);
+  }
   expect(expired()).toBe(3 * partitions * keysPerGroup);
-  expect(Math.max(...perTurn)).toBeLessThanOrEqual(2 * limit);
+  expect(Math.max(...perTurn)).toBeLessThanOrEqual(entriesMax * limit);
 });
 
 it('an entry expires leases, keys and idempotency results up to its limit', () => {
