@@ -76,6 +76,18 @@ export interface Flush {
 }
 
 /** Concatenates the parts. */
-export function* inOneOrder(...parts: readonly Iterable<RecordSpan>[]): Generator<RecordSpan, void, undefined> {
-  for (const part of parts) yield* part;
+export function inOneOrder(...parts: readonly Iterable<RecordSpan>[]): IterableIterator<RecordSpan> {
+  // A generator would be resumed for every record.
+  let place = 0;
+  let part: Iterator<RecordSpan> = [].values();
+  const next = (): IteratorResult<RecordSpan> => {
+    let result = part.next();
+    while (result.done === true && place < parts.length) {
+      part = (parts[place++] as Iterable<RecordSpan>)[Symbol.iterator]();
+      result = part.next();
+    }
+    return result;
+  };
+  const iterator = { next, [Symbol.iterator]: () => iterator };
+  return iterator;
 }

@@ -44,6 +44,8 @@ export interface FlushLimits {
   readonly firstSegment: number;
   /** The group's share of the history's size. */
   readonly budget: number;
+  /** The likely size of the values. */
+  readonly expectedBytes: number;
   /** The most that the flush itself carries. */
   readonly heldBytesMax: number;
 }
@@ -61,6 +63,8 @@ export class PreviousFlush {
   readonly #replaced: ReplacedValues;
   readonly #limits: FlushLimits;
   #records: PackedRecord[] = [];
+  /** Holds the parts of `#records` that have new values. */
+  #memory!: Writer;
   #heldBytes = 0;
   #budgetLeft: number;
 
@@ -102,6 +106,7 @@ export class PreviousFlush {
       for (let at = place; at < place + count; at += 1)
         if (replaced.versionAt(at) === OLDER) replaced.writeKey(lookups.add(), at, MACHINE_RECORD);
     }
+    this.#newMemory();
     for (const run of runs) {
       const bytes = this.#budgetLeft < 0 ? 0 : yield* this.#appendRun(run, lookups);
       const total = this.#budgetLeft < 0 ? OVERFLOWED : bytes + (this.spanBytes.get(run.span) ?? 0);
@@ -114,7 +119,7 @@ export class PreviousFlush {
     const replaced = this.#replaced;
     if (lookups.isEmpty) yield* lookups.refill();
     const head = this.#decode(lookups.take());
-    const parts = new PartWriter(segment, head);
+    const parts = new PartWriter(this.#memory, segment, head);
     const storedCount = head === undefined ? 0 : entryCountOf(head);
     // Values that are missing here were removed ahead of a flush that never completed.
     for (let missing = storedCount; missing < ordinal; missing += 1) {
@@ -133,11 +138,14 @@ export class PreviousFlush {
       else this.#hold(parts.end());
       if (!this.#isFull) continue;
       // The head names the parts, so that they can be removed even if the flush never completes.
-      this.#hold(parts.head());
+      this.#hold(parts.finishAndGoOnIn(this.#newMemory()));
       yield* this.#writeAhead();
     }
     this.#hold(parts.finish());
-    if (this.#isFull) yield* this.#writeAhead();
+    if (this.#isFull) {
+      this.#newMemory();
+      yield* this.#writeAhead();
+    }
     this.#budgetLeft -= bytes;
     return bytes;
   }
@@ -179,6 +187,10 @@ export class PreviousFlush {
 
   #decode(record: Uint8Array | undefined): Part | undefined {
     return record && decodePart(this.#group, record);
+  }
+
+  #newMemory(): Writer {
+    return (this.#memory = new Writer(new Uint8Array(this.#limits.expectedBytes)));
   }
 
   get #isFull(): boolean {

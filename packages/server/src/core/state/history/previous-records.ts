@@ -75,73 +75,83 @@ export function entryCountOf({ entries, counts }: Part): number {
 }
 
 export function encodePart(segment: number, number: number, { entries, counts }: Part): PackedRecord {
-  const writer = beginPart();
-  for (const entry of entries) writer.u32(entry.length).raw(entry);
-  return finishPart(writer, segment, number, counts);
+  const writer = new Writer(new Uint8Array(0));
+  beginPart(writer, entries);
+  return finishPart(writer, 0, partKey(segment, number), counts);
 }
 
-/** Appends entries to the values of a segment. Write each into `writer`, between `begin` and `end`. */
+/** Appends entries to the values of a segment. The parts are views of the writer's memory, and follow what it holds. */
 export class PartWriter {
-  writer = beginPart();
+  #writer: Writer;
   readonly #segment: number;
   readonly #counts: number[];
   #count: number;
+  #partStart: number;
   #entryStart = 0;
 
-  constructor(segment: number, head: Part | undefined) {
+  constructor(writer: Writer, segment: number, head: Part | undefined) {
+    this.#writer = writer;
     this.#segment = segment;
     this.#counts = [...(head?.counts ?? [])];
     this.#count = head?.entries.length ?? 0;
-    for (const entry of head?.entries ?? []) this.writer.u32(entry.length).raw(entry);
+    this.#partStart = beginPart(writer, head?.entries ?? []);
   }
 
+  /** Returns the writer for an entry, which `end` or `cancel` must follow. */
   begin(): Writer {
-    this.#entryStart = this.writer.beginSized();
-    return this.writer;
+    this.#entryStart = this.#writer.beginSized();
+    return this.#writer;
   }
 
   /** The size of the entry so far, with its length. */
   get entryBytes(): number {
-    return this.writer.length - this.#entryStart + 4;
+    return this.#writer.length - this.#entryStart + 4;
   }
 
-  /** Takes the entry back. */
   cancel(): void {
-    this.writer.truncate(this.#entryStart - 4);
+    this.#writer.truncate(this.#entryStart - 4);
   }
 
   /** Returns the part that the entry has filled, if any. */
   end(): PackedRecord | undefined {
-    this.writer.endSized(this.#entryStart);
+    const writer = this.#writer;
+    writer.endSized(this.#entryStart);
     this.#count += 1;
-    if (this.writer.length < PART_BYTES) return undefined;
-    const part = finishPart(this.writer, this.#segment, this.#counts.length, []);
+    if (writer.length - this.#partStart < PART_BYTES) return undefined;
+    const part = finishPart(writer, this.#partStart, partKey(this.#segment, this.#counts.length), []);
     this.#counts.push(this.#count);
-    [this.writer, this.#count] = [beginPart(), 0];
+    [this.#partStart, this.#count] = [beginPart(writer, []), 0];
     return part;
   }
 
-  /** The head for the entries so far. More may follow. */
-  head(): PackedRecord {
-    return finishPart(new Writer().raw(this.writer.written), this.#segment, HEAD, this.#counts);
+  /** Returns the head. No entry may follow. */
+  finish(): PackedRecord {
+    return finishPart(this.#writer, this.#partStart, partKey(this.#segment, HEAD), this.#counts);
   }
 
-  /** Like `head`, and ends the writer. */
-  finish(): PackedRecord {
-    return finishPart(this.writer, this.#segment, HEAD, this.#counts);
+  /** Like `finish`, and continues the head in an empty writer. */
+  finishAndGoOnIn(writer: Writer): PackedRecord {
+    writer.raw(this.#writer.written.subarray(this.#partStart));
+    const head = this.finish();
+    [this.#writer, this.#partStart] = [writer, 0];
+    return head;
   }
 }
 
 const SOME_KEY = partKey(0, 0);
 
-function beginPart(): Writer {
-  return beginUnsealed(new Writer().raw(SOME_KEY), FORMAT);
+/** Returns the part's offset. */
+function beginPart(writer: Writer, entries: readonly Uint8Array[]): number {
+  const start = writer.length;
+  beginUnsealed(writer.raw(SOME_KEY), FORMAT);
+  for (const entry of entries) writer.u32(entry.length).raw(entry);
+  return start;
 }
 
-function finishPart(writer: Writer, segment: number, number: number, counts: readonly number[]): PackedRecord {
+function finishPart(writer: Writer, start: number, key: Uint8Array, counts: readonly number[]): PackedRecord {
   for (const count of counts) writer.u32(count);
-  const bytes = writer.u32(counts.length).finish();
-  bytes.set(partKey(segment, number));
-  sealAt(bytes, SOME_KEY.length, bytes.length);
-  return { bytes, valueStart: SOME_KEY.length };
+  const bytes = writer.u32(counts.length).written.subarray(start);
+  bytes.set(key);
+  sealAt(bytes, key.length, bytes.length);
+  return { bytes, valueStart: key.length };
 }

@@ -133,6 +133,7 @@ export class PreviousValues implements Table {
     const limits = {
       firstSegment: this.firstSegment,
       budget: this.budget,
+      expectedBytes: bytes,
       heldBytesMax: Math.max(HELD.bytesMin, HELD.factor * bytes),
     };
     const flush = new PreviousFlush(this.#place.group, pending, replaced, this.#spanBytes, limits);

@@ -92,7 +92,7 @@ export class KeyTable implements Table {
     return change === undefined ? this.#stored(key) : change.found;
   }
 
-  /** Keeps the key's present record for `replacedAt`, without reading it. The key's bytes must never change. */
+  /** Keeps the key's present record for `replacedAt`, without reading it. */
   keepPresent(key: Uint8Array): void {
     this.#overlay.keepPresent(key);
     this.#overlayBytes += key.length + CHANGE_BYTES;

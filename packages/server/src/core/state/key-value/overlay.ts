@@ -57,7 +57,7 @@ export class Overlay {
   #seed = 0;
   /** The numbers of the changes that have been sorted so far, in key order. */
   #inOrder: number[] = [];
-  readonly #replaced = new ReplacedValues();
+  readonly #replaced = new ReplacedValues(this.#keys, this.#pieces);
 
   /** Has one entry for each change with `keepsReplaced`, and for each call of `keepPresent`. */
   get replaced(): ReplacedValues {
@@ -67,18 +67,22 @@ export class Overlay {
 
   /** Keeps the key's present record, for a change that is applied later. */
   keepPresent(key: Uint8Array): void {
-    const change = this.get(key);
-    if (change === undefined) return this.#replaced.add(OLDER, key, 0, key.length);
-    const { version = REMOVED, value = NO_VALUE } = change.found ?? {};
-    this.#replaced.add(version, value, 0, value.length, change.found && lifetimeIn(change.found));
+    const change = this.#latestOf(key);
+    if (change >= 0) this.#keepReplaced(change);
+    else this.#replaced.add(OLDER, 0, this.#keys.length, this.#keys.raw(key).length);
   }
 
   /** The key's latest change; undefined if it has none. */
   get(key: Uint8Array): { readonly found: KeyRecord | undefined } | undefined {
+    const change = this.#latestOf(key);
+    return change < 0 ? undefined : { found: this.#found(change) };
+  }
+
+  /** -1 if the key has no change. */
+  #latestOf(key: Uint8Array): number {
     this.#index();
-    if (this.#count === 0) return undefined;
-    const taken = this.#slots[this.#slotOf(key, 0, key.length, this.#hashOf(key, 0, key.length))] as number;
-    return taken === 0 ? undefined : { found: this.#found(taken - 1) };
+    if (this.#count === 0) return -1;
+    return (this.#slots[this.#slotOf(key, 0, key.length, this.#hashOf(key, 0, key.length))] as number) - 1;
   }
 
   /** The copy is for reading keys. It shares only the values, which never change. */
@@ -142,7 +146,7 @@ export class Overlay {
   #index(): void {
     let slots = this.#slots.length;
     while (slots <= 2 * (this.#count + this.#appended)) slots *= 2;
-    if (slots > this.#slots.length) this.#rehash(slots);
+    if (slots > this.#slots.length) this.#rebuild(slots);
     const { memory } = this.#keys;
     const changes = this.#changes;
     for (let change = this.#count; this.#appended > 0; this.#appended -= 1, change += 1) {
@@ -155,7 +159,7 @@ export class Overlay {
       const latest = (this.#slots[slot] as number) - 1;
       const at = latest * FIELDS;
       if (this.#of(change, KEEPS_REPLACED) === 1) {
-        if (isNew) this.#replaced.add(OLDER, memory, start, end);
+        if (isNew) this.#replaced.add(OLDER, 0, start, end);
         else this.#keepReplaced(latest);
       }
       this.#versions[latest] = this.#versions[change] as number;
@@ -164,7 +168,7 @@ export class Overlay {
         changes[at + field] = this.#of(change, field);
       changes[at + HASH] = hash;
       const distance = (slot - hash) & (this.#slots.length - 1);
-      if (distance > DISTANCE_MAX) this.#rehash(slots);
+      if (distance > DISTANCE_MAX) this.#rehash();
     }
   }
 
@@ -172,7 +176,7 @@ export class Overlay {
     const version = this.#versions[change] as number;
     this.#replaced.add(
       version,
-      this.#memoryOf(change),
+      this.#of(change, PIECE),
       this.#of(change, START),
       this.#of(change, END),
       this.#lifetimeOf(change),
@@ -275,13 +279,20 @@ export class Overlay {
     }
   }
 
-  /** Rebuilds the hash table with a new seed and `length` slots. */
-  #rehash(length: number): void {
+  /** Rebuilds the hash table with a new seed. */
+  #rehash(): void {
     this.#seed += 1;
-    this.#slots = new Int32Array(length);
     for (let change = 0; change < this.#count; change += 1) {
       const hash = this.#hashOf(this.#keys.memory, this.#of(change, KEY_START), this.#of(change, KEY_END));
       this.#changes[change * FIELDS + HASH] = hash;
+    }
+    this.#rebuild(this.#slots.length);
+  }
+
+  #rebuild(length: number): void {
+    this.#slots = new Int32Array(length);
+    for (let change = 0; change < this.#count; change += 1) {
+      const hash = this.#of(change, HASH);
       let slot = hash & (length - 1);
       while (this.#slots[slot] !== 0) slot = (slot + 1) & (length - 1);
       this.#slots[slot] = change + 1;

@@ -1,7 +1,7 @@
 /**
- * What some changes of an overlay have replaced, in the order of those changes. It refers to the bytes instead of copying them.
+ * What some changes of an overlay have replaced, in the order of those changes. It refers to the overlay's bytes instead of copying them.
  *
- * State: a version and a slice for each. The slice is the value, or the key if the replaced record is older than the overlay.
+ * State: a version and a slice for each. The slice is the value in a piece, or the key if the replaced record is older than the overlay.
  */
 import type { Version, Writer } from '@kvorum/common';
 import type { KeyRecord, Lifetime } from './key-record.ts';
@@ -12,19 +12,33 @@ export const REMOVED = -1;
 /** Stands for the record that the key had before the overlay. */
 export const OLDER = -2;
 
+const PIECE = 0;
+const START = 1;
+const END = 2;
+const FIELDS = 3;
+
 export class ReplacedValues {
-  readonly #versions: Version[] = [];
-  readonly #buffers: Uint8Array[] = [];
-  readonly #starts: number[] = [];
-  readonly #ends: number[] = [];
+  readonly #keys: Pick<Writer, 'memory'>;
+  readonly #pieces: readonly Uint8Array[];
+  #versions = new Float64Array(4);
+  #slices = new Int32Array(4 * FIELDS);
+  #count = 0;
   readonly #lifetimes = new Map<number, Lifetime>();
 
-  add(version: Version, bytes: Uint8Array, start: number, end: number, lifetime?: Lifetime): void {
-    if (lifetime !== undefined) this.#lifetimes.set(this.#versions.length, lifetime);
-    this.#versions.push(version);
-    this.#buffers.push(bytes);
-    this.#starts.push(start);
-    this.#ends.push(end);
+  /** The overlay only appends to its keys and pieces. */
+  constructor(keys: Pick<Writer, 'memory'>, pieces: readonly Uint8Array[]) {
+    this.#keys = keys;
+    this.#pieces = pieces;
+  }
+
+  add(version: Version, piece: number, start: number, end: number, lifetime?: Lifetime): void {
+    const place = this.#count++;
+    if (place === this.#versions.length) this.#grow();
+    if (lifetime !== undefined) this.#lifetimes.set(place, lifetime);
+    this.#versions[place] = version;
+    this.#slices[place * FIELDS + PIECE] = piece;
+    this.#slices[place * FIELDS + START] = start;
+    this.#slices[place * FIELDS + END] = end;
   }
 
   versionAt(place: number): Version {
@@ -32,7 +46,7 @@ export class ReplacedValues {
   }
 
   sliceAt(place: number): Uint8Array {
-    return (this.#buffers[place] as Uint8Array).subarray(this.#starts[place], this.#ends[place]);
+    return this.#memoryOf(place).subarray(this.#of(place, START), this.#of(place, END));
   }
 
   /** Only for a version that is neither `REMOVED` nor `OLDER`, as is `writeRecord`. */
@@ -43,16 +57,32 @@ export class ReplacedValues {
   /** Writes the body of a key's record. */
   writeRecord(writer: Writer, place: number): void {
     writeKeyFields(writer, this.versionAt(place), this.#lifetimes.size === 0 ? undefined : this.#lifetimes.get(place));
-    writer.part(this.#buffers[place] as Uint8Array, this.#starts[place] as number, this.#ends[place] as number);
+    writer.part(this.#memoryOf(place), this.#of(place, START), this.#of(place, END));
   }
 
   /** Writes an `OLDER` key with its length, after one more byte. */
   writeKey(writer: Writer, place: number, firstByte: number): void {
-    const start = this.#starts[place] as number;
-    const end = this.#ends[place] as number;
+    const start = this.#of(place, START);
+    const end = this.#of(place, END);
     writer
       .uint(1 + end - start)
       .u8(firstByte)
-      .part(this.#buffers[place] as Uint8Array, start, end);
+      .part(this.#keys.memory, start, end);
+  }
+
+  #of(place: number, field: number): number {
+    return this.#slices[place * FIELDS + field] as number;
+  }
+
+  #memoryOf(place: number): Uint8Array {
+    return this.versionAt(place) === OLDER ? this.#keys.memory : (this.#pieces[this.#of(place, PIECE)] as Uint8Array);
+  }
+
+  #grow(): void {
+    const [versions, slices] = [this.#versions, this.#slices];
+    this.#versions = new Float64Array(2 * versions.length);
+    this.#versions.set(versions);
+    this.#slices = new Int32Array(2 * slices.length);
+    this.#slices.set(slices);
   }
 }
