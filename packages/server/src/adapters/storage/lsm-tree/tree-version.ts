@@ -39,23 +39,20 @@ export class TreeVersion {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.#find(this.all, key);
+    const found = findIn(this.all, key);
+    return found instanceof ValueReference ? this.values.get(found) : found;
   }
 
-  /** Like `get`, for keys in ascending order. It bypasses the cache of blocks. */
+  /** Like `get`, for keys in ascending order. It bypasses the cache. */
   seeker(): Seek {
     const cursors = [...this.recent, ...this.tables.map((table) => table.cursor())];
-    return (key) => this.#find(cursors, key);
-  }
-
-  #find(tables: readonly Pick<SortedTable, 'find'>[], key: Uint8Array): Uint8Array | undefined {
-    const hash = fnv1a(key);
-    for (const table of tables) {
-      const found = table.find(key, hash);
-      if (found instanceof ValueReference) return this.values.get(found);
-      if (found !== undefined) return found === REMOVED ? undefined : found;
-    }
-    return undefined;
+    let memory = new Uint8Array(0);
+    return (key) => {
+      const found = findIn(cursors, key);
+      if (!(found instanceof ValueReference)) return found;
+      if (found.length > memory.length) memory = new Uint8Array(found.length);
+      return this.values.read(found, memory.subarray(0, found.length));
+    };
   }
 
   /** Keeps the files open until it is closed. */
@@ -78,4 +75,16 @@ export class TreeVersion {
     for (const each of held) each.retain();
     return () => held.forEach((each) => each.release());
   }
+}
+
+function findIn(
+  tables: readonly Pick<SortedTable, 'find'>[],
+  key: Uint8Array,
+): Uint8Array | ValueReference | undefined {
+  const hash = fnv1a(key);
+  for (const table of tables) {
+    const found = table.find(key, hash);
+    if (found !== undefined) return found === REMOVED ? undefined : found;
+  }
+  return undefined;
 }

@@ -101,8 +101,10 @@ export class HistoryTable implements Table {
     this.previous = previous;
     this.#record = new SingleRecord(place, summaryRecord, emptySummary());
     // The record keeps its initial value, which must not keep a grown buffer.
-    const { open, ...rest } = this.#record.value;
-    this.#summary = { ...rest, open: new Writer(new Uint8Array(0)).raw(open.written) };
+    const { open } = this.#record.value;
+    const copy = { open: new Writer(new Uint8Array(0)).raw(open.written) };
+    // A spread would give each group's summary a hidden class of its own, and every put reads it.
+    this.#summary = Object.assign(emptySummary(), this.#record.value, copy);
     this.#segments = new SideRecords(place, segmentRecord);
     this.#bytes = this.spans.reduce((sum, { bytes }) => sum + bytes, 0);
     this.#deferredCount = deferredCountIn(open.written);
