@@ -144,7 +144,8 @@ function argumentsOf(method: Arguments['method'], args: readonly unknown[]): Arg
   const options = checkOptions<ConnectOptions>(
     typeof second === 'function' || isDefaultAddress(second) ? {} : (second ?? {}),
   );
-  if (first !== undefined && options.servers !== undefined && String(first) !== String(options.servers))
+  const listOf = (servers: unknown): string => [servers].flat().join();
+  if (first !== undefined && options.servers !== undefined && listOf(first) !== listOf(options.servers))
     throw badRequest(`${method}() got addresses both as its first argument and as servers; give one`);
   // Up to 0.3 an address in this place was ignored, which was right for any spelling of the default.
   const isLooseDefault = !(first instanceof URL) && isDefaultAddress(first) && parseSeed(String(first)) === undefined;

@@ -53,13 +53,15 @@ const NOTHING: readonly unknown[] = [null, false, 0, -1, Infinity, '', '0', 'fal
 /** The address that a client uses without `servers`, or a part of it. */
 const DEFAULT_ADDRESS = /^(?:(?:ws|http):\/\/)?(?:localhost|127\.0\.0\.1|0\.0\.0\.0)?:?(?:45678)?(?:\/[a-z/]*)?$/i;
 
+const textOf = (value: unknown): string =>
+  typeof value === 'string' || typeof value === 'number' || typeof value === 'bigint' ? String(value) : '';
 const isSet: Test = (value) => !NOTHING.includes(value);
 const isGiven: Test = (value) => value !== null && value !== false;
 const isTrue: Test = (value) => value === true || value === 1 || value === 'true';
 const isText: Test = (value) => typeof value === 'string' && isSet(value);
-const isNumber: Test = (value) => typeof value !== 'object' && /^-?\d+(?:\.\d+)?$/.test(String(value));
+const isNumber: Test = (value) => /^-?\d+(?:\.\d+)?$/.test(textOf(value));
 const isInteger: Test = (value) => typeof value === 'bigint' || Number.isInteger(value);
-const isPositive: Test = (value) => /^[1-9]\d*$/.test(typeof value === 'object' ? '' : String(value));
+const isPositive: Test = (value) => /^[1-9]\d*$/.test(textOf(value));
 const isOtherAddress: Test = (value) =>
   [value]
     .flat()
