@@ -3,7 +3,7 @@ import path from 'node:path';
 import { Driver } from './lib/driver.js';
 import { benchmark, builtCheckouts, numbers, positiveInteger } from './lib/flags.js';
 import { loads as headlineLoads } from './lib/headline-loads.js';
-import { inLockstep } from './lib/lockstep.js';
+import { inLockstep, TIMEOUT_MS } from './lib/lockstep.js';
 import { median, ratios } from './lib/statistics.js';
 import { showSpread, table } from './lib/table.js';
 import * as kvorum from './stores/kvorum.js';
@@ -34,7 +34,9 @@ const chosen = (flags.rows?.map((row) => loads[row - 1]) ?? loads)
   .sort((a, b) => a.valueBytes - b.valueBytes);
 const drivers = [];
 for (const checkout of [undefined, ...command.processedArgs[0]]) {
-  drivers.push(new Driver(await kvorum.start({ checkout }), { name: checkout && path.basename(checkout) }));
+  drivers.push(
+    new Driver(await kvorum.start({ checkout, timeoutMs: TIMEOUT_MS }), { name: checkout && path.basename(checkout) }),
+  );
   await drivers.at(-1).fill(DATA);
 }
 

@@ -3,9 +3,10 @@
  * projects the capacity. Clusters of several sizes run in lockstep, with equally many callers per node.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { PARTITIONS_MAX } from '@kvorum/common';
 import { Driver } from './lib/driver.js';
 import { benchmark, builtCheckout, numbers, positiveInteger } from './lib/flags.js';
-import { inLockstep } from './lib/lockstep.js';
+import { inLockstep, TIMEOUT_MS } from './lib/lockstep.js';
 import { meter } from './lib/processes.js';
 import { mean } from './lib/statistics.js';
 import { table } from './lib/table.js';
@@ -13,8 +14,6 @@ import * as kvorum from './stores/kvorum.js';
 
 const DATA = { keys: 100_000, valueBytes: 100 };
 const IDLE_SECONDS = 5;
-/** So many cold servers starve each other. */
-const TIMEOUT_MS = 120_000;
 
 /** Without `connected`, each caller is a client. */
 const loads = [
@@ -25,7 +24,12 @@ const loads = [
 
 const flags = benchmark('scaling', 'Projects the capacity of clusters of several sizes from their busiest node.')
   .option('--nodes <list>', 'the first size is compared with the others', numbers(3, 24), [3, 6, 12])
-  .option('--partitions <n>', 'of each cluster', positiveInteger, 12)
+  .option(
+    '--partitions <n>',
+    `of each cluster, up to ${PARTITIONS_MAX}`,
+    (text) => numbers(1, PARTITIONS_MAX)(text)[0],
+    12,
+  )
   .option('--rows <list>', `the rows to measure, of 1 to ${loads.length}`, numbers(1, loads.length))
   .option('--seconds <n>', 'of each row', positiveInteger, 20)
   .option('--warm-up <seconds>', 'before each row', positiveInteger, 60)

@@ -6,6 +6,8 @@ import { during } from './load.js';
 import { meter } from './processes.js';
 import { sum } from './statistics.js';
 
+/** For the clients. So many cold servers starve each other. */
+export const TIMEOUT_MS = 120_000;
 const CALLS_PER_ROUND = 10;
 
 /** A side is a `driver` and its `load`. Returns for each its operations, the duration, and the CPU time of each server and main thread. */

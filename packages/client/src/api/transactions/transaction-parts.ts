@@ -98,7 +98,7 @@ export class TransactionParts {
     return ((await markers.read())?.size ?? 0) > 0;
   }
 
-  /** The history's prefixes with previous values, from the partition with this number modulo their count. Needs the role admin. */
+  /** The prefixes of `--keep-previous`, from the partition with this number modulo their count. Needs the role admin. */
   async keptPrefixes(partition: number, timeoutMs: number): Promise<readonly Uint8Array[]> {
     const groups = await this.#context.dataGroups({ timeoutMs });
     const { reply } = await this.#context.submit(

@@ -41,6 +41,8 @@ export class SnapshotSource {
   #nextKey: Uint8Array;
   #view: StateSnapshot;
   readonly #changes: Changes[] = [];
+  /** The position does not show every miss, because the writes ahead of a flush leave it unchanged. */
+  #hasMissed = false;
 
   /** Reads the currently stored state, from the key `start` on. */
   constructor(
@@ -82,10 +84,15 @@ export class SnapshotSource {
   }
 
   /**
-   * Advances to the state that a flush has just stored on top of `durableIndex`, and queues its changes. Returns false, and changes
-   * nothing, if an earlier flush was missed or the changes exceed `bytesMax`.
+   * Advances to the state that a flush has just stored on top of `durableIndex`, and queues its changes. Returns false, and stays
+   * where it is, if an earlier flush was missed or the changes exceed `bytesMax`.
    */
   follow(flushed: Iterable<RecordSpan>, durableIndex: number | undefined, bytesMax: number): boolean {
+    this.#hasMissed ||= !this.#advance(flushed, durableIndex, bytesMax);
+    return !this.#hasMissed;
+  }
+
+  #advance(flushed: Iterable<RecordSpan>, durableIndex: number | undefined, bytesMax: number): boolean {
     const { isBeingReplaced, isStoredOutdated } = this.#applied;
     if (durableIndex !== this.#position.index || isBeingReplaced || isStoredOutdated === true) return false;
     const position = this.#storedPosition();

@@ -83,6 +83,10 @@ export class PreviousFlush {
     this.#budgetLeft = Math.max(limits.budget, BUDGET_MIN);
   }
 
+  hasOverflowed(span: number): boolean {
+    return this.spanBytes.get(span) === OVERFLOWED;
+  }
+
   /** The records that remain for the flush, once the steps have ended. */
   records(): Iterable<RecordSpan> {
     return inKeyOrder(this.#records);

@@ -53,7 +53,7 @@ export class PreviousValues implements Table {
   readonly #keys: KeyTable;
   #spanBytes: ReadonlyMap<number, number>;
   #pending = nothingPending();
-  #flushing: Pending | undefined;
+  #flushing: { readonly pending: Pending; readonly flush: PreviousFlush } | undefined;
 
   constructor(place: GroupStorage, keys: KeyTable) {
     this.#place = place;
@@ -111,10 +111,13 @@ export class PreviousValues implements Table {
   }
 
   #unflushed(segment: number, ordinal: number): Previous {
-    for (const pending of [this.#pending, this.#flushing]) {
+    for (const pending of [this.#pending, this.#flushing?.pending]) {
       const run = pending?.runs.findLast((each) => each.segment === segment);
       if (run === undefined || ordinal < run.ordinal) continue;
-      return this.#keys.replacedAt(run.place + ordinal - run.ordinal, pending === this.#flushing) ?? 'absent';
+      const isFlushing = pending !== this.#pending;
+      // The storage may already have the new keys, without the values that did not fit.
+      if (isFlushing && this.#flushing?.flush.hasOverflowed(run.span) === true) break;
+      return this.#keys.replacedAt(run.place + ordinal - run.ordinal, isFlushing) ?? 'absent';
     }
     return undefined;
   }
@@ -128,7 +131,6 @@ export class PreviousValues implements Table {
     const pending = this.#pending;
     const { runs, erased, removed } = pending;
     if (runs.length + erased.size + removed.length === 0) return { records: [], flushed: () => undefined };
-    [this.#flushing, this.#pending] = [pending, nothingPending()];
     const { replaced, bytes } = this.#keys.flushing;
     const limits = {
       firstSegment: this.firstSegment,
@@ -137,6 +139,7 @@ export class PreviousValues implements Table {
       heldBytesMax: Math.max(HELD.bytesMin, HELD.factor * bytes),
     };
     const flush = new PreviousFlush(this.#place.group, pending, replaced, this.#spanBytes, limits);
+    [this.#flushing, this.#pending] = [{ pending, flush }, nothingPending()];
     const sizes = (): StateRecord =>
       encodeRecord(sizesRecord, '', flush.spanBytes.size === 0 ? undefined : flush.spanBytes);
     return {

@@ -296,6 +296,12 @@ describe('from cluster version 5', () => {
     for (const key of names(20)) rig.run(put(key, 'x'.repeat(MIB / 4)));
     rig.flush().run(setHistory({ isEnabled: true, bytes: MIB }));
     for (const key of names(20)) rig.run(put(key, ''));
+    const flush = rig.state.startFlush();
+    while (rig.step(flush));
+    rig.storage.write(GROUP, flush.records);
+    // The values that did not fit are missing, and are not taken from the keys that the flush has written.
+    expect(new Set(previousOf(rig))).toEqual(new Set([undefined, MIB / 4]));
+    flush.flushed();
     const storedBytes = () => storedOf(rig, sideKinds.previousValues).reduce((sum, { value }) => sum + value.length, 0);
     expect(storedBytes()).toBeLessThan(1.3 * MIB);
     rig.stamp = { ...rig.stamp, deferred: tableOf(rig).uncounted };

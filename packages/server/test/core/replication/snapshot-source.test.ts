@@ -1,0 +1,15 @@
+import { MemoryStateStorage } from '@kvorum/testing';
+import { expect, it } from 'vitest';
+import { spansOf } from '../../../src/core/index.ts';
+import { SnapshotSource } from '../../../src/core/replication/snapshot-source.ts';
+import { b } from '../values.ts';
+
+it('follows no flush after it has missed a write ahead of one', () => {
+  const storage = new MemoryStateStorage();
+  storage.write(1, [{ key: b('z'), value: b('stored') }]);
+  const applied = { storedIndex: () => 5, snapshotProof: () => new Uint8Array(), isBeingReplaced: false };
+  const source = new SnapshotSource(storage, 1, applied, new Uint8Array(), 1000);
+  source.read();
+  const follow = (bytes) => source.follow(spansOf([{ key: b('k'), value: new Uint8Array(bytes) }]), 5, 10_000);
+  expect([1, 20_000, 1].map(follow)).toEqual([true, false, false]);
+});
