@@ -23,7 +23,7 @@ import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
 import type { ApplyContext, Table } from '../state-machine.ts';
 import type { PreviousValues } from './previous-values.ts';
 import { hasGapAfter, prefixOf, reachOf, timelineAfterUpgrade, widenGap } from './reach.ts';
-import { budgetOf, policyInForce } from './retention.ts';
+import { budgetOf, ceilingOf, policyInForce } from './retention.ts';
 import type { Purge, Segment, SegmentCursor } from './segment.ts';
 import {
   decideRevision,
@@ -236,7 +236,7 @@ export class HistoryTable implements Table {
     const [oldest] = spans;
     const budget = budgetOf(policy, stamp.shares, spareBytes);
     // A smaller excess waits for the next entry.
-    const isOverBudget = this.#bytes > budget || (this.uncounted?.excess ?? 0) > budget / SPANS;
+    const isOverBudget = this.#mustTrim(budget, spareBytes) || (this.uncounted?.excess ?? 0) > budget / SPANS;
     const canStart = !isRecording && budgetOf(policy, shares, spareBytes) > 0;
     if (firstStored < (oldest?.first ?? openNumber) || isOverBudget || canStart) return TICK_MS_MIN - elapsedMs;
     if (oldest === undefined) return Infinity;
@@ -521,14 +521,22 @@ export class HistoryTable implements Table {
       this.#dropOldest();
       this.#endedThrough = summary.floor;
     }
-    while (this.#bytes > budget) this.#dropOldest();
+    while (this.#mustTrim(budget, summary.stamp.spareBytes)) this.#dropOldest();
     while (summary.gaps.length > GAPS_MAX) this.#dropGap();
     if (budget > 0 && !summary.isRecording) this.reset(revision, 'overtaken');
     summary.isRecording = budget > 0;
     this.#spanBytes = budget / SPANS;
     this.previous.firstSegment = spans[0]?.first ?? summary.openNumber;
-    this.previous.budget = budget;
+    this.previous.ceiling = ceilingOf(summary, summary.stamp.spareBytes);
     this.#record.set(summary);
+  }
+
+  /** A span cannot end at values whose size is not known yet, so one span may hold most of the history. That span may exceed the budget. */
+  #mustTrim(budget: number, spareBytes: number | undefined): boolean {
+    if (this.#bytes <= budget) return false;
+    const { bytes, deferredBytes } = this.spans[0] as Span;
+    const isMostOfIt = deferredBytes > budget / 2 && this.#bytes - bytes < budget / 2;
+    return !isMostOfIt || this.#bytes > ceilingOf(this.#summary, spareBytes);
   }
 
   #dropOldest(): void {

@@ -42,7 +42,7 @@ export interface Pending {
 export interface FlushLimits {
   /** No segment below this one is retained. */
   readonly firstSegment: number;
-  /** The group's share of the history's size. */
+  /** The largest size that the group's history can be allowed. */
   readonly budget: number;
   /** The likely size of the values. */
   readonly expectedBytes: number;

@@ -44,9 +44,9 @@ const sizesRecord: RecordKind<ReadonlyMap<number, number>> = {
 const nothingPending = (): Pending => ({ runs: [], erased: new Map(), removed: [] });
 
 export class PreviousValues implements Table {
-  /** The first retained segment and the group's budget. The history sets both. */
+  /** The first retained segment and the largest size that the history can be allowed. The history sets both. */
   firstSegment = 0;
-  budget = 0;
+  ceiling = 0;
   /** A copy of the stored sizes, from which the history deletes each span once the log has counted its size. */
   uncounted: Map<number, number>;
   readonly #place: GroupStorage;
@@ -134,7 +134,7 @@ export class PreviousValues implements Table {
     const { replaced, bytes } = this.#keys.flushing;
     const limits = {
       firstSegment: this.firstSegment,
-      budget: this.budget,
+      budget: this.ceiling,
       expectedBytes: bytes,
       heldBytesMax: Math.max(HELD.bytesMin, HELD.factor * bytes),
     };

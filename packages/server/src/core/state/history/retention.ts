@@ -10,7 +10,16 @@ const HELD_SIZE_FACTOR = 3;
 
 /** The policy as the holds extend it. They extend nothing on a disk that is too short for the policy itself. */
 export function policyInForce({ policy, holds }: Summary, spareBytes: number | undefined): HistoryPolicy {
-  if (holds.size === 0 || (spareBytes ?? Infinity) < Math.min(policy.bytes, AMPLE_BYTES)) return policy;
+  return holds.size === 0 ? policy : heldPolicy(policy, spareBytes);
+}
+
+/** The largest budget that a hold could bring. */
+export function ceilingOf({ policy, stamp }: Summary, spareBytes: number | undefined): number {
+  return budgetOf(heldPolicy(policy, spareBytes), stamp.shares, spareBytes);
+}
+
+function heldPolicy(policy: HistoryPolicy, spareBytes = Infinity): HistoryPolicy {
+  if (spareBytes < Math.min(policy.bytes, AMPLE_BYTES)) return policy;
   return { ...policy, ageMs: policy.ageMs + HISTORY_HOLD_MS, bytes: policy.bytes * HELD_SIZE_FACTOR };
 }
 

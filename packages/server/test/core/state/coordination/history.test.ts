@@ -290,7 +290,22 @@ describe('from cluster version 5', () => {
     expect(previousOf(rig.reopen()).slice(0, 6)).toEqual(Array(6).fill(MIB));
   });
 
-  it('stores no more than its budget when small puts replace large values, and asks the leader to trim them', () => {
+  it('keeps a burst that replaces more than the budget, until newer changes take half of that', () => {
+    const rig = deferring();
+    rig.run(setHistory({ isEnabled: false }));
+    for (const key of names(8)) rig.run(put(key, 'x'.repeat(MIB / 4)));
+    rig.flush().run(setHistory({ isEnabled: true, bytes: MIB }));
+    for (const key of names(8)) rig.run(put(key, ''));
+    rig.stamp = { ...rig.stamp, deferred: tableOf(rig.flush()).uncounted };
+    rig.tick(25);
+    expect(previousOf(rig)).toEqual(Array(8).fill(MIB / 4));
+    expect(tableOf(rig).tickInMs(25, 0, undefined, 1)).toBeGreaterThan(1000);
+    rig.run(put('new', 'x'.repeat(MIB / 2)));
+    rig.tick(25);
+    expect(previousOf(rig)).toEqual([undefined]);
+  });
+
+  it('stores at most three budgets when small puts replace large values, and asks the leader to trim them', () => {
     const rig = deferring();
     rig.run(setHistory({ isEnabled: false }));
     for (const key of names(20)) rig.run(put(key, 'x'.repeat(MIB / 4)));
@@ -303,7 +318,7 @@ describe('from cluster version 5', () => {
     expect(new Set(previousOf(rig))).toEqual(new Set([undefined, MIB / 4]));
     flush.flushed();
     const storedBytes = () => storedOf(rig, sideKinds.previousValues).reduce((sum, { value }) => sum + value.length, 0);
-    expect(storedBytes()).toBeLessThan(1.3 * MIB);
+    expect(storedBytes()).toBeLessThan(3.3 * MIB);
     rig.stamp = { ...rig.stamp, deferred: tableOf(rig).uncounted };
     rig.tick(25);
     expect([changesOf(rig), storedBytes()]).toEqual([[], 0]);
