@@ -50,9 +50,10 @@ const cases = {
   'replies, encoded and decoded': { bytes: 130, round: replies() },
   'through gateway and router, and answered': { bytes: 60, round: gateway() },
   'consensus of three members': { bytes: 160, round: consensus() },
-  // The history copies each change into a segment, and every flush writes the open segment again.
-  'applied to the state': { bytes: 320, round: applied(() => undefined) },
-  'applied, and made records of': { bytes: 1650, round: applied(takeRecords) },
+  // The history copies each change into a segment, and notes what it replaces. Every flush writes the open segment again,
+  // and its previous values.
+  'applied to the state': { bytes: 380, round: applied(() => undefined) },
+  'applied, and made records of': { bytes: 2400, round: applied(takeRecords) },
   'synced to the log': { bytes: 200, round: await log() },
   'checked for linearizability': { bytes: 2100, round: checked() },
   // The change rings double at 32,768 and 65,536 puts. The measured rounds lie in between, so that only garbage counts.

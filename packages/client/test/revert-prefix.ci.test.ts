@@ -133,16 +133,15 @@ describe('revertPrefix', () => {
     expect(seen).toEqual(keys.toSorted());
   });
 
-  it('undoes the puts of a busy partition from their predecessors, and names those without one', async () => {
+  it('undoes the puts of a busy partition, also of keys without an earlier change', async () => {
     await using cluster = await startTestCluster({ nodes: 1, partitions: 12 });
     const own = cluster.client;
     const filler = new Array<string>(2000).fill('{b}load');
-    // The keys travel in a full batch. The partition could calm down before a small last one.
     const load = (...keys: string[]) =>
       Promise.all([...filler, ...filler, ...keys, ...filler].map((key) => own.put(key, 'new')));
     const beforeAll = await own.put('{b}/ancient', 'old').then(moment);
     await load('{b}/created');
-    expect(await collect(own.history({ key: '{b}/created' }))).toMatchObject([{ isPreviousMissing: true }]);
+    expect(await collect(own.history({ key: '{b}/created' }))).toMatchObject([{ isPreviousMissing: false }]);
     expect(await own.revertPrefix('{b}/', { to: beforeAll })).toMatchObject({ deleted: 1, skipped: 0 });
 
     await own.cluster.purgeHistory();
@@ -150,8 +149,8 @@ describe('revertPrefix', () => {
     const to = await moment();
     await load('{b}/ancient', '{b}/recent');
     expect(await own.revertPrefix('{b}/', { to })).toMatchObject({
-      keys: [{ keyText: '{b}/recent', text: 'old' }],
-      skippedKeys: [{ keyText: '{b}/ancient', reason: 'missing' }],
+      keys: ['{b}/ancient', '{b}/recent'].map((keyText) => ({ keyText, text: 'old' })),
+      skippedKeys: [],
     });
   });
 
@@ -222,15 +221,15 @@ describe('revertPrefix', () => {
   });
 
   it.each([
-    [4, { isAtomic: true }, 2],
-    [18, { isAtomic: false }, 0],
-  ])('keeps what it replaces unless that would cost its atomicity: %i MB', async (count, result, missing) => {
+    [4, { isAtomic: true }],
+    [18, { isAtomic: false }],
+  ])('keeps all that it replaces: %i MB', async (count, result) => {
     const prefix = `{kept${count}}/`;
     const to = await moment();
     for (let at = 0; at < count; at += 1) await client.put(`${prefix}${at}`, 'v'.repeat(1_000_000));
     expect(await client.revertPrefix(prefix, { to })).toMatchObject({ ...result, deleted: count });
     const deletes = await collect(client.history({ prefix, limit: count }));
-    expect(deletes.filter(({ isPreviousMissing }) => isPreviousMissing)).toHaveLength(missing);
+    expect(deletes.filter(({ isPreviousMissing }) => isPreviousMissing)).toEqual([]);
   });
 
   it('says that it cannot restore an excluded prefix, also after the exclusion has ended', async () => {

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { spansOf } from '../../src/core/index.ts';
 import { runFlushSteps } from '../../src/core/replication/flush-steps.ts';
 import { DEFERRED_BYTES_MAX } from '../../src/core/state/batch.ts';
-import { SIDE_RECORD, sideKinds } from '../../src/core/state/side-records.ts';
+import { isPartKey } from '../../src/core/state/history/previous-records.ts';
 import { FoundRecords } from '../../src/core/storage/look-up.ts';
 import { runsOf, seedsUpTo } from '../../../../simulations/test/sample.ts';
 import { storageKinds } from '../acceptance/storages.ts';
@@ -196,7 +196,7 @@ it.for(seedsUpTo(runsOf(10)))(
     }
     for (let flushes = 0; flushes < 2; flushes += 1) await follower.write().then(() => follower.flushed());
     const [stored, ofLeader] = [follower.dump(), leader.flush().storage.dump(GROUP)];
-    const isPrevious = ({ key }) => key[0] === SIDE_RECORD && key[1] === sideKinds.previousValues;
+    const isPrevious = ({ key }) => isPartKey(key);
     const [previous, expected] = [stored, ofLeader].map((all) =>
       Buffer.concat(all.filter(isPrevious).map((r) => r.value)),
     );

@@ -32,8 +32,7 @@ export const sideKinds = {
   historySegment: 13,
   expiryTime: 14,
   purges: 15,
-  previousValues: 16,
-  previousSizes: 17,
+  previousSizes: 16,
 } as const;
 
 const readOnDemand: readonly unknown[] = [
@@ -42,7 +41,6 @@ const readOnDemand: readonly unknown[] = [
   sideKinds.result,
   sideKinds.resultDeadline,
   sideKinds.historySegment,
-  sideKinds.previousValues,
 ];
 
 /** Whether a replica reads this record only when it needs it, and not when it opens. */

@@ -1,3 +1,5 @@
+import { compareKey } from './key-order.ts';
+
 export interface StateRecord {
   readonly key: Uint8Array;
   /** Undefined if the key was removed. */
@@ -90,4 +92,19 @@ export function inOneOrder(...parts: readonly Iterable<RecordSpan>[]): IterableI
   };
   const iterator = { next, [Symbol.iterator]: () => iterator };
   return iterator;
+}
+
+/** Merges two sources that are in key order and share no key. @internal */
+export function* interleaved(one: Iterable<RecordSpan>, other: Iterable<RecordSpan>): Generator<RecordSpan, void> {
+  const rest = other[Symbol.iterator]();
+  let next = rest.next();
+  for (const record of one) {
+    for (; next.done !== true && isBefore(next.value, record); next = rest.next()) yield next.value;
+    yield record;
+  }
+  for (; next.done !== true; next = rest.next()) yield next.value;
+}
+
+function isBefore(one: RecordSpan, other: RecordSpan): boolean {
+  return compareKey(one.bytes, other.bytes, other.start, other.valueStart, one.start, one.valueStart) < 0;
 }

@@ -188,7 +188,7 @@ it('a transfer stays at its position once the queued changes would exceed their 
 it.each([
   ['no history', { isEnabled: false }, { flushBytes: 2000, writesMax: 600, bytesMax: 1.2 * 60_000 }],
   // Only what was written before the copy reached the history is copied at its pace. Each put records two values.
-  ['a history that grows faster than it', {}, { flushBytes: 1000, writesMax: 1300, bytesMax: 2 * 300_000 }],
+  ['a history that grows faster than it', {}, { flushBytes: 1000, writesMax: 1400, bytesMax: 2 * 300_000 }],
 ])(
   'a move finishes with a short log, although its copy outlasts the retention many times, with %s',
   (_, history, { flushBytes, writesMax, bytesMax }) => {

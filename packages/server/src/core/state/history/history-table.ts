@@ -15,12 +15,14 @@ import type {
 } from '@kvorum/common/internal';
 import { HISTORY_HOLD_MS, HISTORY_PREFIXES_MAX, isHidden, kindPrefixOf } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
+import { interleaved } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
 import type { Stamp } from '../batch.ts';
 import type { KeyRecord, Lifetime } from '../key-value/key-record.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
 import type { ApplyContext, Table } from '../state-machine.ts';
+import { isPartKey } from './previous-records.ts';
 import type { PreviousValues } from './previous-values.ts';
 import { hasGapAfter, prefixOf, reachOf, timelineAfterUpgrade, widenGap } from './reach.ts';
 import { budgetOf, ceilingOf, policyInForce } from './retention.ts';
@@ -570,11 +572,12 @@ export class HistoryTable implements Table {
 
   startFlush(): Flush {
     this.#unflushedBytes = 0;
-    return flushAll([this.#record, this.#segments], this.#memory.startFlush());
+    const flush = flushAll([this.#record, this.#segments], this.#memory.startFlush());
+    return { ...flush, records: { [Symbol.iterator]: () => interleaved(flush.records, this.previous.flushingParts) } };
   }
 
   checkRecord(record: StateRecord): void {
-    this.#segments.checkRecord(record);
+    if (!isPartKey(record.key)) this.#segments.checkRecord(record);
   }
 
   describe(): LogFields {

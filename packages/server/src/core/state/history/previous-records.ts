@@ -24,7 +24,7 @@ export const ERASED_ENTRY = Uint8Array.of(0);
 const FORMAT = 1;
 /** A part ends with the entry that reaches this size. */
 const PART_BYTES = 128 * 1024;
-const PREFIX = String.fromCharCode(SIDE_RECORD, sideKinds.previousValues);
+const PREFIX = String.fromCharCode(SIDE_RECORD, sideKinds.historySegment);
 
 export interface Part {
   readonly entries: readonly Uint8Array[];
@@ -38,6 +38,7 @@ export interface PackedRecord {
   readonly valueStart: number;
 }
 
+/** The parts follow their segment, so that a replica snapshot passes both at once and chases neither. */
 export function partKey(segment: number, part: number): Uint8Array {
   return mapKeyToBytes(
     PREFIX +
@@ -47,7 +48,7 @@ export function partKey(segment: number, part: number): Uint8Array {
 }
 
 export function isPartKey(key: Uint8Array): boolean {
-  return key[0] === SIDE_RECORD && key[1] === sideKinds.previousValues;
+  return key[0] === SIDE_RECORD && key[1] === sideKinds.historySegment && key.length === SOME_KEY.length;
 }
 
 /** Throws CorruptRecord or UnknownFormat. */

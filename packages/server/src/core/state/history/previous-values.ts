@@ -6,8 +6,8 @@
  * deferred change's previous value is stored here no later than the change itself; until then the keys' table still has it.
  */
 import { FRAME_BYTES_MAX } from '@kvorum/common';
-import type { Flush } from '../../storage/record-span.ts';
-import { inOneOrder, spansOf } from '../../storage/record-span.ts';
+import type { Flush, RecordSpan } from '../../storage/record-span.ts';
+import { spansOf } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
 import { DEFERRED_BYTES_MAX } from '../batch.ts';
 import type { KeyTable } from '../key-value/key-table.ts';
@@ -126,6 +126,11 @@ export class PreviousValues implements Table {
     if (value !== undefined && isPartKey(key)) decodePart(this.#place.group, value).entries.forEach(decodeEntry);
   }
 
+  /** The parts of the flush in flight, once its steps have ended. The history writes them between its segments. */
+  get flushingParts(): Iterable<RecordSpan> {
+    return this.#flushing?.flush.records() ?? [];
+  }
+
   /** Called after the keys' table has started its flush. */
   startFlush(): Flush {
     const pending = this.#pending;
@@ -144,7 +149,7 @@ export class PreviousValues implements Table {
       encodeRecord(sizesRecord, '', flush.spanBytes.size === 0 ? undefined : flush.spanBytes);
     return {
       steps: flush.steps(),
-      records: { [Symbol.iterator]: () => inOneOrder(flush.records(), spansOf([sizes()])) },
+      records: { [Symbol.iterator]: () => spansOf([sizes()])[Symbol.iterator]() },
       flushed: () => {
         this.#flushing = undefined;
         this.#spanBytes = flush.spanBytes;

@@ -317,7 +317,7 @@ describe('from cluster version 5', () => {
     // The values that did not fit are missing, and are not taken from the keys that the flush has written.
     expect(new Set(previousOf(rig))).toEqual(new Set([undefined, MIB / 4]));
     flush.flushed();
-    const storedBytes = () => storedOf(rig, sideKinds.previousValues).reduce((sum, { value }) => sum + value.length, 0);
+    const storedBytes = () => storedOf(rig, sideKinds.historySegment).reduce((sum, { value }) => sum + value.length, 0);
     expect(storedBytes()).toBeLessThan(3.3 * MIB);
     rig.stamp = { ...rig.stamp, deferred: tableOf(rig).uncounted };
     rig.tick(25);
