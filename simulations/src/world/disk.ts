@@ -31,7 +31,7 @@ import {
   storedApplied,
   unseal,
 } from '@kvorum/server/core';
-import { decodeLog } from '@kvorum/server/core/internal';
+import { decodeLog, lookUpSealed } from '@kvorum/server/core/internal';
 import type { RandomStream } from './random-stream.ts';
 import type { Reader, ReadFault } from './slow-reads.ts';
 import { SlowReads } from './slow-reads.ts';
@@ -39,6 +39,8 @@ import { SlowReads } from './slow-reads.ts';
 const GROUP_RECORD_FORMAT = 1;
 /** A write into the memory of the system, which a power failure empties. */
 const WRITE_US = 50;
+/** The lookup of a flush, which does not hold up the event loop. */
+const SLOW_LOOKUP_US = [500, 20_000] as const;
 
 type State = ReadonlyMap<string, Uint8Array>;
 
@@ -415,9 +417,17 @@ export class Disk {
     };
     const snapshot = (state: State | undefined, group: GroupId, range?: KeyRange, reverse?: boolean): Snapshot =>
       new Snapshot(state ?? new Map(), (keys) => reads.read(group, keys), range, reverse);
+    const lookUp: AppliedStateStorage['lookUp'] = (group, keys, bytesMax, done) => {
+      const found = lookUpSealed((key) => this.#states.get(group)?.get(bytesToMapKey(key)), keys, bytesMax);
+      user.later(this.#random.int(...SLOW_LOOKUP_US), () => done(found));
+    };
     return {
       get isSlow() {
         return isSlow();
+      },
+      // A fast disk has none, so that the node's own lookup is simulated too.
+      get lookUp() {
+        return isSlow() ? lookUp : undefined;
       },
       get longestLoadMs() {
         return reads.longestLoadMs;

@@ -3,4 +3,5 @@ export type { Silence } from './peer-protocol.ts';
 export { isReadOnDemand } from './state/side-records.ts';
 export { COLD } from './storage/cold-read.ts';
 export type { DiskSpace, Prefetch } from './storage/storage-ports.ts';
+export { lookUpSealed } from './storage/look-up.ts';
 export { decodeLog } from './storage/log-record.ts';

@@ -73,6 +73,6 @@ export const historyBugs = [
     wrong: 'A prepare defers its previous values, and the overlay does not keep them.',
     scenario: 'chaos-transactions',
     bound: 'history of',
-    edits: [{ at: 'Overlay.keepPresent', find: 'this.get(key)', replace: '{ found: undefined }' }],
+    edits: [{ at: 'Overlay.keepPresent', find: 'change >= 0', replace: 'false' }],
   },
 ];

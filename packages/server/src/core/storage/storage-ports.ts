@@ -116,7 +116,8 @@ export interface AppliedStateStorage {
   prefetch?(onLoaded: () => void, isUrgent: boolean): Prefetch;
   get(group: GroupId, key: Uint8Array): Uint8Array | undefined;
   /** Like `lookUpIn` of look-up.ts, away from the event loop. It sees the commits that were submitted before. @internal */
-  lookUp?(group: GroupId, keys: Uint8Array, bytesMax: number, done: (found: Uint8Array) => void): void;
+  readonly lookUp?:
+    ((group: GroupId, keys: Uint8Array, bytesMax: number, done: (found: Uint8Array) => void) => void) | undefined;
   /** A consistent view of the group's records, optionally of one range or in reverse order. Records outside the range cost nothing. */
   snapshot(group: GroupId, range?: KeyRange, reverse?: boolean): StateSnapshot;
   /** Pins the group's current state, and writes nothing. A storage without it offers no cluster snapshots. @internal */
