@@ -262,7 +262,8 @@ export class Flusher {
     const host = {
       clock: this.#clock,
       storage: this.#storage,
-      bytesMax: this.#worthBytes,
+      // A flush begins just above `#worthBytes`, and a lookup that exceeds its bound starts over.
+      bytesMax: 1.5 * this.#worthBytes,
       mayGoOn: () => {
         this.#writingSinceMs = this.#clock.monotonicMs();
         return this.#isValid(one);

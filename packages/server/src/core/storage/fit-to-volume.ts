@@ -1,4 +1,4 @@
-import type { Settings } from '@kvorum/common';
+import type { Limits, Settings } from '@kvorum/common';
 import type { DiskSpace } from './storage-ports.ts';
 
 /**
@@ -12,18 +12,20 @@ export function fitToVolume(settings: Settings, space: DiskSpace | undefined, gr
     const ofHeadroom = shareOfHeadroom > 0 ? shareOfHeadroom * (space.freeBytes - space.reserveBytes) : 0;
     return Math.min(bytes, Math.ceil(Math.max(shareOfVolume * space.totalBytes, ofHeadroom)));
   };
-  return {
-    ...settings,
-    limits: {
-      ...limits,
-      get retainedBytesMax() {
-        return atMost(limits.retainedBytesMax, 1 / 128 / groups, 1 / 4 / groups);
-      },
-      get retainedForSnapshotBytesMax() {
-        return atMost(limits.retainedForSnapshotBytesMax, 1 / 16, 1 / 4);
-      },
-      flushBytes: atMost(limits.flushBytes, 1 / 64),
-      flushBytesPerNode: atMost(limits.flushBytesPerNode, 1 / 64),
-    },
+  const getters: Record<string, () => number> = {
+    retainedBytesMax: () => atMost(limits.retainedBytesMax, 1 / 128 / groups, 1 / 4 / groups),
+    retainedForSnapshotBytesMax: () => atMost(limits.retainedForSnapshotBytesMax, 1 / 16, 1 / 4),
   };
+  const values = {
+    ...limits,
+    flushBytes: atMost(limits.flushBytes, 1 / 64),
+    flushBytesPerNode: atMost(limits.flushBytesPerNode, 1 / 64),
+  };
+  // Every command reads these limits. A getter in an object literal would make V8 keep them in a hash table.
+  const fitted = {} as Limits;
+  for (const [name, value] of Object.entries(values)) {
+    const get = getters[name];
+    Object.defineProperty(fitted, name, { enumerable: true, ...(get ? { get } : { value, writable: true }) });
+  }
+  return { ...settings, limits: fitted };
 }

@@ -110,13 +110,16 @@ export class GroupLog {
    * the head. Undefined if nothing is left.
    */
   copyOf(segment: number, bytesMax: number): LogRecord | undefined {
-    const head = { group: this.#group, hardState: this.#hardState, compactedIndex: this.#compactedIndex };
     const log = this.#parts.find((part) => part.segment === segment)?.log;
-    if (log !== undefined) {
-      const from = log.compactedIndex;
-      return { ...head, kind: 'copy', from, entries: log.chunk(from, bytesMax) };
-    }
-    if (this.#headSegment !== segment) return undefined;
-    return { ...head, kind: 'append', from: this.length, entries: [] };
+    if (log === undefined && this.#headSegment !== segment) return undefined;
+    // A spread would make a short-lived hidden class, and V8 would compile the WAL's path again after each full collection.
+    return {
+      group: this.#group,
+      hardState: this.#hardState,
+      compactedIndex: this.#compactedIndex,
+      kind: log === undefined ? 'append' : 'copy',
+      from: log?.compactedIndex ?? this.length,
+      entries: log?.chunk(log.compactedIndex, bytesMax) ?? [],
+    };
   }
 }

@@ -1,47 +1,52 @@
 /** Reads many records for a flush. Keys and results each lie in one buffer, because they cross between threads. Stateless. */
-import { Reader, Writer } from '@kvorum/common';
+import { copyBytes, Reader, Writer } from '@kvorum/common';
 import { checkSeal } from './sealed-record.ts';
 import { sortedPlaces } from './sorted-keys.ts';
 
 /** Reads keys in ascending order. A result has passed a checksum, and is valid until the next call. */
 export type Seek = (key: Uint8Array) => Uint8Array | undefined;
 
-const USUAL_RECORD_BYTES = 160;
-
 /**
  * Returns the records of the first keys, and of at least one, for {@link FoundRecords}. Each key comes with its length. The reads go in
  * key order, so that neighbours share their blocks. If the records exceed `bytesMax` or take too long, it starts over with fewer keys.
+ * `found` is scratch memory.
  */
 export function lookUpIn(
   startSeeking: () => Seek,
   keys: Uint8Array,
   bytesMax: number,
   isLate = (): boolean => false,
+  found = new Writer(new Uint8Array(0)),
 ): Uint8Array {
-  const bounds: number[] = [];
-  for (const reader = new Reader(keys); reader.remaining > 0;) {
-    const length = reader.skipBytes(Infinity);
-    bounds.push(reader.offset - length, reader.offset);
-  }
+  const bounds = boundsOf(keys);
   for (let count = bounds.length / 2; ;) {
     const seek = startSeeking();
     const offsets = new Uint32Array(1 + 2 * count).fill(count, 0, 1);
-    const found = new Writer(new Uint8Array(Math.min(bytesMax, USUAL_RECORD_BYTES * count) + offsets.byteLength));
-    found.truncate(offsets.byteLength);
+    const head = new Uint8Array(offsets.buffer);
+    found.truncate(0).raw(head);
     let done = 0;
     for (const place of sortedPlaces({ bytes: keys, bounds, stride: 2 }, 0, count)) {
-      if (done > 0 && (found.length - offsets.byteLength > bytesMax || isLate())) break;
+      if (done > 0 && (found.length - head.length > bytesMax || isLate())) break;
       const record = seek(keys.subarray(bounds[2 * place], bounds[2 * place + 1]));
       offsets[1 + 2 * place] = found.length;
       offsets[2 + 2 * place] = (record === undefined ? found : found.raw(record)).length;
       done += 1;
     }
     if (done === count) {
-      found.memory.set(new Uint8Array(offsets.buffer));
-      return found.written;
+      found.memory.set(head);
+      return copyBytes(found.written);
     }
     count = Math.ceil(done / 2);
   }
+}
+
+function boundsOf(keys: Uint8Array): Int32Array {
+  const bounds: number[] = [];
+  for (const reader = new Reader(keys); reader.remaining > 0;) {
+    const length = reader.skipBytes(keys.length);
+    bounds.push(reader.offset - length, reader.offset);
+  }
+  return new Int32Array(bounds);
 }
 
 /** Like `lookUpIn`, for a storage that has no checksums of its own. Throws CorruptRecord. */

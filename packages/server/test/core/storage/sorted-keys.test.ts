@@ -9,9 +9,13 @@ it('sorts keys that share long prefixes, end in zeros or are equal', () => {
   const property = fc.property(fc.array(key, { maxLength: 400, size: 'max' }), fc.nat(3), (keys, from) => {
     let end = 0;
     const bounds = keys.flatMap(({ length }) => [end, (end += length)]);
-    const places = sortedPlaces({ bytes: Buffer.concat(keys), bounds, stride: 2 }, from, keys.length);
+    const places = sortedPlaces(
+      { bytes: Buffer.concat(keys), bounds: new Int32Array(bounds), stride: 2 },
+      from,
+      Math.max(from, keys.length),
+    );
     const hex = (each) => each.toString('hex');
-    expect(places.map((place) => hex(keys[place]))).toEqual(keys.slice(from).map(hex).sort());
+    expect(Array.from(places, (place) => hex(keys[place]))).toEqual(keys.slice(from).map(hex).sort());
   });
   fc.assert(property, { seed: 1, numRuns: runsOf(300) });
 });

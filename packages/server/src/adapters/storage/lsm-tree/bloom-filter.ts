@@ -29,5 +29,6 @@ export function mayHave(hash: number, bytes: Uint8Array, start: number, end: num
 /** All probes are derived from two hashes (Kirsch and Mitzenmacher, "Less Hashing, Same Performance", 2006). */
 function bitOf(hash: number, probe: number, bytes: number): number {
   const step = (hash >>> 17) | (hash << 15) | 1;
-  return ((hash + Math.imul(probe, step)) >>> 0) % (bytes * 8);
+  // With all three numbers unsigned, V8 divides integers, which takes half the time.
+  return (((hash + Math.imul(probe, step)) >>> 0) % ((bytes * 8) >>> 0)) >>> 0;
 }

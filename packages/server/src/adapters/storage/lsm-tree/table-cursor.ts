@@ -35,8 +35,10 @@ export class TableCursor {
 
   /** The result is valid until the next call. `hash` is the `fnv1a` of the key. */
   find(key: Uint8Array, hash: number): Found {
-    if (this.#isPast(key)) this.#moveTo(this.#place + 1);
-    if (this.#isPast(key)) this.#moveTo(this.#index.floorOf(key));
+    if (this.#isPast(key)) {
+      this.#moveTo(this.#place + 1);
+      if (this.#isPast(key)) this.#moveTo(this.#index.floorOf(key));
+    }
     const page = this.#page;
     if (page === undefined || !mayHave(hash, page.bytes, this.#filterStart, this.#filterEnd)) return undefined;
     return (this.#block ??= this.#read(page, this.#place, this.#memoryFor)).find(key);

@@ -33,6 +33,7 @@ const KEYS_PER_CLOCK_READ = 8;
 
 const publisher = new VersionPublisher();
 const receiver = new RecordReceiver();
+const lookupMemory = new Writer();
 let opened: LsmTree | undefined;
 const tree = (): LsmTree => opened as LsmTree;
 
@@ -68,7 +69,7 @@ const calls: TreeCalls = {
       endMs = performance.now() + LOOKUP_MS_MAX;
       return true;
     };
-    return lookUpIn(startSeeking, keys, bytesMax, isLate);
+    return lookUpIn(startSeeking, keys, bytesMax, isLate, lookupMemory);
   },
   estimateGarbage: async () => {
     const live: LiveSample[] = [];

@@ -18,6 +18,7 @@ import { OLDER, REMOVED } from '../key-value/replaced-values.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
 import type { PackedRecord, Part } from './previous-records.ts';
 import { decodePart, encodePart, entryCountOf, ERASED_ENTRY, HEAD, partKey, PartWriter } from './previous-records.ts';
+import { SegmentMemory } from './segment-memory.ts';
 
 /** Consecutive deferred changes of one segment. */
 export interface Run {
@@ -44,8 +45,6 @@ export interface FlushLimits {
   readonly firstSegment: number;
   /** The largest size that the group's history can be allowed. */
   readonly budget: number;
-  /** The likely size of the values. */
-  readonly expectedBytes: number;
   /** The most that the flush itself carries. */
   readonly heldBytesMax: number;
 }
@@ -64,7 +63,7 @@ export class PreviousFlush {
   readonly #limits: FlushLimits;
   #records: PackedRecord[] = [];
   /** Holds the parts of `#records` that have new values. */
-  #memory!: Writer;
+  readonly #memory = new SegmentMemory();
   #heldBytes = 0;
   #budgetLeft: number;
 
@@ -92,6 +91,11 @@ export class PreviousFlush {
     return inKeyOrder(this.#records);
   }
 
+  /** Frees the memory of the records so far. */
+  onWritten(): void {
+    this.#memory.startFlush()();
+  }
+
   *steps(): FlushSteps {
     const { runs, erased, removed } = this.#pending;
     const isRetained = (segment: number): boolean => segment >= this.#limits.firstSegment;
@@ -110,20 +114,21 @@ export class PreviousFlush {
       for (let at = place; at < place + count; at += 1)
         if (replaced.versionAt(at) === OLDER) replaced.writeKey(lookups.add(), at, MACHINE_RECORD);
     }
-    this.#newMemory();
+    const scratch = new Writer();
     for (const run of runs) {
-      const bytes = this.#budgetLeft < 0 ? 0 : yield* this.#appendRun(run, lookups);
+      const bytes = this.#budgetLeft < 0 ? 0 : yield* this.#appendRun(run, lookups, scratch);
       const total = this.#budgetLeft < 0 ? OVERFLOWED : bytes + (this.spanBytes.get(run.span) ?? 0);
       this.spanBytes.set(run.span, Math.min(total, OVERFLOWED));
     }
+    scratch.release();
   }
 
   /** Returns the size of the run's values. */
-  *#appendRun({ segment, ordinal, place, count }: Run, lookups: Lookups): FlushSteps<number> {
+  *#appendRun({ segment, ordinal, place, count }: Run, lookups: Lookups, scratch: Writer): FlushSteps<number> {
     const replaced = this.#replaced;
     if (lookups.isEmpty) yield* lookups.refill();
     const head = this.#decode(lookups.take());
-    const parts = new PartWriter(this.#memory, segment, head);
+    const parts = new PartWriter(scratch, this.#memory, segment, head);
     const storedCount = head === undefined ? 0 : entryCountOf(head);
     // Values that are missing here were removed ahead of a flush that never completed.
     for (let missing = storedCount; missing < ordinal; missing += 1) {
@@ -142,14 +147,11 @@ export class PreviousFlush {
       else this.#hold(parts.end());
       if (!this.#isFull) continue;
       // The head names the parts, so that they can be removed even if the flush never completes.
-      this.#hold(parts.finishAndGoOnIn(this.#newMemory()));
+      this.#hold(parts.head());
       yield* this.#writeAhead();
     }
-    this.#hold(parts.finish());
-    if (this.#isFull) {
-      this.#newMemory();
-      yield* this.#writeAhead();
-    }
+    this.#hold(parts.head());
+    if (this.#isFull) yield* this.#writeAhead();
     this.#budgetLeft -= bytes;
     return bytes;
   }
@@ -193,10 +195,6 @@ export class PreviousFlush {
     return record && decodePart(this.#group, record);
   }
 
-  #newMemory(): Writer {
-    return (this.#memory = new Writer(new Uint8Array(this.#limits.expectedBytes)));
-  }
-
   get #isFull(): boolean {
     return this.#heldBytes > this.#limits.heldBytesMax;
   }
@@ -211,6 +209,7 @@ export class PreviousFlush {
     const records = this.#records;
     [this.#records, this.#heldBytes] = [[], 0];
     if (records.length > 0) yield { type: 'write', records: inKeyOrder(records) };
+    this.onWritten();
   }
 }
 

@@ -12,6 +12,7 @@ import type { KeyRecord } from '../key-value/key-record.ts';
 import { readKeyRecord } from '../key-value/key-record.ts';
 import { SIDE_RECORD, sideKinds } from '../side-records.ts';
 import { segmentName } from './segment.ts';
+import type { SegmentMemory } from './segment-memory.ts';
 
 /** What a change has replaced; undefined if a purge has erased it. */
 export type Previous = KeyRecord | 'absent' | undefined;
@@ -78,24 +79,25 @@ export function entryCountOf({ entries, counts }: Part): number {
 export function encodePart(segment: number, number: number, { entries, counts }: Part): PackedRecord {
   const writer = new Writer(new Uint8Array(0));
   beginPart(writer, entries);
-  return finishPart(writer, 0, partKey(segment, number), counts);
+  return finishPart(writer, partKey(segment, number), counts);
 }
 
-/** Appends entries to the values of a segment. The parts are views of the writer's memory, and follow what it holds. */
+/** Appends entries to the values of a segment. It builds each part in `writer`, and returns a copy in `memory`. */
 export class PartWriter {
-  #writer: Writer;
+  readonly #writer: Writer;
+  readonly #memory: SegmentMemory;
   readonly #segment: number;
   readonly #counts: number[];
   #count: number;
-  #partStart: number;
   #entryStart = 0;
 
-  constructor(writer: Writer, segment: number, head: Part | undefined) {
+  constructor(writer: Writer, memory: SegmentMemory, segment: number, head: Part | undefined) {
     this.#writer = writer;
+    this.#memory = memory;
     this.#segment = segment;
     this.#counts = [...(head?.counts ?? [])];
     this.#count = head?.entries.length ?? 0;
-    this.#partStart = beginPart(writer, head?.entries ?? []);
+    beginPart(writer, head?.entries ?? []);
   }
 
   /** Returns the writer for an entry, which `end` or `cancel` must follow. */
@@ -118,40 +120,37 @@ export class PartWriter {
     const writer = this.#writer;
     writer.endSized(this.#entryStart);
     this.#count += 1;
-    if (writer.length - this.#partStart < PART_BYTES) return undefined;
-    const part = finishPart(writer, this.#partStart, partKey(this.#segment, this.#counts.length), []);
+    if (writer.length < PART_BYTES) return undefined;
+    const part = this.#copy(this.#counts.length, []);
     this.#counts.push(this.#count);
-    [this.#partStart, this.#count] = [beginPart(writer, []), 0];
+    this.#count = 0;
+    beginPart(writer, []);
     return part;
   }
 
-  /** Returns the head. No entry may follow. */
-  finish(): PackedRecord {
-    return finishPart(this.#writer, this.#partStart, partKey(this.#segment, HEAD), this.#counts);
+  /** Returns the head as it is now. More entries may follow. */
+  head(): PackedRecord {
+    return this.#copy(HEAD, this.#counts);
   }
 
-  /** Like `finish`, and continues the head in an empty writer. */
-  finishAndGoOnIn(writer: Writer): PackedRecord {
-    writer.raw(this.#writer.written.subarray(this.#partStart));
-    const head = this.finish();
-    [this.#writer, this.#partStart] = [writer, 0];
-    return head;
+  #copy(number: number, counts: readonly number[]): PackedRecord {
+    const { length } = this.#writer;
+    const { bytes, valueStart } = finishPart(this.#writer, partKey(this.#segment, number), counts);
+    this.#writer.truncate(length);
+    return { bytes: this.#memory.copy(bytes), valueStart };
   }
 }
 
 const SOME_KEY = partKey(0, 0);
 
-/** Returns the part's offset. */
-function beginPart(writer: Writer, entries: readonly Uint8Array[]): number {
-  const start = writer.length;
-  beginUnsealed(writer.raw(SOME_KEY), FORMAT);
+function beginPart(writer: Writer, entries: readonly Uint8Array[]): void {
+  beginUnsealed(writer.truncate(0).raw(SOME_KEY), FORMAT);
   for (const entry of entries) writer.u32(entry.length).raw(entry);
-  return start;
 }
 
-function finishPart(writer: Writer, start: number, key: Uint8Array, counts: readonly number[]): PackedRecord {
+function finishPart(writer: Writer, key: Uint8Array, counts: readonly number[]): PackedRecord {
   for (const count of counts) writer.u32(count);
-  const bytes = writer.u32(counts.length).written.subarray(start);
+  const bytes = writer.u32(counts.length).written;
   bytes.set(key);
   sealAt(bytes, key.length, bytes.length);
   return { bytes, valueStart: key.length };

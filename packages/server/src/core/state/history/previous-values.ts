@@ -140,7 +140,6 @@ export class PreviousValues implements Table {
     const limits = {
       firstSegment: this.firstSegment,
       budget: this.ceiling,
-      expectedBytes: bytes,
       heldBytesMax: Math.max(HELD.bytesMin, HELD.factor * bytes),
     };
     const flush = new PreviousFlush(this.#place.group, pending, replaced, this.#spanBytes, limits);
@@ -151,6 +150,7 @@ export class PreviousValues implements Table {
       steps: flush.steps(),
       records: { [Symbol.iterator]: () => spansOf([sizes()])[Symbol.iterator]() },
       flushed: () => {
+        flush.onWritten();
         this.#flushing = undefined;
         this.#spanBytes = flush.spanBytes;
         this.uncounted = new Map(flush.spanBytes);

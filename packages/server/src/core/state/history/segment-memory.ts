@@ -1,5 +1,5 @@
 /**
- * Reuses the memory of closed segments once they are flushed. Each lives long enough to reach V8's old generation, and V8 starts a full
+ * Reuses the memory of closed segments, and of their previous values, once they are flushed. Each lives long enough to reach V8's old generation, and V8 starts a full
  * garbage collection whenever the buffers there have grown by some tens of MiB.
  *
  * State: the buffers that this history has taken since its last flush began, and the free buffers of the process.
@@ -10,7 +10,7 @@ import { copyBytes } from '@kvorum/common';
 export const SEGMENT_BYTES = 32 * 1024;
 const BUFFER_BYTES = 40 * 1024;
 /** The most free buffers that are kept: about as many as one flush frees. */
-const FREE_BUFFERS_MAX = 128;
+const FREE_BUFFERS_MAX = 256;
 
 const free: Uint8Array[] = [];
 
@@ -19,7 +19,7 @@ export class SegmentMemory {
 
   /** The copy is valid until the next flush that begins has ended. */
   copy(bytes: Uint8Array): Uint8Array {
-    if (bytes.length < SEGMENT_BYTES || bytes.length > BUFFER_BYTES) return copyBytes(bytes);
+    if (bytes.length < BUFFER_BYTES / 2 || bytes.length > BUFFER_BYTES) return copyBytes(bytes);
     const buffer = free.pop() ?? new Uint8Array(BUFFER_BYTES);
     this.#taken.push(buffer);
     buffer.set(bytes);
