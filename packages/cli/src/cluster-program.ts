@@ -13,6 +13,8 @@ import type { ClientsFlags } from './cluster/clients-command.ts';
 import { runClients } from './cluster/clients-command.ts';
 import type { HistoryFlags, PurgeFlags } from './cluster/history-commands.ts';
 import { runPurgeHistory, runSetHistory } from './cluster/history-commands.ts';
+import type { QuotaFlags } from './cluster/quota-commands.ts';
+import { runSetQuota } from './cluster/quota-commands.ts';
 import type { ClusterCommandContext } from './cluster/run-command.ts';
 import { runStatus } from './cluster/status-command.ts';
 import { collectServers, parseClientName } from './flag-values.ts';
@@ -38,6 +40,7 @@ Examples:
   kvorum cluster add 10.0.0.4:45678 10.0.0.5:45678 -s 10.0.0.1:45678
   kvorum cluster set replication 5 --dry-run
   kvorum cluster set history --age 7d --size 4GiB --keep-previous config/
+  kvorum cluster set quota logs/ --size 16GiB
   kvorum cluster purge history secrets/ --prefix
   kvorum cluster drain n2 --yes
   kvorum cluster can-stop n3 --wait
@@ -91,7 +94,7 @@ function addCommands(program: Command, run: RunAction): void {
   changeCommand('rebalance', 'even out replicas and leaders, and spread each group over the zones').action(
     (flags: ChangeFlags) => change({ type: 'rebalance' }, flags),
   );
-  const set = changeCommand('set', 'change a setting: "set replication N" or "set history"');
+  const set = changeCommand('set', 'change a setting: "set replication N", "set history" or "set quota"');
   set
     .command('replication')
     .description('give every group N replicas')
@@ -117,6 +120,16 @@ function addCommands(program: Command, run: RunAction): void {
     .option('--no-exclude', 'clear the list of excluded prefixes')
     .action((state: HistoryFlags['state'], flags: HistoryFlags) =>
       run((context) => runSetHistory(context, { ...set.opts(), ...flags, state }), REPEAT),
+    );
+  set
+    .command('quota')
+    .description('limit what the keys under a prefix may take; without a prefix, list the quotas and their use')
+    .argument('[PREFIX]', 'the keys that begin with it, in every database of the Redis port too')
+    .addArgument(new Argument('[STATE]', '"off" removes the quota').choices(['off']))
+    .option('--size <SIZE>', 'the limit on their names and values, such as 512MiB or 16GiB, or "off"')
+    .option('--keys <N>', 'the limit on their number, or "off"')
+    .action((prefix: string | undefined, state: QuotaFlags['state'], flags: QuotaFlags) =>
+      run((context) => runSetQuota(context, { ...set.opts(), ...flags, prefix, state })),
     );
   changeCommand('purge', '"purge history" drops past changes, and erases their values from all files')
     .addArgument(new Argument('<WHAT>', 'what to purge').choices(['history']))

@@ -13,6 +13,7 @@ import { historyCommands } from './commands/history.ts';
 import { lease } from './commands/leases.ts';
 import { locks } from './commands/lock-admin.ts';
 import { lockCommands } from './commands/locks.ts';
+import { du } from './commands/du.ts';
 import { readCommands } from './commands/reads.ts';
 import { exit, sessionCommands } from './commands/session.ts';
 import { transactionCommands } from './commands/transactions.ts';
@@ -52,6 +53,7 @@ const help = defineCommand({
 /** In the order of the help. */
 export const commandTable: readonly Command[] = [
   ...readCommands,
+  du,
   ...writeCommands,
   ...transferCommands,
   ...transactionCommands,

@@ -83,6 +83,15 @@ export type {
   RevertProgress,
   RevertResult,
 } from './api/history-calls.ts';
+export type {
+  QuotaAdministration,
+  QuotaLimits,
+  QuotaUsage,
+  Usage,
+  UsageEntry,
+  UsageOptions,
+  UsageReport,
+} from './api/usage/usage.ts';
 export type { HistoryAdministration, HistoryChange, HistorySettings, PurgeResult } from './api/history/history.ts';
 export { handOverLease } from './api/leases/lease-handle.ts';
 export { hideTokens } from './api/secret.ts';

@@ -114,10 +114,12 @@ export const errorCodes = Object.keys(facts) as ErrorCode[];
 
 /** The start of the message of a `too-large` error that is due to disk space. A separate code would break older clients. @internal */
 export const DISK_REFUSAL = 'not enough disk space';
+/** The same for a quota. @internal */
+export const QUOTA_REFUSAL = 'quota exceeded';
 
-/** The one place that reads this refusal from a server's message. @internal */
-export function isDiskRefusal({ code, message }: KvorumError): boolean {
-  return code === 'too-large' && message.startsWith(DISK_REFUSAL);
+/** The one place that reads these refusals from a server's message. @internal */
+export function isSpaceRefusal({ code, message }: KvorumError): boolean {
+  return code === 'too-large' && (message.startsWith(DISK_REFUSAL) || message.startsWith(QUOTA_REFUSAL));
 }
 
 /**

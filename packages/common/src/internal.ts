@@ -34,12 +34,15 @@ export { editDistance } from './closest-name.ts';
 export { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from './clock-offset.ts';
 export type { Symptom } from './errors.ts';
 export { readHandshakeRefusal, REFUSAL_HEADER } from './client-protocol/handshake-refusal.ts';
-export { DISK_REFUSAL, isDiskRefusal } from './errors.ts';
+export { DISK_REFUSAL, isSpaceRefusal, QUOTA_REFUSAL } from './errors.ts';
 export { nodeNames } from './ids.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
 export type { Feature } from './key-value/definitions.ts';
 export {
   ATTACHMENT_ID_BYTES,
+  attachmentIdOf,
+  keyOfId,
+  nameStartOf,
   attachmentIdBeside,
   EVENT_NONCE_BYTES,
   HIDDEN_KEYS_VERSION,
@@ -136,6 +139,7 @@ export type {
   OutsiderStatus,
   PeerStatus,
   ErasureStatus,
+  QuotaStatus,
   ReplicaFigures,
   RestoreStatus,
   StatusEvent,
@@ -151,3 +155,15 @@ export { floorReasons, isCaughtUp } from './watch/watch-protocol.ts';
 export type { SystemError } from './system-error.ts';
 export { nameSystemError } from './system-error.ts';
 export { readSize, showSize } from './size.ts';
+export type { GroupUse, QuotaUseAnswer, QuotaUseQuery } from './key-value/quota-use.ts';
+export type { UsageAnswer, UsageQuery, UsageRow, Use } from './key-value/usage.ts';
+export { addUse, noUse, SEPARATOR_BYTES_MAX, SEPARATORS_MAX } from './key-value/usage.ts';
+export type { Quota } from './layout/quotas.ts';
+export {
+  changedQuotas,
+  filledShareOf,
+  QUOTA_WARNING_SHARE,
+  QUOTAS_VERSION,
+  readQuotas,
+  writeQuotas,
+} from './layout/quotas.ts';

@@ -18,6 +18,10 @@ export const COMMANDS_PER_REQUEST_MAX = 1024;
 export const COMMAND_BYTES_PER_REQUEST_MAX = 64 * 1024;
 /** Partitions of a cluster. */
 export const PARTITIONS_MAX = 1024;
+/** Quotas in a cluster. @internal */
+export const QUOTAS_MAX = 256;
+/** The size of a quota's prefix. @internal */
+export const QUOTA_PREFIX_BYTES_MAX = 256;
 /** Nodes of a cluster. */
 export const NODES_MAX = 256;
 /** Size of a zone label. @internal */

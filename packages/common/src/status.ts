@@ -6,6 +6,8 @@ import type { SecurityStatus } from './access/tokens.ts';
 import type { GroupId, NodeId } from './ids.ts';
 import { METADATA_GROUP } from './ids.ts';
 import type { NodeLayout } from './layout/layout.ts';
+import type { Use } from './key-value/usage.ts';
+import type { Quota } from './layout/quotas.ts';
 
 export type NodeStatus = {
   readonly node: NodeId;
@@ -67,6 +69,8 @@ export type NodeStatus = {
   readonly warnings?: readonly string[];
   /** Absent until the node has seen a purge, unless it hosts no data group. */
   readonly erasure?: ErasureStatus | undefined;
+  /** Absent if the cluster has no quota. */
+  readonly quotas?: readonly QuotaStatus[] | undefined;
   readonly vitals?: Vitals;
   readonly events?: readonly (StatusEvent & { readonly ageMs: number })[];
 };
@@ -233,4 +237,10 @@ export function refusesGrowth(
 ): boolean {
   const isShort = disks.includes('low') || disks.includes('full');
   return group !== METADATA_GROUP && isShort && 2 * disks.filter((disk) => disk === 'ok').length <= disks.length;
+}
+
+/** A quota, and its use over the whole cluster as of each group's last flush. @internal */
+export interface QuotaStatus extends Quota, Use {
+  /** Whether a group has not answered, or is still counting. */
+  readonly isEstimate: boolean;
 }

@@ -227,6 +227,13 @@ const query = fc.oneof(
   fc.record({ type: fc.constant('get' as const), key: bytes }),
   tagged('ttl', { key: bytes }),
   tagged('removals', { key: bytes }),
+  tagged('usage', {
+    key: bytes,
+    end: expected,
+    offset: uint,
+    separators: fc.array(fc.uint8Array({ maxLength: 4 }), { maxLength: 3 }),
+  }),
+  tagged('quota-use', { key: bytes, epoch: uint, isExact: fc.boolean() }),
   tagged('record', { key: bytes }),
   tagged('history', {
     key: bytes,
@@ -290,6 +297,26 @@ export const groupReply: fc.Arbitrary<GroupReply> = fc.oneof(
     served,
   }),
   tagged('removals', { versionMax: uint, served }),
+  tagged('usage', {
+    rows: fc.array(fc.record({ name: bytes, keys: uint, bytes: uint, heads: fc.array(bytes, { maxLength: 2 }) }), {
+      maxLength: 3,
+    }),
+    next: expected,
+    allowed: fc.array(bytes, { maxLength: 2 }),
+    served,
+  }),
+  tagged('quota-use', {
+    uses: fc.array(
+      fc.record({
+        prefix: fc.string(),
+        isCounted: fc.boolean(),
+        stored: fc.record({ keys: uint, bytes: uint }),
+        pending: fc.record({ keys: uint, bytes: uint }),
+      }),
+      { maxLength: 3 },
+    ),
+    served,
+  }),
   tagged('record', {
     found: optional(fc.record({ version: uint, value: bytes })),
     expiresInMs: optional(uint),

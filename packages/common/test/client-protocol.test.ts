@@ -58,7 +58,7 @@ describe('requests', () => {
     fc.assert(property, everyKind);
     const expected = [
       'access cancel check-in clients credit group layout snapshot status create enforce fetch backup restore list revoke',
-      'execute local-read open-session read revision get gets scan ttl lock-state lock-list removals history record',
+      'execute local-read open-session read revision get gets scan ttl lock-state lock-list removals history record usage quota-use',
       'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke lease-break',
       'version exists value touch expire none keep initial-ttl lease idempotent',
       'distributed prepare decide finish resolve forget history-set history-hold purge reserve',
@@ -164,7 +164,7 @@ describe('replies', () => {
     });
     fc.assert(property, everyKind);
     const expected = [
-      'access token-table token-set token-merge session results value values refused layout status clients snapshot checked-in revision page ttl lock-state lock-list removals history record',
+      'access token-table token-set token-merge session results value values refused layout status clients snapshot checked-in revision page ttl lock-state lock-list removals history record usage quota-use',
       'forming member spare elsewhere rejected not-yet',
       'written mismatch deleted added failed acquired committed touched range-deleted lease renewed revoked leases claim fenced verdict settled history-policy reserved put delete expired',
     ];

@@ -53,6 +53,8 @@ it('sends protocol 10 only the basic operations, wherever they are in a batch', 
     const newer = [
       'lock-list',
       'removals',
+      'usage',
+      'quota-use',
       'distributed',
       'prepare',
       'decide',

@@ -5,7 +5,7 @@
  */
 import type { ErrorCode } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { isDiskRefusal } from '@kvorum/common/internal';
+import { isSpaceRefusal } from '@kvorum/common/internal';
 import type { Headers, Reply } from './reply.ts';
 import { json } from './reply.ts';
 
@@ -86,7 +86,7 @@ export function isExpected(error: unknown): error is HttpError | KvorumError {
 }
 
 function statusOf(error: KvorumError): number {
-  return isDiskRefusal(error) ? 507 : (statuses[error.code] ?? 503);
+  return isSpaceRefusal(error) ? 507 : (statuses[error.code] ?? 503);
 }
 
 export function errorReply(error: unknown): Reply {

@@ -7,6 +7,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { createServer } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Address, Credential, Layout, Logger, Metrics, Settings } from '@kvorum/common';
+import type { QuotaStatus } from '@kvorum/common/internal';
 import { KvorumError } from '@kvorum/common';
 import { toClientName } from '@kvorum/common/internal';
 import type { Peer } from '@kvorum/redis';
@@ -32,6 +33,7 @@ export interface RedisPortParts {
   /** Undefined on a node without certificates. */
   readonly guard: RequestGuard | undefined;
   readonly layout: () => Layout | undefined;
+  readonly quotas: () => readonly QuotaStatus[];
   /** Undefined while the node is starting. */
   readonly dialingNode: () => DialingNode | undefined;
 }
@@ -50,7 +52,11 @@ const BACKLOG = 4096;
 export async function openRedisPort(at: Address, parts: RedisPortParts): Promise<RedisPort> {
   const { settings, logger, metrics, budget, guard } = parts;
   const gateway = new RedisGateway({
-    node: { layout: parts.layout, connect: () => ownClientOf(parts.dialingNode() as DialingNode) },
+    node: {
+      layout: parts.layout,
+      quotas: parts.quotas,
+      connect: () => ownClientOf(parts.dialingNode() as DialingNode),
+    },
     settings,
     metrics,
     release: packageVersion(),

@@ -296,7 +296,17 @@ async function startRedis(
   };
   return (running.redis = await openRedisPort(
     { host, port },
-    { settings, logger, metrics, budget, registry, guard, dialingNode, layout: () => dialingNode()?.node.knownLayout },
+    {
+      settings,
+      logger,
+      metrics,
+      budget,
+      registry,
+      guard,
+      dialingNode,
+      layout: () => dialingNode()?.node.knownLayout,
+      quotas: () => running.node?.quotas ?? [],
+    },
   ));
 }
 

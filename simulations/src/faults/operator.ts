@@ -17,8 +17,8 @@ const RETRY_MS = 200;
 /** The layout with the change's moves, or the reason why there is none. */
 export type ChangeOutcome = Layout | string;
 
-/** A recovery needs a plan, so it is never a random fault. */
-export type RoutineChange = Exclude<ClusterChange, { type: 'recover' }>;
+/** A recovery needs a plan and a quota a load, so neither is a random fault. */
+export type RoutineChange = Exclude<ClusterChange, { type: 'recover' | 'quotas' }>;
 
 export class Operator {
   readonly #world: World;
@@ -84,6 +84,7 @@ function describe(change: ClusterChange): string {
       return `set replication ${change.factor}`;
     case 'recover':
       return `recover without ${change.lost.map(nodeName).join(', ')}`;
+    case 'quotas':
     case 'rebalance':
     case 'cancel':
       return change.type;

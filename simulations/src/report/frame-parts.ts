@@ -182,6 +182,8 @@ function replyText(reply: GroupReply): string {
     case 'lock-state':
     case 'lock-list':
     case 'removals':
+    case 'usage':
+    case 'quota-use':
     case 'history':
     case 'record':
       return reply.type;

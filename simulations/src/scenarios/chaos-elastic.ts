@@ -35,6 +35,7 @@ import {
 } from './chaos.ts';
 import { everyLevel, judgeLevels } from './levels.ts';
 import { awaitLearnt, cutOneLink, leaveAndReturn } from './outages.ts';
+import { QuotaLoad } from './quota-load.ts';
 
 const PROCESSES = 6;
 /** The replication factor at the end of a run. */
@@ -56,48 +57,59 @@ export const chaosElastic: Scenario = {
     const zones = random.chance(0.5) ? random.int(2, 3) : undefined;
     return { nodes, spares: PROCESSES - nodes, zones, replication: REPLICATION, partitions: random.int(1, 4) };
   },
-  run(run) {
-    const { world, random } = run;
-    driftClocks(run);
-    run.form();
-    const isReplicated = world.options.replication >= REPLICATION;
-    const losesData = isReplicated && random.chance(0.6);
-    const factors = losesData ? [3, 5] : [1, 3, 3, 5];
-    // If the only member changed its address, clients could not find it.
-    const strikes = passingStrikes.filter((kind) => random.chance(0.3) && (losesData || kind !== 'new-address'));
-    const mover = random.pick(world.processes);
-    run.startLoad(randomLoad(random));
-    run.load.burst(BURST_OPERATIONS);
-    const levels = isReplicated ? new LevelLoad(world, { ...everyLevel, keys: 3, pauseMsMax: 1000 }) : undefined;
-
-    let victim = random.pick(run.roster.members);
-    const endMs = world.nowMs + run.durationMs;
-    while (world.nowMs < endMs) {
-      run.operator.request(randomChange(run, factors));
-      // A move takes a few heartbeat rounds, so short delays aim the faults at its steps.
-      for (let faults = random.int(1, 3); faults > 0; faults -= 1) {
-        world.runFor(random.int(0, random.pick([20, 200, 600])));
-        if (random.chance(0.3)) run.load.burst(random.int(4, 16));
-        if (random.chance(0.1)) run.operator.request({ type: 'cancel' });
-        else if (losesData && random.chance(0.15)) victim = loseData(run, victim);
-        else if (strikes.length > 0) inflict(run, random.pick(strikes), victim, mover);
-      }
-      world.runFor(random.int(200, 2000));
-      if (!world.sound.includes(0)) redirectStrays(run);
-      if (random.chance(0.8)) endSomeFaults(run);
-      world.runFor(random.int(0, 1500));
-      if (random.chance(0.15) && !hasLoss(run, victim)) random.pick([cutOneLink, leaveAndReturn, leaveAndReturn])(run);
-    }
-
-    run.heal();
-    restore(run);
-    // Faults may have kept the first burst from being answered.
-    run.load.burst(BURST_OPERATIONS);
-    if (levels !== undefined) judgeLevels(run, levels);
-    expectBalanced(run, REPLICATION);
-    run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });
-  },
+  run: (run) => runChaos(run),
 };
+
+export const chaosQuotas: Scenario = {
+  ...chaosElastic,
+  name: 'chaos-quotas',
+  summary: 'greedy writers keep two nested quotas full, amid the changes and faults of chaos-elastic',
+  run: (run) => runChaos(run, () => new QuotaLoad(run)),
+};
+
+function runChaos(run: Run, startFurtherLoad?: () => { finish(): void }): void {
+  const { world, random } = run;
+  driftClocks(run);
+  run.form();
+  const isReplicated = world.options.replication >= REPLICATION;
+  const losesData = isReplicated && random.chance(0.6);
+  const factors = losesData ? [3, 5] : [1, 3, 3, 5];
+  // If the only member changed its address, clients could not find it.
+  const strikes = passingStrikes.filter((kind) => random.chance(0.3) && (losesData || kind !== 'new-address'));
+  const mover = random.pick(world.processes);
+  const further = startFurtherLoad?.();
+  run.startLoad(randomLoad(random));
+  run.load.burst(BURST_OPERATIONS);
+  const levels = isReplicated ? new LevelLoad(world, { ...everyLevel, keys: 3, pauseMsMax: 1000 }) : undefined;
+
+  let victim = random.pick(run.roster.members);
+  const endMs = world.nowMs + run.durationMs;
+  while (world.nowMs < endMs) {
+    run.operator.request(randomChange(run, factors));
+    // A move takes a few heartbeat rounds, so short delays aim the faults at its steps.
+    for (let faults = random.int(1, 3); faults > 0; faults -= 1) {
+      world.runFor(random.int(0, random.pick([20, 200, 600])));
+      if (random.chance(0.3)) run.load.burst(random.int(4, 16));
+      if (random.chance(0.1)) run.operator.request({ type: 'cancel' });
+      else if (losesData && random.chance(0.15)) victim = loseData(run, victim);
+      else if (strikes.length > 0) inflict(run, random.pick(strikes), victim, mover);
+    }
+    world.runFor(random.int(200, 2000));
+    if (!world.sound.includes(0)) redirectStrays(run);
+    if (random.chance(0.8)) endSomeFaults(run);
+    world.runFor(random.int(0, 1500));
+    if (random.chance(0.15) && !hasLoss(run, victim)) random.pick([cutOneLink, leaveAndReturn, leaveAndReturn])(run);
+  }
+
+  run.heal();
+  restore(run);
+  // Faults may have kept the first burst from being answered.
+  run.load.burst(BURST_OPERATIONS);
+  if (levels !== undefined) judgeLevels(run, levels);
+  further?.finish();
+  expectBalanced(run, REPLICATION);
+  run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });
+}
 
 /** The cluster may refuse it. */
 export function randomChange(run: Run, factors: readonly number[]): RoutineChange {

@@ -3,7 +3,7 @@ import { aimed } from './aimed.ts';
 import { busyMachine, distantNodes, formation, littleUnflushed, manyNodes, steadyLoad } from './calm.ts';
 import { chaos, chaosLearners } from './chaos.ts';
 import { chaosCoordination, chaosTransactions } from './chaos-coordination.ts';
-import { chaosElastic } from './chaos-elastic.ts';
+import { chaosElastic, chaosQuotas } from './chaos-elastic.ts';
 import { contention } from './contention.ts';
 import {
   followerCrash,
@@ -86,6 +86,7 @@ export const scenarios: readonly Scenario[] = [
   ...chaos,
   chaosLearners,
   chaosElastic,
+  chaosQuotas,
   chaosCoordination,
   chaosTransactions,
   contention,

@@ -31,7 +31,7 @@ import {
   storedApplied,
   unseal,
 } from '@kvorum/server/core';
-import { decodeLog, lookUpSealed } from '@kvorum/server/core/internal';
+import { decodeLog, isTallies, lookUpSealed } from '@kvorum/server/core/internal';
 import type { RandomStream } from './random-stream.ts';
 import type { Reader, ReadFault } from './slow-reads.ts';
 import { SlowReads } from './slow-reads.ts';
@@ -226,6 +226,7 @@ export class Disk {
     for (const [name, value] of [...state].sort(([a], [b]) => (a < b ? -1 : 1))) {
       // A mark of the replica's own, not part of the replicated state.
       if (isInstalledRecord({ key: mapKeyToBytes(name), value })) continue;
+      if (isTallies({ key: mapKeyToBytes(name), value })) continue;
       hash = murmur3(value, murmur3(mapKeyToBytes(name), hash));
     }
     this.#stateHashes.set(state, hash.toString(16));

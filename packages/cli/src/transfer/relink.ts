@@ -9,7 +9,9 @@ import { groupOfKey } from '@kvorum/common';
 import {
   ATTACHMENT_ID_BYTES,
   attachmentIdBeside,
+  attachmentIdOf,
   hiddenKinds,
+  keyOfId,
   isHidden,
   isOfKind,
   linkOf,
@@ -20,10 +22,19 @@ type Blocks = AsyncIterable<readonly Entry<Buffer>[]>;
 
 const ID_START = hiddenKinds.attachment.length;
 
-/**
- * Returns the entries in two passes. An owner's record exposes its attachments to the gateways, which free them unless the linking key
- * exists, so the second pass has those records.
- */
+/** The pass that writes a key: links, then owner records, heads, and the other attachments. Each needs the one before it to exist. */
+function passOf(key: Uint8Array): number {
+  if (isOfKind(key, 'attachment')) return key.length > ID_START + ATTACHMENT_ID_BYTES ? 3 : 2;
+  return isOfKind(key, 'owner') ? 1 : 0;
+}
+
+/** The key that must exist when this attachment is written. A gateway frees it if the import has kept another value in place of the link. */
+export function anchorOf(key: Uint8Array): Uint8Array | undefined {
+  const id = isOfKind(key, 'attachment') ? attachmentIdOf(key) : undefined;
+  return id === undefined ? undefined : keyOfId(passOf(key) === 2 ? 'owner' : 'attachment', id);
+}
+
+/** Returns the entries of each pass. */
 export async function relinked(read: () => Blocks, layout: Layout): Promise<Blocks[]> {
   const digest = createHash('sha256');
   for await (const block of read())
@@ -45,7 +56,7 @@ export async function relinked(read: () => Blocks, layout: Layout): Promise<Bloc
     isOfKind(key, 'attachment') || isOfKind(key, 'owner')
       ? { ...rest, key: withNewId(key), value }
       : { ...rest, key, value: linkOf(value) === undefined ? value : withNewId(value) };
-  return [false, true].map(async function* (isLast) {
-    for await (const block of read()) yield block.filter(({ key }) => isOfKind(key, 'owner') === isLast).map(relink);
+  return [0, 1, 2, 3].map(async function* (pass) {
+    for await (const block of read()) yield block.filter(({ key }) => passOf(key) === pass).map(relink);
   });
 }

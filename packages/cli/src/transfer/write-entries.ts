@@ -8,6 +8,7 @@ import { KvorumError } from '@kvorum/common';
 import type { ImportCommand } from '../commands/transfer.ts';
 import type { Entry } from './entry.ts';
 import { quote } from './entry.ts';
+import { anchorOf } from './relink.ts';
 
 /** In a dry run, what would happen. */
 export class Tally {
@@ -66,9 +67,14 @@ export async function writeEntries(
     const { key, value, ttlMs } = entry;
     inFlight += 1;
     inFlightBytes += key.length + value.length;
+    const anchor = anchorOf(key);
     try {
       if (dryRun) count(entry, (await client.get(key, { timeoutMs }))?.value);
-      else if (overwrite) count(entry, void (await client.put(key, value, { timeoutMs, ttlMs })));
+      else if (anchor !== undefined) {
+        const write = client.atomic().check(anchor, { exists: true }).put(key, value);
+        const result = await (overwrite ? write : write.check(key, { version: 0 })).commit({ timeoutMs });
+        count(entry, result.applied ? undefined : result.failed.at(-1)?.value);
+      } else if (overwrite) count(entry, void (await client.put(key, value, { timeoutMs, ttlMs })));
       else {
         const result = await client.cas(key, { expectedVersion: 0 }, value, { timeoutMs, ttlMs });
         count(entry, result.applied ? undefined : result.value);

@@ -22,7 +22,7 @@ import type { ClientContext } from './context.ts';
 import { exportRetries } from './export-group.ts';
 import { finalizeUpgrade } from './finalize.ts';
 import type { CallOptions } from './key-value.ts';
-import { currentLayout, requireVersion } from './current-layout.ts';
+import { requireVersion } from './current-layout.ts';
 import { historyAdministration } from './history/administer-history.ts';
 import { IncompleteRestore } from './missing-pages.ts';
 import type { NodeStatus } from './node-status.ts';
@@ -34,6 +34,7 @@ import { restoreInto, verifyBackup } from './restore.ts';
 import { known, refuseRiskyOptions, warnOfUnknownOptions } from './unknown-options.ts';
 import type { Verification } from './verify.ts';
 import { verifyGroups } from './verify.ts';
+import { layoutWithQuotas, prepareQuotaRestore, quotaAdministration } from './usage/quotas.ts';
 
 const RESTORE_OPTIONS = { ...known.progress, tokens: true, onTokens: true, onKind: true } as const;
 
@@ -43,6 +44,7 @@ export function clusterCalls(context: ClientContext): Client['cluster'] {
   return {
     ...clusterChanges((options) => clusterContext(context, options)),
     ...historyAdministration(context, (options) => clusterContext(context, options)),
+    ...quotaAdministration(context, (options) => clusterContext(context, options)),
     enforceSecurity: async (options = {}) => {
       refuseRiskyOptions('cluster.enforceSecurity', options, known.wait, { risks: ['dryRun'] });
       return enforceSecurity(await clusterContext(context, options));
@@ -68,9 +70,8 @@ export async function* backUp(
   warnOfUnknownOptions('backup', options, { ...RESTORE_OPTIONS, snapshot: true });
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
   const needsSnapshot = checkFlag('snapshot', options.snapshot);
-  const cached = context.core.layout ?? (await context.ready(options));
-  // A layout from before the finalize would leave out the hidden keys.
-  const layout = await currentLayout(context, cached, options, HIDDEN_KEYS_VERSION);
+  // A stale layout would leave out quotas, or even the hidden keys.
+  const layout = await layoutWithQuotas(context, options);
   const settings = { ...backupSettings(context, options), needsSnapshot, onKind: options.onKind ?? warnOfKind };
   yield* backupOf(context.core, layout, settings, async () => {
     const save = async () => saveTokens(await clusterContext(context, options), wantsTokens);
@@ -98,6 +99,8 @@ export async function restore(
   core.goBeyond(backup.revision);
   if (backup.hasHiddenKeys === true)
     await requireVersion(context, HIDDEN_KEYS_VERSION, 'a backup with hidden keys', { timeoutMs, signal });
+  const installQuotas =
+    backup.quotas && (await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas));
   await withCommands(core, { timeoutMs, signal }, (execute) => {
     const target: RestoreTarget = {
       layout,
@@ -106,7 +109,10 @@ export async function restore(
       countHiddenKeys: () =>
         countKeys(context, { from: SAVED_HIDDEN_KEYS.start, to: SAVED_HIDDEN_KEYS.end, timeoutMs, signal }),
       fence: (groups) => fenceForRestore(execute, groups, backup, context.clock.wallMs()),
-      mergeTokens: () => tokens.merge(),
+      mergeSettings: async () => {
+        await installQuotas?.();
+        await tokens.merge();
+      },
     };
     return restoreInto(target, backup, onProgress);
   });

@@ -5,7 +5,7 @@
  */
 import type { GroupId, Layout, Version } from '@kvorum/common';
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
-import type { TokenSet } from '@kvorum/common/internal';
+import type { Quota, TokenSet } from '@kvorum/common/internal';
 import { dataGroups, HIDDEN_KEYS_VERSION, isHidden } from '@kvorum/common/internal';
 import { hasDistributed } from '../core/admission.ts';
 import type { ClientCore } from '../core/index.ts';
@@ -107,7 +107,7 @@ export async function* backupOf(
     obstacle = error;
   }
   totals ??= { groups: groups.length, keys: yield* groupSections(core, groups, settings) };
-  yield encodeBlock({ type: 'end', ...totals, tokens: await readTokens() });
+  yield encodeBlock({ type: 'end', ...totals, tokens: await readTokens(), quotas: layout.quotas });
   if (obstacle === undefined) settings.onKind('snapshot');
   else settings.onKind('per-partition', fallbackWarning(obstacle, core.layout ?? layout));
 }
@@ -218,6 +218,7 @@ export interface BackupFacts {
   /** The keys whose links have no pages. Present if there is one. */
   readonly missing?: readonly Uint8Array[];
   readonly tokens?: TokenSet;
+  readonly quotas?: readonly Quota[];
   /** The highest revision of all groups. Versions after a restore must be above it. */
   readonly revision: Version;
   /** The numbers, from 1, of the `group` blocks whose section is complete. The others belong to failed attempts. */
@@ -287,5 +288,6 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
     ...(hasHiddenKeys && { hasHiddenKeys }),
     ...(missing.length > 0 && { missing }),
     ...(end.tokens && { tokens: end.tokens }),
+    ...(end.quotas && { quotas: end.quotas }),
   };
 }

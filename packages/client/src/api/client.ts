@@ -36,6 +36,7 @@ import type { Transactions } from './transactions/transactions.ts';
 import type { Watching } from './watch/watch.ts';
 import type { KeyExpiry } from './writes/key-expiry.ts';
 import type { PrefixDeletion } from './writes/prefix-deletion.ts';
+import type { QuotaAdministration, UsageOptions, UsageReport } from './usage/usage.ts';
 
 export type * from './key-value.ts';
 
@@ -175,6 +176,16 @@ export interface Client
   /** Counts the keys in a range. Like {@link scan}, it reads page by page, so the count is exact for one instant only with `snapshot`. */
   count(options?: RangeOptions): Promise<number>;
   /**
+   * Tells what takes the space: sums the keys and their size by the next segment of the name, largest first. A token with prefixes sees
+   * only those. Needs cluster version 5.
+   *
+   * @example
+   * ```ts
+   * for (const { nameText, keys, bytes } of (await client.du({ prefix: 'logs/' })).entries) console.log(nameText, keys, bytes);
+   * ```
+   */
+  du(options?: UsageOptions): Promise<UsageReport>;
+  /**
    * Sets the value of a key. Without `ttlMs`, `keepTtl` or `lease` the key no longer expires.
    *
    * @param key - A non-empty key of at most `limits.keyBytesMax` bytes.
@@ -266,7 +277,8 @@ export interface Client
   };
 
   readonly cluster: ClusterChanges &
-    HistoryAdministration & {
+    HistoryAdministration &
+    QuotaAdministration & {
       /**
        * Ends a rolling upgrade by raising the cluster version to the highest that all members support. Afterwards no node
        * can roll back to an older release. Idempotent.

@@ -93,6 +93,8 @@ import {
   writeWithOptions,
 } from './writes/key-writes.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from './writes/prefix-deletion.ts';
+import { du } from './usage/du.ts';
+import type { UsageOptions, UsageReport } from './usage/usage.ts';
 
 const NO_OPTIONS = {};
 const LOCK_OPTIONS = { ttlMs: true, label: true } as const;
@@ -153,6 +155,10 @@ export class NetworkClient implements Client {
 
   count(options: RangeOptions = {}): Promise<number> {
     return this.#boundary.run('count', startOf(options), () => countKeys(this.#context, options));
+  }
+
+  du(options: UsageOptions = {}): Promise<UsageReport> {
+    return this.#boundary.run('du', startOf(options), () => du(this.#context, options));
   }
 
   // ---- writes ----

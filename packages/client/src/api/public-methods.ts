@@ -34,7 +34,7 @@ const WRITING = [
     'recover',
     'setHistory',
   ],
-  ['put', 'update', 'touch', 'revert'],
+  ['put', 'update', 'touch', 'revert', 'setQuota'],
   ['cas'],
 ];
 

@@ -28,8 +28,8 @@ export interface RestoreTarget {
   /** Counts the hidden keys that backups carry. */
   countHiddenKeys?(): Promise<number>;
   fence(groups: readonly GroupId[]): Promise<void>;
-  /** Runs after the last key and before the markers are cleared, so that a rerun repeats it. */
-  mergeTokens?(): Promise<void>;
+  /** Restores the quotas and tokens. Runs after the last key and before the markers are cleared, so that a rerun repeats it. */
+  mergeSettings?(): Promise<void>;
 }
 
 export interface VerifiedBackup extends BackupFacts {
@@ -78,7 +78,7 @@ export async function restoreInto(
   const write = (marked?: MarkedGroups): Promise<void> =>
     writeKeys(target, backup, marked, (keys) => onProgress((done += keys)));
   const finish = async (marked: MarkedGroups): Promise<void> => {
-    await target.mergeTokens?.();
+    await target.mergeSettings?.();
     await markers.finish(marked);
   };
   try {

@@ -7,11 +7,12 @@
  * So a backup without TTLs is a backup of format 1, and an older client refuses any other by its format, before it restores anything.
  *
  * Format 3 adds an end block with the tokens and revocations, marked in the same way. A backup cannot lose them and still look complete.
+ * Format 4 adds one with the quotas, which the tokens may follow.
  */
 import type { GroupId, PageEntry, Reader, Version } from '@kvorum/common';
 import { crc32, DecodeError, FRAME_BYTES_MAX, KvorumError, PAGE_KEYS_MAX, readKind, Writer } from '@kvorum/common';
-import type { TokenSet } from '@kvorum/common/internal';
-import { readTokenSet, writeTokenSet } from '@kvorum/common/internal';
+import type { Quota, TokenSet } from '@kvorum/common/internal';
+import { readQuotas, readTokenSet, writeQuotas, writeTokenSet } from '@kvorum/common/internal';
 
 export type Block =
   | { readonly type: 'begin'; readonly clusterId: string; readonly madeMs: number }
@@ -20,7 +21,13 @@ export type Block =
   | { readonly type: 'entries'; readonly entries: readonly BackupEntry[] }
   /** Completes the section. The revision is the highest of its groups. */
   | { readonly type: 'group-end'; readonly revision: Version; readonly keys: number }
-  | { readonly type: 'end'; readonly groups: number; readonly keys: number; readonly tokens?: TokenSet | undefined };
+  | {
+      readonly type: 'end';
+      readonly groups: number;
+      readonly keys: number;
+      readonly tokens?: TokenSet | undefined;
+      readonly quotas?: readonly Quota[] | undefined;
+    };
 
 export type BackupEntry = PageEntry & { readonly value: Uint8Array };
 
@@ -31,6 +38,7 @@ const MAGIC = 'kvorum backup';
 const HEADER_FORMAT = 1;
 const TTL_FORMAT = 2;
 const TOKENS_FORMAT = 3;
+const QUOTAS_FORMAT = 4;
 const kinds = ['begin', 'group', 'entries', 'group-end', 'end'] as const;
 export const HEAD_BYTES = 8;
 
@@ -38,7 +46,10 @@ export function encodeBlock(block: Block): Uint8Array {
   const writer = new Writer();
   if (block.type === 'entries' && block.entries.some(({ expiresInMs }) => expiresInMs !== undefined))
     writeEntriesWithTtls(writer, block.entries);
-  else if (block.type === 'end' && block.tokens !== undefined)
+  else if (block.type === 'end' && block.quotas !== undefined) {
+    writeQuotas(writeMark(writer, QUOTAS_FORMAT).uint(block.groups).uint(block.keys), block.quotas);
+    if (block.tokens !== undefined) writeTokenSet(writer, block.tokens);
+  } else if (block.type === 'end' && block.tokens !== undefined)
     writeTokenSet(writeMark(writer, TOKENS_FORMAT).uint(block.groups).uint(block.keys), block.tokens);
   else writeBlock(writer, block);
   const body = writer.finish();
@@ -101,8 +112,12 @@ export function readBlock(reader: Reader): Block {
       if (format === TTL_FORMAT) return { type: 'entries', entries: reader.list(PAGE_KEYS_MAX, readEntryWithTtl) };
       if (format === TOKENS_FORMAT)
         return { type: 'end', groups: reader.uint(), keys: reader.uint(), tokens: readTokenSet(reader) };
+      if (format === QUOTAS_FORMAT) {
+        const end = { type: 'end', groups: reader.uint(), keys: reader.uint(), quotas: readQuotas(reader) } as const;
+        return reader.remaining === 0 ? end : { ...end, tokens: readTokenSet(reader) };
+      }
       if (format !== HEADER_FORMAT) {
-        const message = `the backup has format ${format}; this version of Kvorum reads formats ${HEADER_FORMAT} to ${TOKENS_FORMAT}`;
+        const message = `the backup has format ${format}; this version of Kvorum reads formats ${HEADER_FORMAT} to ${QUOTAS_FORMAT}`;
         throw new KvorumError('unsupported-version', message);
       }
       return { type, clusterId: reader.text(64), madeMs: reader.uint() };

@@ -32,7 +32,19 @@ export type OperationResult =
   | { readonly type: 'result'; readonly result: CommandResult; readonly served: Served; readonly fellBack?: undefined }
   | (Extract<
       GroupReply,
-      { type: 'value' | 'page' | 'ttl' | 'lock-state' | 'lock-list' | 'removals' | 'history' | 'record' }
+      {
+        type:
+          | 'value'
+          | 'page'
+          | 'ttl'
+          | 'lock-state'
+          | 'lock-list'
+          | 'removals'
+          | 'usage'
+          | 'quota-use'
+          | 'history'
+          | 'record';
+      }
     > & {
       /** Set if the first member could not serve the level, so that the leader answered instead, or a member with its possibly stale state. */
       readonly fellBack?: FellBack | undefined;

@@ -8,6 +8,8 @@ import type { Address, GroupId, NodeId } from '../ids.ts';
 import { readKind } from '../key-value/fields.ts';
 import { readAddress, writeAddress } from '../layout/layout-codec.ts';
 import { NODES_MAX, PARTITIONS_MAX } from '../limits.ts';
+import type { Quota } from '../layout/quotas.ts';
+import { readQuotas, writeQuotas } from '../layout/quotas.ts';
 
 /** @internal */
 export type ClusterChange =
@@ -19,6 +21,8 @@ export type ClusterChange =
   | { readonly type: 'replication'; readonly factor: number }
   /** Stops the change in progress. Completed moves stay. */
   | { readonly type: 'cancel' }
+  /** Replaces the quotas of these prefixes. */
+  | { readonly type: 'quotas'; readonly quotas: readonly Quota[] }
   /** Abandons the lost nodes, and restarts each group that has no quorum from one survivor's log. */
   | {
       readonly type: 'recover';
@@ -38,7 +42,7 @@ interface GroupRestart {
   readonly learners?: readonly NodeId[];
 }
 
-const changeKinds = ['add', 'drain', 'rebalance', 'replication', 'cancel', 'recover'] as const;
+const changeKinds = ['add', 'drain', 'rebalance', 'replication', 'cancel', 'recover', 'quotas'] as const;
 
 export function writeChange(writer: Writer, change: ClusterChange): void {
   writer.u8(changeKinds.indexOf(change.type));
@@ -51,6 +55,9 @@ export function writeChange(writer: Writer, change: ClusterChange): void {
       return;
     case 'replication':
       writer.uint(change.factor);
+      return;
+    case 'quotas':
+      writeQuotas(writer, change.quotas);
       return;
     case 'recover':
       writeNodes(writer.uint(change.epoch), change.lost);
@@ -74,6 +81,8 @@ export function readChange(reader: Reader): ClusterChange {
       return { type, nodes: readNodes(reader) };
     case 'replication':
       return { type, factor: reader.uint() };
+    case 'quotas':
+      return { type, quotas: readQuotas(reader) };
     case 'recover':
       return {
         type,

@@ -14,6 +14,8 @@ export interface Dialect {
   readonly needsEveryProgressReport?: boolean;
   /** True if a client of this version takes backups from cluster snapshots, and does not ask for their hidden keys. */
   readonly omitsHiddenKeys?: boolean;
+  /** True if an import by a client of this version writes attachments before their owner records. */
+  readonly importsOwnersLast?: boolean;
   /** Whether a server of this version can decode the request. */
   supports(request: RequestBody): boolean;
   /** Adds to a received request what its version implies. */

@@ -1,5 +1,6 @@
 /** The dialect of client protocol 12, spoken by release 0.3. A node that joins with it supports cluster version 3 at most. */
 import type { CommandOutcome, ReplyBody, RequestBody } from './client-protocol.ts';
+import { protocol13 } from './protocol-13.ts';
 
 export const protocol12 = {
   omitsHiddenKeys: true,
@@ -12,7 +13,7 @@ export const protocol12 = {
   downgradeReply: (reply: ReplyBody): ReplyBody =>
     reply.type === 'results' && reply.results.some(isNewer)
       ? { ...reply, results: reply.results.map(downgraded) }
-      : reply,
+      : protocol13.downgradeReply(reply),
 };
 
 function isNewer(result: CommandOutcome): boolean {

@@ -1,11 +1,16 @@
-/** The dialect of client protocol 13, spoken by release 0.4. A node that joins with it supports cluster version 4 at most. */
+/** The dialect of client protocol 13, spoken by release 0.4. It knows no quotas. A node that joins with it supports cluster version 4 at most. */
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 
 export const protocol13 = {
+  importsOwnersLast: true,
+
   supports: (): boolean => true,
 
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 4 } : request,
 
-  downgradeReply: (reply: ReplyBody): ReplyBody => reply,
+  downgradeReply: (reply: ReplyBody): ReplyBody =>
+    reply.type === 'layout' && reply.layout?.quotas
+      ? { ...reply, layout: { ...reply.layout, quotas: undefined } }
+      : reply,
 };

@@ -52,6 +52,8 @@ const replyKinds = [
   'history',
   'record',
   'clients',
+  'usage',
+  'quota-use',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {

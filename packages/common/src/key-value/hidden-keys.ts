@@ -103,3 +103,21 @@ export function linkOf(value: Uint8Array): string | undefined {
     ? bytesToMapKey(value.subarray(KIND_BYTES, end))
     : undefined;
 }
+
+/** The id in the key of an attachment or of an owner record. @internal */
+export function attachmentIdOf(key: Uint8Array): string | undefined {
+  const end = KIND_BYTES + ATTACHMENT_ID_BYTES;
+  const hasId = key.length >= end && (isOfKind(key, 'attachment') || isOfKind(key, 'owner'));
+  return hasId ? bytesToMapKey(key.subarray(KIND_BYTES, end)) : undefined;
+}
+
+/** The key of the head or of the owner record with this id. @internal */
+export function keyOfId(kind: 'attachment' | 'owner', id: string): Uint8Array {
+  return mapKeyToBytes(hiddenKinds[kind] + id);
+}
+
+/** The offset of the user's name in the key between these offsets; undefined for a hidden key that stores nothing under a name. @internal */
+export function nameStartOf(bytes: Uint8Array, start = 0, end = bytes.length): number | undefined {
+  if (!isHidden(bytes, start, end)) return start;
+  return end - start > KIND_BYTES && bytes[start + PREFIX.length] === NAMED ? start + KIND_BYTES + 1 : undefined;
+}

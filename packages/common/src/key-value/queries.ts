@@ -20,15 +20,36 @@ import type { RemovalsAnswer, RemovalsQuery } from './removals.ts';
 import { removalsAnswer, removalsQuery } from './removals.ts';
 import type { Page, ScanQuery } from './scan.ts';
 import { pageAnswer, pageOf, scanQuery } from './scan.ts';
+import type { QuotaUseAnswer, QuotaUseQuery } from './quota-use.ts';
+import { quotaUseAnswer, quotaUseQuery } from './quota-use.ts';
+import type { UsageAnswer, UsageQuery } from './usage.ts';
+import { usageAnswer, usageQuery } from './usage.ts';
 
 export type Query =
-  GetQuery | ScanQuery | TtlQuery | LockStateQuery | LockListQuery | RemovalsQuery | HistoryQuery | RecordQuery;
+  | GetQuery
+  | ScanQuery
+  | TtlQuery
+  | LockStateQuery
+  | LockListQuery
+  | RemovalsQuery
+  | HistoryQuery
+  | RecordQuery
+  | UsageQuery
+  | QuotaUseQuery;
 
 /** The answer to a get or a scan. */
 export type BasicAnswer = ValueAnswer | ({ readonly type: 'page' } & Page);
 
 export type Answer =
-  BasicAnswer | TtlAnswer | LockStateAnswer | LockListAnswer | RemovalsAnswer | HistoryAnswer | RecordAnswer;
+  | BasicAnswer
+  | TtlAnswer
+  | LockStateAnswer
+  | LockListAnswer
+  | RemovalsAnswer
+  | HistoryAnswer
+  | RecordAnswer
+  | UsageAnswer
+  | QuotaUseAnswer;
 
 export const queries: { readonly [Each in Query as Each['type']]: Definition<Each> } = {
   get: getQuery,
@@ -39,6 +60,8 @@ export const queries: { readonly [Each in Query as Each['type']]: Definition<Eac
   removals: removalsQuery,
   history: historyQuery,
   record: recordQuery,
+  usage: usageQuery,
+  'quota-use': quotaUseQuery,
 };
 
 const answers: { readonly [Each in Answer as Each['type']]: AnswerDefinition<Each> } = {
@@ -50,6 +73,8 @@ const answers: { readonly [Each in Answer as Each['type']]: AnswerDefinition<Eac
   removals: removalsAnswer,
   history: historyAnswer,
   record: recordAnswer,
+  usage: usageAnswer,
+  'quota-use': quotaUseAnswer,
 };
 
 const queriesByTag = byTag(queries);

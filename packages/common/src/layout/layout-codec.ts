@@ -18,6 +18,7 @@ import {
 } from './layout-extension.ts';
 import type { Layout, Routing } from './layout.ts';
 import { EPOCH_MAX } from './layout.ts';
+import { readQuotas, writeQuotas } from './quotas.ts';
 
 const UNVERSIONED_FORMAT = 1;
 /** Adds the cluster version. */
@@ -25,7 +26,9 @@ const VERSIONED_FORMAT = 2;
 /** Adds the fields of layout-extension.ts. */
 const EXTENDED_FORMAT = 3;
 /** Adds the removed nodes. */
-const LAYOUT_FORMAT = 4;
+const REMOVED_FORMAT = 4;
+/** Adds the quotas. */
+const LAYOUT_FORMAT = 5;
 
 const routings: readonly Routing[] = ['key', 'tag'];
 
@@ -55,12 +58,14 @@ export function writeLayout(writer: Writer, layout: Layout): void {
       .list(group.members, (inner, member) => inner.uint(member));
   });
   if (format >= EXTENDED_FORMAT) writeExtension(writer, layout);
-  if (format === LAYOUT_FORMAT) writeRemoved(writer, layout.removed ?? []);
+  if (format >= REMOVED_FORMAT) writeRemoved(writer, layout.removed ?? []);
+  if (format === LAYOUT_FORMAT) writeQuotas(writer, layout.quotas ?? []);
 }
 
 function formatOf(layout: Layout): number {
   if (layout.clusterVersion === undefined) return UNVERSIONED_FORMAT;
-  if (layout.removed !== undefined) return LAYOUT_FORMAT;
+  if (layout.quotas !== undefined) return LAYOUT_FORMAT;
+  if (layout.removed !== undefined) return REMOVED_FORMAT;
   return hasExtension(layout) ? EXTENDED_FORMAT : VERSIONED_FORMAT;
 }
 
@@ -86,7 +91,9 @@ export function readLayout(reader: Reader): Layout {
     })),
   };
   const extended = format >= EXTENDED_FORMAT ? readExtension(reader, base) : base;
-  const layout = format === LAYOUT_FORMAT ? { ...extended, removed: readRemoved(reader) } : extended;
+  const removed = format >= REMOVED_FORMAT ? readRemoved(reader) : [];
+  const unlimited = format === REMOVED_FORMAT || removed.length > 0 ? { ...extended, removed } : extended;
+  const layout = format === LAYOUT_FORMAT ? { ...unlimited, quotas: readQuotas(reader) } : unlimited;
   const problem = layoutProblem(layout);
   if (problem !== undefined) throw new DecodeError(problem);
   return layout;

@@ -3,6 +3,7 @@
  * and every node and client caches it by its epoch.
  */
 import type { Address, GroupId, NodeId } from '../ids.ts';
+import type { Quota } from './quotas.ts';
 
 export interface GroupLayout {
   readonly id: GroupId;
@@ -84,6 +85,8 @@ export interface Layout {
   readonly failure?: string | undefined;
   /** The latest removals, oldest first, without nodes that were added again. Absent if there are none, and before cluster version 3. */
   readonly removed?: readonly RemovedNode[] | undefined;
+  /** The quotas, ordered by prefix. Absent if there are none, and before cluster version 5. @internal */
+  readonly quotas?: readonly Quota[] | undefined;
 }
 
 /** The highest epoch that is accepted or created. */

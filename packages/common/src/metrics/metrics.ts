@@ -31,6 +31,8 @@ export type RequestOperation =
       | 'idempotent'
       | 'lock-list'
       | 'removals'
+      | 'usage'
+      | 'quota-use'
       | 'record'
       | `history${string}`
       | TwoPhaseCommand['type']
@@ -346,6 +348,30 @@ export const metricFamilies = {
     unit: 'seconds',
     help: "How far the peer's wall clock is at least ahead of this node's; negative if it is behind. Needs cluster version 4.",
     labels: { peer: OPEN },
+  },
+  quota_used_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    help: 'Size of the keys and values under a quota, in the whole cluster.',
+    labels: { prefix: OPEN },
+  },
+  quota_limit_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    help: 'Limit of a quota on that size, if it has one.',
+    labels: { prefix: OPEN },
+  },
+  quota_used_keys: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Keys under a quota, in the whole cluster.',
+    labels: { prefix: OPEN },
+  },
+  quota_limit_keys: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Limit of a quota on those keys, if it has one.',
+    labels: { prefix: OPEN },
   },
   suspicions_total: { kind: 'counter', unit: 'none', help: 'Times a peer did not respond in time.', labels: {} },
   heartbeat_round_trip_seconds: {

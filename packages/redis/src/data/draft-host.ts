@@ -27,6 +27,7 @@ export interface Shape {
   readonly routing: Layout['routing'];
   readonly partitions: number;
   readonly clusterVersion: number;
+  readonly hasQuotas?: boolean;
 }
 
 export interface DraftHost {

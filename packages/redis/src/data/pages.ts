@@ -102,6 +102,16 @@ export class Pages implements NodeSource {
     if (owner !== this.#owner) this.#host.writePage(ownerKeyOf(this.id), owner);
   }
 
+  /** Deletes the pages of what remains of the collection, and half as many freed ones. That outweighs a copy of it. The sweeper frees the rest. */
+  abandon(collection: Collection): void {
+    const pagesBelow = ({ height, items = [] }: Node): number[] =>
+      height === 0 ? [] : (items as Node[]).flatMap((child) => [child.page, ...pagesBelow(child)]);
+    const left = treesOf(collection).flatMap(({ top }) => pagesBelow(top));
+    this.#host.writePage(headKeyOf(this.id), undefined);
+    for (const page of [...left, ...this.#freed.slice(0, left.length / 2 + FEW_PAGES)])
+      if (page > 0) this.#host.writePage(pageKeyOf(this.id, page), undefined);
+  }
+
   load(nodes: readonly Node[]): void {
     const all = this.#read(nodes);
     nodes.forEach((node, at) => {

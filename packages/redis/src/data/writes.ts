@@ -86,9 +86,12 @@ export class Writes implements PageHost {
 
   add(key: string, value: Value | undefined, ttl: Ttl): void {
     if (value === undefined) return void this.changes.push({ type: 'delete', key });
-    const whole = this.#asOneValue(key, value);
-    if (whole !== undefined) return this.#put(key, whole, ttl, `the ${typeOf(value)}`);
-    this.addAsPages(key, this.#withoutTrimmedPages(value as Collection), ttl);
+    const stored = this.#asOneValue(key, value) ?? this.#withoutTrimmedPages(value as Collection);
+    // A collection that leaves its pages has shrunk, which a full quota must not take for growth.
+    if (typeof value !== 'string' && stored !== value && this.#host.layout.hasQuotas === true)
+      this.#pages.get(value)?.abandon(value);
+    if (typeof stored === 'string') this.#put(key, stored, ttl, `the ${typeOf(value)}`);
+    else this.addAsPages(key, stored, ttl);
   }
 
   addAsPages(key: string, collection: Collection, ttl: Ttl): void {

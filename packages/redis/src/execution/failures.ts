@@ -1,6 +1,6 @@
 /** Failures as error replies. Invariant: a reply begins with UNKNOWN if and only if the request may have changed something. */
 import { KvorumError } from '@kvorum/common';
-import { isDiskRefusal } from '@kvorum/common/internal';
+import { isSpaceRefusal } from '@kvorum/common/internal';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { error, fromBytes, ReplyError } from '../resp/reply.ts';
 
@@ -21,5 +21,5 @@ function textOf(cause: unknown, writes: boolean): string {
   if (cause.code === 'unauthenticated') return `NOAUTH ${detail}`;
   if (cause.code === 'forbidden') return `NOPERM ${detail}`;
   if (cause.retryable || cause.code === 'closed') return `TRYAGAIN the command was not applied: ${detail}`;
-  return `${isDiskRefusal(cause) ? 'OOM' : 'ERR'} ${detail}`;
+  return `${isSpaceRefusal(cause) ? 'OOM' : 'ERR'} ${detail}`;
 }

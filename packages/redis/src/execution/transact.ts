@@ -16,7 +16,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Reservation } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
-import { hiddenKinds } from '@kvorum/common/internal';
+import { hiddenKinds, isSpaceRefusal } from '@kvorum/common/internal';
 import type { Change, Reads } from '../data/draft-host.ts';
 import type { ServerClock } from '../data/server-clock.ts';
 import { BATCH_KEYS_MAX, RETRY_MS_MAX } from '../limits.ts';
@@ -160,7 +160,7 @@ class Transaction {
 
   async #makeSmaller(cause: unknown): Promise<undefined> {
     const isTooLarge = cause instanceof KvorumError && cause.code === 'too-large' && cause.outcome === 'not-applied';
-    if (!isTooLarge || this.#steps.filter(isRequest).length > 1) throw cause;
+    if (!isTooLarge || isSpaceRefusal(cause) || this.#steps.filter(isRequest).length > 1) throw cause;
     this.#reservation.release();
     const keepWatching = (key: string, before: number, after: number): void => {
       this.#steps = this.#steps.map((step) =>

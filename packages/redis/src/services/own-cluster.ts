@@ -6,13 +6,15 @@
 import type { Client } from '@kvorum/client';
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
-import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
+import type { QuotaStatus } from '@kvorum/common/internal';
+import { filledShareOf, HIDDEN_KEYS_VERSION, QUOTA_WARNING_SHARE } from '@kvorum/common/internal';
 import type { Shape } from '../data/draft-host.ts';
 
 /** @internal */
 export interface GatewayNode {
   /** Undefined until the node has joined a cluster. */
   layout(): Layout | undefined;
+  quotas?(): readonly QuotaStatus[];
   /** Creates a client with the node's own credential. */
   connect(): Client;
 }
@@ -41,6 +43,11 @@ export class OwnCluster {
     return (this.shape?.clusterVersion ?? 0) >= HIDDEN_KEYS_VERSION;
   }
 
+  /** Whether a quota is nearly full. */
+  get hasFullQuota(): boolean {
+    return this.#node.quotas?.().some((quota) => filledShareOf(quota) >= QUOTA_WARNING_SHARE) === true;
+  }
+
   async ready(): Promise<Shape> {
     return this.shape ?? shapeOf(await this.client.ready());
   }
@@ -52,7 +59,12 @@ export class OwnCluster {
 }
 
 function shapeOf(layout: Layout): Shape {
-  return { routing: layout.routing, partitions: layout.groups.length - 1, clusterVersion: clusterVersionOf(layout) };
+  return {
+    routing: layout.routing,
+    partitions: layout.groups.length - 1,
+    clusterVersion: clusterVersionOf(layout),
+    hasQuotas: layout.quotas !== undefined,
+  };
 }
 
 /** For work that the gateway can do without, or does again later. Any other error is a bug. */

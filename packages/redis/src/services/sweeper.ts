@@ -2,8 +2,8 @@
  * Frees the pages of large collections whose key no longer links to them, after a delete, an overwrite or an expiry. Every gateway
  * sweeps, and writes only when it finds such pages.
  *
- * 1. A record names the owner of each collection. It is written with the link, and last of all by an import.
- * 2. The head is deleted in a transaction that checks the owner's key and the record. From then on nothing can use the pages.
+ * 1. A record names the owner of each collection. It is written with the link, and after it by an import.
+ * 2. The head is deleted in a transaction that checks the owner's key and the record. From then on nothing can use the pages, or add one.
  * 3. Each further transaction checks that no import or restore has brought the head back. The last one deletes the record, so the next
  *    sweep completes one that was interrupted.
  * 4. Nothing is freed during a restore, nor by the first sweep that sees its record.
@@ -24,6 +24,8 @@ import { ignoreOutage } from './own-cluster.ts';
 const PAUSE_MS_MIN = 5000;
 /** The pause grows with the collections that are in use, so that checking them takes little of a node's time. */
 const PAUSE_MS_PER_COLLECTION = 2;
+/** Pages count against their quota until they are freed, so the pause passes this many times faster while one is nearly full. */
+const HURRY_FACTOR = 10;
 const RECORDS_AT_ONCE = 32;
 /** One transaction frees pages up to this size. Each counts `PAGE_BYTES` more, which bounds their number. */
 const FREED_BYTES_MAX = 512 * PAGE_BYTES;
@@ -31,7 +33,9 @@ const FREED_BYTES_MAX = 512 * PAGE_BYTES;
 export class Sweeper {
   readonly #cluster: OwnCluster;
   readonly #onError: (error: unknown) => void;
-  #dueMs = performance.now() + PAUSE_MS_MIN;
+  /** When the last sweep ended; Infinity during a sweep. */
+  #endedMs = performance.now();
+  #pauseMs = PAUSE_MS_MIN;
   #seen = new Map<GroupId, Version>();
 
   constructor(cluster: OwnCluster, onError: (error: unknown) => void) {
@@ -40,15 +44,16 @@ export class Sweeper {
   }
 
   tick(): void {
-    if (performance.now() < this.#dueMs || !this.#cluster.isFinalized) return;
-    this.#dueMs = Infinity;
+    const pausedMs = (performance.now() - this.#endedMs) * (this.#cluster.hasFullQuota ? HURRY_FACTOR : 1);
+    if (pausedMs < this.#pauseMs || !this.#cluster.isFinalized) return;
+    this.#endedMs = Infinity;
     void this.sweep()
       .catch(ignoreOutage)
       .catch(this.#onError)
       .then((kept) => {
         // The jitter keeps the gateways from freeing the same pages at once.
-        const pauseMs = Math.max(PAUSE_MS_MIN, PAUSE_MS_PER_COLLECTION * (kept ?? 0)) * (1 + Math.random());
-        this.#dueMs = performance.now() + pauseMs;
+        this.#pauseMs = Math.max(PAUSE_MS_MIN, PAUSE_MS_PER_COLLECTION * (kept ?? 0)) * (1 + Math.random());
+        this.#endedMs = performance.now();
       });
   }
 
@@ -84,7 +89,8 @@ export class Sweeper {
 async function free(client: Client, id: string, record: ScanResult, ownerVersion: Version): Promise<void> {
   const head = toBytes(headKeyOf(id));
   const isUnchanged = () => client.atomic().check(record.key, { version: record.version });
-  let [atomic, bytes] = [isUnchanged().check(record.value, { version: ownerVersion }), 0];
+  if (!(await isUnchanged().check(record.value, { version: ownerVersion }).delete(head).commit()).applied) return;
+  let [atomic, bytes] = [isUnchanged().check(head, { version: 0 }), 0];
   for await (const { key, value } of transactionPartsOf(client).scanGroup(head)) {
     atomic.delete(key);
     if ((bytes += PAGE_BYTES + (value?.length ?? 0)) < FREED_BYTES_MAX) continue;

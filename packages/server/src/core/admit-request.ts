@@ -4,11 +4,13 @@ import type { GroupReplica, Waiter } from './replication/group-replica.ts';
 import type { DiskGuard } from './requests/disk-guard.ts';
 import type { MemoryGuard } from './requests/memory-guard.ts';
 import type { Coordinator } from './transactions/coordinator.ts';
+import type { QuotaGuard } from './quotas/quota-guard.ts';
 
 export interface AdmissionStages {
   readonly transactions: Pick<Coordinator, 'start' | 'resolve'>;
   readonly memoryGuard?: Pick<MemoryGuard, 'refusalOf'>;
   readonly diskGuard: Pick<DiskGuard, 'admit'>;
+  readonly quotaGuard?: Pick<QuotaGuard, 'submit'>;
 }
 
 /**
@@ -16,7 +18,7 @@ export interface AdmissionStages {
  * The coordinator's own requests come without it, and so skip stage 1.
  */
 export function admitRequest(
-  { transactions, memoryGuard, diskGuard }: AdmissionStages,
+  { transactions, memoryGuard, diskGuard, quotaGuard }: AdmissionStages,
   replica: GroupReplica,
   request: GroupRequest,
   waiter: Waiter,
@@ -27,7 +29,7 @@ export function admitRequest(
     if (type === 'distributed') return transactions.start(replica, request, waiter);
     if (type === 'resolve') return transactions.resolve(replica, request, waiter);
   }
-  // 2. The guards refuse or delay a write that would exceed the memory budget, or use the disk reserve.
+  // 2. The guards refuse or delay a write that would exceed the memory budget, use the disk reserve, or exceed a quota.
   const refused = memoryGuard?.refusalOf(replica, request);
   if (refused !== undefined) return waiter.reply(refused);
   const admitted = diskGuard.admit(replica, request, waiter);
@@ -37,5 +39,6 @@ export function admitRequest(
   // The replica's next step follows. In a log replica:
   // 5. `ColdWrites` holds a write until the records that it reads are in memory.
   // 6. `Proposals` adds it to the next entry, unless too much is undecided or unflushed.
-  replica.submit(request, admitted);
+  if (quotaGuard === undefined) replica.submit(request, admitted);
+  else quotaGuard.submit(replica, request, admitted);
 }

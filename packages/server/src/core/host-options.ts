@@ -67,6 +67,8 @@ export interface HostOptions {
     onHeartbeatRound(): void;
     /** Whether the request reads or changes the token table, and the peer may forward it. */
     mayUseTable(peer: NodeId, request: GroupRequest): boolean;
+    /** Whether the token with this name has the role admin. @internal */
+    isAdmin?(name: string): boolean;
   };
   /** The groups in which this node lost durable state and is a learner. */
   readonly learning: readonly GroupId[];

@@ -4,7 +4,7 @@
  */
 import type { Address, CheckInState, GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP, nodeName } from '@kvorum/common';
-import type { ErasureStatus } from '@kvorum/common/internal';
+import type { ErasureStatus, QuotaStatus } from '@kvorum/common/internal';
 import { counted } from './counted.ts';
 import { GroupNews } from './group-news.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
@@ -107,6 +107,11 @@ export class HostedGroups implements Member {
     return this.#parts.eraser.status;
   }
 
+  /** @internal */
+  get quotas(): QuotaStatus[] {
+    return this.#parts.quotaGuard.status;
+  }
+
   get heartbeats(): Pick<Heartbeats, 'need' | 'silentForMs' | 'answerOf'> {
     return this.#parts.heartbeats;
   }
@@ -183,6 +188,8 @@ export class HostedGroups implements Member {
     this.exports.close();
     this.snapshots.stop();
     this.#parts.transactions.stop();
+    this.#parts.quotaGuard.stop();
+    this.#parts.firstCounts.stop();
     this.watches.stop();
   }
 
@@ -370,6 +377,8 @@ export class HostedGroups implements Member {
     this.#parts.balancer.onHeartbeatRound();
     this.router.onHeartbeatRound();
     this.#parts.transactions.onHeartbeatRound();
+    this.#parts.firstCounts.update();
+    this.#parts.quotaGuard.onHeartbeatRound();
     if (this.#hasDelayedRequests) this.#options.onDelayed?.();
     this.#parts.sender.onHeartbeatRound();
     this.#parts.receiver.onHeartbeatRound();

@@ -1,6 +1,6 @@
 /** For Kvorum's own packages. These names may change in any release. */
 export type { Silence } from './peer-protocol.ts';
-export { isReadOnDemand } from './state/side-records.ts';
+export { isReadOnDemand, isTallies } from './state/side-records.ts';
 export { COLD } from './storage/cold-read.ts';
 export type { DiskSpace, Prefetch } from './storage/storage-ports.ts';
 export { lookUpSealed } from './storage/look-up.ts';

@@ -15,6 +15,8 @@ import { ClockWatch } from './peers/clock-watch.ts';
 import { Heartbeats } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
 import { PeerLiveness } from './peers/liveness.ts';
+import { FirstCounts } from './quotas/first-counts.ts';
+import { QuotaGuard } from './quotas/quota-guard.ts';
 import { Eraser } from './replication/eraser.ts';
 import type { FlusherHost } from './replication/flusher.ts';
 import { Flusher } from './replication/flusher.ts';
@@ -63,6 +65,8 @@ interface ReplicationParts {
 interface RequestParts {
   readonly diskGuard: DiskGuard;
   readonly memoryGuard: MemoryGuard;
+  readonly quotaGuard: QuotaGuard;
+  readonly firstCounts: FirstCounts;
   readonly transactions: Coordinator;
   readonly readBudgets: PeerReadBudgets;
   readonly router: Router;
@@ -207,7 +211,12 @@ function wireReplication(
     leftovers: () => set.leftovers,
     isFetching: () => receiver.isFetching,
     whenCommitted: (done) => loop.whenCommitted(done),
-    readers: () => [...parts().snapshots.pins.names, ...parts().exports.names, ...sender.names],
+    readers: () => [
+      ...parts().snapshots.pins.names,
+      ...parts().exports.names,
+      ...parts().firstCounts.names,
+      ...sender.names,
+    ],
   });
   return { sender, receiver, flusher, workBudget, rebuildGuard, eraser };
 }
@@ -239,7 +248,10 @@ function wireRequests(
   const admit: RouterHost['admit'] = (replica, request, waiter, type) =>
     admitRequest(stages, replica, request, waiter, type);
   const transactions = new Coordinator({ ...shared, admit }, measures.metrics);
-  const stages = { transactions, memoryGuard, diskGuard };
+  const isAdmin = (author: string): boolean => options.access?.isAdmin?.(author) === true;
+  const quotaHost = { ...shared, stateStorage: ports.stateStorage, flusher, isAdmin };
+  const [quotaGuard, firstCounts] = [new QuotaGuard(quotaHost), new FirstCounts(quotaHost)];
+  const stages = { transactions, memoryGuard, diskGuard, quotaGuard };
   const readBudgets = new PeerReadBudgets(ports.transport, limits);
   const router = new Router({
     ...shared,
@@ -258,7 +270,7 @@ function wireRequests(
     onDelayed: host.onDelayed,
     onRedirect: (reason) => measures.redirects[reason].add(1),
   });
-  return { diskGuard, memoryGuard, transactions, readBudgets, router };
+  return { diskGuard, memoryGuard, quotaGuard, firstCounts, transactions, readBudgets, router };
 }
 
 function wireStreams(

@@ -4,6 +4,7 @@
  */
 import type { Counter, Gauge, GroupId, Histogram, Layout, Limits, Metrics, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
+import type { QuotaStatus } from '@kvorum/common/internal';
 import { GroupMeasures } from './group-measures.ts';
 import type { ElectionCause } from './group-news.ts';
 import type { ClockWatch } from './peers/clock-watch.ts';
@@ -16,8 +17,17 @@ interface MeasuredMember {
   readonly layout: Layout;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly clocks: Pick<ClockWatch, 'offsetMsOf'>;
+  /** @internal */
+  readonly quotas?: readonly QuotaStatus[];
   suspects(node: NodeId): boolean;
 }
+
+const QUOTA_GAUGES = [
+  ['quota_used_bytes', 'bytes'],
+  ['quota_limit_bytes', 'bytesMax'],
+  ['quota_used_keys', 'keys'],
+  ['quota_limit_keys', 'keysMax'],
+] as const;
 
 export class NodeMeasures {
   readonly metrics: Metrics;
@@ -41,6 +51,7 @@ export class NodeMeasures {
   readonly #groups: GroupMeasures;
   /** The names of the peers that have series. A node that leaves the layout loses them. */
   #peers: readonly string[] = [];
+  #quotas: readonly QuotaStatus[] = [];
 
   constructor(metrics: Metrics, limits: Limits) {
     this.metrics = metrics;
@@ -74,7 +85,7 @@ export class NodeMeasures {
     this.#groups = new GroupMeasures(metrics, limits.measuredGroupsMax);
   }
 
-  /** Sets the gauges of the hosted groups and the peers to their current values. */
+  /** Sets the gauges of the hosted groups, the peers and the quotas to their current values. */
   collect(groups: MeasuredMember): void {
     this.#groups.collect(groups.replicas.values(), groups.self, (node) => groups.suspects(node));
     for (const peer of this.#peers) {
@@ -89,5 +100,15 @@ export class NodeMeasures {
       const offsetMs = groups.clocks.offsetMsOf(id);
       if (offsetMs !== undefined) this.metrics.gauge('peer_clock_offset_seconds', labels).set(offsetMs / 1000);
     }
+    this.#collectQuotas(groups.quotas ?? []);
+  }
+
+  #collectQuotas(quotas: readonly QuotaStatus[]): void {
+    for (const [name, field] of QUOTA_GAUGES) {
+      for (const { prefix } of this.#quotas) this.metrics.forget(name, { prefix });
+      for (const { prefix, [field]: value } of quotas)
+        if (value !== undefined) this.metrics.gauge(name, { prefix }).set(value);
+    }
+    this.#quotas = quotas;
   }
 }

@@ -7,7 +7,7 @@
  */
 import type { Address, Connection, Credential, GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { checkSettings, defaultSettings, MetricsRegistry } from '@kvorum/common';
-import type { NodeStatus } from '@kvorum/common/internal';
+import type { NodeStatus, QuotaStatus } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
 import type { Term } from '@kvorum/consensus';
 import { AccessControl } from './access/access-control.ts';
@@ -27,7 +27,7 @@ import { NodeMeasures } from './node-measures.ts';
 import type { NodeCoreOptions, NodePorts } from './node-options.ts';
 import { PeerCommits } from './peers/peer-commits.ts';
 import type { DeprecatedGroupView } from './replication/deprecated-group-view.ts';
-import type { LogView } from './replication/replication-protocol.ts';
+import type { AppliedState, LogView } from './replication/replication-protocol.ts';
 import { UnknownProtocol, withBasicOperations } from './replication/replication-protocol.ts';
 import type { Refused } from './replies.ts';
 import { RequestDispatcher } from './request-dispatch.ts';
@@ -45,6 +45,8 @@ export interface GroupView extends DeprecatedGroupView {
   readonly term: Term;
   /** Undefined for a protocol without a log. */
   readonly log: LogView | undefined;
+  /** @internal */
+  readonly applied?: Pick<AppliedState, 'query'> | undefined;
 }
 
 export class NodeCore {
@@ -187,6 +189,11 @@ export class NodeCore {
   /** The layout of a member, or the one that a spare last received. @internal */
   get knownLayout(): Layout | undefined {
     return this.#local.knownLayout;
+  }
+
+  /** @internal */
+  get quotas(): QuotaStatus[] {
+    return this.#local.groups?.quotas ?? [];
   }
 
   /** The current length of a heartbeat round, which spans the round trip to every peer; 0 unless the node is a member. @internal */

@@ -8,6 +8,8 @@ import type { GroupRequest, Layout, PeerTransport, ReplyBody, RequestBody } from
 import { clusterVersionOf } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
 import type { AccessControl } from './access/access-control.ts';
+import { keepsPagesOwned, UNOWNED } from './access/owned-pages.ts';
+import { hasOperation } from './access/prefixes.ts';
 import { extended } from './extended.ts';
 import type { AdmissionHost } from './lifecycle/admission.ts';
 import { admit } from './lifecycle/admission.ts';
@@ -42,7 +44,7 @@ export class RequestDispatcher {
 
   dispatch(body: RequestBody, responder: Responder, link: ClientLink): void {
     const { local, access, transport, control } = this.#handlers;
-    const refused = access.authorize(link, body);
+    const refused = this.#authorize(body, link);
     if (refused !== undefined) return responder.reply(refused);
     const { groups } = local;
     switch (body.type) {
@@ -98,6 +100,23 @@ export class RequestDispatcher {
   endTurn(): void {
     this.#statusJson = undefined;
     this.#clientLists = undefined;
+  }
+
+  /** Returns the reply to a request that its sender may not make. */
+  #authorize(body: RequestBody, link: ClientLink): ReplyBody | undefined {
+    const { access, local } = this.#handlers;
+    const prefixes = access.tokenOf(link.credential)?.prefixes;
+    if (body.type !== 'group' || prefixes === undefined || prefixes.length === 0) return access.authorize(link, body);
+    const { request } = body;
+    if ('query' in request && request.query.type === 'usage' && !hasOperation(prefixes, request.query)) {
+      const served = { node: local.identity.node, ballot: 0, revision: 0 };
+      const keyless = { ...body, request: { type: 'revision', group: request.group, atLeast: 0 } } as const;
+      return access.authorize(link, keyless) ?? { type: 'usage', rows: [], next: undefined, allowed: prefixes, served };
+    }
+    const refused = access.authorize(link, body);
+    if (refused !== undefined || request.type !== 'execute') return refused;
+    const isExempt = link.dialect.importsOwnersLast === true && local.knownLayout?.quotas === undefined;
+    return isExempt || keepsPagesOwned(prefixes, request.commands) ? undefined : UNOWNED;
   }
 
   #serveClients({ filter, disconnect }: Extract<RequestBody, { type: 'clients' }>, link: ClientLink): ReplyBody {

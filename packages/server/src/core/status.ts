@@ -63,6 +63,7 @@ export function nodeStatus(
     caughtUpSinceStart: groups?.fitness.hasCaughtUp,
     newcomer: groups?.fitness.isNewcomer || undefined,
     erasure: groups?.erasure,
+    quotas: groups?.layout.quotas && groups.quotas,
     security,
     clients: gateway.connections,
     badFrames: gateway.badFrames + (groups?.badFrames ?? 0),

@@ -14,6 +14,7 @@ const LAYERS = {
     'requests',
     'transactions',
     'snapshots',
+    'quotas',
     'watch',
     'peers',
     'membership',

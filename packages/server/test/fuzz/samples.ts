@@ -200,6 +200,8 @@ function groupRequest(target: Target): GroupRequest {
     { ...ANY_PAGE, end: key },
     { type: 'ttl', key } as const,
     { type: 'removals', key } as const,
+    { type: 'usage', key, end: undefined, offset: 1, separators: [Uint8Array.of(47)] } as const,
+    { type: 'quota-use', key: NO_KEY, epoch: 0, isExact: true } as const,
     { type: 'record', key } as const,
     {
       type: 'history',

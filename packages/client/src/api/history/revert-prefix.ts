@@ -5,7 +5,7 @@
  * that may have written keys leaves its holds in place when it fails, unless it can never continue.
  */
 import { keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
-import { HISTORY_HOLD_MS, isDiskRefusal } from '@kvorum/common/internal';
+import { HISTORY_HOLD_MS, isSpaceRefusal } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../../core/procedures/errors.ts';
 import { badArgument, badRequest, checkFlag, rangeBytes } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
@@ -155,7 +155,7 @@ class PrefixRevert {
       return outcomes;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      if (error.code === 'too-large' && !isDiskRefusal(error) && writes.length > 1) return undefined;
+      if (error.code === 'too-large' && !isSpaceRefusal(error) && writes.length > 1) return undefined;
       this.#mayHaveWritten ||= error.outcome === 'unknown';
       throw error;
     }

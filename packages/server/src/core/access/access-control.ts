@@ -195,6 +195,11 @@ export class AccessControl {
     return this.#authorizer.tokenOf(credential);
   }
 
+  /** @internal */
+  isAdmin(name: string): boolean {
+    return this.#copy.table.tokens.some((token) => token.name === name && token.role === 'admin');
+  }
+
   onAccessRequest(link: ClientLink, request: AccessRequest, reply: (body: ReplyBody) => void): void {
     this.#requests.serve(
       request,

@@ -118,6 +118,7 @@ function describeChange(change: ClusterChange): string {
   if (change.type === 'add') return `add ${change.addresses.map(formatAddress).join(' ')}`;
   if (change.type === 'drain') return `drain ${change.nodes.map(nodeName).join(' ')}`;
   if (change.type === 'recover') return `recover without ${change.lost.map(nodeName).join(' ')}`;
+  if (change.type === 'quotas') return `quotas ${JSON.stringify(change.quotas)}`;
   return change.type === 'replication' ? `replication ${change.factor}` : change.type;
 }
 

@@ -5,9 +5,11 @@
  * Invariant: a change that has nothing left to do returns the same layout object, so repeating a command is safe.
  */
 import type { ChangeGoal, ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
-import { nodeName, NODES_MAX } from '@kvorum/common';
-import { intendedMembers, nodeNames } from '@kvorum/common/internal';
+import { EPOCH_MAX, nodeName, NODES_MAX } from '@kvorum/common';
+import type { Quota } from '@kvorum/common/internal';
+import { changedQuotas, intendedMembers, nodeNames } from '@kvorum/common/internal';
 import { counted } from '../counted.ts';
+import { supports } from '../versions/features.ts';
 import type { IsDown, Planner } from './moves.ts';
 import { EVACUATE, hasQuorum, planMove, replan, replicationOf, without } from './moves.ts';
 import { recover } from './recover.ts';
@@ -38,6 +40,7 @@ const CANCELLED =
 const ADD_FIRST = 'add nodes first with "kvorum cluster add"';
 
 export function applyChange(layout: Layout, change: ResolvedChange, view: ChangeView, plan?: Planner): ChangeOutcome {
+  if (change.type === 'quotas') return setQuotas(layout, change.quotas);
   const unsupported = refuseUnsupported(layout);
   if (unsupported !== undefined) return unsupported;
   const isDown = sampleDown(layout, (node) => view.isDown(node));
@@ -63,6 +66,20 @@ export function applyChange(layout: Layout, change: ResolvedChange, view: Change
     case 'recover':
       return recover(layout, change, isDown, change.spares ?? [], plan);
   }
+}
+
+function setQuotas(layout: Layout, changes: readonly Quota[]): ChangeOutcome {
+  if (!supports(layout, 'quotas'))
+    return refuse(
+      'a quota needs cluster version 5; upgrade every member, then run "kvorum cluster finalize"',
+      'unsupported-version',
+    );
+  if (layout.epoch >= EPOCH_MAX) return refuse('the layout has reached its last epoch', 'out-of-range');
+  const { quotas: former = [], ...unlimited } = layout;
+  const quotas = changedQuotas(former, changes);
+  if ('code' in quotas) return refuse(quotas.message);
+  if (JSON.stringify(quotas) === JSON.stringify(former)) return { layout };
+  return { layout: { ...unlimited, epoch: layout.epoch + 1, ...(quotas.length > 0 && { quotas }) } };
 }
 
 function add(layout: Layout, spares: readonly Spare[], isDown: IsDown, plan?: Planner): ChangeOutcome {

@@ -1,6 +1,7 @@
 /** Runs the reads and writes that must precede a group's flush, one at a time. Stateless. */
 import type { Clock, GroupId } from '@kvorum/common';
 import { lookUpSealed } from '../storage/look-up.ts';
+import { Prefetcher } from '../storage/prefetcher.ts';
 import type { FlushSteps } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateMutation } from '../storage/storage-ports.ts';
 
@@ -19,7 +20,14 @@ export function runFlushSteps(host: StepHost, group: GroupId, steps: FlushSteps,
   const next = (found?: Uint8Array): void => {
     const step = host.mayGoOn() ? steps.next(found).value : undefined;
     if (step === undefined) return done();
-    if (step.type === 'write') {
+    if (step.type === 'read') {
+      const read = (): void => {
+        if (!host.mayGoOn()) done();
+        else if (prefetcher.read(() => (step.read(), step)) !== undefined) clock.defer(next);
+      };
+      const prefetcher = new Prefetcher(storage, read, true);
+      read();
+    } else if (step.type === 'write') {
       const mutation = { group, records: step.records };
       storage.commit([mutation], () => {
         if (host.mayGoOn()) host.onWritten(mutation);

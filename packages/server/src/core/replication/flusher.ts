@@ -154,9 +154,9 @@ export class Flusher {
     this.#stopped = true;
   }
 
-  /** Calls back once everything applied so far is on disk. */
-  flushAll(done: () => void): void {
-    const groups = new Set(this.#unflushed());
+  /** Calls back once everything applied so far is on disk, in all groups or `only` in one. No flush of that group is in flight then. */
+  flushAll(done: () => void, only?: GroupId): void {
+    const groups = new Set(this.#unflushed().filter((group) => group === (only ?? group)));
     if (groups.size === 0) done();
     else this.#waiting.push({ groups, done });
     for (const group of groups) this.#add(group);

@@ -15,7 +15,7 @@
  *
  * State: the peers' last reports, and the bytes of the growing writes that were admitted and that have completed.
  */
-import type { ExecuteRequest, GroupId, GroupReply, GroupRequest, Layout, NodeId } from '@kvorum/common';
+import type { GroupId, GroupReply, GroupRequest, Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { DISK_REFUSAL } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../peer-protocol.ts';
@@ -24,9 +24,9 @@ import type { Flusher } from '../replication/flusher.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { growingCommands, onlyDeletes } from '../state/growing-commands.ts';
 import { describeBytes } from '../storage/describe-bytes.ts';
-import { Prefetcher } from '../storage/prefetcher.ts';
 import type { AppliedStateStorage, DiskSpace } from '../storage/storage-ports.ts';
 import { supports } from '../versions/features.ts';
+import { refuseUnlessRepeat } from './refuse-unless-repeat.ts';
 
 type SpaceReport = PeerMessageOf<'disk-space'>;
 
@@ -142,7 +142,8 @@ export class DiskGuard {
       );
     if (growingCommands(request.commands).next().done === true) return waiter;
     const low = this.#blockingMembers(replica);
-    if (low.length > 0) return void this.#refuse(replica, request, this.#refusalFor(low, group), waiter);
+    if (low.length > 0)
+      return void refuseUnlessRepeat(this.#host, replica, request, this.#refusalFor(low, group), waiter);
     if (!this.#hasSpace(replica)) {
       this.#flush();
       return void waiter.reply(refusal('busy', `group ${group} is nearly out of disk space; retry later`));
@@ -253,25 +254,6 @@ export class DiskGuard {
     const short = members.filter(isShort);
     if (short.some(isAwaited)) return false;
     return short.length === 0 || isMajority(members, (node) => this.#isUp(node) && !isShort(node));
-  }
-
-  /** Rule 5. The result of an idempotency key may be cold; the leader is then confirmed again once it is loaded. */
-  #refuse(replica: GroupReplica, request: ExecuteRequest, refused: GroupReply, waiter: Waiter): void {
-    const { logState } = replica;
-    if (logState === undefined) return waiter.reply(refused);
-    const reply = (confirmation: GroupReply): void => {
-      if (confirmation.type === 'refused') return waiter.reply(confirmation);
-      const found = prefetcher.read(() => ({ isRepeat: logState.isRepeat(request) }));
-      if (found?.isRepeat === true) replica.submit(request, waiter);
-      else if (found !== undefined) waiter.reply(refused);
-    };
-    const { group } = request;
-    const confirm = (): void => replica.submit({ type: 'revision', group, atLeast: 0 }, { reply });
-    const prefetcher = new Prefetcher(this.#host.stateStorage, () => {
-      if (this.#host.replicas.get(group) === replica) confirm();
-      else waiter.reply(refusal('unavailable', `group ${group} is no longer served by this node`));
-    });
-    confirm();
   }
 
   /** Clients of every release know `too-large`. They do not retry it, and they split a batch, so that its deletes succeed. */

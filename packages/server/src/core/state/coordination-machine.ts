@@ -46,6 +46,7 @@ import { flushAll } from './side-records.ts';
 import type { ApplyContext, Execution, LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
 import type { PinnedTables, Tables } from './tables.ts';
+import { UsageTable } from './usage/usage-table.ts';
 
 /** A longer command may name many keys. */
 const SHORT_COMMAND_BYTES = 512;
@@ -79,6 +80,7 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
   const results = new ResultTable(place);
   const overdue = new OverdueTable(place, keys.timers, leases, intents);
   const purges = new PurgeTable(place, { history, results, intents });
+  const usage = new UsageTable(place, table, intents);
   const all: Table[] = [
     keys.table,
     keys.restore,
@@ -92,9 +94,10 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
     overdue,
     purges,
     previous,
+    usage,
   ];
   const timed = all.filter((table) => 'expire' in table);
-  return { group: place.group, keys, leases, results, intents, decisions, history, overdue, purges, all, timed };
+  return { group: place.group, keys, leases, results, intents, decisions, history, overdue, purges, usage, all, timed };
 }
 
 /** The work of an entry beyond which a command of this type is not executed. No other command can crowd out renewals. */
@@ -114,7 +117,18 @@ function keyOf({ bytes, keyStart, keyEnd }: CommandCursor): Uint8Array {
 /** What the rest of a node may read of the tables. A result is valid only within one turn. */
 export type CoordinationView = Pick<
   CoordinationMachine,
-  'intents' | 'decisions' | 'history' | 'purges' | 'canExpire' | 'mayBeOverdueAt' | 'locksOf' | 'conflictOfRead' | 'pin'
+  | 'intents'
+  | 'decisions'
+  | 'history'
+  | 'purges'
+  | 'usage'
+  | 'keys'
+  | 'restoreVersion'
+  | 'canExpire'
+  | 'mayBeOverdueAt'
+  | 'locksOf'
+  | 'conflictOfRead'
+  | 'pin'
 >;
 
 export class CoordinationMachine implements StateMachine {
@@ -149,6 +163,19 @@ export class CoordinationMachine implements StateMachine {
 
   get purges(): Pick<PurgeTable, 'isSweeping' | 'latest' | 'completed' | 'logMs' | 'tickInMs'> {
     return this.#tables.purges;
+  }
+
+  get usage(): Pick<UsageTable, 'tallies' | 'track'> {
+    return this.#tables.usage;
+  }
+
+  get keys(): Pick<KeyTable, 'without' | 'storedKeys'> {
+    return this.#tables.keys.table;
+  }
+
+  /** The version that the writes of the unfinished restore expect, if there is one. */
+  get restoreVersion(): Version | undefined {
+    return this.#tables.keys.restore.marker?.version;
   }
 
   /** Whether the group has a key with a TTL, or a lease. */

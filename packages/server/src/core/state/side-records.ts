@@ -4,7 +4,7 @@
  */
 import type { GroupId, Reader } from '@kvorum/common';
 import { bytesToMapKey, keysWith, mapKeyToBytes, Writer } from '@kvorum/common';
-import type { Flush } from '../storage/record-span.ts';
+import type { Flush, FlushSteps } from '../storage/record-span.ts';
 import { inOneOrder, RecordSpan, spansOf } from '../storage/record-span.ts';
 import { beginUnsealed, readSealed, seal, sealAt } from '../storage/sealed-record.ts';
 import type { SkipBudget } from '../storage/skip-budget.ts';
@@ -33,6 +33,7 @@ export const sideKinds = {
   expiryTime: 14,
   purges: 15,
   previousSizes: 16,
+  usage: 17,
 } as const;
 
 const readOnDemand: readonly unknown[] = [
@@ -46,6 +47,11 @@ const readOnDemand: readonly unknown[] = [
 /** Whether a replica reads this record only when it needs it, and not when it opens. */
 export function isReadOnDemand({ key }: StateRecord): boolean {
   return key[0] === MACHINE_RECORD || (key[0] === SIDE_RECORD && readOnDemand.includes(key[1]));
+}
+
+/** Whether this is the record of the quotas' tallies, which replicas begin to store at different times. */
+export function isTallies({ key }: StateRecord): boolean {
+  return key[0] === SIDE_RECORD && key[1] === sideKinds.usage;
 }
 
 export interface RecordKind<T> {
@@ -265,11 +271,14 @@ export function flushOf(records: readonly StateRecord[]): Flush {
   return { records: spansOf(records), flushed: () => undefined };
 }
 
-/** One flush of several tables, whose keys must ascend from each to the next, and of which one at most has steps. Calls `onFlushed` once it is on disk. */
+/** One flush of several tables, whose keys must ascend from each to the next. Calls `onFlushed` once it is on disk. */
 export function flushAll(tables: readonly Table[], onFlushed?: () => void): Flush {
   const parts = tables.map((table) => table.startFlush());
+  function* inTurn(): FlushSteps {
+    for (const { steps } of parts) if (steps !== undefined) yield* steps;
+  }
   return {
-    steps: parts.find(({ steps }) => steps !== undefined)?.steps,
+    steps: parts.some(({ steps }) => steps !== undefined) ? inTurn() : undefined,
     records: { [Symbol.iterator]: () => inOneOrder(...parts.map(({ records }) => records)) },
     flushed: () => {
       for (const { flushed } of parts) flushed();

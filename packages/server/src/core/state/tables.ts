@@ -10,6 +10,7 @@ import type { KeyTable } from './key-value/key-table.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { LeaseTable } from './leases/lease-table.ts';
 import type { PurgeTable } from './purge-table.ts';
+import type { UsageTable } from './usage/usage-table.ts';
 
 export interface Tables {
   readonly group: GroupId;
@@ -21,6 +22,7 @@ export interface Tables {
   readonly history: HistoryTable;
   readonly overdue: OverdueTable;
   readonly purges: PurgeTable;
+  readonly usage: UsageTable;
 }
 
 /** A copy of the tables for a cluster snapshot, which later entries do not change. */

@@ -58,9 +58,10 @@ export function spansOf(records: Iterable<StateRecord>): Iterable<RecordSpan> {
   };
 }
 
-/** A lookup is answered as `lookUpIn` does. A write is on disk before the next step. @internal */
+/** A lookup is answered as `lookUpIn` does. A read is repeated until it is not cold. A write is on disk before the next step. @internal */
 export type FlushStep =
   | { readonly type: 'look-up'; readonly keys: Uint8Array }
+  | { readonly type: 'read'; readonly read: () => void }
   | { readonly type: 'write'; readonly records: Iterable<RecordSpan> };
 
 /** @internal */

@@ -32,6 +32,8 @@ export const SINCE = {
   /** Entries name the cluster version, and what is overdue counts as absent. */
   overdueAbsent: 4,
   reservations: 4,
+
+  quotas: 5,
 } as const;
 
 export function supports(layout: Layout, feature: keyof typeof SINCE): boolean {

@@ -211,6 +211,11 @@ const queries: Record<(Query | GetBlock)['type'], (readonly [string, Query | Get
     { type: 'record', key: b(key) },
     INSIDE.includes(key) ? READERS : ALL_READERS,
   ]),
+  usage: [
+    ['the usage of a prefix', { type: 'usage', key: b('app/'), end: b('app0'), offset: 0, separators: [] }, READERS],
+    ['the usage past a prefix', { type: 'usage', key: b('app/'), offset: 0, separators: [] }, ALL_READERS],
+  ],
+  'quota-use': [['the use of the quotas', { type: 'quota-use', key: NO_KEY, epoch: 0, isExact: true }, READERS]],
   removals: ['etcd', 'app.'].map((key) => [
     `removals "${key}"`,
     { type: 'removals', key: b(key) },

@@ -93,6 +93,8 @@ function locksOfRead(query: Query | GetBlock, reply: ReadReply): Locks | undefin
     case 'lock-state':
     case 'lock-list':
     case 'removals':
+    case 'usage':
+    case 'quota-use':
       return undefined;
   }
 }

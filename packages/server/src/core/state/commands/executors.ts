@@ -16,6 +16,7 @@ import { claimLock, listLocks, lockState } from './lock-commands.ts';
 import type { ApplyContext, Execution, LogTime, QueryTime } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
 import type { Tables } from '../tables.ts';
+import { usagePage } from '../usage/key-use.ts';
 
 interface Executor<C> extends Footprint<C> {
   run(tables: Tables, command: C, revision: Version, context: ApplyContext): Execution;
@@ -138,6 +139,10 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
       return { type: 'removals', versionMax: Math.max(keys.removedVersionMax, overdue ? keys.expiringVersionMax : 0) };
     case 'history':
       return historyPage(tables.history, query);
+    case 'usage':
+      return usagePage(keys.table.without(overdue), query);
+    case 'quota-use':
+      return { type: 'quota-use', uses: tables.usage.report(query.isExact) };
   }
 }
 

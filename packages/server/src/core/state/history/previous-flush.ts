@@ -12,7 +12,7 @@ import { FoundRecords } from '../../storage/look-up.ts';
 import type { FlushSteps } from '../../storage/record-span.ts';
 import { RecordSpan } from '../../storage/record-span.ts';
 import { DEFERRED_BYTES_MAX } from '../batch.ts';
-import { copyKeyRecordBody } from '../key-value/key-record.ts';
+import { Lookups } from '../key-value/lookups.ts';
 import type { ReplacedValues } from '../key-value/replaced-values.ts';
 import { OLDER, REMOVED } from '../key-value/replaced-values.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
@@ -140,7 +140,7 @@ export class PreviousFlush {
       const version = replaced.versionAt(place + at);
       if (version === OLDER && lookups.isEmpty) yield* lookups.refill();
       const writer = parts.begin();
-      if (version === OLDER) lookups.takeBody(writer);
+      if (version === OLDER) replaced.noteStoredBytes(place + at, lookups.takeBody(writer));
       else if (version !== REMOVED) replaced.writeRecord(writer, place + at);
       bytes += parts.entryBytes;
       if (ordinal + at < storedCount) parts.cancel();
@@ -222,44 +222,4 @@ function inKeyOrder(records: PackedRecord[]): Iterable<RecordSpan> {
         yield span.moveTo(bytes, 0, valueStart, bytes.length, valueStart === bytes.length);
     },
   };
-}
-
-/** Reads a list of keys in as few steps as the storage allows, and hands out their records in order. */
-class Lookups {
-  readonly #keys = new Writer(new Uint8Array(0));
-  /** The offset of each key. */
-  readonly #starts: number[] = [];
-  #found: FoundRecords | undefined;
-  #taken = 0;
-  #takenAtRefill = 0;
-
-  /** Returns the writer for the next key, which goes with its length. */
-  add(): Writer {
-    this.#starts.push(this.#keys.length);
-    return this.#keys;
-  }
-
-  get isEmpty(): boolean {
-    return this.#taken === this.#takenAtRefill + (this.#found?.count ?? 0);
-  }
-
-  /** After a partial answer, a request for all the other keys would waste most of its reads. */
-  *refill(): FlushSteps {
-    const count = 2 * (this.#found?.count ?? Infinity);
-    this.#takenAtRefill = this.#taken;
-    const keys = this.#keys.written.subarray(this.#starts[this.#taken], this.#starts[this.#taken + count]);
-    this.#found = new FoundRecords((yield { type: 'look-up', keys }) as Uint8Array);
-  }
-
-  /** Takes a key's record, and writes its body; nothing if it is absent. */
-  takeBody(writer: Writer): void {
-    const found = this.#found as FoundRecords;
-    const place = this.#taken++ - this.#takenAtRefill;
-    if (found.startOf(place) < found.endOf(place))
-      copyKeyRecordBody(writer, found.bytes, found.startOf(place), found.endOf(place));
-  }
-
-  take(): Uint8Array | undefined {
-    return this.#found?.at(this.#taken++ - this.#takenAtRefill);
-  }
 }

@@ -136,13 +136,13 @@ export class PreviousValues implements Table {
     const pending = this.#pending;
     const { runs, erased, removed } = pending;
     if (runs.length + erased.size + removed.length === 0) return { records: [], flushed: () => undefined };
-    const { replaced, bytes } = this.#keys.flushing;
+    const { overlay, bytes } = this.#keys.flushing;
     const limits = {
       firstSegment: this.firstSegment,
       budget: this.ceiling,
       heldBytesMax: Math.max(HELD.bytesMin, HELD.factor * bytes),
     };
-    const flush = new PreviousFlush(this.#place.group, pending, replaced, this.#spanBytes, limits);
+    const flush = new PreviousFlush(this.#place.group, pending, overlay.replaced, this.#spanBytes, limits);
     [this.#flushing, this.#pending] = [{ pending, flush }, nothingPending()];
     const sizes = (): StateRecord =>
       encodeRecord(sizesRecord, '', flush.spanBytes.size === 0 ? undefined : flush.spanBytes);

@@ -45,6 +45,15 @@ export function copyKeyRecordBody(writer: Writer, bytes: Uint8Array, start: numb
   writer.part(bytes, bodyStartOf(bytes, start, 'a value', FORMAT), end);
 }
 
+/** The offset of the value in a record whose checksum is known to be right. Throws UnknownFormat. */
+export function valueStartOf(bytes: Uint8Array, start: number): number {
+  let at = bodyStartOf(bytes, start, 'a value', FORMAT);
+  // The version is a number, and each flag announces another.
+  for (let numbers = 2 * (bytes[at++] as number) + 1; numbers !== 0; numbers &= numbers - 1)
+    while ((bytes[at++] as number) >= 0x80);
+  return at;
+}
+
 /** Writes the part of a record's body that precedes the value. */
 export function writeKeyFields(writer: Writer, version: Version, lifetime: Lifetime | undefined): void {
   if (lifetime === undefined) return void writer.u8(0).uint(version);

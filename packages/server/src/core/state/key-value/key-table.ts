@@ -19,7 +19,6 @@ import { decodeKeyRecord } from './key-record.ts';
 import type { Change } from './overlay.ts';
 import { Overlay } from './overlay.ts';
 import type { RecordCache } from './record-cache.ts';
-import type { ReplacedValues } from './replaced-values.ts';
 import { OLDER, REMOVED } from './replaced-values.ts';
 
 /** The bytes that a scan reads from the storage at a time. */
@@ -77,14 +76,35 @@ export class KeyTable implements Table {
     return change === undefined ? this.#stored(key) : change.found;
   }
 
-  /** What the changes of the flush in flight have replaced, and the size of those changes. */
-  get flushing(): { readonly replaced: ReplacedValues; readonly bytes: number } {
-    return { replaced: (this.#flushing as Overlay).replaced, bytes: this.#flushingBytes };
+  /** The changes of the flush in flight, and their size. */
+  get flushing(): { readonly overlay: Overlay; readonly bytes: number } {
+    return { overlay: this.#flushing as Overlay, bytes: this.#flushingBytes };
+  }
+
+  /** Bounds what the storage does not have yet. */
+  get unflushed(): { readonly changes: number; readonly bytes: number; readonly hasOwnerRecord: boolean } {
+    return {
+      changes: this.#overlay.size + (this.#flushing?.size ?? 0),
+      bytes: this.#overlayBytes + (this.#flushing === undefined ? 0 : this.#flushingBytes),
+      hasOwnerRecord: this.#overlay.hasOwnerRecord || this.#flushing?.hasOwnerRecord === true,
+    };
+  }
+
+  /** The keys in the storage or in a pin of it, until that changes. */
+  storedKeys(storage = this.#storage): LiveKeys {
+    return new KeyTable({ group: this.#group, storage }, this.#cache).without(undefined);
+  }
+
+  /** The keys as the flush in flight will leave them. */
+  flushedKeys(): LiveKeys {
+    const table = new KeyTable({ group: this.#group, storage: this.#storage }, this.#cache);
+    table.#flushing = this.#flushing;
+    return table.without(undefined);
   }
 
   /** What an unflushed change has replaced. The storage must not have that change yet. */
   replacedAt(place: number, isFlushing: boolean): KeyRecord | undefined {
-    const { replaced } = isFlushing ? this.flushing : this.#overlay;
+    const { replaced } = isFlushing ? this.flushing.overlay : this.#overlay;
     const version = replaced.versionAt(place);
     if (version !== OLDER) return version === REMOVED ? undefined : replaced.recordAt(place);
     const key = replaced.sliceAt(place);
@@ -119,7 +139,7 @@ export class KeyTable implements Table {
     const copy = new KeyTable({ group: this.#group, storage }, this.#cache);
     copy.#overlay = this.#overlay.copy();
     copy.#flushing = this.#flushing;
-    copy.#overlayBytes = this.#overlayBytes + (this.#flushing === undefined ? 0 : this.#flushingBytes);
+    copy.#overlayBytes = this.unflushed.bytes;
     return copy;
   }
 

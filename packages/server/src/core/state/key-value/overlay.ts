@@ -8,6 +8,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, fnv1a, Writer } from '@kvorum/common';
+import { isHidden, isOfKind } from '@kvorum/common/internal';
 import { BufferRuns } from '../../storage/buffer-runs.ts';
 import { compareKey, countBefore } from '../../storage/key-order.ts';
 import { RecordSpan } from '../../storage/record-span.ts';
@@ -16,7 +17,7 @@ import { comparePlaces, sortedPlaces } from '../../storage/sorted-keys.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
 import type { KeyRecord, Lifetime } from './key-record.ts';
 import { beginKeyRecord, lifetimeIn } from './key-record.ts';
-import { OLDER, REMOVED, ReplacedValues } from './replaced-values.ts';
+import { ABSENT, OLDER, REMOVED, ReplacedValues, UNKNOWN } from './replaced-values.ts';
 
 /** A key as a map key, and its current record; undefined if the key was removed. */
 export type Change = readonly [name: string, found: KeyRecord | undefined];
@@ -42,6 +43,7 @@ const DISTANCE_MAX = 100;
 const NO_VALUE = new Uint8Array();
 
 export class Overlay {
+  hasOwnerRecord = false;
   readonly #keys = new Writer(new Uint8Array(KEY_BYTES_MIN));
   #pieces: Uint8Array[] = [];
   readonly #runs = new BufferRuns();
@@ -59,6 +61,11 @@ export class Overlay {
   #inOrder: number[] = [];
   readonly #replaced = new ReplacedValues(this.#keys, this.#pieces);
 
+  /** At least the number of changed keys. */
+  get size(): number {
+    return this.#count + this.#appended;
+  }
+
   /** Has one entry for each change with `keepsReplaced`, and for each call of `keepPresent`. */
   get replaced(): ReplacedValues {
     this.#index();
@@ -69,7 +76,7 @@ export class Overlay {
   keepPresent(key: Uint8Array): void {
     const change = this.#latestOf(key);
     if (change >= 0) this.#keepReplaced(change);
-    else this.#replaced.add(OLDER, 0, this.#keys.length, this.#keys.raw(key).length);
+    else this.#replaced.add(OLDER, UNKNOWN, this.#keys.length, this.#keys.raw(key).length);
   }
 
   /** The key's latest change; undefined if it has none. */
@@ -118,6 +125,7 @@ export class Overlay {
     keepsReplaced = false,
   ): void {
     const change = this.#count + this.#appended;
+    if (isHidden(key, keyStart, keyEnd)) this.hasOwnerRecord ||= isOfKind(key.subarray(keyStart, keyEnd), 'owner');
     const kept = lifetime && lifetimeIn(lifetime);
     if (kept !== undefined) this.#lifetimes.set(change, kept);
     if (change === this.#versions.length) this.#grow();
@@ -159,7 +167,7 @@ export class Overlay {
       const latest = (this.#slots[slot] as number) - 1;
       const at = latest * FIELDS;
       if (this.#of(change, KEEPS_REPLACED) === 1) {
-        if (isNew) this.#replaced.add(OLDER, 0, start, end);
+        if (isNew) this.#replaced.add(OLDER, UNKNOWN, start, end);
         else this.#keepReplaced(latest);
       }
       this.#versions[latest] = this.#versions[change] as number;
@@ -209,6 +217,18 @@ export class Overlay {
     this.#index();
     for (let change = 0; change < this.#count; change += 1)
       take(this.#keys.memory, this.#of(change, KEY_START), this.#of(change, KEY_END));
+  }
+
+  /** Like `eachKey`, with the size of the key's value, and that of the stored one if the flush has looked it up. Either can be `ABSENT`. */
+  eachSize(
+    take: (bytes: Uint8Array, start: number, end: number, valueBytes: number, storedBytes?: number) => void,
+  ): void {
+    const storedBytesAt = this.replaced.storedSizes();
+    for (let change = 0; change < this.#count; change += 1) {
+      const start = this.#of(change, KEY_START);
+      const valueBytes = this.#isRemoved(change) ? ABSENT : this.#of(change, END) - this.#of(change, START);
+      take(this.#keys.memory, start, this.#of(change, KEY_END), valueBytes, storedBytesAt(start));
+    }
   }
 
   /** Yields all changes as storage records, in key order. */

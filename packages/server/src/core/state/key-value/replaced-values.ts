@@ -2,6 +2,7 @@
  * What some changes of an overlay have replaced, in the order of those changes. It refers to the overlay's bytes instead of copying them.
  *
  * State: a version and a slice for each. The slice is the value in a piece, or the key if the replaced record is older than the overlay.
+ * Such a slice has no piece, and the flush notes the size of the stored value in its place.
  */
 import type { Version, Writer } from '@kvorum/common';
 import type { KeyRecord, Lifetime } from './key-record.ts';
@@ -11,6 +12,9 @@ import { writeKeyFields } from './key-record.ts';
 export const REMOVED = -1;
 /** Stands for the record that the key had before the overlay. */
 export const OLDER = -2;
+/** The size of the value of a key that does not exist, and of one that was not looked up. */
+export const ABSENT = -1;
+export const UNKNOWN = -2;
 
 const PIECE = 0;
 const START = 1;
@@ -52,6 +56,20 @@ export class ReplacedValues {
   /** Only for a version that is neither `REMOVED` nor `OLDER`, as is `writeRecord`. */
   recordAt(place: number): KeyRecord {
     return { version: this.versionAt(place), value: this.sliceAt(place), ...this.#lifetimes.get(place) };
+  }
+
+  noteStoredBytes(place: number, bytes: number): void {
+    this.#slices[place * FIELDS + PIECE] = bytes;
+  }
+
+  /** Returns a function that gives the noted size of the key at an offset of the overlay's keys. The offsets must ascend. */
+  storedSizes(): (keyStart: number) => number | undefined {
+    let place = 0;
+    return (keyStart) => {
+      while (place < this.#count && (this.versionAt(place) !== OLDER || this.#of(place, START) < keyStart)) place += 1;
+      const bytes = place < this.#count && this.#of(place, START) === keyStart ? this.#of(place, PIECE) : UNKNOWN;
+      return bytes === UNKNOWN ? undefined : bytes;
+    };
   }
 
   /** Writes the body of a key's record. */

@@ -133,7 +133,7 @@ export class Replica<Storage extends AppliedStateStorage> {
       finished: () => undefined,
       purged: () => undefined,
       put: (key, keyStart, keyEnd, revision, value, start, end) =>
-        note(revision, `put ${nameOf(key.subarray(keyStart, keyEnd))}=${text(value.subarray(start, end))}`),
+        note(revision, `put ${nameOf(key.subarray(keyStart, keyEnd))}=${nameOf(value.subarray(start, end))}`),
       delete: (key, revision) => note(revision, `delete ${nameOf(key)}`),
       expired: (key, revision) => note(revision, `expired ${text(key)}`),
       // The lease feed, whose name is empty, is tested through the client.
@@ -216,6 +216,7 @@ export class Rig extends Replica<MemoryStateStorage> {
   step(flush: Flush | undefined, bytesMax = 1 << 20): boolean {
     const step = flush?.steps?.next(this.#found).value;
     if (step?.type === 'write') this.storage.write(GROUP, step.records);
+    else if (step?.type === 'read') step.read();
     else if (step !== undefined) this.#found = lookUpSealed((key) => this.storage.get(GROUP, key), step.keys, bytesMax);
     return step !== undefined;
   }

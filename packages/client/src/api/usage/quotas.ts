@@ -1,0 +1,128 @@
+/** Implements `cluster.quotas` and `cluster.setQuota`. The layout holds the limits, and each group knows its own use. Stateless. */
+import type { Layout } from '@kvorum/common';
+import { KvorumError, NO_KEY } from '@kvorum/common';
+import type { GroupUse, Quota } from '@kvorum/common/internal';
+import { addUse, dataGroups, noUse, QUOTAS_VERSION } from '@kvorum/common/internal';
+import { badArgument, badRequest, checkInteger, rangeBytes } from '../arguments.ts';
+import type { ClusterOptions } from '../cluster/cluster.ts';
+import { submitChange } from '../cluster/submit.ts';
+import type { ClusterContext } from '../cluster/survey.ts';
+import { survey } from '../cluster/survey.ts';
+import type { ClientContext } from '../context.ts';
+import { currentLayout, requireVersion } from '../current-layout.ts';
+import { textDecoder, unexpected } from '../results.ts';
+import { known, refuseUnknownOptions } from '../unknown-options.ts';
+import type { QuotaAdministration, QuotaLimits, QuotaUsage } from './usage.ts';
+
+const POLL_MS = 50;
+const LIMIT_MAX = 2 ** 48;
+
+export function quotaAdministration(
+  context: ClientContext,
+  clusterOf: (options: ClusterOptions) => Promise<ClusterContext>,
+): QuotaAdministration {
+  return {
+    async quotas(options = {}) {
+      refuseUnknownOptions('cluster.quotas', options, known.wait);
+      const layout = await layoutWithQuotas(context, options);
+      const answers = layout.quotas === undefined ? [] : await askGroups(context, layout, true, options);
+      return layout.quotas?.map((quota) => usageOf(quota, answers)) ?? [];
+    },
+    async setQuota(given, limits, options = {}) {
+      refuseUnknownOptions('cluster.setQuota', options, known.wait);
+      if (typeof given !== 'string') throw badArgument('the prefix of a quota must be a string', given);
+      const prefix = textDecoder.decode(rangeBytes(given, 'the prefix'));
+      if (limits !== null) checkLimits(limits);
+      await requireVersion(context, QUOTAS_VERSION, 'a quota', options);
+      const cluster = await clusterOf(options);
+      const before = await survey(cluster);
+      const quotaIn = ({ quotas }: Layout) => quotas?.find((each) => each.prefix === prefix);
+      const { bytes = quotaIn(before.layout)?.bytesMax, keys = quotaIn(before.layout)?.keysMax } = limits ?? {
+        bytes: null,
+        keys: null,
+      };
+      const quotas = [{ prefix, bytesMax: bytes ?? undefined, keysMax: keys ?? undefined }];
+      const layout = await submitChange(cluster, before, { type: 'quotas', quotas }, false);
+      const isComplete = await awaitCounts(context, layout, options);
+      const quota = quotaIn(layout);
+      return quota && usageOf(quota, isComplete ? await askGroups(context, layout, true, options) : [undefined]);
+    },
+  };
+}
+
+/** Changes nothing, and rejects if the cluster cannot take a backup's quotas. Returns the step that installs them, or warns unless the sender is an admin. */
+export async function prepareQuotaRestore(
+  context: ClientContext,
+  cluster: ClusterContext,
+  quotas: readonly Quota[],
+): Promise<() => Promise<void>> {
+  const options = { timeoutMs: cluster.timeoutMs, signal: cluster.signal };
+  await requireVersion(context, QUOTAS_VERSION, 'a backup with quotas', options);
+  const submit = async (dryRun: boolean) =>
+    submitChange(cluster, await survey(cluster), { type: 'quotas', quotas }, dryRun);
+  try {
+    await submit(true);
+    return async () => void (await awaitCounts(context, await submit(false), options));
+  } catch (error) {
+    if (!(error instanceof KvorumError) || error.code !== 'forbidden') throw error;
+    const warning =
+      'the quotas of the backup were not restored: only an admin can do that, with "kvorum cluster set quota"';
+    return () =>
+      Promise.resolve(process.emitWarning(warning, { type: 'KvorumWarning', code: 'KVORUM_QUOTAS_OMITTED' }));
+  }
+}
+
+/** The cached layout may lack the latest change, so this asks a majority of the nodes. */
+export async function layoutWithQuotas(context: ClientContext, options: ClusterOptions): Promise<Layout> {
+  return currentLayout(context, context.core.layout ?? (await context.ready(options)), options, Infinity);
+}
+
+function checkLimits(limits: QuotaLimits): void {
+  refuseUnknownOptions('cluster.setQuota', limits ?? null, { bytes: true, keys: true });
+  if (limits.bytes === undefined && limits.keys === undefined)
+    throw badRequest('a quota needs bytes or keys; pass null to remove it');
+  for (const name of ['bytes', 'keys'] as const) checkInteger(name, limits[name] ?? 0, 0, LIMIT_MAX);
+}
+
+/** Undefined stands for a group that does not answer. */
+type Answer = readonly GroupUse[] | undefined;
+
+/** Waits until every leader has the layout and has counted. Returns false if a group does not answer. */
+async function awaitCounts(context: ClientContext, layout: Layout, options: ClusterOptions): Promise<boolean> {
+  for (;;) {
+    const answers = await askGroups(context, layout, false, options);
+    if (answers.includes(undefined)) return false;
+    if (layout.quotas?.some((quota) => usageOf(quota, answers).isEstimate) !== true) return true;
+    await new Promise<void>((resolve) => context.clock.setTimer(POLL_MS, resolve));
+    // Another admin may have removed a quota meanwhile.
+    const latest = await layoutWithQuotas(context, options);
+    if (latest.epoch > layout.epoch) layout = latest;
+  }
+}
+
+function askGroups(
+  context: ClientContext,
+  layout: Layout,
+  isExact: boolean,
+  options: ClusterOptions,
+): Promise<Answer[]> {
+  const query = { type: 'quota-use', key: NO_KEY, epoch: layout.epoch, isExact } as const;
+  const answers = dataGroups(layout).map(async (group) => {
+    try {
+      const { reply } = await context.submit(query, options, undefined, group);
+      if (reply.type !== 'quota-use') throw unexpected(reply);
+      return reply.uses;
+    } catch (error) {
+      if (error instanceof KvorumError && error.retryable && error.code !== 'cancelled') return undefined;
+      throw error;
+    }
+  });
+  return Promise.all(answers);
+}
+
+function usageOf(quota: Quota, answers: readonly Answer[]): QuotaUsage {
+  const uses = answers.map((answer) => answer?.find(({ prefix }) => prefix === quota.prefix));
+  const sum = noUse();
+  for (const use of uses) if (use !== undefined) addUse(addUse(sum, use.stored), use.pending);
+  return { ...quota, ...sum, isEstimate: uses.some((use) => use?.isCounted !== true) };
+}

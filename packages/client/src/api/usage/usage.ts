@@ -1,0 +1,70 @@
+/** The options and results of `du`, and the calls that administer quotas. */
+import type { ClusterOptions } from '../cluster/cluster.ts';
+import type { Bytes, CallOptions } from '../key-value.ts';
+
+/** Options of `du`. `timeoutMs` applies to each page. */
+export interface UsageOptions extends CallOptions {
+  /** Only the keys that begin with it. Default: all. */
+  readonly prefix?: Bytes | undefined;
+  /** What ends a segment of a name. Default: both `/` and `:`. */
+  readonly separator?: Bytes | readonly Bytes[] | undefined;
+  /** The number of entries to return, at most 10,000. Default: 100. */
+  readonly limit?: number | undefined;
+}
+
+/** A number of live keys, and the size of their names and values. A Redis collection is one key, with all its pages. */
+export interface Usage {
+  readonly keys: number;
+  readonly bytes: number;
+}
+
+/** The keys that share the next segment of their names, or a key without a further separator. */
+export interface UsageEntry extends Usage {
+  /** The name up to the end of that segment, with the prefix and the separator. */
+  readonly name: Uint8Array;
+  /** The name as UTF-8 text. */
+  readonly nameText: string;
+  /** The database of the Redis port. The keys of the library are in database 0. */
+  readonly database: number;
+}
+
+/** The result of `du`. Its own `keys` and `bytes` are the totals. */
+export interface UsageReport extends Usage {
+  /** The largest entries, by descending size. */
+  readonly entries: readonly UsageEntry[];
+  /** The sum of the entries beyond `limit`, and their number. */
+  readonly others: Usage & { readonly entries: number };
+  /** Whether a partition was written to while it was counted, so that the figures need not be those of one moment. */
+  readonly isEstimate: boolean;
+}
+
+/** The limits of a quota. An absent one stays as it is, and `null` removes it. */
+export interface QuotaLimits {
+  readonly bytes?: number | null | undefined;
+  readonly keys?: number | null | undefined;
+}
+
+/** A quota, and what its prefix holds in all databases. */
+export interface QuotaUsage extends Usage {
+  readonly prefix: string;
+  readonly bytesMax?: number | undefined;
+  readonly keysMax?: number | undefined;
+  /** Whether the figures are too low, because a partition does not answer or still counts for a new quota. */
+  readonly isEstimate: boolean;
+}
+
+/** The calls of `client.cluster` for quotas. They need cluster version 5. */
+export interface QuotaAdministration {
+  /** Lists the quotas with their present use, ordered by prefix. */
+  quotas(options?: ClusterOptions): Promise<QuotaUsage[]>;
+  /**
+   * Limits what the keys under a prefix may take, or removes the quota with `null`. A write that would exceed it fails with `too-large`.
+   * Resolves to the quota once the present keys are counted. Needs the role `admin`.
+   *
+   * @example
+   * ```ts
+   * await client.cluster.setQuota('logs/', { bytes: 16 * 2 ** 30, keys: 1_000_000 });
+   * ```
+   */
+  setQuota(prefix: string, limits: QuotaLimits | null, options?: ClusterOptions): Promise<QuotaUsage | undefined>;
+}

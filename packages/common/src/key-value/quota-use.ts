@@ -1,0 +1,64 @@
+/** The query for what one group holds under each quota. docs/internals/quotas.md describes how leaders use it. */
+import { QUOTAS_VERSION } from '../layout/quotas.ts';
+import { QUOTA_PREFIX_BYTES_MAX, QUOTAS_MAX } from '../limits.ts';
+import type { AnswerDefinition, Definition } from './definitions.ts';
+import { keylessProblem } from './definitions.ts';
+import type { Use } from './usage.ts';
+
+/** @internal */
+export interface QuotaUseQuery {
+  readonly type: 'quota-use';
+  readonly key: Uint8Array;
+  /** Only a node whose layout has at least this epoch answers. */
+  readonly epoch: number;
+  /** Whether the leader flushes first, so that only intents are pending. */
+  readonly isExact: boolean;
+}
+
+/** @internal */
+export interface GroupUse {
+  readonly prefix: string;
+  /** False while the replica still counts the keys that are older than the quota. `stored` is then too low. */
+  readonly isCounted: boolean;
+  readonly stored: Use;
+  /** The most that unflushed changes and intents add to `stored`. */
+  readonly pending: Use;
+}
+
+/** @internal */
+export interface QuotaUseAnswer {
+  readonly type: 'quota-use';
+  readonly uses: readonly GroupUse[];
+}
+
+export const quotaUseQuery: Definition<QuotaUseQuery> = {
+  tag: 9,
+  clusterVersion: QUOTAS_VERSION,
+  displayName: 'a quota',
+  metricLabel: 'get',
+  // The status shows the same figures to every role.
+  scope: () => [],
+  isGroupAddressed: true,
+  write: (writer, { epoch, isExact }) => void writer.uint(epoch).bool(isExact),
+  read: (reader, key) => ({ type: 'quota-use', key, epoch: reader.uint(), isExact: reader.bool() }),
+  problem: keylessProblem,
+  targetProblem: ({ epoch }, { layout }) =>
+    epoch > layout.epoch ? { code: 'unavailable', message: 'this node has not seen the latest quotas yet' } : undefined,
+};
+
+export const quotaUseAnswer: AnswerDefinition<QuotaUseAnswer> = {
+  write: (writer, { uses }) =>
+    void writer.list(uses, (w, { prefix, isCounted, stored, pending }) =>
+      w.text(prefix).bool(isCounted).uint(stored.keys).uint(stored.bytes).uint(pending.keys).uint(pending.bytes),
+    ),
+  read: (reader) => ({
+    type: 'quota-use',
+    uses: reader.list(QUOTAS_MAX, (r) => ({
+      prefix: r.text(QUOTA_PREFIX_BYTES_MAX),
+      isCounted: r.bool(),
+      stored: { keys: r.uint(), bytes: r.uint() },
+      pending: { keys: r.uint(), bytes: r.uint() },
+    })),
+  }),
+  payloadBytes: ({ uses }) => uses.reduce((sum, { prefix }) => sum + prefix.length, 0),
+};

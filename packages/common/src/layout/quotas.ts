@@ -1,0 +1,57 @@
+/** Quotas as the layout and backups hold them: their limits, their encoding, and how a change edits them. Stateless. */
+import type { Reader, Writer } from '../codec.ts';
+import { encodeUtf8 } from '../codec.ts';
+import type { Problem } from '../key-value/definitions.ts';
+import { badRequest, countProblem, tooLarge } from '../key-value/definitions.ts';
+import { anyBytes, readOptionalUint, writeOptionalUint } from '../key-value/fields.ts';
+import { QUOTA_PREFIX_BYTES_MAX, QUOTAS_MAX } from '../limits.ts';
+import type { Use } from '../key-value/usage.ts';
+
+/** The cluster version that has quotas, and the queries of usage. @internal */
+export const QUOTAS_VERSION = 5;
+
+/** Limits the keys that begin with the prefix. In a change, a quota without any limit removes that of its prefix. @internal */
+export interface Quota {
+  readonly prefix: string;
+  readonly bytesMax?: number | undefined;
+  readonly keysMax?: number | undefined;
+}
+
+/** @internal */
+export function writeQuotas(writer: Writer, quotas: readonly Quota[]): void {
+  writer.list(quotas, (w, { prefix, bytesMax, keysMax }) => {
+    writeOptionalUint(w.text(prefix), bytesMax);
+    writeOptionalUint(w, keysMax);
+  });
+}
+
+/** @internal */
+export function readQuotas(reader: Reader): Quota[] {
+  return reader.list(QUOTAS_MAX, (r) => ({
+    prefix: r.text(anyBytes),
+    bytesMax: readOptionalUint(r),
+    keysMax: readOptionalUint(r),
+  }));
+}
+
+/** Returns the quotas after the changes, ordered by prefix, or the reason why they are invalid. @internal */
+export function changedQuotas(quotas: readonly Quota[], changes: readonly Quota[]): Quota[] | Problem {
+  for (const { prefix } of changes) {
+    const { length } = encodeUtf8(prefix);
+    if (length === 0) return badRequest('the prefix of a quota is empty; name one, such as "logs/"');
+    if (length > QUOTA_PREFIX_BYTES_MAX) return tooLarge('prefix of a quota', length, QUOTA_PREFIX_BYTES_MAX);
+  }
+  const latest = new Map([...quotas, ...changes].map((quota) => [quota.prefix, quota]));
+  const kept = [...latest.values()].filter(({ bytesMax, keysMax }) => (bytesMax ?? keysMax) !== undefined);
+  const excess = countProblem('quotas with this change', kept.length, QUOTAS_MAX);
+  if (excess === undefined) return kept.sort((a, b) => (a.prefix < b.prefix ? -1 : 1));
+  return { ...excess, message: `${excess.message}; remove one, or give several applications a common prefix` };
+}
+
+/** The status warns of a quota that is filled to this share. @internal */
+export const QUOTA_WARNING_SHARE = 0.8;
+
+/** The larger share that the use takes of the two limits. A limit of 0 is always full. @internal */
+export function filledShareOf({ bytes, keys, bytesMax = Infinity, keysMax = Infinity }: Quota & Use): number {
+  return Math.max(bytesMax === 0 ? 1 : bytes / bytesMax, keysMax === 0 ? 1 : keys / keysMax);
+}

@@ -1,0 +1,54 @@
+/**
+ * Keeps a token with prefixes from storing attachments that no quota counts and no gateway frees. Stateless.
+ *
+ * 1. It writes an owner record only to name a key under its prefixes, and never removes one or lets it expire.
+ * 2. It writes an attachment only in a transaction that writes the owner record, or checks that the head exists.
+ * 3. For the head itself, a check that the owner record exists also suffices.
+ *
+ * A gateway frees the head first and the record last, so every such attachment has an owner record.
+ */
+import type { Command, CommandBlock, TransactionOperation } from '@kvorum/common';
+import { bytesToMapKey, CommandCursor, equalBytes, unwrapped } from '@kvorum/common';
+import { attachmentIdOf, hiddenKinds, isHidden, isOfKind, keyOfId, nameStartOf } from '@kvorum/common/internal';
+import { refusal } from '../replies.ts';
+import { writesOf } from '../state/usage/growth.ts';
+import { hasKey } from './prefixes.ts';
+
+export const UNOWNED = refusal(
+  'forbidden',
+  'the pages of a collection need an owner under the prefixes of the token; write them through the Redis port, or with "kvorum client import" of release 0.5 or later',
+);
+
+const FIRST_HIDDEN_BYTE = hiddenKinds.owner.charCodeAt(0);
+
+export function keepsPagesOwned(prefixes: readonly Uint8Array[], commands: CommandBlock): boolean {
+  if (!commands.bytes.includes(FIRST_HIDDEN_BYTE)) return true;
+  for (const cursor = new CommandCursor(commands); cursor.next();) {
+    const isPlain = cursor.type === 'put' && !isHidden(cursor.bytes, cursor.keyStart, cursor.keyEnd);
+    if (!isPlain && !isOwned(prefixes, unwrapped(cursor.decode()) as Command)) return false;
+  }
+  return true;
+}
+
+function isOwned(prefixes: readonly Uint8Array[], command: Command): boolean {
+  const { checks, operations } = 'operations' in command ? command : { checks: [], operations: [command] };
+  const records = operations.filter(({ type, key }) => type !== 'get' && isOfKind(key, 'owner'));
+  if (!records.every((step) => namesOwner(prefixes, step))) return false;
+  const written = new Set(records.map(({ key }) => attachmentIdOf(key)));
+  const present = checks.filter((check) => check.type === 'exists' || (check.type === 'version' && check.version > 0));
+  const existing = new Set(present.filter(({ key }) => isHidden(key)).map(({ key }) => bytesToMapKey(key)));
+  return writesOf(command).every(({ key, value }) => {
+    const id = value && attachmentIdOf(key);
+    if (id === undefined || written.has(id) || existing.has(hiddenKinds.attachment + id)) return true;
+    return existing.has(hiddenKinds.owner + id) && equalBytes(key, keyOfId('attachment', id));
+  });
+}
+
+/** Rule 1. An id without its braces would spread the attachments over groups that lack the record. */
+function namesOwner(prefixes: readonly Uint8Array[], step: Command | TransactionOperation): boolean {
+  const owner = step.type === 'put' ? step.value : 'next' in step ? step.next : undefined;
+  if (owner === undefined || ('expiry' in step && step.expiry.type !== 'none')) return false;
+  const id = attachmentIdOf(step.key) ?? '';
+  if (!/^\{[^}]+\}$/.test(id) || !equalBytes(step.key, keyOfId('owner', id))) return false;
+  return nameStartOf(owner) !== undefined && hasKey(prefixes, owner, 0, owner.length);
+}

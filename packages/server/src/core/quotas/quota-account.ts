@@ -1,0 +1,162 @@
+/**
+ * What one node knows of one quota, and how much growth it may admit. docs/internals/quotas.md derives the bound from these rules.
+ *
+ * 1. Growth is admitted only if it fits the limit, with the use that the last survey found and all that this node has admitted since.
+ * 2. Between two surveys, a group admits its _allowance_ and one more request. Writes that are in flight when a survey begins count
+ *    against the next allowance too.
+ * 3. A leader uses only a survey that began while it led.
+ * 4. Growth is refused only by a recent exact survey. Otherwise it waits for the next survey.
+ * 5. A survey that lacks a group is discarded for a while. After that, a group that does not answer counts as its even share of the
+ *    limit, or as its last figure if that is more.
+ *
+ * State: the last survey, the last figure of each group, and the growth that was admitted since.
+ */
+import type { GroupId } from '@kvorum/common';
+import type { GroupUse, Quota, QuotaStatus, Use } from '@kvorum/common/internal';
+import { addUse, noUse, QUOTA_REFUSAL, showSize } from '@kvorum/common/internal';
+import { counted } from '../counted.ts';
+import type { Refused } from '../replies.ts';
+import { refusal } from '../replies.ts';
+
+/** One round of queries to all data groups. */
+export interface Survey {
+  readonly startMs: number;
+  readonly isExact: boolean;
+  readonly partitions: number;
+  /** The ballot in which this node led each group when the survey began, and then answered it. */
+  readonly ballots: Map<GroupId, number>;
+  /** The answer of each group that gave one, by prefix. */
+  readonly answers: Map<GroupId, ReadonlyMap<string, GroupUse>>;
+}
+
+/** The two waits name the kind of survey that they need. */
+export type Verdict = 'admit' | 'wait' | 'wait-for-exact' | Refused;
+
+const MEASURES = ['bytes', 'keys'] as const;
+/** The allowances of all groups add up to this share of the limit. Under a small limit they take half of the room, up to `OVERSHOOT_MIN`. */
+const OVERSHOOT_SHARE = 1 / 10;
+const OVERSHOOT_MIN: Use = { bytes: 8 * 2 ** 20, keys: 10_000 };
+/** For this long a survey also refuses writes that arrive after it, so that retries cause few flushes. */
+const REFUSES_FOR_MS = 500;
+/** Longer than an election takes. */
+const DISCARDS_FOR_MS = 1000;
+
+/** The growth that was admitted in one group, or in all. */
+class Ledger {
+  readonly inFlight = noUse();
+  /** The growth since the last survey began, and since the one in flight began. */
+  spent = noUse();
+  spentNext = noUse();
+
+  charge(growth: Use): void {
+    addUse(this.inFlight, growth);
+    addUse(this.spent, growth);
+    addUse(this.spentNext, growth);
+  }
+}
+
+export class QuotaAccount {
+  readonly prefix: string;
+  quota: Quota;
+  readonly #all = new Ledger();
+  readonly #ledgers = new Map<GroupId, Ledger>();
+  readonly #lastFigures = new Map<GroupId, Use>();
+  #survey: Survey | undefined;
+  /** What the last survey has found, and what rule 5 adds to that. */
+  #found = { stored: noUse(), pending: noUse(), assumed: noUse() };
+  #incompleteSinceMs: number | undefined;
+
+  constructor(quota: Quota) {
+    this.prefix = quota.prefix;
+    this.quota = quota;
+  }
+
+  get status(): QuotaStatus {
+    const use = [...this.#lastFigures.values()].reduce((sum, figure) => addUse(sum, figure), noUse());
+    return { ...this.quota, ...use, isEstimate: this.#survey === undefined || this.#incompleteSinceMs !== undefined };
+  }
+
+  judge(group: GroupId, ballot: number, growth: Use, arrivedMs: number): Verdict {
+    const survey = this.#survey;
+    const { stored, pending, assumed } = this.#found;
+    let verdict: Verdict = 'admit';
+    for (const measure of MEASURES) {
+      if (growth[measure] === 0 || this.#limitOf(measure) === Infinity) continue;
+      if (survey === undefined) return 'wait';
+      const room = this.#limitOf(measure) - stored[measure] - growth[measure];
+      // Intents may have aborted since, so they count only against writes that were waiting already.
+      const intended = survey.startMs >= arrivedMs ? pending[measure] : 0;
+      if (survey.isExact && arrivedMs - survey.startMs < REFUSES_FOR_MS && room < intended)
+        return this.#refusal(measure, growth[measure] + intended);
+      if (room < pending[measure] + assumed[measure] + this.#all.spent[measure]) verdict = 'wait-for-exact';
+      else if (verdict === 'admit' && (survey.ballots.get(group) !== ballot || this.#spentShare(group, measure) >= 1))
+        verdict = 'wait';
+    }
+    return verdict;
+  }
+
+  /** `settle` must follow once the write is answered. Returns whether the group has spent half of its allowance. */
+  charge(group: GroupId, growth: Use): boolean {
+    this.#all.charge(growth);
+    this.#ledgerOf(group).charge(growth);
+    return MEASURES.some((measure) => this.#spentShare(group, measure) >= 1 / 2);
+  }
+
+  settle(group: GroupId, growth: Use): void {
+    addUse(this.#all.inFlight, growth, -1);
+    addUse(this.#ledgerOf(group).inFlight, growth, -1);
+  }
+
+  onSurveyStart(): void {
+    for (const ledger of [this.#all, ...this.#ledgers.values()]) ledger.spentNext = addUse(noUse(), ledger.inFlight);
+  }
+
+  onSurveyEnd(survey: Survey, nowMs: number): void {
+    const found = { stored: noUse(), pending: noUse(), assumed: noUse() };
+    let isComplete = true;
+    for (let group = 1; group <= survey.partitions; group += 1) {
+      const use = survey.answers.get(group)?.get(this.prefix);
+      const { stored = noUse(), pending = noUse(), isCounted = false } = use ?? {};
+      addUse(found.stored, stored);
+      addUse(found.pending, pending);
+      isComplete &&= isCounted;
+      if (isCounted) this.#lastFigures.set(group, stored);
+      for (const measure of MEASURES) {
+        const share = survey.answers.has(group) ? 0 : this.#limitOf(measure) / survey.partitions;
+        const likely = Math.max(share, this.#lastFigures.get(group)?.[measure] ?? 0);
+        found.assumed[measure] += Math.max(0, likely - stored[measure]);
+      }
+    }
+    this.#incompleteSinceMs = isComplete ? undefined : (this.#incompleteSinceMs ?? survey.startMs);
+    if (nowMs - (this.#incompleteSinceMs ?? -Infinity) < DISCARDS_FOR_MS) return;
+    [this.#survey, this.#found] = [survey, found];
+    for (const ledger of [this.#all, ...this.#ledgers.values()]) ledger.spent = addUse(noUse(), ledger.spentNext);
+  }
+
+  #limitOf(measure: keyof Use): number {
+    return (measure === 'bytes' ? this.quota.bytesMax : this.quota.keysMax) ?? Infinity;
+  }
+
+  /** The part of its allowance that the group has spent. */
+  #spentShare(group: GroupId, measure: keyof Use): number {
+    const limit = this.#limitOf(measure);
+    const room = limit - this.#found.stored[measure];
+    const allowances = Math.max(OVERSHOOT_SHARE * limit, Math.min(OVERSHOOT_MIN[measure], room / 2));
+    return (this.#ledgerOf(group).spent[measure] * (this.#survey?.partitions ?? 1)) / allowances;
+  }
+
+  #ledgerOf(group: GroupId): Ledger {
+    let ledger = this.#ledgers.get(group);
+    if (ledger === undefined) this.#ledgers.set(group, (ledger = new Ledger()));
+    return ledger;
+  }
+
+  /** Clients of every release know `too-large`. They do not retry it, and they split a batch, so that its other writes succeed. */
+  #refusal(measure: keyof Use, added: number): Refused {
+    const show = measure === 'bytes' ? showSize : (keys: number) => counted(keys, 'key');
+    const use = `${JSON.stringify(this.prefix)} holds ${show(this.#found.stored[measure])}`;
+    const limit = `its limit of ${show(this.#limitOf(measure))} has no room for ${show(added)} more`;
+    const remedy = 'delete keys, or raise the limit with "kvorum cluster set quota"';
+    return refusal('too-large', `${QUOTA_REFUSAL}: the prefix ${use}, and ${limit}; ${remedy}`);
+  }
+}

@@ -1,0 +1,223 @@
+/**
+ * Keeps writes within their quotas. A leader decides before it proposes, so applying an entry never depends on a quota.
+ *
+ * 1. A write is first judged as if all its keys were new, which reads nothing. If that does not admit it, it is judged by what it adds
+ *    to the present keys. quota-account.ts has the rules for both.
+ * 2. A write that waits for a survey or for the disk holds back the later ones of its session. After a while it is refused as `busy`.
+ * 3. Within a transaction, keys that shrink offset keys that grow. Until it has finished, no other write is judged by their size.
+ * 4. An admin's restore is exempt.
+ *
+ * State: the writes that wait, and the keys of rule 3.
+ */
+import type { Command, ExecuteRequest, GroupReply, GroupRequest, Version } from '@kvorum/common';
+import { bytesToMapKey, CommandCursor, METADATA_GROUP } from '@kvorum/common';
+import type { QuotaStatus } from '@kvorum/common/internal';
+import { isHidden } from '@kvorum/common/internal';
+import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
+import { soleOutcome } from '../replication/sole-command.ts';
+import { notLeader, refusal } from '../replies.ts';
+import { refuseUnlessRepeat } from '../requests/refuse-unless-repeat.ts';
+import type { CoordinationView } from '../state/coordination-machine.ts';
+import { Growth, writesOf } from '../state/usage/growth.ts';
+import { isWarm, COLD } from '../storage/cold-read.ts';
+import { Prefetcher } from '../storage/prefetcher.ts';
+import type { QuotaAccount, Survey, Verdict } from './quota-account.ts';
+import type { QuotaHost } from './quota-host.ts';
+import { Surveyor } from './surveyor.ts';
+
+interface Write {
+  readonly replica: GroupReplica;
+  readonly tables: CoordinationView;
+  readonly request: ExecuteRequest;
+  readonly waiter: Waiter;
+  readonly arrivedMs: number;
+  roundsLeft: number;
+  prefetcher: Prefetcher | undefined;
+}
+
+interface Judgement {
+  readonly verdict: Verdict | 'wait-for-write';
+  readonly growth: Growth<QuotaAccount>;
+}
+
+/** Shorter than a node waits for a request that it has forwarded. */
+const WAIT_ROUNDS_MAX = 8;
+const UNCOUNTED = refusal(
+  'busy',
+  'the write waits for all partitions to report the use of its quota; retry later, and check "kvorum cluster status"',
+);
+
+export class QuotaGuard {
+  readonly #host: QuotaHost;
+  readonly #surveyor: Surveyor;
+  /** The waiting writes by session, oldest first. A write without a session waits alone. */
+  readonly #waiting = new Map<string | Write, Write[]>();
+  /** The keys of rule 3, each with a test of whether its transaction is unfinished. */
+  readonly #offsetting = new Map<string, () => boolean>();
+  /** The kind of survey that the waiting writes need. */
+  #wanted: 'wait' | 'wait-for-exact' | undefined;
+
+  constructor(host: QuotaHost) {
+    this.#host = host;
+    this.#surveyor = new Surveyor(host, (survey) => this.#onSurvey(survey));
+  }
+
+  get status(): QuotaStatus[] {
+    return this.#surveyor.accounts.all.map(({ status }) => status);
+  }
+
+  /** Submits the request to its replica, at once or later, or else answers it. */
+  submit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void {
+    const tables = this.#host.layout().quotas && replica.logState?.coordination;
+    if (tables === undefined || request.group === METADATA_GROUP) return replica.submit(request, waiter);
+    if (request.type === 'read' && request.query.type === 'quota-use' && request.query.isExact)
+      return this.#surveyor.serveExact(replica, request, waiter);
+    if (request.type !== 'execute') return replica.submit(request, waiter);
+    const arrivedMs = this.#host.clock.monotonicMs();
+    const write = { replica, tables, request, waiter, arrivedMs, roundsLeft: WAIT_ROUNDS_MAX, prefetcher: undefined };
+    if (this.#waiting.size > 0 && this.#waiting.get(queueOf(write))?.push(write) !== undefined) return;
+    if (!this.#decide(write)) this.#waiting.set(queueOf(write), [write]);
+    this.#survey();
+  }
+
+  onHeartbeatRound(): void {
+    for (const [name, isUnfinished] of this.#offsetting) if (!isUnfinished()) this.#offsetting.delete(name);
+    for (const queue of this.#waiting.values()) for (const write of queue) write.roundsLeft -= 1;
+    this.#resumeAll();
+    this.#survey();
+    this.#surveyor.onHeartbeatRound();
+  }
+
+  stop(): void {
+    this.#surveyor.stop();
+    const waiting = [...this.#waiting.values()].flat();
+    this.#waiting.clear();
+    for (const { request, waiter } of waiting) waiter.reply(notLeader(request.group, 0));
+  }
+
+  /** Another survey follows at once only if it can tell more. Otherwise it waits for the next heartbeat round. */
+  #onSurvey({ isExact, startMs }: Survey): void {
+    const hasNewWrites = [...this.#waiting.values()].some(([first]) => (first as Write).arrivedMs > startMs);
+    if (this.#resumeAll() || hasNewWrites || (!isExact && this.#wanted === 'wait-for-exact')) this.#survey();
+    this.#wanted = undefined;
+  }
+
+  #survey(): void {
+    const wanted = this.#wanted;
+    this.#wanted = undefined;
+    if (wanted !== undefined) this.#surveyor.start(wanted === 'wait-for-exact');
+  }
+
+  /** Returns whether any write has left. */
+  #resumeAll(): boolean {
+    return [...this.#waiting.keys()].filter((name) => this.#resume(name)).length > 0;
+  }
+
+  /** A session that has had a turn goes to the back. */
+  #resume(name: string | Write): boolean {
+    const queue = this.#waiting.get(name) ?? [];
+    let decided = 0;
+    while (decided < queue.length && this.#decide(queue[decided] as Write)) decided += 1;
+    if (decided === 0) return false;
+    this.#waiting.delete(name);
+    if (decided < queue.length) this.#waiting.set(name, queue.slice(decided));
+    return true;
+  }
+
+  /** Returns false if the write must wait. */
+  #decide(write: Write): boolean {
+    const { replica, request, waiter } = write;
+    if (this.#host.replicas.get(request.group) !== replica || (!replica.serves && replica.leader !== this.#host.self)) {
+      waiter.reply(notLeader(request.group, replica.leader));
+      return true;
+    }
+    const judgement = this.#judge(write);
+    const verdict = judgement?.verdict;
+    if (judgement?.verdict === 'admit') this.#admit(write, judgement.growth);
+    else if (typeof verdict === 'object') refuseUnlessRepeat(this.#host, replica, request, verdict, waiter);
+    else if (write.roundsLeft <= 0) waiter.reply(UNCOUNTED);
+    else {
+      if (verdict === 'wait-for-exact' || (verdict === 'wait' && this.#wanted === undefined)) this.#wanted = verdict;
+      return false;
+    }
+    return true;
+  }
+
+  /** Rule 1. Undefined while the write waits for the disk. */
+  #judge(write: Write): Judgement | undefined {
+    write.prefetcher ??= new Prefetcher(this.#host.stateStorage, () => {
+      this.#resume(queueOf(write));
+      this.#survey();
+    });
+    return write.prefetcher.read(() => {
+      const asNew = this.#judgeBy(write, false);
+      return asNew.verdict === 'admit' ? asNew : this.#judgeBy(write, true);
+    });
+  }
+
+  #judgeBy({ replica, tables, request, arrivedMs }: Write, isExact: boolean): Judgement {
+    const growth = new Growth(this.#surveyor.accounts, () => tables.keys.without(undefined));
+    let isOffset = false;
+    let isCold = false;
+    const add = (command: Command): void => {
+      const writes = this.#isRestore(command, request, tables.restoreVersion) ? [] : writesOf(command);
+      if (!isExact && !writes.some(({ key }) => isHidden(key))) {
+        for (const { key, value } of writes) if (value !== undefined) growth.addPut(key, 0, key.length, value.length);
+        return;
+      }
+      growth.addWrites(writes, isExact);
+      if (isExact && this.#offsetting.size > 0)
+        isOffset ||= writes.some(({ key }) => this.#offsetting.get(bytesToMapKey(key))?.());
+    };
+    for (const cursor = new CommandCursor(request.commands); cursor.next();) {
+      const { type, bytes, keyStart, keyEnd, valueBytes } = cursor;
+      if (type === 'put' && !isExact && !isHidden(bytes, keyStart, keyEnd))
+        growth.addPut(bytes, keyStart, keyEnd, valueBytes);
+      else if (!isWarm(add, cursor.decode())) isCold = true;
+    }
+    if (isCold) throw COLD;
+    if (isOffset as boolean) return { verdict: 'wait-for-write', growth };
+    let verdict: Verdict = 'admit';
+    for (const [account, use] of growth.byQuota) {
+      const own = account.judge(request.group, replica.term.number, use, arrivedMs);
+      if (typeof own === 'object') return { verdict: own, growth };
+      if (verdict === 'admit' || own === 'wait-for-exact') verdict = own;
+    }
+    return { verdict, growth };
+  }
+
+  #admit({ replica, tables, request, waiter }: Write, { byQuota, offsetting, isPartial }: Growth<QuotaAccount>): void {
+    if (byQuota.size + offsetting.size === 0) return replica.submit(request, waiter);
+    for (const [account, use] of byQuota) {
+      // Growth of an unknown size takes all the room until a survey has measured it.
+      if (isPartial) use.bytes = account.quota.bytesMax ?? 0;
+      if (account.charge(request.group, use)) this.#wanted ??= 'wait';
+    }
+    /** The revision of the write's intent, or 0. Undefined until the write is answered. */
+    let intent: Version | undefined;
+    for (const name of offsetting)
+      this.#offsetting.set(name, () => intent === undefined || (replica.serves && tables.intents.has(intent)));
+    const reply = (answer: GroupReply): void => {
+      for (const [account, use] of byQuota) account.settle(request.group, use);
+      const outcome = soleOutcome(answer);
+      intent = outcome.type === 'verdict' && request.session === 0 ? (outcome.intents[0]?.revision ?? 0) : 0;
+      waiter.reply(answer);
+    };
+    replica.submit(request, { reply });
+  }
+
+  /** Rule 4. A sender without a token is a node, or a client of an open cluster. */
+  #isRestore(command: Command, { author }: ExecuteRequest, restoreVersion: Version | undefined): boolean {
+    if (restoreVersion === undefined || (author !== undefined && !this.#host.isAdmin(author))) return false;
+    if (command.type === 'cas-version') return command.expectedVersion === restoreVersion;
+    return (
+      command.type === 'atomic' &&
+      command.checks.some((check) => 'version' in check && check.version === restoreVersion)
+    );
+  }
+}
+
+function queueOf(write: Write): string | Write {
+  const { group, session } = write.request;
+  return session === 0 ? write : `${group} ${session}`;
+}

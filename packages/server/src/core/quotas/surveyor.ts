@@ -1,0 +1,105 @@
+/**
+ * Asks the leaders of all groups for the use of the quotas: when a write needs that, and at an interval for the status.
+ *
+ * State: an account for each quota of the layout, and the survey in flight. Invariant: surveys do not overlap.
+ */
+import type { GroupId, GroupReply, GroupRequest } from '@kvorum/common';
+import { NO_KEY } from '@kvorum/common';
+import type { Quota } from '@kvorum/common/internal';
+import { dataGroups } from '@kvorum/common/internal';
+import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
+import { notLeader } from '../replies.ts';
+import { PrefixIndex } from '../state/usage/prefix-index.ts';
+import type { Survey } from './quota-account.ts';
+import { QuotaAccount } from './quota-account.ts';
+import type { QuotaHost } from './quota-host.ts';
+
+/** In heartbeat rounds. With more partitions than that, an idle node asks one partition per round on average. */
+const INTERVAL_ROUNDS_MIN = 10;
+const TIMEOUT_ROUNDS = 20;
+
+export class Surveyor {
+  readonly #host: QuotaHost;
+  readonly #onSurvey: (survey: Survey) => void;
+  #quotas: readonly Quota[] | undefined;
+  #accounts = new PrefixIndex<QuotaAccount>([]);
+  #inFlight: Survey | undefined;
+  /** The heartbeat rounds since the last survey began. */
+  #rounds = Infinity;
+
+  constructor(host: QuotaHost, onSurvey: (survey: Survey) => void) {
+    this.#host = host;
+    this.#onSurvey = onSurvey;
+  }
+
+  get accounts(): PrefixIndex<QuotaAccount> {
+    const { quotas } = this.#host.layout();
+    if (quotas === this.#quotas) return this.#accounts;
+    const known = new Map(this.#accounts.all.map((account) => [account.prefix, account]));
+    const accountOf = (quota: Quota) => Object.assign(known.get(quota.prefix) ?? new QuotaAccount(quota), { quota });
+    [this.#quotas, this.#rounds] = [quotas, this.#inFlight === undefined ? Infinity : this.#rounds];
+    return (this.#accounts = new PrefixIndex(quotas?.map(accountOf) ?? []));
+  }
+
+  onHeartbeatRound(): void {
+    if (this.accounts.all.length === 0) return;
+    this.#rounds += 1;
+    if (this.#inFlight !== undefined && this.#rounds > TIMEOUT_ROUNDS) this.#end(this.#inFlight);
+    if (this.#rounds >= Math.max(INTERVAL_ROUNDS_MIN, this.#host.layout().groups.length)) this.start(false);
+  }
+
+  stop(): void {
+    this.#inFlight = undefined;
+  }
+
+  /** Does nothing while a survey is in flight. */
+  start(isExact: boolean): void {
+    if (this.#inFlight !== undefined) return;
+    const { clock } = this.#host;
+    const groups = dataGroups(this.#host.layout());
+    const survey = {
+      startMs: clock.monotonicMs(),
+      isExact,
+      partitions: groups.length,
+      ballots: new Map(),
+      answers: new Map(),
+    };
+    for (const account of this.accounts.all) account.onSurveyStart();
+    [this.#inFlight, this.#rounds] = [survey, 0];
+    let left = groups.length;
+    for (const group of groups)
+      this.#ask(survey, group, () => (left -= 1) === 0 && clock.defer(() => this.#end(survey)));
+  }
+
+  /** Serves an exact query at a leader: the flush has every write that was acknowledged before the query. */
+  serveExact(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void {
+    const { group } = replica;
+    const read = (): void =>
+      this.#host.replicas.get(group) === replica ? replica.submit(request, waiter) : waiter.reply(notLeader(group, 0));
+    const reply = (answer: GroupReply): void =>
+      answer.type === 'refused' ? waiter.reply(answer) : this.#host.flusher.flushAll(read, group);
+    replica.submit({ type: 'revision', group, atLeast: 0 }, { reply });
+  }
+
+  #ask(survey: Survey, group: GroupId, done: () => unknown): void {
+    const replica = this.#host.replicas.get(group);
+    const ballot = replica?.serves === true ? replica.term.number : undefined;
+    const reply = (answer: GroupReply): void => {
+      if (answer.type === 'quota-use' && survey === this.#inFlight) {
+        survey.answers.set(group, new Map(answer.uses.map((use) => [use.prefix, use])));
+        if (answer.served.ballot === ballot) survey.ballots.set(group, ballot);
+      }
+      done();
+    };
+    const query = { type: 'quota-use', key: NO_KEY, epoch: 0, isExact: survey.isExact } as const;
+    this.#host.sendToLeader({ type: 'read', group, query }, { reply });
+  }
+
+  #end(survey: Survey): void {
+    if (survey !== this.#inFlight) return;
+    this.#inFlight = undefined;
+    const nowMs = this.#host.clock.monotonicMs();
+    for (const account of this.accounts.all) account.onSurveyEnd(survey, nowMs);
+    this.#onSurvey(survey);
+  }
+}

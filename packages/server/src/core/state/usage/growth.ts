@@ -1,0 +1,101 @@
+/** How much writes add under each quota, before they are applied. Reads throw `COLD`. */
+import type { Command } from '@kvorum/common';
+import { bytesToMapKey, unwrapped } from '@kvorum/common';
+import type { Use } from '@kvorum/common/internal';
+import { addUse, attachmentIdOf, isOfKind, noUse } from '@kvorum/common/internal';
+import { overlap } from '../../storage/cold-read.ts';
+import type { LiveKeys } from '../key-value/key-table.ts';
+import { attachmentsOf, countedKeyOf, PageReader, useOf } from './key-use.ts';
+import type { PrefixIndex } from './prefix-index.ts';
+
+export interface KeyWrite {
+  readonly key: Uint8Array;
+  /** Undefined for a delete. */
+  readonly value?: Uint8Array | undefined;
+}
+
+/** Stands for the result of an `add`, and is as long as any. A counter that exists counts as unchanged. */
+const COUNTER = new Uint8Array(20);
+
+/** What the command writes if its checks pass. */
+export function writesOf(outer: Command): KeyWrite[] {
+  const command = unwrapped(outer);
+  const writes: KeyWrite[] = [];
+  for (const step of 'operations' in command ? command.operations : [command]) {
+    if (step.type === 'put' || step.type === 'delete') writes.push(step);
+    else if (step.type === 'add') writes.push({ key: step.key, value: COUNTER });
+    else if (step.type === 'cas' || step.type === 'cas-version') writes.push({ key: step.key, value: step.next });
+  }
+  return writes;
+}
+
+export class Growth<T extends { readonly prefix: string }> {
+  /** The growth under each quota that has any. */
+  readonly byQuota = new Map<T, Use>();
+  /** The keys whose shrinking has offset the growth of others, as map keys. Later transactions count them as new. */
+  readonly offsetting = new Set<string>();
+  /** Whether the writes move more attachments under a quota than could be counted. */
+  isPartial = false;
+  readonly #index: PrefixIndex<T>;
+  readonly #keys: () => LiveKeys;
+
+  constructor(index: PrefixIndex<T>, keys: () => LiveKeys) {
+    this.#index = index;
+    this.#keys = keys;
+  }
+
+  /** Adds a write of a key that is not hidden, as if it were new. Reads nothing. */
+  addPut(bytes: Uint8Array, keyStart: number, keyEnd: number, valueBytes: number): void {
+    for (const quota of this.#index.covering(bytes, keyStart, keyEnd)) {
+      const use = useIn(this.byQuota, quota);
+      use.keys += 1;
+      use.bytes += keyEnd - keyStart + valueBytes;
+    }
+  }
+
+  /** Adds the writes of one transaction. Unless it `isExact`, all keys count as new, and it reads only the owners of attachments. */
+  addWrites(writes: readonly KeyWrite[], isExact: boolean): void {
+    const keys = this.#keys();
+    const page = new PageReader(keys);
+    const latest = new Map(writes.map((write) => [bytesToMapKey(write.key), write]));
+    const valueOf = (key: Uint8Array) => (latest.get(bytesToMapKey(key)) ?? keys.get(key))?.value;
+    const net = new Map<T, Use>();
+    const shrinking: string[] = [];
+    let hasGrowth = false;
+    overlap(latest, ([name, { key, value }]) => {
+      const quotas = this.#index.covering(countedKeyOf(key, valueOf));
+      if (quotas.length === 0) return;
+      if (isOfKind(key, 'owner')) this.#addMove(key, quotas, page);
+      const former = isExact && !this.offsetting.has(name) ? keys.get(key)?.value : undefined;
+      if (former !== undefined && value === COUNTER) return;
+      const change = addUse(useOf(key, value?.length), useOf(key, former?.length), -1);
+      if (change.bytes < 0) shrinking.push(name);
+      hasGrowth ||= change.bytes > 0;
+      for (const quota of quotas) addUse(useIn(net, quota), change);
+    });
+    if (hasGrowth as boolean) for (const name of shrinking) this.offsetting.add(name);
+    for (const [quota, use] of net)
+      if (use.keys > 0 || use.bytes > 0) addUse(useIn(this.byQuota, quota), atLeastNone(use));
+  }
+
+  /** A new owner brings the attachments under its quotas. */
+  #addMove(record: Uint8Array, quotas: readonly T[], page: PageReader): void {
+    const owner = this.#keys().get(record)?.value;
+    const entered = quotas.filter((quota) => owner !== undefined && !this.#index.covering(owner).includes(quota));
+    if (entered.length === 0) return;
+    const { use, rest } = page.sum(attachmentsOf(attachmentIdOf(record) as string));
+    this.isPartial ||= rest !== undefined;
+    for (const quota of entered) addUse(useIn(this.byQuota, quota), use);
+  }
+}
+
+export function atLeastNone({ keys, bytes }: Use): Use {
+  return { keys: Math.max(0, keys), bytes: Math.max(0, bytes) };
+}
+
+/** The entry of the item, which is created if there is none. */
+export function useIn<T>(uses: Map<T, Use>, item: T): Use {
+  let use = uses.get(item);
+  if (use === undefined) uses.set(item, (use = noUse()));
+  return use;
+}

@@ -1,0 +1,132 @@
+/**
+ * What a replica stores under each quota. No command reads it, so replicas may learn of a quota at different times.
+ *
+ * State: a tally for each prefix. Invariant: a counted tally equals the use of the stored keys, and is stored with them.
+ */
+import { FRAME_BYTES_MAX } from '@kvorum/common';
+import type { GroupUse, Use } from '@kvorum/common/internal';
+import { addUse, isOfKind, noUse } from '@kvorum/common/internal';
+import type { Flush, FlushSteps } from '../../storage/record-span.ts';
+import { spansOf } from '../../storage/record-span.ts';
+import type { StateRecord } from '../../storage/storage-ports.ts';
+import type { Intent } from '../intents/intent-record.ts';
+import type { IntentTable } from '../intents/intent-table.ts';
+import type { KeyTable } from '../key-value/key-table.ts';
+import type { GroupStorage, RecordKind } from '../side-records.ts';
+import { encodeRecord, flushOf, SIDE_RECORD, sideKinds, storedRecord } from '../side-records.ts';
+import type { Table } from '../state-machine.ts';
+import type { KeyWrite } from './growth.ts';
+import { atLeastNone, Growth } from './growth.ts';
+import { useOf } from './key-use.ts';
+import { PrefixIndex } from './prefix-index.ts';
+import { UsageFlush } from './usage-flush.ts';
+
+export interface Tally extends Use {
+  readonly prefix: string;
+  /** Until it is set, the tally lacks some of the keys that were stored when it began. */
+  isCounted: boolean;
+  /** What the stored intents would add. Undefined before the tally's first flush. */
+  intended?: Use;
+}
+
+/** The bound on what a write of an owner record adds, since its attachments come with it. */
+const ANY_BYTES = 2 ** 50;
+
+const talliesRecord: RecordKind<readonly Tally[]> = {
+  prefix: [SIDE_RECORD, sideKinds.usage],
+  what: (group) => `the use of the quotas in group ${group}`,
+  write: (writer, tallies) =>
+    void writer.list(tallies, (w, { prefix, keys, bytes }) => w.text(prefix).uint(keys).uint(bytes)),
+  read: (reader) =>
+    reader.list(FRAME_BYTES_MAX, (r) => ({
+      prefix: r.text(FRAME_BYTES_MAX),
+      keys: r.uint(),
+      bytes: r.uint(),
+      isCounted: true,
+    })),
+};
+
+export class UsageTable implements Table {
+  readonly #keys: KeyTable;
+  readonly #intents: IntentTable;
+  #index: PrefixIndex<Tally>;
+  #mayBeStored: boolean;
+
+  constructor(place: GroupStorage, keys: KeyTable, intents: IntentTable) {
+    this.#keys = keys;
+    this.#intents = intents;
+    this.#index = new PrefixIndex(storedRecord(place, talliesRecord, '') ?? []);
+    this.#mayBeStored = this.tallies.length > 0;
+  }
+
+  get tallies(): readonly Tally[] {
+    return this.#index.all;
+  }
+
+  /** Keeps tallies for just these prefixes. Returns the new ones, to which the caller must add the keys stored now. No flush may be in flight. */
+  track(prefixes: readonly string[]): Tally[] {
+    const known = new Map(this.tallies.map((tally) => [tally.prefix, tally]));
+    this.#index = new PrefixIndex(
+      prefixes.map((prefix) => known.get(prefix) ?? { prefix, keys: 0, bytes: 0, isCounted: false }),
+    );
+    return this.tallies.filter(({ prefix }) => !known.has(prefix));
+  }
+
+  /** An exact report is as of the last flush. Any other bounds the present use from above. Neither reads the storage. */
+  report(isExact: boolean): GroupUse[] {
+    const { changes, bytes, hasOwnerRecord } = this.#keys.unflushed;
+    const bound = { keys: changes, bytes };
+    const intended = [...this.#intents.all].flatMap(writesOf);
+    for (const { key, value } of intended) addUse(bound, useOf(key, value?.length));
+    if (hasOwnerRecord || intended.some(({ key }) => isOfKind(key, 'owner'))) bound.bytes = ANY_BYTES;
+    return this.tallies.map((tally) => ({
+      prefix: tally.prefix,
+      isCounted: tally.isCounted,
+      stored: atLeastNone(tally),
+      pending: isExact ? (tally.intended ?? noUse()) : bound,
+    }));
+  }
+
+  /** Called after the keys' table has started its flush. */
+  startFlush(): Flush {
+    const index = this.#index;
+    if (index.all.length === 0 && !this.#mayBeStored) return flushOf([]);
+    const keys = this.#keys;
+    const flush = new UsageFlush(index, keys);
+    const intents = [...this.#intents.all];
+    const counted = index.all.filter(({ isCounted }) => isCounted);
+    let intended: Growth<Tally> | undefined;
+    const readIntents = (): void => {
+      const flushed = keys.flushedKeys();
+      intended = new Growth(index, () => flushed);
+      for (const intent of intents) intended.addWrites(writesOf(intent), true);
+    };
+    function* steps(): FlushSteps {
+      yield* flush.steps();
+      if (intents.length > 0) yield { type: 'read', read: readIntents };
+    }
+    const record = (): StateRecord => {
+      const next = counted.map((tally) => ({
+        ...tally,
+        ...atLeastNone(addUse({ ...tally }, flush.changes.get(tally) ?? noUse())),
+      }));
+      return encodeRecord(talliesRecord, '', next.length === 0 ? undefined : next);
+    };
+    return {
+      steps: steps(),
+      records: { [Symbol.iterator]: () => spansOf([record()])[Symbol.iterator]() },
+      flushed: () => {
+        this.#mayBeStored = counted.length > 0;
+        for (const [tally, change] of flush.changes) addUse(tally, change);
+        for (const tally of index.all) tally.intended = intended?.byQuota.get(tally) ?? noUse();
+      },
+    };
+  }
+}
+
+/** Leaves out the touches. */
+function writesOf({ revision, writes }: Intent): KeyWrite[] {
+  return writes.flatMap(({ key, record }) =>
+    record && record.version !== revision ? [] : { key, value: record?.value },
+  );
+}
