@@ -113,7 +113,8 @@ export function definitionOfResult(type: CommandResult['type']): ResultDefinitio
 
 /** Whether {@link applyCommand} can execute a command of this type. @internal */
 export function isBasicType(type: Command['type']): type is BasicCommand['type'] {
-  return commands[type].tag <= basicCommands.add.tag;
+  // A lookup by name is slow, and a put is tested several times at each replica.
+  return type === 'put' || commands[type].tag <= basicCommands.add.tag;
 }
 
 export function writeCommand(writer: Writer, command: Command): void {
@@ -163,9 +164,15 @@ export class CommandSpan {
     const keyBytes = reader.skipBytes(anyBytes);
     this.keyEnd = reader.offset;
     this.keyStart = this.keyEnd - keyBytes;
-    const definition = definitionsByTag[tag] as CommandDefinition<Command>;
-    this.decoded = definition.skip === undefined ? definition.read(reader, reader.since(this.keyStart)) : undefined;
-    this.valueBytes = definition.skip?.(reader) ?? definition.payloadBytes(this.decoded as Command);
+    if (this.type === 'put') {
+      // Each replica passes over a put four times, and V8 cannot inline a call that every definition shares.
+      this.decoded = undefined;
+      this.valueBytes = reader.skipBytes(anyBytes);
+    } else {
+      const definition = definitionsByTag[tag] as CommandDefinition<Command>;
+      this.decoded = definition.skip === undefined ? definition.read(reader, reader.since(this.keyStart)) : undefined;
+      this.valueBytes = definition.skip?.(reader) ?? definition.payloadBytes(this.decoded as Command);
+    }
     this.end = reader.offset;
     return this;
   }

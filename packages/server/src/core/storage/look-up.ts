@@ -3,8 +3,11 @@ import { copyBytes, Reader, Writer } from '@kvorum/common';
 import { checkSeal } from './sealed-record.ts';
 import { sortedPlaces } from './sorted-keys.ts';
 
-/** Reads keys in ascending order. A result has passed a checksum, and is valid until the next call. */
-export type Seek = (key: Uint8Array) => Uint8Array | undefined;
+/** Reads keys in ascending order. */
+export interface Seeker {
+  /** The record of the key between these offsets. It has passed a checksum, and is valid until the next call. */
+  seek(bytes: Uint8Array, start: number, end: number): Uint8Array | undefined;
+}
 
 /**
  * Returns the records of the first keys, and of at least one, for {@link FoundRecords}. Each key comes with its length. The reads go in
@@ -12,7 +15,7 @@ export type Seek = (key: Uint8Array) => Uint8Array | undefined;
  * `found` is scratch memory.
  */
 export function lookUpIn(
-  startSeeking: () => Seek,
+  startSeeking: () => Seeker,
   keys: Uint8Array,
   bytesMax: number,
   isLate = (): boolean => false,
@@ -20,14 +23,14 @@ export function lookUpIn(
 ): Uint8Array {
   const bounds = boundsOf(keys);
   for (let count = bounds.length / 2; ;) {
-    const seek = startSeeking();
+    const seeker = startSeeking();
     const offsets = new Uint32Array(1 + 2 * count).fill(count, 0, 1);
     const head = new Uint8Array(offsets.buffer);
     found.truncate(0).raw(head);
     let done = 0;
     for (const place of sortedPlaces({ bytes: keys, bounds, stride: 2 }, 0, count)) {
       if (done > 0 && (found.length - head.length > bytesMax || isLate())) break;
-      const record = seek(keys.subarray(bounds[2 * place], bounds[2 * place + 1]));
+      const record = seeker.seek(keys, bounds[2 * place] as number, bounds[2 * place + 1] as number);
       offsets[1 + 2 * place] = found.length;
       offsets[2 + 2 * place] = (record === undefined ? found : found.raw(record)).length;
       done += 1;
@@ -50,13 +53,17 @@ function boundsOf(keys: Uint8Array): Int32Array {
 }
 
 /** Like `lookUpIn`, for a storage that has no checksums of its own. Throws CorruptRecord. */
-export function lookUpSealed(get: Seek, keys: Uint8Array, bytesMax: number): Uint8Array {
-  const seek: Seek = (key) => {
-    const record = get(key);
+export function lookUpSealed(
+  get: (key: Uint8Array) => Uint8Array | undefined,
+  keys: Uint8Array,
+  bytesMax: number,
+): Uint8Array {
+  const seek: Seeker['seek'] = (bytes, start, end) => {
+    const record = get(bytes.subarray(start, end));
     if (record !== undefined) checkSeal(record, 'a stored record');
     return record;
   };
-  return lookUpIn(() => seek, keys, bytesMax);
+  return lookUpIn(() => ({ seek }), keys, bytesMax);
 }
 
 /** The result of `lookUpIn`, which begins with the number of records and the offsets of each. An absent record is empty. */

@@ -120,6 +120,16 @@ export class DiskTable extends SharedFile implements SortedTable {
     return this.#findInBlock(page, place, key);
   }
 
+  /** Whether the table has a record in the range. It reads a block only if none begins there. */
+  overlaps({ start, end }: KeyRange): boolean {
+    const before = this.#index.countBefore(start);
+    if (before < (end === undefined ? this.blocks : this.#index.countBefore(end))) return true;
+    const block = before === 0 ? undefined : this.#read(this.#index.pageOf(before - 1), before - 1);
+    return (
+      block !== undefined && block.countBefore(start) < (end === undefined ? block.length : block.countBefore(end))
+    );
+  }
+
   cursor(): TableCursor {
     return new TableCursor(this.#index, (page, place, memoryFor) => this.#read(page, place, memoryFor));
   }

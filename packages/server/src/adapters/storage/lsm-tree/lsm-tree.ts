@@ -10,7 +10,7 @@
 import type { KeyRange } from '@kvorum/common';
 import type { RecordSpan, StateRecord, StateSnapshot } from '../../../core/index.ts';
 import { CorruptRecord, inOneOrder } from '../../../core/index.ts';
-import type { Seek } from '../../../core/storage/look-up.ts';
+import type { Seeker } from '../../../core/storage/look-up.ts';
 import { NoRoom } from '../disk-room.ts';
 import type { StorageFiles } from '../storage-files.ts';
 import type { TreeSpace } from '../volume.ts';
@@ -179,9 +179,9 @@ export class LsmTree {
     return this.#version.get(key);
   }
 
-  /** Reads keys in ascending order, within this turn. */
-  seeker(): Seek {
-    return this.#version.seeker();
+  /** Reads the keys with this prefix in ascending order, within this turn. */
+  seeker(prefix: Uint8Array): Seeker {
+    return this.#version.seeker(prefix);
   }
 
   /** Reads a range as it is now, regardless of later writes. */

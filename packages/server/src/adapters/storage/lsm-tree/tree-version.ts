@@ -3,9 +3,9 @@
  * Reads throw CorruptRecord, and may throw `COLD`; a snapshot that has thrown `COLD` can be read on.
  */
 import type { KeyRange } from '@kvorum/common';
-import { fnv1a } from '@kvorum/common';
+import { fnv1a, keysWith } from '@kvorum/common';
 import type { StateSnapshot } from '../../../core/index.ts';
-import type { Seek } from '../../../core/storage/look-up.ts';
+import type { Seeker } from '../../../core/storage/look-up.ts';
 import type { Block } from './block.ts';
 import type { DiskTable } from './disk-table.ts';
 import { bytesOf } from './garbage.ts';
@@ -43,16 +43,11 @@ export class TreeVersion {
     return found instanceof ValueReference ? this.values.get(found) : found;
   }
 
-  /** Like `get`, for keys in ascending order. It bypasses the cache. */
-  seeker(): Seek {
-    const cursors = [...this.recent, ...this.tables.map((table) => table.cursor())];
-    let memory = new Uint8Array(0);
-    return (key) => {
-      const found = findIn(cursors, key);
-      if (!(found instanceof ValueReference)) return found;
-      if (found.length > memory.length) memory = new Uint8Array(found.length);
-      return this.values.read(found, memory.subarray(0, found.length));
-    };
+  /** Like `get`, for keys in ascending order that all lack this prefix. It bypasses the cache. */
+  seeker(prefix: Uint8Array): Seeker {
+    const range = keysWith(prefix);
+    const cursors = this.tables.filter((table) => table.overlaps(range)).map((table) => table.cursor());
+    return new TreeSeeker([...this.recent.filter(({ length }) => length > 0), ...cursors], this.values, prefix);
   }
 
   /** Keeps the files open until it is closed. */
@@ -74,6 +69,36 @@ export class TreeVersion {
     const held = [...this.tables, this.values];
     for (const each of held) each.retain();
     return () => held.forEach((each) => each.release());
+  }
+}
+
+class TreeSeeker implements Seeker {
+  readonly #tables: readonly Pick<SortedTable, 'find'>[];
+  readonly #values: ValueFiles;
+  readonly #prefix: Uint8Array;
+  /** For each length of a key, an array that begins with the prefix. Filling one is cheaper than creating a view. */
+  readonly #keys: Uint8Array[] = [];
+  #memory = new Uint8Array(0);
+
+  constructor(tables: readonly Pick<SortedTable, 'find'>[], values: ValueFiles, prefix: Uint8Array) {
+    this.#tables = tables;
+    this.#values = values;
+    this.#prefix = prefix;
+  }
+
+  seek(bytes: Uint8Array, start: number, end: number): Uint8Array | undefined {
+    const key = (this.#keys[end - start] ??= this.#newKey(end - start));
+    for (let at = start; at < end; at += 1) key[key.length - end + at] = bytes[at] as number;
+    const found = findIn(this.#tables, key);
+    if (!(found instanceof ValueReference)) return found;
+    if (found.length > this.#memory.length) this.#memory = new Uint8Array(found.length);
+    return this.#values.read(found, this.#memory.subarray(0, found.length));
+  }
+
+  #newKey(length: number): Uint8Array {
+    const key = new Uint8Array(this.#prefix.length + length);
+    key.set(this.#prefix);
+    return key;
   }
 }
 

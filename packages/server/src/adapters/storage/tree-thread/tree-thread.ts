@@ -9,7 +9,6 @@ import type { MessagePort } from 'node:worker_threads';
 import { parentPort } from 'node:worker_threads';
 import { copyBytes, Writer } from '@kvorum/common';
 import type { StateRecord } from '../../../core/index.ts';
-import type { Seek } from '../../../core/storage/look-up.ts';
 import { lookUpIn } from '../../../core/storage/look-up.ts';
 import { garbageLimit } from '../../process/heap.ts';
 import type { FileCalls } from '../file-calls.ts';
@@ -57,11 +56,6 @@ const calls: TreeCalls = {
   commit: (blocks) => tree().commit(Array.from(receiver.take(blocks), copyOf)),
   commitInOrder: (blocks) => tree().commitInOrder(receiver.take(blocks)),
   lookUp: (prefix, keys, bytesMax) => {
-    const full = new Writer().raw(prefix);
-    const startSeeking = (): Seek => {
-      const seek = tree().seeker();
-      return (key) => seek(full.truncate(prefix.length).part(key, 0, key.length).written);
-    };
     let endMs = performance.now() + LOOKUP_MS_MAX;
     let calls = 0;
     const isLate = (): boolean => {
@@ -69,7 +63,7 @@ const calls: TreeCalls = {
       endMs = performance.now() + LOOKUP_MS_MAX;
       return true;
     };
-    return lookUpIn(startSeeking, keys, bytesMax, isLate, lookupMemory);
+    return lookUpIn(() => tree().seeker(prefix), keys, bytesMax, isLate, lookupMemory);
   },
   estimateGarbage: async () => {
     const live: LiveSample[] = [];
