@@ -46,7 +46,7 @@ class Kinds {
 }
 
 /** Enough runs to generate the rarest kind. */
-const everyKind = { ...fixed, numRuns: 2500 };
+const everyKind = { ...fixed, numRuns: 3000 };
 
 describe('requests', () => {
   it('of every kind survive a frame', () => {

@@ -87,9 +87,10 @@ it('stops when an import brings the head back, and otherwise completes an interr
   const pages = await stored();
   const scanGroup = Reflect.get(parts, 'scanGroup');
   const spy = vi.spyOn(parts, 'scanGroup').mockImplementationOnce(async function* (this: TransactionParts, head) {
+    let first;
     for await (const page of scanGroup.call(this, head)) {
       yield page;
-      if ((await client.get(head)) === undefined) await client.put(head, 'imported');
+      if ((await client.get((first ??= page.key))) === undefined) await client.put(head, 'imported');
     }
   });
   await sweep().finally(() => spy.mockRestore());

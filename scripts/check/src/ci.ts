@@ -11,7 +11,7 @@ import { print, runStep, summaryOf } from './step.ts';
 
 /** The linters make much short-lived garbage. A step that builds or runs the program must not get this: V8 rejects a code cache made with other flags. */
 const LARGE_YOUNG_GENERATION = { NODE_OPTIONS: `--max-semi-space-size=64 ${process.env['NODE_OPTIONS'] ?? ''}` };
-const SCENARIOS = 'chaos-3,chaos-5,chaos-limits,chaos-elastic,chaos-coordination,chaos-transactions,aimed-3,power-3';
+const SCENARIOS = 'chaos-3,chaos-5,chaos-limits,chaos-quotas,chaos-coordination,chaos-transactions,aimed-3,power-3';
 
 /** These start real servers, which have timeouts. */
 const WITH_SERVERS: readonly Step[] = [

@@ -20,6 +20,7 @@ const checkers = [
   [/^replicas differ|^group \d+: after \d+ entries/, 'equal replicas'],
   [/^(a|the) \w+ read of|^no order of all writes/, 'consistency levels'],
   [/^watch of /, 'watch events'],
+  [/^the quota/, 'quotas'],
   [/^history of /, 'history reads'],
   [/^stalled watch of /, 'stalled watches'],
   [/^early expiry:/, 'early expiry'],

@@ -120,6 +120,18 @@ it.concurrent.for([
   expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
 });
 
+it.concurrent.for(['directories', 'backup'])('keeps the quota in the %s of format 8', async (source, { at }) => {
+  const expected = unpack('format-8-quotas', at('.'));
+  const prepare = async (client) => {
+    if (source === 'backup') await client.restore(() => createReadStream(at('backup')));
+    expect(await client.cluster.quotas()).toEqual([
+      { prefix: 'large-', keys: 41, keysMax: 41, bytes: 41 * 65_544 - 10, bytesMax: 2 ** 30, isEstimate: false },
+    ]);
+    await expect(client.put('large-new', '')).rejects.toThrow('quota exceeded');
+  };
+  expect(valuesOf(await served(at(source === 'backup' ? 'new' : '.'), { prepare }))).toEqual(valuesOf(expected));
+});
+
 it.concurrent('restores a backup of format 1', async ({ at }) => {
   const expected = unpack('format-4', at('.'));
   const found = await served(at('new'), { prepare: (client) => client.restore(() => createReadStream(at('backup'))) });

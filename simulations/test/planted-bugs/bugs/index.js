@@ -28,6 +28,7 @@ import { slowReadBugs } from './slow-reads.js';
 import { storageBugs } from './storage.js';
 import { transactionBugs } from './transactions.js';
 import { turnBugs } from './turns.js';
+import { quotaBugs } from './quotas.js';
 
 export const bugs = [
   ...protocolBugs,
@@ -49,6 +50,7 @@ export const bugs = [
   ...coordinationBugs,
   ...transactionBugs,
   ...historyBugs,
+  ...quotaBugs,
   ...boundBugs,
   ...labBugs,
 ];

@@ -341,6 +341,8 @@ function decisions(caller: Caller): Record<string, string> {
   return Object.fromEntries(
     pending.map(([name, wait]) => {
       const reply = wait();
+      // Such a reply has the token's prefixes in place of any count.
+      if (reply.type === 'usage' && reply.allowed.length > 0 && reply.rows.length === 0) return [name, 'forbidden'];
       // The gateway answers `busy` before the check.
       const isDenied = reply.type === 'refused' && ['forbidden', 'unauthenticated', 'busy'].includes(reply.code);
       return [name, isDenied ? reply.code : 'allowed'];
