@@ -13,6 +13,7 @@ import { mark } from '../marks.ts';
 import type { PeerMessageOf, SnapshotProgress } from '../peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../peer-protocol.ts';
 import { installedRecord } from '../state/group-state.ts';
+import { precedesParts } from '../state/history/previous-records.ts';
 import { isReadOnDemand } from '../state/side-records.ts';
 import { compareKey } from '../storage/key-order.ts';
 import type { AppliedStateStorage, StateInstall, StateRecord } from '../storage/storage-ports.ts';
@@ -84,6 +85,14 @@ interface Transfer {
 const DEMAND_ROUNDS = 10;
 
 const isLast = ({ records, isChanges }: Part): boolean => records.length === 0 && isChanges !== true;
+
+/**
+ * The point from which another transfer can resume, if any. Previous values may be written ahead of a flush, so two states of one position
+ * are equal only before them.
+ */
+function resumePointOf({ progress, isAmidChanges }: Fetch): SnapshotProgress | undefined {
+  return progress !== undefined && !isAmidChanges && precedesParts(progress.lastKey) ? progress : undefined;
+}
 
 export class SnapshotReceiver {
   readonly #ports: ReceiverPorts;
@@ -171,11 +180,12 @@ export class SnapshotReceiver {
   }
 
   /** Requests the parts that fit the window. The first part opens the transfer, and is requested alone. */
-  #ask({ group, atLeast, progress, isAmidChanges, transfer }: Fetch): void {
+  #ask(fetch: Fetch): void {
+    const { group, atLeast, transfer } = fetch;
     const end = transfer.part === 0 ? 1 : transfer.part + SNAPSHOT_WINDOW;
     const request = { type: 'snapshot-request', group, transfer: transfer.number, atLeast } as const;
     for (let part = transfer.asked; part < end; part += 1) {
-      const resume = part === 0 && !isAmidChanges ? progress : undefined;
+      const resume = part === 0 ? resumePointOf(fetch) : undefined;
       if (!transfer.waiting.has(part)) this.#host.send(transfer.from, { ...request, part, resume });
     }
     transfer.asked = end;
@@ -232,7 +242,7 @@ export class SnapshotReceiver {
 
   /** Keeps the records of an earlier sender if this one has the same position, and discards them otherwise. */
   #resumeAt(fetch: Fetch, index: number): void {
-    if (fetch.progress === undefined || (fetch.progress.index === index && !fetch.isAmidChanges)) return;
+    if (fetch.progress === undefined || resumePointOf(fetch)?.index === index) return;
     this.#discard(fetch);
     fetch.install = this.#ports.stateStorage.install(fetch.group);
     fetch.progress = undefined;

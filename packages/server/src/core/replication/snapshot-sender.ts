@@ -148,7 +148,7 @@ export class SnapshotSender {
     const index = applied.storedIndex();
     if (index < atLeast || applied.isStoredOutdated === true) return undefined;
     this.#end((sending) => sending.to === to && (sending.group === group || isRead(sending)));
-    // All members have the same state at one position, so the records that the receiver got from another sender stay valid.
+    // The receiver offers to resume only where all members have the same records at one position.
     const start = resume?.index === index ? Uint8Array.of(...resume.lastKey, 0) : new Uint8Array();
     const source = new SnapshotSource(this.#storage, group, applied, start, this.#settings.limits.snapshotChunkBytes);
     const prefetcher = new Prefetcher(this.#storage, () => this.#sendWanted(sending), true);

@@ -9,6 +9,7 @@ import type { AppliedState } from '../../../src/core/index.ts';
 import { CorruptRecord, seal, unseal } from '../../../src/core/index.ts';
 import { SnapshotReceiver } from '../../../src/core/replication/snapshot-receiver.ts';
 import { SnapshotSender } from '../../../src/core/replication/snapshot-sender.ts';
+import { HEAD, partKey } from '../../../src/core/state/history/previous-records.ts';
 import { ColdStorage } from '../cold-storage.ts';
 import { b, text } from '../values.ts';
 
@@ -312,6 +313,24 @@ describe('a transfer that is interrupted', () => {
     pair.receiver.incarnation = 2;
     pair.receiver.rounds(1);
     expectResumed(pair);
+  });
+
+  it.each(['first', 'second'])('mixes no previous values if the %s sender has written some ahead', (ahead) => {
+    const pair = new Pair(0);
+    const value = sealed(new Uint8Array(defaultLimits.snapshotChunkBytes / 2));
+    const partsOf = (segment: number) => [0, 1, HEAD].map((part) => ({ key: partKey(segment, part), value }));
+    for (const side of [pair.third, pair.sender]) side.storage.write(GROUP, partsOf(1));
+    (ahead === 'first' ? pair.third : pair.sender).storage.write(GROUP, partsOf(2));
+    pair.receiver.others = [2, 3];
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
+    pair.exchange((message) => message.type === 'snapshot-request' && message.part > 0);
+    pair.receiver.suspects = [3];
+    pair.receiver.rounds(2);
+    pair.exchange();
+    const keysOf = ({ storage }: Side) =>
+      storage.dump(GROUP).flatMap((each) => (isInstalledRecord(each) ? [] : each.key.join()));
+    expect(pair.receiver.installed).toBe(1);
+    expect(keysOf(pair.receiver)).toEqual(keysOf(pair.sender));
   });
 
   // chaos-5, seed 5340: the disk of the receiver hung for longer than the sender keeps a transfer.

@@ -5,7 +5,7 @@
  * each part. Invariant: the records depend only on the entries, not on the flushes that wrote them.
  */
 import type { GroupId } from '@kvorum/common';
-import { decodeAll, DecodeError, mapKeyToBytes, Reader, Writer } from '@kvorum/common';
+import { bytesToMapKey, decodeAll, DecodeError, mapKeyToBytes, Reader, Writer } from '@kvorum/common';
 import { beginUnsealed, readSealed, sealAt } from '../../storage/sealed-record.ts';
 import { decodeStored } from '../../storage/storage-ports.ts';
 import type { KeyRecord } from '../key-value/key-record.ts';
@@ -46,6 +46,11 @@ export function partKey(segment: number, part: number): Uint8Array {
       segmentName(segment) +
       String.fromCharCode(part >>> 24, (part >>> 16) & 255, (part >>> 8) & 255, part & 255),
   );
+}
+
+/** Whether the key sorts before every part. */
+export function precedesParts(key: Uint8Array): boolean {
+  return bytesToMapKey(key.subarray(0, PREFIX.length)) < PREFIX;
 }
 
 export function isPartKey(key: Uint8Array): boolean {
