@@ -110,6 +110,7 @@ export class HistoryTable implements Table {
     this.#segments = new SideRecords(place, segmentRecord);
     this.#bytes = this.spans.reduce((sum, { bytes }) => sum + bytes, 0);
     this.#deferredCount = deferredCountIn(open.written);
+    previous.ceiling = ceilingOf(this.#summary, this.#summary.stamp.spareBytes);
   }
 
   // ---- Reading ----
@@ -529,7 +530,12 @@ export class HistoryTable implements Table {
     summary.isRecording = budget > 0;
     this.#spanBytes = budget / SPANS;
     this.previous.firstSegment = spans[0]?.first ?? summary.openNumber;
-    this.previous.ceiling = ceilingOf(summary, summary.stamp.spareBytes);
+    const ceiling = ceilingOf(summary, summary.stamp.spareBytes);
+    if (ceiling > this.previous.ceiling && this.defers && spans.length > 0) {
+      this.closeSegment();
+      this.previous.keepCeilingBelow(summary.openNumber);
+    }
+    this.previous.ceiling = ceiling;
     this.#record.set(summary);
   }
 

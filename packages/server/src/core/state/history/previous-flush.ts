@@ -6,7 +6,7 @@
  * kept. State: the records that are not written yet, and the size of each span's values.
  */
 import type { GroupId } from '@kvorum/common';
-import { Writer } from '@kvorum/common';
+import { bytesToMapKey, copyBytes, Writer } from '@kvorum/common';
 import { compareKey } from '../../storage/key-order.ts';
 import { FoundRecords } from '../../storage/look-up.ts';
 import type { FlushSteps } from '../../storage/record-span.ts';
@@ -38,6 +38,13 @@ export interface Pending {
   /** The ordinals of the purged changes, by segment. */
   readonly erased: Map<number, Set<number>>;
   readonly removed: number[];
+  /** The ceiling before each rise, by the first segment after the rise. */
+  readonly ceilings: Map<number, number>;
+}
+
+/** The size of some values of a span, from this segment on. */
+interface Size extends Pick<Run, 'segment' | 'span'> {
+  readonly bytes: number;
 }
 
 export interface FlushLimits {
@@ -49,7 +56,7 @@ export interface FlushLimits {
   readonly heldBytesMax: number;
 }
 
-/** The size of a span whose values exceed the budget and were not all stored. It makes the leader trim the span. */
+/** The size of a span whose values exceed the budget, so that some replica may lack them. It makes the leader trim the span. */
 const OVERFLOWED = DEFERRED_BYTES_MAX;
 /** Values up to this size are stored under any budget. */
 const BUDGET_MIN = 256 * 1024;
@@ -61,7 +68,7 @@ export class PreviousFlush {
   readonly #pending: Pending;
   readonly #replaced: ReplacedValues;
   readonly #limits: FlushLimits;
-  #records: PackedRecord[] = [];
+  readonly #records = new Map<string, PackedRecord>();
   /** Holds the parts of `#records` that have new values. */
   readonly #memory = new SegmentMemory();
   #heldBytes = 0;
@@ -86,9 +93,9 @@ export class PreviousFlush {
     return this.spanBytes.get(span) === OVERFLOWED;
   }
 
-  /** The records that remain for the flush, once the steps have ended. */
+  /** The records that are not written yet. Once the steps have ended, they go with the flush. */
   records(): Iterable<RecordSpan> {
-    return inKeyOrder(this.#records);
+    return inKeyOrder([...this.#records.values()]);
   }
 
   /** Frees the memory of the records so far. */
@@ -99,14 +106,26 @@ export class PreviousFlush {
   *steps(): FlushSteps {
     const { runs, erased, removed } = this.#pending;
     const isRetained = (segment: number): boolean => segment >= this.#limits.firstSegment;
+    const stored = [...this.spanBytes]
+      .sort(([a], [b]) => b - a)
+      .map(([span, bytes]) => ({ segment: span, span, bytes }));
     // The newest come first, because the history sheds the oldest if the budget does not hold all.
-    yield* this.#append(runs.filter(({ segment }) => isRetained(segment)).reverse());
-    if (erased.size > 0) yield* this.#writeAhead();
+    const added = yield* this.#append(runs.filter(({ segment }) => isRetained(segment)).reverse());
+    this.#applyFormerCeilings([...added, ...stored]);
     for (const [segment, ordinals] of erased) if (isRetained(segment)) yield* this.#erase(segment, ordinals);
     yield* this.#remove(removed);
   }
 
-  *#append(runs: readonly Run[]): FlushSteps {
+  /** Marks the spans that did not fit before a rise: a replica that flushed then lacks their values. `sizes` has the newest first. */
+  #applyFormerCeilings(sizes: readonly Size[]): void {
+    for (const [end, ceiling] of this.#pending.ceilings) {
+      let bytesLeft = Math.max(ceiling, BUDGET_MIN);
+      for (const { segment, span, bytes } of sizes)
+        if (segment < end && (bytesLeft -= bytes) < 0) this.spanBytes.set(span, OVERFLOWED);
+    }
+  }
+
+  *#append(runs: readonly Run[]): FlushSteps<Size[]> {
     const replaced = this.#replaced;
     const lookups = new Lookups();
     for (const { segment, place, count } of runs) {
@@ -115,12 +134,15 @@ export class PreviousFlush {
         if (replaced.versionAt(at) === OLDER) replaced.writeKey(lookups.add(), at, MACHINE_RECORD);
     }
     const scratch = new Writer();
+    const sizes: Size[] = [];
     for (const run of runs) {
       const bytes = this.#budgetLeft < 0 ? 0 : yield* this.#appendRun(run, lookups, scratch);
       const total = this.#budgetLeft < 0 ? OVERFLOWED : bytes + (this.spanBytes.get(run.span) ?? 0);
       this.spanBytes.set(run.span, Math.min(total, OVERFLOWED));
+      sizes.push({ segment: run.segment, span: run.span, bytes });
     }
     scratch.release();
+    return sizes;
   }
 
   /** Returns the size of the run's values. */
@@ -187,7 +209,11 @@ export class PreviousFlush {
   }
 
   *#read(segment: number, number: number): FlushSteps<Part | undefined> {
-    const found = yield { type: 'look-up', keys: new Writer().bytes(partKey(segment, number)).finish() };
+    const key = partKey(segment, number);
+    const held = this.#records.get(bytesToMapKey(key));
+    // The part may outlive a write, which frees the record's memory.
+    if (held !== undefined) return this.#decode(copyBytes(held.bytes.subarray(held.valueStart)));
+    const found = yield { type: 'look-up', keys: new Writer().bytes(key).finish() };
     return this.#decode(new FoundRecords(found as Uint8Array).at(0));
   }
 
@@ -201,14 +227,14 @@ export class PreviousFlush {
 
   #hold(record: PackedRecord | undefined): void {
     if (record === undefined) return;
-    this.#records.push(record);
+    this.#records.set(bytesToMapKey(record.bytes.subarray(0, record.valueStart)), record);
     this.#heldBytes += record.bytes.length;
   }
 
   *#writeAhead(): FlushSteps {
-    const records = this.#records;
-    [this.#records, this.#heldBytes] = [[], 0];
-    if (records.length > 0) yield { type: 'write', records: inKeyOrder(records) };
+    yield { type: 'write', records: this.records() };
+    this.#records.clear();
+    this.#heldBytes = 0;
     this.onWritten();
   }
 }

@@ -41,7 +41,7 @@ const sizesRecord: RecordKind<ReadonlyMap<number, number>> = {
   read: (reader) => new Map(reader.list(FRAME_BYTES_MAX, (r) => [r.uint(), r.uint(DEFERRED_BYTES_MAX)] as const)),
 };
 
-const nothingPending = (): Pending => ({ runs: [], erased: new Map(), removed: [] });
+const nothingPending = (): Pending => ({ runs: [], erased: new Map(), removed: [], ceilings: new Map() });
 
 export class PreviousValues implements Table {
   /** The first retained segment and the largest size that the history can be allowed. The history sets both. */
@@ -77,6 +77,12 @@ export class PreviousValues implements Table {
 
   remove(segment: number): void {
     this.#pending.removed.push(segment);
+  }
+
+  /** Called before the ceiling rises. The present one still applies to the values of the segments below this one. */
+  keepCeilingBelow(segment: number): void {
+    const { ceilings } = this.#pending;
+    ceilings.set(segment, Math.min(this.ceiling, ceilings.get(segment) ?? Infinity));
   }
 
   readerOf(segment: number): PreviousReader {
@@ -134,8 +140,9 @@ export class PreviousValues implements Table {
   /** Called after the keys' table has started its flush. */
   startFlush(): Flush {
     const pending = this.#pending;
-    const { runs, erased, removed } = pending;
-    if (runs.length + erased.size + removed.length === 0) return { records: [], flushed: () => undefined };
+    const { runs, erased, removed, ceilings } = pending;
+    if (runs.length + erased.size + removed.length + ceilings.size === 0)
+      return { records: [], flushed: () => undefined };
     const { overlay, bytes } = this.#keys.flushing;
     const limits = {
       firstSegment: this.firstSegment,

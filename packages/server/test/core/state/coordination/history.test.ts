@@ -283,6 +283,17 @@ describe('from cluster version 5', () => {
     expect([previousOf(rig), previousOf(rig.reopen())]).toEqual([[3], [3]]);
   });
 
+  it('writes nothing ahead of a small flush that erases its own previous values', () => {
+    const rig = deferring();
+    rig.runAll([put('a', 'secret'), put('a', ''), { type: 'purge', key: b('a'), end: b('b') }]);
+    rig.tick(25);
+    const write = vi.spyOn(rig.storage, 'write');
+    rig.flush();
+    expect(write).toHaveBeenCalledOnce();
+    const stored = Buffer.concat(storedOf(rig, sideKinds.historySegment).map(({ value }) => value));
+    expect(stored.includes('secret')).toBe(false);
+  });
+
   it('keeps all previous values of a large transaction', () => {
     const rig = deferring();
     for (const key of names(6)) rig.run(put(key, 'x'.repeat(MIB)));
@@ -322,6 +333,43 @@ describe('from cluster version 5', () => {
     rig.stamp = { ...rig.stamp, deferred: tableOf(rig).uncounted };
     rig.tick(25);
     expect([changesOf(rig), storedBytes()]).toEqual([[], 0]);
+  });
+
+  describe.each(['size', 'disk'])('when the ceiling rises with the %s during a burst', (cause) => {
+    const SIZE = 128 * 1024;
+
+    /** The old ceiling holds 11 of the 20 values. The follower flushes just before the rise. */
+    function previousAtBoth(putsBefore: number, leaderRestartsAt: number[]) {
+      const [leader, follower] = [deferring(), deferring()];
+      for (const rig of [leader, follower]) {
+        rig.run(setHistory({ isEnabled: false }));
+        for (const key of names(20)) rig.run(put(key, 'x'.repeat(SIZE / 4)));
+        if (cause === 'disk') rig.stamp = { ...rig.stamp, spareBytes: 3 * SIZE };
+        rig.flush().run(setHistory({ isEnabled: true, bytes: cause === 'size' ? SIZE : 100 * SIZE }));
+        for (const [place, key] of names(20).entries()) {
+          if (rig === leader ? leaderRestartsAt.includes(place) : place === putsBefore) rig.reopen();
+          if (place === putsBefore) {
+            rig.stamp = { ...rig.stamp, spareBytes: undefined };
+            if (cause === 'size') rig.run(setHistory({ bytes: 100 * SIZE }));
+          }
+          rig.run(put(key, ''));
+        }
+      }
+      const deferred = tableOf(leader.flush()).uncounted;
+      return [leader, follower].map((rig) => {
+        rig.stamp = { ...rig.stamp, deferred };
+        rig.tick(25);
+        return previousOf(rig.flush());
+      });
+    }
+
+    it.each([[[]], [[8]], [[8, 16]]])('trims what a follower could not store (leader restarts at %j)', (restarts) => {
+      expect(previousAtBoth(16, restarts)).toEqual([[], []]);
+    });
+
+    it('keeps the burst if it fitted until then', () => {
+      expect(previousAtBoth(8, [])).toEqual(Array(2).fill(Array(20).fill(SIZE / 4)));
+    });
   });
 });
 
