@@ -1,6 +1,7 @@
 /**
  * What a group's history must show. A read returns consecutive decided changes of its keys, newest first. It leaves out only changes that
  * were decided after it began, and changes that the retention allows to be gone. A watch is reset only if such changes follow its cursor.
+ * A purge hides the earlier changes of its keys at once, and in the end no replica stores a value that those changes replaced.
  */
 import type { LogMoment } from './log-moment.ts';
 import type { KeyChange } from './watch-events.ts';
@@ -23,6 +24,15 @@ export interface Trim {
   readonly at: LogMoment;
   readonly mayLack: number;
   readonly mustLack: number;
+}
+
+/** A purge of the keys in [start, end) in the log. Unless it was acknowledged, the group may have refused it. */
+export interface Purge {
+  readonly start: string;
+  readonly end: string | undefined;
+  readonly revision: number;
+  readonly at: LogMoment;
+  readonly isAcknowledged: boolean;
 }
 
 /** The pages of one query to one group. The times are true times. */
@@ -49,11 +59,21 @@ export function historyComplaints(
   read: HistoryRead,
   recorded: readonly RecordedChange[],
   trims: readonly Trim[],
+  purges: readonly Purge[] = [],
 ): string[] {
   const { name, startMs, endMs, sinceWallMs, version, changes, isComplete } = read;
   const hasVersion = ({ revision, previous }: PastChange): boolean =>
     version === undefined || version === revision || version === previous?.version;
-  const matching = recorded.filter((change) => change.wallMs >= sinceWallMs && hasVersion(change)).reverse();
+  const certain = purges.filter(({ at, isAcknowledged }) => isAcknowledged && at.decidedMs < startMs);
+  const shown = changes.find((change) => isPurged(change, certain));
+  if (shown !== undefined) return [`history ${name}: returned ${describe(shown)}, which is purged`];
+
+  const possible = purges.filter(({ at }) => at.proposedMs <= endMs);
+  const isHidden = (change: PastChange): boolean =>
+    isPurged(change, possible) && !changes.some((each) => isSameChange(each, change));
+  const matching = recorded
+    .filter((change) => change.wallMs >= sinceWallMs && hasVersion(change) && !isHidden(change))
+    .reverse();
   const [newest] = changes;
   const first = newest === undefined ? 0 : matching.findIndex((change) => isSameChange(newest, change));
   if (first < 0) return [`history ${name}: returned ${describe(newest)}, which is no committed change that matches`];
@@ -72,9 +92,36 @@ export function historyComplaints(
   return kept === undefined ? [] : [`history ${name}: returned ${describe(kept)}, which must be gone`];
 }
 
-export function resetComplaints({ name, revision, atMs }: WatchReset, trims: readonly Trim[]): string[] {
+/** `purges` are those that overlap the watched keys. */
+export function resetComplaints(
+  { name, revision, atMs }: WatchReset,
+  trims: readonly Trim[],
+  purges: readonly Purge[] = [],
+): string[] {
+  if (purges.some((purge) => revision < purge.revision && purge.at.proposedMs <= atMs)) return [];
   if (revision < mayLackAt(trims, atMs)) return [];
   return [`watch ${name}: reset at revision ${revision}, although the history must have every later change`];
+}
+
+/** `stored` is a replica's state after the sweeps. No value of `changes` may be written twice, or be a part of another. */
+export function erasureComplaints(
+  name: string,
+  stored: string,
+  changes: readonly Omit<PastChange, 'author'>[],
+  purges: readonly Purge[],
+): string[] {
+  const certain = purges.filter(({ isAcknowledged }) => isAcknowledged);
+  const replaced = changes.flatMap((change) =>
+    change.previous && isPurged(change, certain) ? change.previous.value : [],
+  );
+  const kept = replaced.find((value) => stored.includes(value));
+  return kept === undefined ? [] : [`purged value: ${name} still stores ${kept}`];
+}
+
+function isPurged({ key, revision }: KeyChange, purges: readonly Purge[]): boolean {
+  return purges.some(
+    ({ start, end, revision: purgedAt }) => revision < purgedAt && key >= start && (end === undefined || key < end),
+  );
 }
 
 function mayLackAt(trims: readonly Trim[], atMs: number): number {

@@ -90,6 +90,7 @@ const COORDINATION_EVENTS = [
   'keys expired',
   'leases expired',
   'previous values read',
+  'ranges purged',
   'stale writes refused',
   'transactions rejected',
   'watch events: reset',

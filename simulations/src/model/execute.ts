@@ -20,7 +20,8 @@ export function execute(model: GroupModel, command: Command): boolean {
   if (command.type === 'distributed' || isBlocked(model, command)) return false;
   if (command.type === 'decide' && command.base < model.intents.watermark) return false;
   apply(model, command);
-  return true;
+  // A backlog of expiries may have refused a purge, so each repeat may be the one that is executed.
+  return command.type !== 'purge';
 }
 
 /** From cluster version 4, what a command names expires before the command if it is overdue. */
@@ -110,8 +111,9 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
       return model.retention.configure(command, model.revision);
     case 'lock':
       return claim(model, command);
-    case 'fence':
     case 'purge':
+      return model.retention.purge(decodeUtf8(key), command.end && decodeUtf8(command.end), model.revision);
+    case 'fence':
       throw new Error(`the model has no ${command.type}`);
   }
 }

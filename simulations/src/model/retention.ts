@@ -2,14 +2,14 @@
  * Bounds on what a group's history holds. The model has no segments: it knows that a group trims whole revisions, oldest first, in steps
  * of a 64th of the age or of the budget. Simulated disks report no shortage, so the budget is the group's share of the policy's size.
  *
- * State: the policy, the recorded changes, and every move of the two bounds. Invariant: the bounds only rise.
+ * State: the policy, the recorded changes, the purges of ranges, and every move of the two bounds. Invariant: the bounds only rise.
  */
 import type { Version } from '@kvorum/common';
 import { decodeUtf8 } from '@kvorum/common';
 import type { HistoryPolicy, HistorySetCommand } from '@kvorum/common/internal';
 import { HISTORY_AGE_MS_DEFAULT, HISTORY_BYTES_DEFAULT, HISTORY_SKEW_MS_MAX } from '@kvorum/common/internal';
 import type { Batch } from '@kvorum/server/core';
-import type { LogMoment, Trim } from '../checkers/index.ts';
+import type { LogMoment, Purge, Trim } from '../checkers/index.ts';
 
 const STEPS = 64;
 /** What a change costs at most besides its key and values. It may begin a segment. */
@@ -39,6 +39,7 @@ interface Step {
 
 export class Retention {
   readonly trims: Trim[] = [];
+  readonly purges: Omit<Purge, 'isAcknowledged'>[] = [];
   origin: Origin = { wallMs: 0, decidedMs: 0, prefixes: [], keeps: 'none' };
   #policy: HistoryPolicy = {
     isEnabled: true,
@@ -109,6 +110,10 @@ export class Retention {
     );
     if (command.purges || this.#budget === 0) this.#raise(revision, revision);
     this.#trim();
+  }
+
+  purge(start: string, end: string | undefined, revision: Version): void {
+    this.purges.push({ start, end, revision, at: this.#at });
   }
 
   #trim(): void {

@@ -1,8 +1,9 @@
 /** Replays the decided logs through the model, and has the checkers compare the applications' histories with it. */
 import type { LeaseId } from '@kvorum/common';
 import { formatLeaseId, homeOfLease } from '@kvorum/common';
-import type { CalmPeriod, LogMoment, Transaction } from '../checkers/index.ts';
+import type { CalmPeriod, LogMoment, Purge, Transaction } from '../checkers/index.ts';
 import {
+  erasureComplaints,
   expiryComplaints,
   fencingComplaints,
   historyComplaints,
@@ -16,9 +17,11 @@ import {
 import type { GroupModel } from '../model/group-model.ts';
 import { replay } from '../model/replay.ts';
 import type { CoordinationLoad } from '../workload/coordination/coordination-load.ts';
+import { SECRETS } from '../workload/coordination/history-load.ts';
 import { authorOf } from '../workload/coordination/token-load.ts';
-import type { WatchLoad } from '../workload/coordination/watch-load.ts';
+import type { Selection, WatchLoad } from '../workload/coordination/watch-load.ts';
 import { selects } from '../workload/coordination/watch-load.ts';
+import { processName } from '../world/process-name.ts';
 import type { World } from '../world/world.ts';
 import type { LogRecorder } from './log-recorder.ts';
 import type { Run } from './run.ts';
@@ -63,6 +66,21 @@ export function judgeCoordination(
   }
 }
 
+/** The replicas must have flushed their states. */
+export function judgeErasure(run: Run, load: CoordinationLoad, logs: LogRecorder): void {
+  if (load.history.purges.length === 0) return;
+  const { world, roster } = run;
+  for (const [group, model] of modelsOf(run, logs)) {
+    const secrets = model.changes.filter(({ key }) => key.startsWith(SECRETS));
+    const purges = purgesOf(load, group, model);
+    for (const process of world.sound.filter((each) => !roster.isOutside(each))) {
+      const name = `group ${group} on ${processName(process)}`;
+      for (const complaint of erasureComplaints(name, world.disk(process).stateText(group), secrets, purges))
+        run.expect(false, complaint);
+    }
+  }
+}
+
 /** By group. */
 export function modelsOf(run: Run, logs: LogRecorder): Models {
   const groups = Array.from({ length: run.world.options.partitions }, (_, place) => place + 1);
@@ -92,15 +110,30 @@ function complaintsOf(watcher: WatchLoad, models: Models): string[] {
   );
 }
 
-function retentionComplaints(load: CoordinationLoad, group: number, { changes, retention }: GroupModel): string[] {
-  const resets = load.watchers.flatMap((watcher) => watcher.resets).filter((reset) => reset.group === group);
+function purgesOf({ history }: CoordinationLoad, group: number, { retention }: GroupModel): Purge[] {
+  const acknowledged = history.purges.filter((each) => each.group === group).map(({ revision }) => revision);
+  return retention.purges.map((purge) => ({ ...purge, isAcknowledged: acknowledged.includes(purge.revision) }));
+}
+
+function overlaps(selection: Selection, { start, end }: Purge): boolean {
+  return selects(selection, start) || (selection.text >= start && (end === undefined || selection.text < end));
+}
+
+function retentionComplaints(load: CoordinationLoad, group: number, model: GroupModel): string[] {
+  const { changes, retention } = model;
+  const purges = purgesOf(load, group, model);
   const reads = load.history.reads.filter((read) => read.group === group);
   const recorded = changes.map((change) => ({ ...change, author: authorOf(change.key) }));
   return [
-    ...resets.flatMap((reset) => resetComplaints(reset, retention.trims)),
+    ...load.watchers.flatMap(({ resets, selection }) => {
+      const overlapping = purges.filter((purge) => overlaps(selection, purge));
+      return resets.flatMap((reset) =>
+        reset.group === group ? resetComplaints(reset, retention.trims, overlapping) : [],
+      );
+    }),
     ...reads.flatMap((read) => {
       const selected = recorded.filter(({ key }) => selects(read.selection, key));
-      return historyComplaints(read, selected, retention.trims);
+      return historyComplaints(read, selected, retention.trims, purges);
     }),
   ];
 }

@@ -9,7 +9,7 @@ import type { Limits } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';
 import { HISTORY_AGE_MS_DEFAULT } from '@kvorum/common/internal';
 import type { CalmPeriod } from '../checkers/index.ts';
-import { judgeCoordination } from '../run/judge-coordination.ts';
+import { judgeCoordination, judgeErasure } from '../run/judge-coordination.ts';
 import { LogRecorder } from '../run/log-recorder.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import { CoordinationLoad } from '../workload/coordination/coordination-load.ts';
@@ -108,6 +108,7 @@ function coordinate(run: Run, spansGroups: boolean): void {
   // With a short age a group keeps ticking, and its replicas are seldom stored at the same index.
   setHistory(run, { ageMs: HISTORY_AGE_MS_DEFAULT });
   run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });
+  judgeErasure(run, load, logs);
 }
 
 /** A short run has few faults. If none of them has had an effect, it goes on. */

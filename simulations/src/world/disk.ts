@@ -217,6 +217,12 @@ export class Disk {
     return (this.#logs.has(group) && !this.hasTombstone(group)) || (this.#states.get(group)?.size ?? 0) > 0;
   }
 
+  /** The records of a group's applied state, with one character per byte. */
+  stateText(group: GroupId): string {
+    const values = [...(this.#states.get(group)?.values() ?? [])];
+    return values.map((value) => Array.from(value, (byte) => String.fromCharCode(byte)).join('')).join('');
+  }
+
   /** Of a group's applied state; equal states have equal hashes. */
   stateHash(group: GroupId): string {
     const state = this.#states.get(group) ?? new Map<string, Uint8Array>();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { HistoryRead, RecordedChange, Trim } from '../../src/checkers/index.ts';
-import { historyComplaints, resetComplaints } from '../../src/checkers/index.ts';
+import type { HistoryRead, Purge, RecordedChange, Trim } from '../../src/checkers/index.ts';
+import { erasureComplaints, historyComplaints, resetComplaints } from '../../src/checkers/index.ts';
 
 /** Revision n is decided at 10n ms. */
 function put(revision: number, previous?: RecordedChange['previous']): RecordedChange {
@@ -12,9 +12,9 @@ const [a1, a2, a3, a4] = [put(1), put(2), put(3, { version: 2, value: 'v2' }), p
 const trim: Trim = { at: { proposedMs: 200, decidedMs: 205 }, mayLack: 2, mustLack: 1 };
 const afterTrim = { startMs: 300, endMs: 310 };
 
-function check(read: Partial<HistoryRead>): string[] {
+function check(read: Partial<HistoryRead>, purges: Purge[] = []): string[] {
   const whole = { name: 'h', startMs: 100, endMs: 110, sinceWallMs: 0, version: undefined, isComplete: true };
-  return historyComplaints({ ...whole, changes: [], ...read }, [a1, a2, a3, a4], [trim]);
+  return historyComplaints({ ...whole, changes: [], ...read }, [a1, a2, a3, a4], [trim], purges);
 }
 
 describe('the history checker', () => {
@@ -50,5 +50,38 @@ describe('the history checker', () => {
     expect(resetComplaints({ name: 'w', revision: 1, atMs: 200 }, [trim])).toEqual([]);
     expect(resetComplaints({ name: 'w', revision: 1, atMs: 199 }, [trim])).toHaveLength(1);
     expect(resetComplaints({ name: 'w', revision: 2, atMs: 200 }, [trim])).toHaveLength(1);
+  });
+});
+
+describe('a purge', () => {
+  const purge: Purge = {
+    start: 'a',
+    end: 'b',
+    revision: 4,
+    at: { proposedMs: 33, decidedMs: 35 },
+    isAcknowledged: true,
+  };
+  const unsure = { ...purge, isAcknowledged: false };
+
+  it('must hide the earlier changes of its keys, and no others', () => {
+    expect(check({ changes: [a4] }, [purge])).toEqual([]);
+    expect(check({ changes: [a4, a3] }, [purge])).toEqual([expect.stringMatching(/is purged/)]);
+    expect(check({}, [purge])).toEqual([expect.stringMatching(/lacks put a=v4/)]);
+    expect(check({ changes: [a4] }, [{ ...purge, start: 'aa' }])).toEqual([expect.stringMatching(/lacks put a=v3/)]);
+  });
+
+  it('may have been refused unless it was acknowledged', () => {
+    expect([[a4], [a4, a3, a2, a1]].flatMap((changes) => check({ changes }, [unsure]))).toEqual([]);
+    expect(erasureComplaints('n1', 'v2', [a3], [unsure])).toEqual([]);
+  });
+
+  it('must erase the replaced values, but not the current one', () => {
+    expect(erasureComplaints('n1', 'v3', [a3], [purge])).toEqual([]);
+    expect(erasureComplaints('n1', 'v2 v3', [a3], [purge])).toHaveLength(1);
+  });
+
+  it('may reset only a watch that is behind it', () => {
+    expect(resetComplaints({ name: 'w', revision: 2, atMs: 50 }, [], [purge])).toEqual([]);
+    expect(resetComplaints({ name: 'w', revision: 4, atMs: 50 }, [], [purge])).toHaveLength(1);
   });
 });

@@ -22,6 +22,7 @@ const checkers = [
   [/^watch of /, 'watch events'],
   [/^the quota/, 'quotas'],
   [/^history of /, 'history reads'],
+  [/^purged value:/, 'erasure'],
   [/^stalled watch of /, 'stalled watches'],
   [/^early expiry:/, 'early expiry'],
   [/^late expiry:/, 'late expiry'],

@@ -1,16 +1,16 @@
 /**
  * Pages through the history of keys and prefixes. In some runs it also changes the groups' retention, and in some it writes large values,
- * which fill segments and push other changes out of the rings.
+ * which fill segments and push other changes out of the rings. In some it overwrites secrets, and purges them and other keys.
  *
- * State: every read, and the changes that were returned, from which later reads take versions and times.
+ * State: the acknowledged purges, every read, and the changes that were returned, from which later reads take versions and times.
  */
-import type { GroupId } from '@kvorum/common';
+import type { GroupId, Version } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, keysWith, NO_KEY } from '@kvorum/common';
 import type { HistoryPosition, HistorySetCommand, PastChange as EncodedChange } from '@kvorum/common/internal';
 import { HISTORY_AGE_MS_DEFAULT, HISTORY_BYTES_DEFAULT } from '@kvorum/common/internal';
 import type { HistoryRead, PastChange } from '../../checkers/index.ts';
 import type { RandomStream } from '../../world/random-stream.ts';
-import type { Application } from './application.ts';
+import type { Application, Reply } from './application.ts';
 import type { Program } from './applications.ts';
 import type { Selection } from './watch-load.ts';
 import { nameOf } from './watch-load.ts';
@@ -18,6 +18,9 @@ import { nameOf } from './watch-load.ts';
 const PREFIXES = ['', 'ttl/', 'ttl/{a}', 'lease/', 'txn/'];
 const REQUESTS_PER_READ_MAX = 12;
 const LARGE_VALUE_BYTES = 12_000;
+/** Each value under this prefix is unique, and can be searched for in stored bytes. */
+export const SECRETS = 'secret/';
+const SECRET_KEYS = ['a', 'ab', 'b'].map((name) => SECRETS + name);
 
 export const noChange: HistorySetCommand = {
   type: 'history-set',
@@ -36,13 +39,16 @@ interface GroupRead extends HistoryRead {
 
 export class HistoryLoad implements Program {
   readonly reads: GroupRead[] = [];
+  readonly purges: { readonly group: GroupId; readonly revision: Version }[] = [];
   /** The share of the steps that change the retention. */
   readonly #changeRate: number;
   readonly #writesLargeValues: boolean;
+  readonly #purgesKeys: boolean;
 
   constructor(random: RandomStream) {
     this.#changeRate = random.pick([0, 0, 0.1, 0.3, 0.6]);
     this.#writesLargeValues = random.chance(0.3);
+    this.#purgesKeys = random.chance(0.3);
   }
 
   run(app: Application): void {
@@ -51,6 +57,13 @@ export class HistoryLoad implements Program {
     if (this.#changeRate > 0) for (const group of app.groups) configure(group, () => undefined);
     for (let readers = 0; readers < 2; readers += 1) app.repeat((done) => this.#read(app, done));
     app.repeat((done) => (random.chance(this.#changeRate) ? configure(random.pick(app.groups), done) : done()));
+    if (this.#purgesKeys) {
+      for (const key of SECRET_KEYS.map(encodeUtf8))
+        app.repeat((done) =>
+          app.submit({ type: 'put', key, value: encodeUtf8(`<secret ${app.host.freshValue()}>`) }, done),
+        );
+      app.repeat((done) => this.#purge(app, done));
+    }
     if (!this.#writesLargeValues) return;
     app.repeat((done) => {
       const value = encodeUtf8(app.host.freshValue().padEnd(LARGE_VALUE_BYTES));
@@ -58,20 +71,36 @@ export class HistoryLoad implements Program {
     });
   }
 
+  /** A read follows at once, so that it may precede the sweep. */
+  #purge(app: Application, done: () => void): void {
+    const { random } = app.host;
+    const group = random.pick(app.groups);
+    const selection = random.pick<Selection>([
+      { type: 'key', text: random.pick(SECRET_KEYS) },
+      { type: 'prefix', text: SECRETS },
+      { type: 'prefix', text: random.pick(PREFIXES) },
+    ]);
+    const onReply = (reply: Reply): void => {
+      if (reply instanceof Error || reply.type !== 'result' || reply.result.type !== 'written') return done();
+      this.purges.push({ group, revision: reply.result.version });
+      app.host.count('ranges purged');
+      this.#read(app, done, group);
+    };
+    app.submit({ type: 'purge', ...rangeOf(selection) }, onReply, group);
+  }
+
   /** A page that fails is asked for again, so a read can continue at another member. */
-  #read(app: Application, done: () => void): void {
+  #read(app: Application, done: () => void, inGroup?: GroupId): void {
     const { random, world } = app.host;
     const earlier = this.reads.length > 0 && random.chance(0.6) ? random.pick(this.reads) : undefined;
     const known = earlier !== undefined && earlier.changes.length > 0 ? random.pick(earlier.changes) : undefined;
-    const group = earlier?.group ?? random.pick(app.groups);
+    const group = inGroup ?? earlier?.group ?? random.pick(app.groups);
     const selection: Selection =
       known && random.chance(0.7) ? { type: 'key', text: known.key } : { type: 'prefix', text: random.pick(PREFIXES) };
     const version = known && random.chance(0.4) ? (known.previous?.version ?? known.revision) : undefined;
     const sinceWallMs = known && random.chance(0.3) ? known.wallMs : 0;
-    const key = encodeUtf8(selection.text);
-    const end = selection.type === 'key' ? Uint8Array.of(...key, 0) : keysWith(key).end;
     const changesMax = random.pick([1, 3, 20, 1000]);
-    const query = { type: 'history', key, end, sinceWallMs, version, changesMax } as const;
+    const query = { type: 'history', ...rangeOf(selection), sinceWallMs, version, changesMax } as const;
     const name = `${nameOf(selection)} in group ${group}`;
     const read = { name, group, selection, sinceWallMs, version, startMs: world.nowMs, changes: [] as PastChange[] };
 
@@ -103,6 +132,11 @@ export class HistoryLoad implements Program {
     };
     ask(undefined, REQUESTS_PER_READ_MAX);
   }
+}
+
+function rangeOf({ type, text }: Selection): { key: Uint8Array; end: Uint8Array | undefined } {
+  const key = encodeUtf8(text);
+  return { key, end: type === 'key' ? Uint8Array.of(...key, 0) : keysWith(key).end };
 }
 
 function randomSetting(random: RandomStream): HistorySetCommand {
