@@ -21,7 +21,9 @@ export function withPlainMembers(code, tag) {
     },
     'ClassBody:exit': () => void scopes.pop(),
     PrivateIdentifier({ name, start, end }) {
-      edits.push({ start, end, text: scopes.findLast((names) => names.has(name)).get(name) });
+      const text = scopes.findLast((names) => names.has(name)).get(name);
+      const isBrandCheck = !text.startsWith('#') && code[start - 1] !== '.' && code.startsWith(' in ', end);
+      edits.push({ start, end, text: isBrandCheck ? `'${text}'` : text });
     },
   }).visit(program);
   edits.sort((a, b) => a.start - b.start);

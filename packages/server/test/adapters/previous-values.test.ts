@@ -6,7 +6,8 @@ import { spansOf } from '../../src/core/index.ts';
 import { runFlushSteps } from '../../src/core/replication/flush-steps.ts';
 import { DEFERRED_BYTES_MAX } from '../../src/core/state/batch.ts';
 import { isPartKey } from '../../src/core/state/history/previous-records.ts';
-import { FoundRecords } from '../../src/core/storage/look-up.ts';
+import { FoundRecords, lookUpSealed } from '../../src/core/storage/look-up.ts';
+import { seal } from '../../src/core/storage/sealed-record.ts';
 import { runsOf, seedsUpTo } from '../../../../simulations/test/sample.ts';
 import { storageKinds } from '../acceptance/storages.ts';
 import * as rig from '../core/state/coordination/rig.ts';
@@ -229,10 +230,24 @@ it('reads many keys in the order of the request, from tables, memory and value f
     [8000, 100_000],
   ]) {
     const names = Array.from({ length: count }, key);
-    const keys = names.reduce((writer, name) => writer.text(name), new Writer()).finish();
-    const found = new FoundRecords(await new Promise((done) => state.lookUp(GROUP, keys, bytesMax, done)));
-    expect(found.count === count).toBe(bytesMax !== 100_000);
-    const values = Array.from({ length: found.count }, (_, place) => found.at(place) && text(found.at(place)));
-    expect(values).toEqual(names.slice(0, Math.max(1, found.count)).map((name) => expected.get(name)));
+    const keysFrom = (first) =>
+      names
+        .slice(first)
+        .reduce((writer, name) => writer.text(name), new Writer())
+        .finish();
+    const untimed = new FoundRecords(
+      lookUpSealed(() => seal(1, (writer) => writer.raw(new Uint8Array(100))), keysFrom(0), bytesMax),
+    );
+    expect(untimed.count === count).toBe(bytesMax !== 100_000);
+    // On a busy machine, the thread answers for fewer keys at a time.
+    const values = [];
+    do {
+      const found = new FoundRecords(
+        await new Promise((done) => state.lookUp(GROUP, keysFrom(values.length), bytesMax, done)),
+      );
+      values.push(...Array.from({ length: found.count }, (_, place) => found.at(place) && text(found.at(place))));
+    } while (bytesMax === Infinity && values.length < count);
+    expect(values.length === count).toBe(bytesMax !== 100_000);
+    expect(values).toEqual(names.slice(0, Math.max(1, values.length)).map((name) => expected.get(name)));
   }
 });
