@@ -49,7 +49,8 @@ const commonErrors: Readonly<Record<string, readonly [string, ResponseSpec]>> = 
   Failed: [
     '5XX',
     {
-      description: 'The cluster does not support the request, its disks are full (507), or an internal error occurred.',
+      description:
+        'The cluster does not support the request, its disks are full or a quota is reached (507), or an internal error occurred.',
     },
   ],
 };

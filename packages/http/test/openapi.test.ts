@@ -162,6 +162,7 @@ it('describes the responses of every route', async () => {
   await check('PUT /v1/kv/folder%2Fkey', 200, { body: 'text' });
   await check('GET /v1/kv?separator=/', 200);
   await check('GET /v1/count?prefix=a', 200);
+  await check('GET /v1/du?separator=/&limit=1', 200);
 
   for (const [key, isFound] of [
     ['a', true],

@@ -5,6 +5,7 @@ import type { Settings } from '@kvorum/common';
 import { openApiRoute } from '../openapi.ts';
 import type { Route } from '../route.ts';
 import { counterRoutes } from './counters.ts';
+import { duRoute } from './du.ts';
 import { historyRoute } from './history.ts';
 import { keyRoutes } from './keys.ts';
 import { mgetRoute } from './mget.ts';
@@ -22,6 +23,7 @@ export function apiRoutes(settings: Settings): Route[] {
     ...keyRoutes,
     mgetRoute,
     ...prefixRoutes,
+    duRoute,
     ...counterRoutes,
     ...ttlRoutes,
     ...transactionRoutes,
