@@ -3,7 +3,7 @@
  * of them is marked as such.
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
-import type { Client, GroupState, GroupView, NodeAnswer } from '@kvorum/client';
+import type { Client, GroupState, GroupView, NodeAnswer, QuotaUsage } from '@kvorum/client';
 import { viewGroups } from '@kvorum/client';
 import type { TransactionView } from '@kvorum/client/internal';
 import {
@@ -11,9 +11,11 @@ import {
   foreseenFaults,
   stuckIntentText,
   surveyMembers,
+  viewQuotas,
   viewTransactions,
 } from '@kvorum/client/internal';
 import { diskWarnings } from './cluster/disk-warnings.ts';
+import { quotaWarnings } from './cluster/quota-warnings.ts';
 import { viewRisks } from './cluster/risks.ts';
 import { escapeControls } from './terminal-text.ts';
 import type { VersionView } from './version-view.ts';
@@ -34,7 +36,8 @@ export interface ClusterView {
   readonly nodes: readonly NodeView[];
   readonly groups: readonly GroupView[];
   readonly transactions: TransactionView;
-  /** Low disk space, a stuck intent, clock skew, foreseen faults, and the failures that the cluster would not survive or heal. */
+  readonly quotas: readonly QuotaUsage[];
+  /** Low disk space, nearly full quotas, a stuck intent, clock skew, foreseen faults, and the failures that the cluster would not survive or heal. */
   readonly warnings: readonly string[];
 }
 
@@ -58,6 +61,7 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
     answers.flatMap(({ status }) => status ?? []),
   );
   const transactions = viewTransactions(answers, groups);
+  const quotas = viewQuotas(answers);
   const stuck = stuckIntentText(transactions, groups);
   return {
     clusterId: layout.clusterId,
@@ -66,8 +70,10 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
     nodes,
     groups,
     transactions,
+    quotas,
     warnings: [
       ...diskWarnings(answers, groups),
+      ...quotaWarnings(quotas),
       ...[stuck, clockSkewText(answers)].filter((warning) => warning !== undefined),
       ...foreseenFaults(answers).map(escapeControls),
       ...viewRisks(layout, answers, groups),

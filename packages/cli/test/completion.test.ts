@@ -10,6 +10,7 @@ test.each([
   ['get ci', ['cities ', 'city ']],
   ['get "N', ['"New York" ']],
   ['put city ', []],
+  ['du --s', ['--separator ']],
   [
     'cas --',
     '--absent --version --ttl --lease --keep-ttl --lock --fencing-token --idempotency-key --json --timeout --help '.split(

@@ -1,5 +1,6 @@
 /** For Kvorum's own packages. These names may change in any release. */
 export { clockSkewText, foreseenFaults } from './api/cluster/node-warnings.ts';
+export { viewQuotas } from './api/cluster/quota-view.ts';
 export { surveyMembers } from './api/cluster/survey.ts';
 export { revisionSeenBy } from './core/group-channel.ts';
 export type { TransactionView } from './api/cluster/transaction-view.ts';

@@ -1,5 +1,5 @@
 /**
- * `kvorum cluster status`: the summary of `kvorum client status`, followed by the placement and the change in progress.
+ * `kvorum cluster status`: the summary of `kvorum client status`, followed by the placement, the change in progress and the quotas.
  */
 import type { ChangeProgress } from '@kvorum/client';
 import type { GroupId, Layout, NodeLayout } from '@kvorum/common';
@@ -14,6 +14,7 @@ import type { Paint } from '../style.ts';
 import { titled } from '../table.ts';
 import { counted, progressTable } from './change-text.ts';
 import { LOW_DISK } from './disk-warnings.ts';
+import { quotaLines } from './quota-commands.ts';
 import type { ClusterCommandContext } from './run-command.ts';
 import { securityRows, viewSecurity } from './security-view.ts';
 import { reportForming, reportStatus } from './status-report.ts';
@@ -70,8 +71,9 @@ export async function runStatus(context: ClusterCommandContext): Promise<Report>
     '',
     ...nodesTable(placement, paint),
     ...progressTable(change.moves),
+    ...(view.quotas.length > 0 ? ['', ...quotaLines(view.quotas)] : []),
   ];
-  return { json: { ...summary.json, ...placement, security }, lines };
+  return { json: { ...summary.json, ...placement, security, quotas: view.quotas }, lines };
 }
 
 function placementOf(layout: Layout, { nodes }: ClusterView, change: ChangeProgress): Placement {

@@ -1,0 +1,21 @@
+/**
+ * The quotas as the nodes' statuses report them, which needs no quorum. Stateless.
+ */
+import type { NodeStatus, QuotaStatus } from '@kvorum/common/internal';
+import { fieldsOf } from '@kvorum/common/internal';
+import type { NodeAnswer } from './survey.ts';
+
+/** Each node reports the use of the whole cluster. This takes the one with the latest layout, the fewest estimates, and then the most bytes. */
+export function viewQuotas(answers: readonly Pick<NodeAnswer, 'status'>[]): QuotaStatus[] {
+  const reports = answers.map(({ status }) => {
+    const quotas = [fieldsOf<NodeStatus>(status?.raw).quotas].flat().filter(isQuota);
+    const estimates = quotas.filter(({ isEstimate }) => isEstimate).length;
+    return { quotas, epoch: status?.epoch ?? -1, estimates, bytes: quotas.reduce((sum, { bytes }) => sum + bytes, 0) };
+  });
+  return reports.sort((a, b) => b.epoch - a.epoch || a.estimates - b.estimates || b.bytes - a.bytes)[0]?.quotas ?? [];
+}
+
+function isQuota(value: unknown): value is QuotaStatus {
+  const { prefix, keys, bytes, keysMax = 0, bytesMax = 0 } = fieldsOf<QuotaStatus>(value);
+  return typeof prefix === 'string' && [keys, bytes, keysMax, bytesMax].every(Number.isFinite);
+}
