@@ -723,3 +723,51 @@ tests:
               summary: a1 of kvorum-a has been short of memory for much of 10 minutes.
               runbook_url: docs/operations/monitoring.md#kvorummemoryshort
       - { alertname: KvorumMemoryShort, eval_time: 29m, exp_alerts: [] }
+
+  # logs/ nears its size, then both limits, then only that on keys, and is emptied. a3 is cut off, and a4 was removed.
+  - interval: 1m
+    input_series:
+      - series: kvorum_node_state{job="kvorum-a",instance="a1",state="member"}
+        values: 1x9
+      - series: kvorum_quota_used_bytes{job="kvorum-a",instance="a1",prefix="logs/"}
+        values: 79 79 80 80 80 80 0 0 0 0
+      - series: kvorum_quota_limit_bytes{job="kvorum-a",instance="a1",prefix="logs/"}
+        values: 100x9
+      - series: kvorum_quota_used_keys{job="kvorum-a",instance="a1",prefix="logs/"}
+        values: 1 1 1 1 12 12 12 12 0 0
+      - series: kvorum_quota_limit_keys{job="kvorum-a",instance="a1",prefix="logs/"}
+        values: 15x9
+      - series: kvorum_node_state{job="kvorum-a",instance="a2",state="member"}
+        values: 1x9
+      - series: kvorum_quota_used_bytes{job="kvorum-a",instance="a2",prefix="logs/"}
+        values: 79 79 80 80 80 80 0 0 0 0
+      - series: kvorum_quota_limit_bytes{job="kvorum-a",instance="a2",prefix="logs/"}
+        values: 100x9
+      - series: kvorum_quota_used_keys{job="kvorum-a",instance="a2",prefix="logs/"}
+        values: 1 1 1 1 12 12 12 12 0 0
+      - series: kvorum_quota_limit_keys{job="kvorum-a",instance="a2",prefix="logs/"}
+        values: 15x9
+      - series: kvorum_node_state{job="kvorum-a",instance="a3",state="member"}
+        values: 1x9
+      - series: kvorum_quota_used_bytes{job="kvorum-a",instance="a3",prefix="logs/"}
+        values: 90x9
+      - series: kvorum_quota_limit_bytes{job="kvorum-a",instance="a3",prefix="logs/"}
+        values: 100x9
+      - series: kvorum_node_state{job="kvorum-a",instance="a4",state="member"}
+        values: 0x9
+      - series: kvorum_quota_used_bytes{job="kvorum-a",instance="a4",prefix="old/"}
+        values: 90x9
+      - series: kvorum_quota_limit_bytes{job="kvorum-a",instance="a4",prefix="old/"}
+        values: 100x9
+    alert_rule_test:
+      - { alertname: KvorumQuotaNearlyFull, eval_time: 1m, exp_alerts: [] }
+      - alertname: KvorumQuotaNearlyFull
+        eval_time: 3m
+        exp_alerts: &quota
+          - exp_labels: { severity: warning, job: kvorum-a, prefix: logs/ }
+            exp_annotations:
+              summary: The prefix logs/ of kvorum-a uses at least 80% of its quota.
+              runbook_url: docs/operations/monitoring.md#kvorumquotanearlyfull
+      - { alertname: KvorumQuotaNearlyFull, eval_time: 5m, exp_alerts: *quota }
+      - { alertname: KvorumQuotaNearlyFull, eval_time: 7m, exp_alerts: *quota }
+      - { alertname: KvorumQuotaNearlyFull, eval_time: 9m, exp_alerts: [] }

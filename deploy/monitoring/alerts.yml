@@ -268,6 +268,25 @@ groups:
           summary: '{{ $labels.instance }} of {{ $labels.job }} is full, and refuses {{ $labels.resource }} to the token {{ $labels.token }}.'
           runbook_url: docs/operations/monitoring.md#kvorumclientrefused
 
+      # Every node reports the use of the whole cluster. One that is cut off or removed has old figures, so most members must agree.
+      - alert: KvorumQuotaNearlyFull
+        expr: |
+          avg by (job, prefix) (
+            100 * kvorum_quota_used_bytes >= bool 80 * kvorum_quota_limit_bytes
+            and on (job, instance) kvorum_node_state{state="member"} == 1
+          ) > 0.5
+          or
+          avg by (job, prefix) (
+            100 * kvorum_quota_used_keys >= bool 80 * kvorum_quota_limit_keys
+            and on (job, instance) kvorum_node_state{state="member"} == 1
+          ) > 0.5
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The prefix {{ $labels.prefix }} of {{ $labels.job }} uses at least 80% of its quota.'
+          runbook_url: docs/operations/monitoring.md#kvorumquotanearlyfull
+
   - name: kvorum-security
     rules:
       # A short-lived certificate always has less than 30 days left, so the node says when its renewal is overdue.

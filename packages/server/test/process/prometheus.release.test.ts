@@ -16,6 +16,7 @@ import { bearer } from './support/security-directory.ts';
 
 const OPEN = 'kvorum-open';
 const SECURED = 'kvorum-secured';
+const ODD_PREFIX = 'a"b\\n\nc\r},é/';
 const POLL = { timeout: WAIT_MS_MAX, interval: 250 };
 
 const isEnabled = Boolean(process.env['CI']) || hasPrometheus();
@@ -92,7 +93,10 @@ describe.runIf(isEnabled)('Prometheus', () => {
       cluster.node(0).createToken('prometheus', 'monitor'),
       Prometheus.start(bench, config),
     ]);
-    load = new Load(bench, [loadClient(await cluster.connectWith(cluster.security.adminToken))], { pauseMs: 20 });
+    const admin = await cluster.connectWith(cluster.security.adminToken);
+    await admin.cluster.setQuota(ODD_PREFIX, { bytes: 1000, keys: 1 });
+    await admin.put(ODD_PREFIX, 'v');
+    load = new Load(bench, [loadClient(admin)], { pauseMs: 20 });
     // The counter of denials appears with the first one.
     expect(await cluster.security.https(cluster.address(0).port, '/metrics', bearer('wrong'))).toMatchObject({
       status: 401,
@@ -115,6 +119,12 @@ describe.runIf(isEnabled)('Prometheus', () => {
     const { status, body } = await cluster.security.https(cluster.address(0).port, '/metrics', bearer(token));
     expect(status).toBe(200);
     expectPromtool(['check', 'metrics'], body);
+  });
+
+  it('alerts once on a full quota, whatever its prefix contains', async () => {
+    await expect
+      .poll(() => prometheus.query('ALERTS{alertname="KvorumQuotaNearlyFull"}'), POLL)
+      .toMatchObject([{ metric: { job: SECURED, prefix: ODD_PREFIX } }]);
   });
 
   it('alerts on a killed node', async () => {
