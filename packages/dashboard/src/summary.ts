@@ -4,14 +4,15 @@
  */
 import type { GroupView as GroupDetails, NodeStatus } from '@kvorum/client';
 import { viewGroups } from '@kvorum/client';
-import { clockSkewText, stuckIntentText, viewTransactions } from '@kvorum/client/internal';
+import { clockSkewText, stuckIntentText, viewQuotas, viewTransactions } from '@kvorum/client/internal';
 import type { Layout, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, formatAddress } from '@kvorum/common';
+import { filledShareOf, QUOTA_WARNING_SHARE } from '@kvorum/common/internal';
 import { vitalsOf } from './activity.ts';
 import { clusterHealth, formingHealth, withWarning } from './health.ts';
 import type { TimedAnswer } from './node-poller.ts';
 import { groupsInSync } from './replication.ts';
-import type { ClusterEvent, ClusterView, NodeReport, NodeView } from './view/cluster-view.ts';
+import type { ClusterEvent, ClusterView, NodeReport, NodeView, QuotaView } from './view/cluster-view.ts';
 
 export interface Observation {
   /** The status of the node that collects the view. */
@@ -48,7 +49,16 @@ export function summarize({ own, layout, answers, events, nowMs }: Observation):
   const { clusterId, epoch } = layout;
   const warnings = [stuckIntentText(viewTransactions(answers, details), details), clockSkewText(answers)];
   const health = warnings.reduce(withWarning, clusterHealth(nodes, groups));
-  return { ...base, clusterId, epoch, clusterVersion: clusterVersionOf(layout), health, nodes, groups };
+  const quotas = fullestQuotas(answers);
+  return { ...base, clusterId, epoch, clusterVersion: clusterVersionOf(layout), health, nodes, groups, quotas };
+}
+
+function fullestQuotas(answers: readonly TimedAnswer[]): QuotaView[] {
+  const quotas = viewQuotas(answers).map((quota) => {
+    const share = filledShareOf(quota);
+    return { ...quota, share, isNearlyFull: share >= QUOTA_WARNING_SHARE };
+  });
+  return quotas.sort((a, b) => b.share - a.share);
 }
 
 function viewNode(

@@ -70,6 +70,38 @@ test.each<[string, (rig: Rig) => unknown, number[]]>([
   expect((await rig.view()).groups.map((group) => group.inSync)).toEqual(inSync);
 });
 
+describe('quotas', () => {
+  const quota = (prefix: string, keys: number, isEstimate = false) => ({
+    prefix,
+    keys,
+    keysMax: 100,
+    bytes: keys,
+    isEstimate,
+  });
+
+  test('are listed fullest first, warn from 80 % on, and leave the cluster healthy', async () => {
+    const rig = new Rig(1);
+    rig.fields.set(1, { quotas: [quota('a', 79), quota('b', 80), quota('c', 120), null, { prefix: 1 }] });
+    expect(await rig.view()).toMatchObject({
+      health: { level: 'healthy' },
+      quotas: [
+        { prefix: 'c', share: 1.2, isNearlyFull: true },
+        { prefix: 'b', isNearlyFull: true },
+        { prefix: 'a', isNearlyFull: false },
+      ],
+    });
+  });
+
+  test('come from a node with the latest layout and complete figures', async () => {
+    const rig = new Rig(4);
+    rig.fields.set(1, { epoch: 1, quotas: [quota('removed', 90)] });
+    rig.fields.set(2, { epoch: 2, quotas: [quota('a', 90, true)] });
+    rig.fields.set(3, { epoch: 2, quotas: [quota('a', 5)] });
+    rig.down.add(4);
+    expect((await rig.view()).quotas).toMatchObject([quota('a', 5)]);
+  });
+});
+
 describe('health', () => {
   test.each([
     [3, [], 'healthy', 'All 3 nodes are up and all 3 partitions are available.'],

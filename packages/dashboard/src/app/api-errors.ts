@@ -49,7 +49,7 @@ export function explainListError(noun: 'Keys' | 'Locks' | 'Leases' | 'Clients', 
 }
 
 export function explainWriteError(error: unknown): string {
-  if (error instanceof ApiError && (error.status < 500 || error.status === 503))
+  if (error instanceof ApiError && (error.status < 500 || error.status === 503 || error.status === 507))
     return `Nothing was written: ${error.message}`;
   if (error instanceof ProxyError && error.status === 413)
     return 'Nothing was written: a proxy refused the value as too large (HTTP status 413). Raise its limit on request bodies.';

@@ -13,6 +13,7 @@ import { Leases } from './leases.tsx';
 import { Locks, LocksUnavailable } from './locks.tsx';
 import { Masthead } from './masthead.tsx';
 import { Nodes } from './nodes.tsx';
+import { Quotas } from './quotas.tsx';
 import { TokenForm } from './token-form.tsx';
 import { Traffic } from './traffic.tsx';
 import { useCluster } from './use-cluster.ts';
@@ -67,6 +68,7 @@ function Dashboard({
                 <Traffic samples={history.samples} theme={theme} />
                 <Nodes view={view} history={history} />
               </div>
+              {view.quotas !== undefined && view.quotas.length > 0 && <Quotas quotas={view.quotas} />}
               <div class="details">
                 <Events view={view} />
                 <KeyBrowser isReadOnly={isReadOnly} hasTtls={view.clusterVersion >= 2} />

@@ -2,6 +2,7 @@
 const UNKNOWN = '–';
 const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
 const BYTE_UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
+const BINARY_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 
 type Figure = number | null | undefined;
 
@@ -35,6 +36,12 @@ export function formatBytes(bytes: Figure): string {
   if (typeof bytes !== 'number') return UNKNOWN;
   const power = Math.floor(Math.log10(Math.max(1, threeDigits(bytes))) / 3);
   return `${threeDigits(bytes / 1000 ** power)} ${BYTE_UNITS[power]}`;
+}
+
+/** Uses the units in which the command line sets quotas and shows their use. */
+export function formatBinaryBytes(bytes: number): string {
+  const power = Math.floor(Math.log2(Math.max(1, bytes)) / 10);
+  return `${Number((bytes / 1024 ** power).toFixed(1))} ${BINARY_UNITS[power]}`;
 }
 
 export function formatTime(epochMs: number): string {

@@ -1,8 +1,8 @@
 /** The cluster's health in one sentence, or the fact that the serving node no longer tells. */
 import type { JSX } from 'preact';
 import type { ClusterView } from '../view/cluster-view.ts';
-import { ToneIcon } from './badge.tsx';
-import { formatTime } from './format.ts';
+import { Badge, ToneIcon } from './badge.tsx';
+import { formatTime, plural } from './format.ts';
 import { isServing, isUnderReplicated } from './group-state.ts';
 
 const TONES = { healthy: 'good', degraded: 'warn', forming: 'warn', unavailable: 'bad' } as const;
@@ -17,6 +17,7 @@ export function Health({ view, failure }: Props): JSX.Element {
   const tone = failure === undefined ? view && TONES[view.health.level] : 'bad';
   const sentence = failure === undefined ? view?.health.sentence : `The node that serves this page ${failure}.`;
   const underReplicated = view?.groups.filter(isUnderReplicated).length ?? 0;
+  const nearlyFull = view?.quotas?.filter(({ isNearlyFull }) => isNearlyFull).length ?? 0;
   return (
     <section class={`card health ${tone ?? ''}`} aria-label="Health">
       <div class="verdict">
@@ -24,6 +25,9 @@ export function Health({ view, failure }: Props): JSX.Element {
         <div>
           <p role="status">{sentence ?? 'Connecting…'}</p>
           {view && failure !== undefined && <Outdated view={view} />}
+          {failure === undefined && nearlyFull > 0 && (
+            <Badge tone="warn">{plural(nearlyFull, 'quota')} full or nearly full</Badge>
+          )}
         </div>
       </div>
       {view && failure === undefined && view.nodes.length > 0 && (

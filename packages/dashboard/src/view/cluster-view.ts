@@ -2,7 +2,7 @@
  * The body of `GET /ui/api/cluster`: the cluster as one node sees it, after it has asked every node for its status.
  * The server and the page share these types. Times ending in `AtMs` are milliseconds since the Unix epoch.
  */
-import type { LatencyCounts, Vitals } from '@kvorum/common/internal';
+import type { LatencyCounts, QuotaStatus, Vitals } from '@kvorum/common/internal';
 
 export type { LatencyCounts, Vitals };
 
@@ -28,6 +28,16 @@ export interface ClusterView {
   readonly spares: readonly string[];
   /** Recent elections and moves, newest first. */
   readonly events: readonly ClusterEvent[];
+  /** Fullest first. They do not affect `health`. @internal */
+  readonly quotas?: readonly QuotaView[];
+}
+
+/** @internal */
+export interface QuotaView extends QuotaStatus {
+  /** The larger share that the use takes of the two limits. It can exceed 1. */
+  readonly share: number;
+  /** Whether the share calls for a warning. */
+  readonly isNearlyFull: boolean;
 }
 
 export interface Health {

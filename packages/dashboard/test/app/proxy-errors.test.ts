@@ -25,3 +25,8 @@ it('a refused origin is not blamed on the token', async () => {
   const refused = answer(403, 'application/json', '{"error":"cross-origin requests are not allowed"}');
   expect(await refused.catch(explainWriteError)).toMatch(/^Nothing was written: cross-origin/);
 });
+
+it('a write that a quota refuses is known not to be applied', async () => {
+  const refused = answer(507, 'application/json', '{"error":"over its quota"}');
+  expect(await refused.catch(explainWriteError)).toBe('Nothing was written: over its quota');
+});

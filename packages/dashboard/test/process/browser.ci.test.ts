@@ -145,7 +145,7 @@ describePage('the dashboard', () => {
     await fill(FILTER, 'shop/');
     await press('total');
     await shows('dialog', 'This token may only read');
-    expect(await texts('dialog button, .keys > header button')).toEqual(['Close']);
+    expect(await texts('dialog button, .keys > header button')).toEqual(['Show usage', 'Close']);
     await page.keyboard.press('Escape');
   });
 
@@ -443,6 +443,45 @@ describePage('the dashboard', () => {
     await expectAccessible();
     await fill('.locks input', 'po');
     await shows('.locks tbody th', /^pool[^|]*$/);
+  });
+
+  it("draws the usage of a token's prefixes, and descends into a folder", async () => {
+    await client.put('u/<i>:a', 'x'.repeat(293));
+    await client.put(`u/${'long'.repeat(24)}`, 'xx');
+    await signIn(await createToken({ name: 'tenant', role: 'reader', prefixes: ['u/'] }));
+    await press('Show usage');
+    await shows('.usage li', /^u\/400 B · 2 keys$/);
+    expect(await texts('.keys .notice')).toEqual([]);
+    await activate('.usage li button');
+    await shows('.usage li', /^<i>:300 B · 1 key\|(long)+100 B · 1 key$/);
+    expect(await page.$$eval('.usage .share-bar div', (bars) => bars.map(({ style }) => style.width))).toEqual([
+      '75%',
+      '25%',
+    ]);
+    await expectAccessible();
+    await page.setViewport({ width: 390, height: 800 });
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(390);
+    await page.setViewport({ width: 1280, height: 1400 });
+    await press('<i>:');
+    await shows('.usage li', /^a300 B · 1 key$/);
+    expect(await texts('.path button')).toEqual(['All keys', 'u/', '<i>:']);
+  });
+
+  it('marks other databases and an estimate in the usage', async () => {
+    const use = { keys: 1, bytes: 2048 };
+    const report = { ...use, entries: [{ name: 'k', database: 3, ...use }], others: { entries: 0 }, isEstimate: true };
+    await page.evaluate(`window.direct = fetch;
+      window.fetch = async (url, init) => url.includes('/du?') ? Response.json(${JSON.stringify(report)}) : direct(url, init)`);
+    await press('Measure again');
+    await shows('.usage', /an estimate.*database 3/);
+    await page.evaluate('window.fetch = direct');
+  });
+
+  it('warns of a quota that is nearly full, and stays healthy', async () => {
+    await signIn(cluster.security.adminToken);
+    await client.cluster.setQuota('u/<i>', { bytes: 375, keys: 10 });
+    await shows('.quotas li', 'u/<i>Nearly full300 B of 375 B · 1 of 10 keys · 80 %');
+    await shows('.health.good', '1 quota full or nearly full');
   });
 
   it('shows memory, uptime and failed requests', async () => {

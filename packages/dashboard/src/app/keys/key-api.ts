@@ -6,6 +6,7 @@ import { fromBase64, fromText, percentEncode } from './bytes.ts';
 import { keyPath } from './key-path.ts';
 
 const PAGE_KEYS = 10;
+const USAGE_ENTRIES = 20;
 /** Enough to transfer the largest value at 150 kbit/s. The node answers sooner if the cluster is unavailable. */
 export const TIMEOUT_MS = 60_000;
 /** The status with which cluster version 1, which has no TTLs or leases, refuses them. */
@@ -48,6 +49,17 @@ export interface KeyPage {
   readonly next: string | undefined;
 }
 
+export interface Usage {
+  readonly keys: number;
+  readonly bytes: number;
+}
+
+export interface UsageReport extends Usage {
+  readonly entries: readonly (Usage & { name?: string; nameBase64?: string; database: number })[];
+  readonly others: Usage & { readonly entries: number };
+  readonly isEstimate: boolean;
+}
+
 interface Listing {
   readonly entries: readonly {
     readonly key?: string;
@@ -81,9 +93,11 @@ export async function listKeys(
   };
 }
 
-/** Returns the folders that lead to `prefix`, outermost first. `separator` is empty or one ASCII character. */
-export function foldersOf(prefix: Bytes, separator: string): Bytes[] {
-  return [...prefix].flatMap((byte, at) => (byte === separator.charCodeAt(0) ? [prefix.subarray(0, at + 1)] : []));
+/** Returns the folders that lead to `prefix`, outermost first. Each character of `separators` is one, in ASCII. */
+export function foldersOf(prefix: Bytes, separators: string): Bytes[] {
+  return [...prefix].flatMap((byte, at) =>
+    separators.includes(String.fromCharCode(byte)) ? [prefix.subarray(0, at + 1)] : [],
+  );
 }
 
 /** Returns `undefined` if the count takes longer than `seconds`. */
@@ -95,6 +109,13 @@ export async function countKeys(prefix: Bytes, seconds: number, signal: AbortSig
     if (statusOf(error) === 503) return undefined;
     throw error;
   }
+}
+
+/** Has no timeout, because its time grows with the number of keys. */
+export async function readUsage(prefix: Bytes, separators: string, signal: AbortSignal): Promise<UsageReport> {
+  const query = Array.from(separators, (each) => parameter('separator', each)).join('');
+  const response = await request(`/v1/du?prefix=${percentEncode(prefix)}&limit=${USAGE_ENTRIES}${query}`, { signal });
+  return (await response.json()) as UsageReport;
 }
 
 async function readExpiry(key: Bytes): Promise<Expiry | undefined> {

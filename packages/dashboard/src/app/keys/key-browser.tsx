@@ -1,4 +1,4 @@
-/** Keys and folders by prefix, a page at a time. State: the query, the separator, and the key of the open dialog. */
+/** Keys and folders by prefix, a page at a time, or their usage. State: the query, the mode, its separators, and the key of the open dialog. */
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { explainListError, statusOf } from '../api-errors.ts';
@@ -15,9 +15,10 @@ import { foldersOf } from './key-api.ts';
 import { KeyCount } from './key-count.tsx';
 import { KeyEditor } from './key-editor.tsx';
 import { KeyTable } from './key-table.tsx';
+import { KeyUsage } from './key-usage.tsx';
 import { useKeyPage } from './use-key-page.ts';
 
-const SEPARATORS = ['/', ':', '.', ''];
+const SEPARATORS = { list: ['/', ':', '.', ''], usage: ['/:', '/', ':', '.'] };
 
 export function KeyBrowser({
   isReadOnly,
@@ -27,15 +28,17 @@ export function KeyBrowser({
   readonly hasTtls: boolean;
 }): JSX.Element {
   const path = useRef<HTMLElement>(null);
-  const [separator, setSeparator] = useState('/');
+  const [mode, setMode] = useState<keyof typeof SEPARATORS>('list');
+  const [separators, setSeparators] = useState({ list: '/', usage: '/:' });
   const query = usePrefixQuery();
   const { typed, prefix, pages } = query;
   const [editing, setEditing] = useState<{ readonly entry?: Entry }>();
   const [historyKey, setHistoryKey] = useState<Bytes>();
   const [revertedPrefix, setRevertedPrefix] = useState<Bytes>();
-  const { page, error, isCurrent } = useKeyPage({ prefix, separator, pageName: pages.at(-1), hasTtls });
+  const listing = useKeyPage({ prefix, separator: separators.list, pageName: pages.at(-1), hasTtls });
+  const { page, error }: Partial<typeof listing> = mode === 'list' ? listing : {};
   const rows = page && page.folders.length + page.entries.length;
-  const next = isCurrent ? page?.next : undefined;
+  const next = listing.isCurrent ? page?.next : undefined;
   const openFolder = (folder: Bytes): void => {
     query.open(folder);
     // The pressed button is about to disappear.
@@ -57,29 +60,40 @@ export function KeyBrowser({
           <PrefixFilter label="Filter keys by prefix" query={query} />
           <select
             aria-label="Folder separator"
-            value={separator}
+            value={separators[mode]}
             onChange={(event) => {
-              setSeparator(event.currentTarget.value);
+              setSeparators({ ...separators, [mode]: event.currentTarget.value });
               query.open(typed);
             }}
           >
-            {SEPARATORS.map((each) => (
+            {SEPARATORS[mode].map((each) => (
               <option key={each} value={each}>
-                {each === '' ? 'No folders' : `Folders by ${each}`}
+                {each === '' ? 'No folders' : `Folders by ${Array.from(each).join(' and ')}`}
               </option>
             ))}
           </select>
+          <button onClick={() => setMode(mode === 'list' ? 'usage' : 'list')}>
+            {mode === 'list' ? 'Show usage' : 'Show keys'}
+          </button>
           {!isReadOnly && (
-            <button disabled={statusOf(error) === 403} onClick={() => setEditing({})}>
+            <button disabled={statusOf(listing.error) === 403} onClick={() => setEditing({})}>
               New key
             </button>
           )}
         </div>
       </header>
       <nav class="row path" aria-label="Folder" tabIndex={-1} ref={path}>
-        <FolderPath folders={foldersOf(prefix, separator)} onOpen={openFolder} />
+        <FolderPath folders={foldersOf(prefix, separators[mode])} onOpen={openFolder} />
         {page && error === undefined && <KeyCount key={percentEncode(prefix)} prefix={prefix} />}
       </nav>
+      {mode === 'usage' && (
+        <KeyUsage
+          key={`${separators.usage} ${percentEncode(prefix)}`}
+          prefix={prefix}
+          separators={separators.usage}
+          onOpen={openFolder}
+        />
+      )}
       {error !== undefined && (
         <p class="notice" role="status">
           {explainListError('Keys', error)}
@@ -118,7 +132,7 @@ export function KeyBrowser({
           </button>
         </p>
       )}
-      <PrefixPager query={query} next={next} />
+      {mode === 'list' && <PrefixPager query={query} next={next} />}
       {editing && (
         <KeyEditor
           key={editing}
