@@ -78,6 +78,41 @@ describe('a quota', () => {
     expect(await client.put('e/1', 'v', once)).toMatchObject({ version });
   });
 
+  it('tells a writer that has lost a race so, although its value would grow the key', async () => {
+    const [{ version }, gone] = [await client.put('h/1', 'longest'), await client.put('h/2', 'longest')];
+    await client.cluster.setQuota('h/', { bytes: 1 });
+    const [current] = await Promise.all([client.put('h/1', ''), client.delete('h/2')]);
+    const results = await Promise.all([
+      client.cas('h/1', { expectedVersion: version }, 'long'),
+      client.cas('h/2', { expectedVersion: gone.version }, 'long'),
+      client.atomic().check('h/1', { version }).put('h/1', 'long').put('h-1', '').put('h-2', '').commit(),
+    ]);
+    expect(results.map(({ applied }) => applied)).toEqual([false, false, false]);
+    for (const expectedVersion of [current.version, current.version + 1000])
+      await expect(client.cas('h/1', { expectedVersion }, 'long')).rejects.toMatchObject(FULL);
+  });
+
+  it('refuses a revert until an expiry has made room', async () => {
+    const { version } = await client.put('i/1', 'old');
+    await Promise.all([client.delete('i/1'), client.put('i/2', '')]);
+    await client.cluster.setQuota('i/', { keys: 1 });
+    await expect(client.revert('i/1', version)).rejects.toMatchObject(FULL);
+    await client.put('i/2', '', { ttlMs: 100 });
+    await eventually(() => client.revert('i/1', version));
+  });
+
+  it('admits and refuses while a partition has no quorum', async () => {
+    const cluster = await ownCluster({ partitions: 3, replication: 1 });
+    const [own, options] = [cluster.client, { timeoutMs: 20_000 }];
+    await own.put('j/{t}', '');
+    await own.cluster.setQuota('j/', { keys: 1 });
+    await own.cluster.setQuota('k/', { keys: 100 });
+    const leader = await cluster.leaderOf('j/{t}');
+    cluster.kill(cluster.nodes.findLast((node) => node !== leader));
+    await expect(own.put('j/{t}new', '', options)).rejects.toMatchObject(FULL);
+    for (let at = 0; at < 40; at += 1) await own.put(`k/{t}${at}`, '', options);
+  });
+
   it.each([
     ['', { keys: 1 }, 'is empty'],
     ['x'.repeat(257), { keys: 1 }, 'the limit is 256'],

@@ -7,7 +7,7 @@
  * 3. A leader uses only a survey that began while it led.
  * 4. Growth is refused only by a recent exact survey. Otherwise it waits for the next survey.
  * 5. A survey that lacks a group is discarded for a while. After that, a group that does not answer counts as its even share of the
- *    limit, or as its last figure if that is more.
+ *    limit, or as its last figure if that is more. Growth that needs this share is `blocked`.
  *
  * State: the last survey, the last figure of each group, and the growth that was admitted since.
  */
@@ -27,16 +27,18 @@ export interface Survey {
   readonly ballots: Map<GroupId, number>;
   /** The answer of each group that gave one, by prefix. */
   readonly answers: Map<GroupId, ReadonlyMap<string, GroupUse>>;
+  /** The groups whose answer is exact. The other answers are upper bounds. */
+  readonly flushed: Set<GroupId>;
 }
 
 /** The two waits name the kind of survey that they need. */
-export type Verdict = 'admit' | 'wait' | 'wait-for-exact' | Refused;
+export type Verdict = 'admit' | 'wait' | 'wait-for-exact' | 'blocked' | Refused;
 
 const MEASURES = ['bytes', 'keys'] as const;
 /** The allowances of all groups add up to this share of the limit. Under a small limit they take half of the room, up to `OVERSHOOT_MIN`. */
 const OVERSHOOT_SHARE = 1 / 10;
 const OVERSHOOT_MIN: Use = { bytes: 8 * 2 ** 20, keys: 10_000 };
-/** For this long a survey also refuses writes that arrive after it, so that retries cause few flushes. */
+/** For this long a survey also refuses writes that arrive after its end, so that retries cause few flushes. */
 const REFUSES_FOR_MS = 500;
 /** Longer than an election takes. */
 const DISCARDS_FOR_MS = 1000;
@@ -62,8 +64,9 @@ export class QuotaAccount {
   readonly #ledgers = new Map<GroupId, Ledger>();
   readonly #lastFigures = new Map<GroupId, Use>();
   #survey: Survey | undefined;
-  /** What the last survey has found, and what rule 5 adds to that. */
-  #found = { stored: noUse(), pending: noUse(), assumed: noUse() };
+  #surveyEndMs = 0;
+  /** What the last survey has found: `pending` in exact answers, `unflushed` in the others, and `assumed` by rule 5. */
+  #found = { stored: noUse(), pending: noUse(), unflushed: noUse(), assumed: noUse() };
   #incompleteSinceMs: number | undefined;
 
   constructor(quota: Quota) {
@@ -78,7 +81,7 @@ export class QuotaAccount {
 
   judge(group: GroupId, ballot: number, growth: Use, arrivedMs: number): Verdict {
     const survey = this.#survey;
-    const { stored, pending, assumed } = this.#found;
+    const { stored, pending, unflushed, assumed } = this.#found;
     let verdict: Verdict = 'admit';
     for (const measure of MEASURES) {
       if (growth[measure] === 0 || this.#limitOf(measure) === Infinity) continue;
@@ -86,9 +89,11 @@ export class QuotaAccount {
       const room = this.#limitOf(measure) - stored[measure] - growth[measure];
       // Intents may have aborted since, so they count only against writes that were waiting already.
       const intended = survey.startMs >= arrivedMs ? pending[measure] : 0;
-      if (survey.isExact && arrivedMs - survey.startMs < REFUSES_FOR_MS && room < intended)
+      if (survey.isExact && arrivedMs - this.#surveyEndMs < REFUSES_FOR_MS && room < intended)
         return this.#refusal(measure, growth[measure] + intended);
-      if (room < pending[measure] + assumed[measure] + this.#all.spent[measure]) verdict = 'wait-for-exact';
+      if (room >= 0 && room < assumed[measure]) return 'blocked';
+      if (room < pending[measure] + unflushed[measure] + assumed[measure] + this.#all.spent[measure])
+        verdict = 'wait-for-exact';
       else if (verdict === 'admit' && (survey.ballots.get(group) !== ballot || this.#spentShare(group, measure) >= 1))
         verdict = 'wait';
     }
@@ -112,13 +117,13 @@ export class QuotaAccount {
   }
 
   onSurveyEnd(survey: Survey, nowMs: number): void {
-    const found = { stored: noUse(), pending: noUse(), assumed: noUse() };
+    const found = { stored: noUse(), pending: noUse(), unflushed: noUse(), assumed: noUse() };
     let isComplete = true;
     for (let group = 1; group <= survey.partitions; group += 1) {
       const use = survey.answers.get(group)?.get(this.prefix);
       const { stored = noUse(), pending = noUse(), isCounted = false } = use ?? {};
       addUse(found.stored, stored);
-      addUse(found.pending, pending);
+      addUse(survey.flushed.has(group) ? found.pending : found.unflushed, pending);
       isComplete &&= isCounted;
       if (isCounted) this.#lastFigures.set(group, stored);
       for (const measure of MEASURES) {
@@ -129,7 +134,7 @@ export class QuotaAccount {
     }
     this.#incompleteSinceMs = isComplete ? undefined : (this.#incompleteSinceMs ?? survey.startMs);
     if (nowMs - (this.#incompleteSinceMs ?? -Infinity) < DISCARDS_FOR_MS) return;
-    [this.#survey, this.#found] = [survey, found];
+    [this.#survey, this.#found, this.#surveyEndMs] = [survey, found, nowMs];
     for (const ledger of [this.#all, ...this.#ledgers.values()]) ledger.spent = addUse(noUse(), ledger.spentNext);
   }
 

@@ -5,12 +5,13 @@
  *    to the present keys. quota-account.ts has the rules for both.
  * 2. A write that waits for a survey or for the disk holds back the later ones of its session. After a while it is refused as `busy`.
  * 3. Within a transaction, keys that shrink offset keys that grow. Until it has finished, no other write is judged by their size.
- * 4. An admin's restore is exempt.
+ * 4. An admin's restore is exempt. So is a write that expects a past version, because its sender must learn of the mismatch.
+ * 5. A write that moves attachments under a quota waits until they are counted. Its retry continues that count.
  *
- * State: the writes that wait, and the keys of rule 3.
+ * State: the writes that wait, the keys of rule 3, and the counts of rule 5.
  */
-import type { Command, ExecuteRequest, GroupReply, GroupRequest, Version } from '@kvorum/common';
-import { bytesToMapKey, CommandCursor, METADATA_GROUP } from '@kvorum/common';
+import type { CancelTimer, Command, ExecuteRequest, GroupReply, GroupRequest, Version } from '@kvorum/common';
+import { bytesToMapKey, CommandCursor, METADATA_GROUP, unwrapped } from '@kvorum/common';
 import type { QuotaStatus } from '@kvorum/common/internal';
 import { isHidden } from '@kvorum/common/internal';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
@@ -18,6 +19,7 @@ import { soleOutcome } from '../replication/sole-command.ts';
 import { notLeader, refusal } from '../replies.ts';
 import { refuseUnlessRepeat } from '../requests/refuse-unless-repeat.ts';
 import type { CoordinationView } from '../state/coordination-machine.ts';
+import type { MoveCount } from '../state/usage/growth.ts';
 import { Growth, writesOf } from '../state/usage/growth.ts';
 import { isWarm, COLD } from '../storage/cold-read.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
@@ -36,12 +38,14 @@ interface Write {
 }
 
 interface Judgement {
-  readonly verdict: Verdict | 'wait-for-write';
+  readonly verdict: Verdict | 'wait-for-write' | 'wait-for-count';
   readonly growth: Growth<QuotaAccount>;
 }
 
 /** Shorter than a node waits for a request that it has forwarded. */
 const WAIT_ROUNDS_MAX = 8;
+/** Longer than a client pauses before a retry. */
+const MOVE_IDLE_ROUNDS_MAX = 50;
 const UNCOUNTED = refusal(
   'busy',
   'the write waits for all partitions to report the use of its quota; retry later, and check "kvorum cluster status"',
@@ -54,6 +58,8 @@ export class QuotaGuard {
   readonly #waiting = new Map<string | Write, Write[]>();
   /** The keys of rule 3, each with a test of whether its transaction is unfinished. */
   readonly #offsetting = new Map<string, () => boolean>();
+  readonly #moves = new Map<string, MoveCount>();
+  #cancelCount: CancelTimer | undefined;
   /** The kind of survey that the waiting writes need. */
   #wanted: 'wait' | 'wait-for-exact' | undefined;
 
@@ -82,6 +88,7 @@ export class QuotaGuard {
 
   onHeartbeatRound(): void {
     for (const [name, isUnfinished] of this.#offsetting) if (!isUnfinished()) this.#offsetting.delete(name);
+    for (const [name, move] of this.#moves) if ((move.idleRounds += 1) > MOVE_IDLE_ROUNDS_MAX) this.#moves.delete(name);
     for (const queue of this.#waiting.values()) for (const write of queue) write.roundsLeft -= 1;
     this.#resumeAll();
     this.#survey();
@@ -90,6 +97,7 @@ export class QuotaGuard {
 
   stop(): void {
     this.#surveyor.stop();
+    this.#cancelCount?.();
     const waiting = [...this.#waiting.values()].flat();
     this.#waiting.clear();
     for (const { request, waiter } of waiting) waiter.reply(notLeader(request.group, 0));
@@ -135,12 +143,23 @@ export class QuotaGuard {
     const verdict = judgement?.verdict;
     if (judgement?.verdict === 'admit') this.#admit(write, judgement.growth);
     else if (typeof verdict === 'object') refuseUnlessRepeat(this.#host, replica, request, verdict, waiter);
-    else if (write.roundsLeft <= 0) waiter.reply(UNCOUNTED);
+    else if (verdict === 'blocked') {
+      // Waiting for an outage would leave the outcome unknown at the sender's deadline.
+      this.#wanted = 'wait-for-exact';
+      waiter.reply(UNCOUNTED);
+    } else if (write.roundsLeft <= 0) waiter.reply(UNCOUNTED);
     else {
       if (verdict === 'wait-for-exact' || (verdict === 'wait' && this.#wanted === undefined)) this.#wanted = verdict;
+      if (verdict === 'wait-for-count') this.#cancelCount ??= this.#host.clock.setTimer(1, () => this.#count(write));
       return false;
     }
     return true;
+  }
+
+  #count(write: Write): void {
+    this.#cancelCount = undefined;
+    this.#resume(queueOf(write));
+    this.#survey();
   }
 
   /** Rule 1. Undefined while the write waits for the disk. */
@@ -156,11 +175,12 @@ export class QuotaGuard {
   }
 
   #judgeBy({ replica, tables, request, arrivedMs }: Write, isExact: boolean): Judgement {
-    const growth = new Growth(this.#surveyor.accounts, () => tables.keys.without(undefined));
+    const growth = new Growth(this.#surveyor.accounts, () => tables.keys.without(undefined), this.#moves);
     let isOffset = false;
     let isCold = false;
     const add = (command: Command): void => {
       const writes = this.#isRestore(command, request, tables.restoreVersion) ? [] : writesOf(command);
+      if (isExact && expectsPastVersion(command, tables, replica.logState?.revision ?? 0)) return;
       if (!isExact && !writes.some(({ key }) => isHidden(key))) {
         for (const { key, value } of writes) if (value !== undefined) growth.addPut(key, 0, key.length, value.length);
         return;
@@ -180,19 +200,15 @@ export class QuotaGuard {
     let verdict: Verdict = 'admit';
     for (const [account, use] of growth.byQuota) {
       const own = account.judge(request.group, replica.term.number, use, arrivedMs);
-      if (typeof own === 'object') return { verdict: own, growth };
+      if (typeof own === 'object' || own === 'blocked') return { verdict: own, growth };
       if (verdict === 'admit' || own === 'wait-for-exact') verdict = own;
     }
-    return { verdict, growth };
+    return { verdict: growth.isPartial ? 'wait-for-count' : verdict, growth };
   }
 
-  #admit({ replica, tables, request, waiter }: Write, { byQuota, offsetting, isPartial }: Growth<QuotaAccount>): void {
+  #admit({ replica, tables, request, waiter }: Write, { byQuota, offsetting }: Growth<QuotaAccount>): void {
     if (byQuota.size + offsetting.size === 0) return replica.submit(request, waiter);
-    for (const [account, use] of byQuota) {
-      // Growth of an unknown size takes all the room until a survey has measured it.
-      if (isPartial) use.bytes = account.quota.bytesMax ?? 0;
-      if (account.charge(request.group, use)) this.#wanted ??= 'wait';
-    }
+    for (const [account, use] of byQuota) if (account.charge(request.group, use)) this.#wanted ??= 'wait';
     /** The revision of the write's intent, or 0. Undefined until the write is answered. */
     let intent: Version | undefined;
     for (const name of offsetting)
@@ -215,6 +231,21 @@ export class QuotaGuard {
       command.checks.some((check) => 'version' in check && check.version === restoreVersion)
     );
   }
+}
+
+/** Rule 4. Such a write fails whatever is applied before it. Only an intent or a restore can still make an old version match. */
+function expectsPastVersion(outer: Command, tables: CoordinationView, revision: Version): boolean {
+  const isPast = (key: Uint8Array, version: Version): boolean =>
+    version > 0 &&
+    version <= revision &&
+    version !== tables.restoreVersion &&
+    !tables.intents.has(version) &&
+    tables.keys.without(undefined).get(key)?.version !== version;
+  const command = unwrapped(outer);
+  if (command.type === 'cas-version') return isPast(command.key, command.expectedVersion);
+  return (
+    'checks' in command && command.checks.some((check) => check.type === 'version' && isPast(check.key, check.version))
+  );
 }
 
 function queueOf(write: Write): string | Write {

@@ -63,12 +63,16 @@ export class Surveyor {
       partitions: groups.length,
       ballots: new Map(),
       answers: new Map(),
+      flushed: new Set<GroupId>(),
     };
     for (const account of this.accounts.all) account.onSurveyStart();
     [this.#inFlight, this.#rounds] = [survey, 0];
     let left = groups.length;
-    for (const group of groups)
-      this.#ask(survey, group, () => (left -= 1) === 0 && clock.defer(() => this.#end(survey)));
+    for (const group of groups) {
+      // A group whose flush outlasts the survey must not count as down, which would stop the writes under every quota.
+      if (isExact) this.#ask(survey, group, false);
+      this.#ask(survey, group, isExact, () => (left -= 1) === 0 && clock.defer(() => this.#end(survey)));
+    }
   }
 
   /** Serves an exact query at a leader: the flush has every write that was acknowledged before the query. */
@@ -81,17 +85,18 @@ export class Surveyor {
     replica.submit({ type: 'revision', group, atLeast: 0 }, { reply });
   }
 
-  #ask(survey: Survey, group: GroupId, done: () => unknown): void {
+  #ask(survey: Survey, group: GroupId, isExact: boolean, done?: () => unknown): void {
     const replica = this.#host.replicas.get(group);
     const ballot = replica?.serves === true ? replica.term.number : undefined;
     const reply = (answer: GroupReply): void => {
-      if (answer.type === 'quota-use' && survey === this.#inFlight) {
+      if (answer.type === 'quota-use' && survey === this.#inFlight && !survey.flushed.has(group)) {
+        if (isExact) survey.flushed.add(group);
         survey.answers.set(group, new Map(answer.uses.map((use) => [use.prefix, use])));
         if (answer.served.ballot === ballot) survey.ballots.set(group, ballot);
       }
-      done();
+      done?.();
     };
-    const query = { type: 'quota-use', key: NO_KEY, epoch: 0, isExact: survey.isExact } as const;
+    const query = { type: 'quota-use', key: NO_KEY, epoch: 0, isExact } as const;
     this.#host.sendToLeader({ type: 'read', group, query }, { reply });
   }
 

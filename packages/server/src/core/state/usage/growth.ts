@@ -1,8 +1,8 @@
 /** How much writes add under each quota, before they are applied. Reads throw `COLD`. */
-import type { Command } from '@kvorum/common';
+import type { Command, KeyRange } from '@kvorum/common';
 import { bytesToMapKey, unwrapped } from '@kvorum/common';
 import type { Use } from '@kvorum/common/internal';
-import { addUse, attachmentIdOf, isOfKind, noUse } from '@kvorum/common/internal';
+import { addUse, attachmentIdOf, isOfKind, keyOfId, noUse } from '@kvorum/common/internal';
 import { overlap } from '../../storage/cold-read.ts';
 import type { LiveKeys } from '../key-value/key-table.ts';
 import { attachmentsOf, countedKeyOf, PageReader, useOf } from './key-use.ts';
@@ -12,6 +12,14 @@ export interface KeyWrite {
   readonly key: Uint8Array;
   /** Undefined for a delete. */
   readonly value?: Uint8Array | undefined;
+}
+
+/** The count of the attachments that get a new owner. It advances by one page each time that their write is added. */
+export interface MoveCount {
+  readonly use: Use;
+  readonly rest: KeyRange | undefined;
+  /** The heartbeat rounds since a write has needed it. */
+  idleRounds: number;
 }
 
 /** Stands for the result of an `add`, and is as long as any. A counter that exists counts as unchanged. */
@@ -34,12 +42,14 @@ export class Growth<T extends { readonly prefix: string }> {
   readonly byQuota = new Map<T, Use>();
   /** The keys whose shrinking has offset the growth of others, as map keys. Later transactions count them as new. */
   readonly offsetting = new Set<string>();
-  /** Whether the writes move more attachments under a quota than could be counted. */
+  /** Whether the writes move more attachments under a quota than are counted so far. */
   isPartial = false;
   readonly #index: PrefixIndex<T>;
   readonly #keys: () => LiveKeys;
+  readonly #moves: Map<string, MoveCount>;
 
-  constructor(index: PrefixIndex<T>, keys: () => LiveKeys) {
+  constructor(index: PrefixIndex<T>, keys: () => LiveKeys, moves = new Map<string, MoveCount>()) {
+    this.#moves = moves;
     this.#index = index;
     this.#keys = keys;
   }
@@ -83,9 +93,14 @@ export class Growth<T extends { readonly prefix: string }> {
     const owner = this.#keys().get(record)?.value;
     const entered = quotas.filter((quota) => owner !== undefined && !this.#index.covering(owner).includes(quota));
     if (entered.length === 0) return;
-    const { use, rest } = page.sum(attachmentsOf(attachmentIdOf(record) as string));
-    this.isPartial ||= rest !== undefined;
-    for (const quota of entered) addUse(useIn(this.byQuota, quota), use);
+    const id = attachmentIdOf(record) as string;
+    // Every change of a collection writes its head.
+    const name = `${id} ${this.#keys().get(keyOfId('attachment', id))?.version ?? 0}`;
+    const count = this.#moves.get(name) ?? { use: noUse(), rest: attachmentsOf(id), idleRounds: 0 };
+    const next = count.rest && page.sum(count.rest);
+    this.#moves.set(name, { use: addUse(count.use, next?.use ?? noUse()), rest: next?.rest, idleRounds: 0 });
+    this.isPartial ||= next?.rest !== undefined;
+    for (const quota of entered) addUse(useIn(this.byQuota, quota), count.use);
   }
 }
 

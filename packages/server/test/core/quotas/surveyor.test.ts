@@ -1,0 +1,22 @@
+import { expect, it } from 'vitest';
+import { Surveyor } from '../../../src/core/quotas/surveyor.ts';
+
+it.each([
+  ['whose flushes do not end in time', [0, 1], 'wait-for-exact'],
+  ['that also lacks a group', [0, 1, 2], 'blocked'],
+])('admits and refuses by an exact survey %s', (_, ids, nearLimit) => {
+  const quotas = [10, 12, 100].map((keysMax) => ({ prefix: `${keysMax}/`, keysMax }));
+  const use = { isCounted: true, stored: { keys: 10, bytes: 0 }, pending: { keys: 5, bytes: 0 } };
+  const answer = { type: 'quota-use', uses: quotas.map(({ prefix }) => ({ prefix, ...use })), served: { ballot: 1 } };
+  let [nowMs, hasEnded] = [0, false];
+  const host = {
+    clock: { monotonicMs: () => nowMs, defer: () => undefined },
+    replicas: new Map([[1, { serves: true, term: { number: 1 } }]]),
+    layout: () => ({ quotas, groups: ids.map((id) => ({ id })) }),
+    sendToLeader: ({ group, query }, waiter) => group === 2 || query.isExact || waiter.reply(answer),
+  };
+  const surveyor = new Surveyor(host, () => (hasEnded = true));
+  for (surveyor.start(true); !hasEnded; nowMs += 100) surveyor.onHeartbeatRound();
+  const verdicts = surveyor.accounts.all.map((account) => account.judge(1, 1, { keys: 1, bytes: 0 }, nowMs));
+  expect(verdicts).toMatchObject([{ code: 'too-large' }, nearLimit, 'admit']);
+});
