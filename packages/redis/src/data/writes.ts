@@ -3,6 +3,8 @@
  * into its key when it has shrunk to half of one. Under a prefix of `--keep-previous` it moves only when it outgrows a value, because
  * pages have no history. The sweeper frees the pages that no key links to any more.
  *
+ * A full quota refuses growth in any one partition. So in a cluster with quotas, a collection that shrinks takes no form that adds to one.
+ *
  * State: the pages of the open collections, the messages, and the changes so far.
  */
 import { randomBytes } from 'node:crypto';
@@ -14,7 +16,7 @@ import type { Change, DraftHost, Shape, Ttl } from './draft-host.ts';
 import { parseItems } from './items.ts';
 import { eventKeyOf, isHiddenKey, KEPT_PREFIXES, queryOf } from './names.ts';
 import type { PageHost } from './pages.ts';
-import { PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from './pages.ts';
+import { headKeyOf, PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from './pages.ts';
 import type { Collection, Link, Value } from './value.ts';
 import { decodeValue, encodeLink, encodeValue, typeOf } from './value.ts';
 
@@ -87,15 +89,15 @@ export class Writes implements PageHost {
   add(key: string, value: Value | undefined, ttl: Ttl): void {
     if (value === undefined) return void this.changes.push({ type: 'delete', key });
     const stored = this.#asOneValue(key, value) ?? this.#withoutTrimmedPages(value as Collection);
-    // A collection that leaves its pages has shrunk, which a full quota must not take for growth.
-    if (typeof value !== 'string' && stored !== value && this.#host.layout.hasQuotas === true)
-      this.#pages.get(value)?.abandon(value);
+    const left =
+      stored !== value && this.#host.layout.hasQuotas === true ? this.#pages.get(value as Collection) : undefined;
+    left?.abandon(value as Collection);
     if (typeof stored === 'string') this.#put(key, stored, ttl, `the ${typeOf(value)}`);
-    else this.addAsPages(key, stored, ttl);
+    else this.addAsPages(key, stored, ttl, left && headKeyOf(left.id));
   }
 
-  addAsPages(key: string, collection: Collection, ttl: Ttl): void {
-    const pages = this.#pages.get(collection) ?? new Pages(newIdBeside(key, this.#host.layout), this);
+  addAsPages(key: string, collection: Collection, ttl: Ttl, neighbour = key): void {
+    const pages = this.#pages.get(collection) ?? new Pages(newIdBeside(neighbour, this.#host.layout), this);
     this.#put(key, encodeLink({ id: pages.id, type: collection.type }), ttl, 'the link');
     pages.store(collection, key);
   }
@@ -115,10 +117,17 @@ export class Writes implements PageHost {
   /** Undefined if the value belongs into pages. */
   #asOneValue(key: string, value: Value): string | undefined {
     if (typeof value === 'string') return encodeValue(value);
-    if (this.#pages.has(value))
-      return treesOf(value).every(({ top }) => top.bytes <= PAGE_BYTES / 2) ? encodeValue(value) : undefined;
+    const { layout, reads } = this.#host;
+    const pages = this.#pages.get(value);
+    if (pages !== undefined) {
+      if (treesOf(value).some(({ top }) => top.bytes > PAGE_BYTES / 2)) return undefined;
+      // A RENAME leaves the pages in the partition of the old name.
+      const isApart = groupOf(toBytes(key), layout) !== groupOf(toBytes(headKeyOf(pages.id)), layout);
+      return isApart && layout.hasQuotas === true ? undefined : encodeValue(value);
+    }
     const encoded = encodeValue(value);
-    const stays = encoded.length <= PAGE_BYTES || this.#host.layout.clusterVersion < HIDDEN_KEYS_VERSION;
+    if (layout.hasQuotas === true && encoded.length <= (reads.get(key)?.value.length ?? 0)) return encoded;
+    const stays = encoded.length <= PAGE_BYTES || layout.clusterVersion < HIDDEN_KEYS_VERSION;
     if (stays || keepsOrder(value) || (encoded.length <= VALUE_BYTES_MAX && this.#isKept(key))) return encoded;
     this.#movedBytes += bytesOf(value);
     const isCrowded = this.#movedBytes > MOVED_BYTES_MAX || this.changes.length > CHANGES_BEFORE_MOVE_MAX;
@@ -158,8 +167,11 @@ function keepsOrder(collection: Collection): boolean {
 
 /** An unused id whose attachments lie in the partition of the key. */
 export function newIdBeside(key: string, layout: Shape): string {
-  const groupOf = (each: Uint8Array): number => groupOfHash(keyHash(layout, each), layout.partitions);
-  return attachmentIdBeside(toBytes(key), randomText(ATTACHMENT_ID_BYTES), groupOf);
+  return attachmentIdBeside(toBytes(key), randomText(ATTACHMENT_ID_BYTES), (each) => groupOf(each, layout));
+}
+
+function groupOf(key: Uint8Array, layout: Shape): number {
+  return groupOfHash(keyHash(layout, key), layout.partitions);
 }
 
 export function randomText(length: number): string {

@@ -49,7 +49,7 @@ export class Executor {
     const [first] = steps as readonly [Step];
     if (steps.length > 1 || !isRequest(first) || this.#mustQueue(first)) return this.#submit(steps, extend);
     return (
-      callNatively(this.host.store.client, first)?.then(
+      callNatively(this.host.store, first)?.then(
         (reply) => (reply === undefined ? this.#submit(steps, extend) : [encodeReply(reply, first.protocol)]),
         (cause: unknown) => this.#failures(steps, cause),
       ) ?? this.#submit(steps, extend)

@@ -1,6 +1,7 @@
 /** The commands that, when they come alone, are one call of the client and need no transaction. Stateless. */
 import type { Client } from '@kvorum/client';
 import { KvorumError } from '@kvorum/common';
+import { linkOf } from '@kvorum/common/internal';
 import type { Arguments } from '../commands/command.ts';
 import { argumentsOf } from '../commands/command.ts';
 import { deltas } from '../commands/strings.ts';
@@ -9,10 +10,15 @@ import { decodeLink, decodeValue, encodeValue } from '../data/value.ts';
 import { BATCH_KEYS_MAX } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
 import { error, fromBytes, OK, toBytes } from '../resp/reply.ts';
+import { ignoreOutage } from '../services/own-cluster.ts';
 import type { Request } from './request.ts';
+import type { Store } from './store.ts';
 
 /** Its arguments have stored keys instead of names. Resolves with undefined if it has changed nothing, and a transaction must give the reply. May throw a `ReplyError`. */
 type NativeCall = (client: Client, args: Arguments) => Promise<Reply | undefined>;
+
+/** Bounds the values that a DEL holds in memory. The pages of further keys wait for a sweep. */
+const READ_KEYS_MAX = 8;
 
 const calls = new Map<string, NativeCall>([
   ['get', get],
@@ -26,14 +32,15 @@ const calls = new Map<string, NativeCall>([
 ]);
 
 /** Undefined if the request has no native call. */
-export function callNatively(client: Client, request: Request): Promise<Reply | undefined> | undefined {
+export function callNatively(store: Store, request: Request): Promise<Reply | undefined> | undefined {
   const words = request.commands[0];
   if (words === undefined || request.watched !== undefined || request.keys.length === 0) return undefined;
   if (words[0] === 'set' && words.length > 3) return undefined;
   const call = calls.get(words[0] as string);
   // An invalid name has no key.
-  if (call === remove) return request.keys.length === words.length - 1 ? remove(client, request.keys) : undefined;
-  return call?.(client, argumentsOf(words.with(1, request.keys[0] as string)));
+  if (call === remove)
+    return request.keys.length === words.length - 1 ? removeWithPages(store, request.keys) : undefined;
+  return call?.(store.client, argumentsOf(words.with(1, request.keys[0] as string)));
 }
 
 async function get(client: Client, [key]: Arguments): Promise<Reply | undefined> {
@@ -53,6 +60,16 @@ function add(client: Client, key: string, delta: bigint): Promise<Reply | undefi
       throw cause;
     },
   );
+}
+
+/** In a cluster with quotas, it first reads the keys, to tell the sweeper of their pages. */
+async function removeWithPages({ client, services }: Store, keys: readonly string[]): Promise<number> {
+  if (services.cluster.shape?.hasQuotas !== true) return remove(client, keys);
+  const idOf = (key: string) => client.get(toBytes(key)).then((found) => found && linkOf(found.value), ignoreOutage);
+  const ids = await Promise.all(keys.slice(0, READ_KEYS_MAX).map(idOf));
+  const removed = await remove(client, keys);
+  for (const id of ids) if (id !== undefined) services.sweeper.onUnlinked(id);
+  return removed;
 }
 
 async function remove(client: Client, keys: readonly string[]): Promise<number> {

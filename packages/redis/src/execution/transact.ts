@@ -19,6 +19,7 @@ import { KvorumError } from '@kvorum/common';
 import { hiddenKinds, isSpaceRefusal } from '@kvorum/common/internal';
 import type { Change, Reads } from '../data/draft-host.ts';
 import type { ServerClock } from '../data/server-clock.ts';
+import { decodeLink } from '../data/value.ts';
 import { BATCH_KEYS_MAX, RETRY_MS_MAX } from '../limits.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { error, toBytes } from '../resp/reply.ts';
@@ -187,7 +188,17 @@ class Transaction {
     const versions = done.used.map((key) => [key, reader.values.get(key)?.version ?? 0] as const);
     const changed = await store.commit(versions, done.changes, this.#reservation, layout);
     metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
+    if (changed.length === 0 && layout.hasQuotas === true) this.#reportUnlinked();
     return changed.length === 0 ? done : { type: 'conflict', done, changed };
+  }
+
+  #reportUnlinked(): void {
+    for (const change of this.#changes) {
+      const former = this.#reads.get(change.key)?.value ?? '';
+      const link = decodeLink(former);
+      if (link !== undefined && (change.type === 'delete' || (change.type === 'put' && change.value !== former)))
+        this.#host.store.services.sweeper.onUnlinked(link.id);
+    }
   }
 
   #onConflict({ used, changes }: Done, changed: string[]): undefined {

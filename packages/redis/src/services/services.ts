@@ -23,7 +23,7 @@ export class Services {
   readonly subscribers: SubscriberCounts;
   readonly hub: MessageHub;
   readonly blocked: BlockedClients;
-  readonly #sweeper: Sweeper;
+  readonly sweeper: Sweeper;
   readonly #onError: (error: unknown) => void;
 
   constructor(node: GatewayNode, { redisCacheBytes }: Limits, onError: (error: unknown) => void) {
@@ -36,7 +36,7 @@ export class Services {
     this.hub = new MessageHub(this.cluster, this.subscribers, onError);
     this.blocked = new BlockedClients(this.cluster);
     this.#onError = onError;
-    this.#sweeper = new Sweeper(this.cluster, onError);
+    this.sweeper = new Sweeper(this.cluster, onError);
   }
 
   /** To be called once a second. */
@@ -44,7 +44,7 @@ export class Services {
     const nowMs = performance.now();
     this.hub.tick(nowMs);
     this.blocked.tick(nowMs);
-    this.#sweeper.tick();
+    this.sweeper.tick();
     this.scripts.storeLate().catch(this.#onError);
   }
 
