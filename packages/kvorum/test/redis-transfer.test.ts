@@ -119,6 +119,14 @@ it('imports a collection beside the one that it was renamed to, and a second tim
   expect(await redis.pipeline(words('llen list, llen renamed'))).toEqual([':100\r\n', ':99\r\n']);
 });
 
+it('imports no pages for a key that it skips, so a full quota does not stop it', async () => {
+  const { client, redis, run } = await startRedis(2);
+  await redis.call('rpush', 'list', ...items(100, 100));
+  await client.cluster.setQuota('list', { bytes: 1 });
+  const { err } = await run(['import', '-'], (await run(['export'])).out);
+  expect(err).toContain('1 key exists with another value');
+});
+
 it('exports the pages once if a native client has copied the link', async () => {
   const [source, target] = await Promise.all([startRedis(2), startRedis(2)]);
   await source.redis.call('rpush', 'list', ...items(100, 100));

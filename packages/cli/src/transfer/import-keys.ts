@@ -123,18 +123,19 @@ function explainPartial(error: unknown, { done, written }: Tally, total: number)
 
 function report({ file, dryRun }: ImportCommand, { format, warnings }: Parsed, tally: Tally): Report {
   const { done: keys, written, unchanged, kept, keptKeys, replaced, unusedTtls } = tally;
+  const skipped = kept + tally.omitted;
   const counts = [
     `${counted(written, 'key')} ${dryRun ? 'would be imported' : 'imported'}${format ? ` from ${format}` : ''}`,
     ...(replaced > 0 ? [`${replaced} of them overwritten`] : []),
     ...(unchanged > 0 ? [`${unchanged} unchanged`] : []),
-    ...(kept > 0 ? [`${kept} skipped`] : []),
+    ...(kept > 0 ? [`${skipped} skipped`] : []),
   ];
   const names = `${keptKeys.map(quote).join(', ')}${kept > keptKeys.length ? ' and more' : ''}`;
   const conflict = `${kept === 1 ? '1 key exists' : `${kept} keys exist`} with another value: ${names}; --overwrite replaces existing keys`;
   const ttls = `the TTL in the file was not applied to ${counted(unusedTtls, 'unchanged key')}; --overwrite applies it`;
   const notices = [...warnings, ...(unusedTtls > 0 ? [ttls] : []), ...(kept > 0 ? [conflict] : [])];
   return {
-    json: { command: 'import', file, format, dryRun, keys, written, unchanged, skipped: kept, warnings: notices },
+    json: { command: 'import', file, format, dryRun, keys, written, unchanged, skipped, warnings: notices },
     lines: [`${dryRun ? 'dry run: ' : kept > 0 ? '' : 'OK '}${counts.join(', ')}`],
     notices,
     status: kept > 0 && !dryRun ? exitStatus.mismatch : exitStatus.done,

@@ -28,7 +28,7 @@ function passOf(key: Uint8Array): number {
   return isOfKind(key, 'owner') ? 1 : 0;
 }
 
-/** The key that must exist when this attachment is written. A gateway frees it if the import has kept another value in place of the link. */
+/** The key that must exist when this attachment is written. A gateway frees it if the link is deleted meanwhile. */
 export function anchorOf(key: Uint8Array): Uint8Array | undefined {
   const id = isOfKind(key, 'attachment') ? attachmentIdOf(key) : undefined;
   return id === undefined ? undefined : keyOfId(passOf(key) === 2 ? 'owner' : 'attachment', id);

@@ -5,6 +5,7 @@
  */
 import type { Client } from '@kvorum/client';
 import { KvorumError } from '@kvorum/common';
+import { attachmentIdOf, linkOf } from '@kvorum/common/internal';
 import type { ImportCommand } from '../commands/transfer.ts';
 import type { Entry } from './entry.ts';
 import { quote } from './entry.ts';
@@ -20,11 +21,14 @@ export class Tally {
   /** Keys that existed with another value, and the first few of them. */
   kept = 0;
   readonly keptKeys: Uint8Array[] = [];
+  /** The ids of the links that were not written, and the number of their attachments, which would only fill a quota. */
+  readonly unlinked = new Set<string>();
+  omitted = 0;
   /** In a dry run with --overwrite: the written keys that exist. */
   replaced = 0;
 
   get done(): number {
-    return this.written + this.unchanged + this.kept;
+    return this.written + this.unchanged + this.kept + this.omitted;
   }
 }
 
@@ -59,7 +63,11 @@ export async function writeEntries(
     } else if (value.equals(existing)) {
       tally.unchanged += 1;
       if (ttlMs !== undefined) tally.unusedTtls += 1;
-    } else if ((tally.kept += 1) <= NAMED_KEYS_MAX) tally.keptKeys.push(key);
+    } else {
+      if ((tally.kept += 1) <= NAMED_KEYS_MAX) tally.keptKeys.push(key);
+      const id = linkOf(value);
+      if (id !== undefined) tally.unlinked.add(id);
+    }
   }
 
   // The requests get no signal, because thousands of listeners on one signal cost more than the writes.
@@ -69,7 +77,8 @@ export async function writeEntries(
     inFlightBytes += key.length + value.length;
     const anchor = anchorOf(key);
     try {
-      if (dryRun) count(entry, (await client.get(key, { timeoutMs }))?.value);
+      if (tally.unlinked.has(attachmentIdOf(key) ?? '')) tally.omitted += 1;
+      else if (dryRun) count(entry, (await client.get(key, { timeoutMs }))?.value);
       else if (anchor !== undefined) {
         const write = client.atomic().check(anchor, { exists: true }).put(key, value);
         const result = await (overwrite ? write : write.check(key, { version: 0 })).commit({ timeoutMs });

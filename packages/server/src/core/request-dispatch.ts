@@ -115,8 +115,9 @@ export class RequestDispatcher {
     }
     const refused = access.authorize(link, body);
     if (refused !== undefined || request.type !== 'execute') return refused;
-    const isExempt = link.dialect.importsOwnersLast === true && local.knownLayout?.quotas === undefined;
-    return isExempt || keepsPagesOwned(prefixes, request.commands) ? undefined : UNOWNED;
+    const { importsOwnersLast = false } = link.dialect;
+    const isExempt = importsOwnersLast && local.knownLayout?.quotas === undefined;
+    return isExempt || keepsPagesOwned(prefixes, request.commands, importsOwnersLast) ? undefined : UNOWNED;
   }
 
   #serveClients({ filter, disconnect }: Extract<RequestBody, { type: 'clients' }>, link: ClientLink): ReplyBody {
