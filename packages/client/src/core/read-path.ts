@@ -103,7 +103,9 @@ export class ReadPath {
       this.#tasks.failOnUnexpectedReply(task, node, body);
       return;
     }
-    if (body.served.revision < task.minRevision) {
+    // A node names the prefixes of a token without asking the group.
+    const isOfGroup = body.type !== 'usage' || body.allowed.length === 0;
+    if (isOfGroup && body.served.revision < task.minRevision) {
       // A lagging member refuses such a read, so the group itself lacks a revision that the session has seen.
       const message = `this session has seen revision ${task.minRevision} of group ${channel.group}, but the group is at revision ${body.served.revision}`;
       this.#tasks.fail(task, 'foreign-session', `${message}: ${OLDER_STATE}`);

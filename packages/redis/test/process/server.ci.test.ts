@@ -1,8 +1,11 @@
 /** The Redis port of real servers: TLS, tokens, and the start and end of the process. */
 import { once } from 'node:events';
+import { Readable } from 'node:stream';
 import { connect } from 'node:tls';
 import type { Client } from '@kvorum/client';
+import { keyOfId } from '@kvorum/common/internal';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { start } from '../../../cli/test/cluster-session.ts';
 import { sharedBench, testBench } from '../../../server/test/process/support/bench.ts';
 import { WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
 import { shaOf } from '../../src/commands/scripts.ts';
@@ -15,11 +18,13 @@ describe('a secured server', () => {
   let port: number;
   let ca: string;
   let admin: Client;
+  let connectWith: (token: string) => Promise<Client>;
 
   beforeAll(async () => {
     const { cluster, ports } = await formRedisCluster(shared, 1, { mode: 'secured', partitions: 2 });
     [port, ca] = [ports[0] as number, cluster.security.read('ca.crt')];
-    admin = await cluster.connectWith(cluster.security.adminToken);
+    connectWith = (token) => cluster.connectWith(token);
+    admin = await connectWith(cluster.security.adminToken);
   }, 2 * WAIT_MS_MAX);
 
   async function open(): Promise<RespClient> {
@@ -154,6 +159,27 @@ describe('a secured server', () => {
       [':200', 'llen', 'foreign'],
       [':199', 'llen', 'app/renamed'],
     ]);
+  });
+
+  it('lets a token with prefixes import and measure collections under a quota, but write no page without an owner', async () => {
+    await admin.cluster.setQuota('own/', { bytes: 1_000_000 });
+    using redis = await logIn('tenant-redis', 'writer', ['own/']);
+    const { token } = await admin.tokens.create({ name: 'tenant', role: 'writer', prefixes: ['own/'] });
+    const client = await connectWith(token);
+    const run = (command: string[], input = '') =>
+      start(command, { client, input: Readable.from([Buffer.from(input)]) }).done;
+    const push = ['rpush', 'own/list', 'x'.repeat(5000)];
+    await redis.pipeline([['select', 9], push, ['select', 0], push]);
+    const { out } = await run(['export', 'own/']);
+    await redis.call('del', 'own/list');
+    for (const flags of [[], [], ['--overwrite']])
+      expect(await run(['import', '-', ...flags], out)).toMatchObject({ status: 0 });
+    await expectReplies(redis, [['$5000', 'lindex', 'own/list', 0]]);
+    const { keys, bytes } = await client.du();
+    await expect.poll(() => client.cluster.quotas(), { timeout: WAIT_MS_MAX }).toMatchObject([{ keys, bytes }]);
+    expect(await client.du()).toMatchObject({ keys: 2, bytes });
+    const page = keyOfId('attachment', '{0123456789abcdef}');
+    await expect(client.put(page, 'v')).rejects.toThrow('need an owner');
   });
 });
 
