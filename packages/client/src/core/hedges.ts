@@ -27,7 +27,8 @@ export class Hedges {
   begin(channel: GroupChannel, request: GroupRequest, node: NodeId, onAnswer: Hedge['onAnswer']): Hedge {
     const { secondReadsMax, secondReadsPerRead } = this.#ports.timings;
     this.#left = Math.min(secondReadsMax, this.#left + secondReadsPerRead);
-    const atMs = this.#ports.clock.monotonicMs() + this.#routes.latencies.longestMs(node);
+    // A read that measures another member waits no longer than the chosen reader would take.
+    const atMs = this.#ports.clock.monotonicMs() + this.#routes.latencies.longestMs(channel.reader || node);
     return { channel, request, onAnswer, atMs, pending: undefined };
   }
 

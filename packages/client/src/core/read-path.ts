@@ -76,7 +76,12 @@ export class ReadPath {
     });
     task.hedge?.pending?.cancel();
     task.hedge = undefined;
-    if (isLocal) task.hedge = this.#hedges.begin(channel, request, target.node, onAnswer);
+    if (!isLocal) return;
+    task.hedge = this.#hedges.begin(channel, request, target.node, (node, answer) => {
+      // The overtaken member takes at least this long. Without a sample, it would be measured again and again.
+      if (isUnderWay(task) && task.attempt !== undefined) this.#recordLatency(target.node, nowMs, true);
+      onAnswer(node, answer);
+    });
   }
 
   #recordLatency(node: NodeId, sentMs: number, wasServed: boolean): void {

@@ -432,6 +432,12 @@ describe('a read at a weaker level', () => {
     expect(Math.max(...took.slice(10).map(({ ms }) => ms))).toBeLessThan(100);
   });
 
+  it('measures a stalling member rarely, and does not wait for it', () => {
+    const took = readSlowly(300, (node) => (node === 1 ? 600 : 5)).slice(10);
+    expect(took.filter(({ ms }) => ms > 20).length).toBeLessThanOrEqual(3);
+    expect(Math.max(...took.map(({ ms }) => ms))).toBeLessThan(100);
+  });
+
   it('sees why a command failed before it', () => {
     const { asked, get, add } = reading((node, request) => {
       const by = { node, ballot: 1, revision: 40 };
