@@ -31,6 +31,10 @@ export const defaultTimings = {
   leaderTransferPauseMs: 10_000,
   /** A node must answer for this long before it gets leadership back, because a new process is slow and may exit again. */
   leaderWarmUpMs: 2000,
+  /** That wait grows fourfold with each further failure as a leader, up to 64 times. It shrinks by one step after this long without one. */
+  leaderFailureMemoryMs: 5 * 60 * 1000,
+  /** A late heartbeat reply counts against its sender for this multiple of `heartbeatRoundMs`. Five of them cost a node its leadership. */
+  lateReplyRounds: 200,
   /** A node that has not answered for this long can be replaced. */
   lostAfterMs: 5000,
   /** The replicas of a node that has not answered for so long are rebuilt on other nodes (`--dead-after`). 0 turns that off. */

@@ -84,6 +84,8 @@ export type Input<T extends LogTypes> =
       readonly stalled?: boolean;
       /** The peers whose messages, in either direction, may still be queued on a slow link. Nothing is resent to them. @internal */
       readonly delayed?: ReadonlySet<NodeId> | undefined;
+      /** A leader that serves badly. It is replaced if the other members find the same. @internal */
+      readonly unwanted?: NodeId | undefined;
     }
   /**
    * Transfers leadership to this member, if this replica leads and has sent the member its whole log (Ongaro, "Consensus: Bridging

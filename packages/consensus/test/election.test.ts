@@ -46,6 +46,22 @@ describe('rule 17: ballots', () => {
   });
 });
 
+describe('a member that objects to its leader', () => {
+  const leader = ballot(1, 2);
+  const follower = (happy: boolean) => ({ ballot: ballot(0, 3), leaderBallot: leader, happy });
+
+  it.each([
+    ['takes over if the other member is unhappy', answers([2, leads(leader)], [3, follower(false)]), true],
+    ['follows on if the other member is happy', answers([2, leads(leader)], [3, follower(true)]), false],
+    ['follows on if a quorum needs the leader', answers([2, leads(leader)]), false],
+  ])('%s', (_what, replies, elected) => {
+    const election = first(3, leader);
+    election.objectTo(2);
+    election.onHeartbeatRound(replies);
+    expect(election).toMatchObject({ elected, objects: !elected, happy: true });
+  });
+});
+
 describe('only a quorum-connected node may lead', () => {
   it('a node that sees a minority does not raise its ballot', () => {
     const election = first(5);

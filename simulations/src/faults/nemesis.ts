@@ -5,6 +5,7 @@
 import type { NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import { COMMIT_US } from '../world/disk.ts';
+import { RETRANSMISSION_US } from '../world/lossy-link.ts';
 import type { Fate, ProcessId, NetworkFaults } from '../world/network.ts';
 import { calmNetwork } from '../world/network.ts';
 import { isClient, processName, processNames } from '../world/process-name.ts';
@@ -349,6 +350,18 @@ export class Nemesis {
       frame.from === from && frame.to === to && frame.tookUs >= byMs * 1000 ? tookText(frame.tookUs) : undefined,
     );
     this.#do('slow-link', [from, to], text, measure, () => this.#world.network.slowDown(from, to, byMs * 1000));
+  }
+
+  /** TCP has to retransmit this share of the packets from each sender to each receiver. Both may be nodes or clients. */
+  losePackets(senders: readonly ProcessId[], receivers: readonly ProcessId[], loss: number): void {
+    const names = (processes: readonly ProcessId[]): string => processes.map(processName).join(', ');
+    const text = `${Math.round(loss * 100)} % of the packets from ${names(senders)} to ${names(receivers)} are lost`;
+    const measure = this.#onFrames(({ from, to, tookUs }) =>
+      senders.includes(from) && receivers.includes(to) && tookUs >= RETRANSMISSION_US ? tookText(tookUs) : undefined,
+    );
+    this.#do('slow-link', [...new Set([...senders, ...receivers])], text, measure, () => {
+      for (const from of senders) for (const to of receivers) this.#world.network.losePackets(from, to, loss);
+    });
   }
 
   /** Limits both directions between two processes, which may be nodes or clients. */

@@ -22,6 +22,8 @@ export const elastic = {
     deadAfterMs: DEAD_AFTER_MS,
     fullDiskPauseMs: DEAD_AFTER_MS,
     leaderTransferPauseMs: LEADER_TRANSFER_PAUSE_MS,
+    leaderFailureMemoryMs: LEADER_TRANSFER_PAUSE_MS,
+    lateReplyRounds: 50,
   },
   unsuited: ({ name }) => (name === METADATA_PROTOCOL ? undefined : 'its groups cannot change their members'),
 } satisfies Partial<Scenario>;

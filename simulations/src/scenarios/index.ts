@@ -20,6 +20,7 @@ import {
   stalledDisk,
 } from './crashes.ts';
 import { elasticity } from './elasticity.ts';
+import { flappingNode, halfDeadNode } from './half-dead.ts';
 import { identity } from './identity.ts';
 import { leadersComeHome, shutdown, standstills } from './leaders.ts';
 import { readLevels } from './levels.ts';
@@ -66,6 +67,8 @@ export const scenarios: readonly Scenario[] = [
   leadersComeHome,
   shutdown,
   standstills,
+  halfDeadNode,
+  flappingNode,
   symmetricPartition,
   ...partialPartitions,
   lossAndDuplication,

@@ -27,6 +27,8 @@ export const leadersComeHome: Scenario = {
   partitions: 5,
   seconds: 20,
   turnUsMax: 100,
+  // Each crash stands for a single one. `flapping-node` covers the growing wait.
+  timings: { leaderFailureMemoryMs: defaultTimings.leaderWarmUpMs },
   run(run) {
     const { nemesis, random, world } = run;
     const moves = new Moves(run);
@@ -168,7 +170,7 @@ function returnCutOff(run: Run, process: ProcessId, other: ProcessId): void {
 }
 
 /** How many groups each process leads. */
-function ledBy(run: Run): ReadonlyMap<ProcessId, number> {
+export function ledBy(run: Run): ReadonlyMap<ProcessId, number> {
   const { options, processes } = run.world;
   const groups = Array.from({ length: options.partitions + 1 }, (_, group) => group);
   return new Map(

@@ -8,6 +8,7 @@ import type { Transmission } from './bandwidth.ts';
 import { LimitedLink } from './bandwidth.ts';
 import type { Acceptor } from './client-connection.ts';
 import { ClientConnection } from './client-connection.ts';
+import { LossyLink } from './lossy-link.ts';
 import type { RandomStream } from './random-stream.ts';
 import type { Schedule } from './schedule.ts';
 import type { Trace } from './trace.ts';
@@ -72,6 +73,7 @@ export class Network {
   /** Additional delay of a slow link, microseconds. */
   readonly #slow = new Map<number, number>();
   readonly #limited = new Map<number, LimitedLink>();
+  readonly #lossy = new Map<number, LossyLink>();
   /** Clients that take so long to read a frame, microseconds. */
   readonly slowReaders = new Map<ProcessId, number>();
   /** How long such a client has let a frame wait, microseconds, the longest. */
@@ -129,6 +131,11 @@ export class Network {
     this.#slow.set(linkOf(from, to), byUs);
   }
 
+  /** This share of the packets from here to there is lost, and retransmitted. */
+  losePackets(from: ProcessId, to: ProcessId, loss: number): void {
+    this.#lossy.set(linkOf(from, to), new LossyLink(this.#random, loss));
+  }
+
   /** Everything from here to there shares this bandwidth. */
   limitBandwidth(from: ProcessId, to: ProcessId, bytesPerSecond: number): void {
     const link = this.#limited.get(linkOf(from, to)) ?? new LimitedLink(this.schedule, bytesPerSecond);
@@ -155,6 +162,7 @@ export class Network {
   healAll(): void {
     this.#cut.clear();
     this.#slow.clear();
+    this.#lossy.clear();
     for (const link of this.#limited.values()) link.bytesPerSecond = Infinity;
     this.slowReaders.clear();
     this.#silent.clear();
@@ -340,7 +348,10 @@ export class Network {
 
   #delayUs(from: ProcessId, to: ProcessId): number {
     const extra = this.#slow.size === 0 ? 0 : (this.#slow.get(linkOf(from, to)) ?? 0);
-    return this.#random.int(...this.faults.delayUs) + extra;
+    const delayUs = this.#random.int(...this.faults.delayUs) + extra;
+    const lossy = this.#lossy.size === 0 ? undefined : this.#lossy.get(linkOf(from, to));
+    const { nowUs } = this.schedule;
+    return lossy === undefined ? delayUs : lossy.arrivalUs(nowUs + delayUs) - nowUs;
   }
 }
 

@@ -7,6 +7,9 @@
  * node raises its ballot above all it has seen, if it is quorum-connected and none of its neighbours is happy: a happy
  * neighbour means that a leader serves, even one that this node cannot see.
  *
+ * A node that objects to its leader reports itself unhappy, but goes on following. It raises its ballot once a quorum without
+ * the leader answers and none of those neighbours is happy, so one bad link deposes nobody.
+ *
  * Invariants: `leaderBallot` only grows; a node's own ballot is above every leader it had seen when it raised it, so a ballot
  * is never reused, after a restart either (the stored promise is the first leader it knows).
  */
@@ -23,6 +26,7 @@ export class LeaderElection {
   #leaderBallot: Ballot;
   #happy = false;
   #hasFollowers = false;
+  #unwanted: NodeId | undefined;
   /** How many more rounds this node waits before its first election, so that the preferred members can go first. */
   #patience: number;
   /** Whether a new leader has appeared since the last round ended. Its answer in this round may predate its election. */
@@ -52,6 +56,11 @@ export class LeaderElection {
 
   get happy(): boolean {
     return this.#happy;
+  }
+
+  /** Whether it wants its leader replaced. @internal */
+  get objects(): boolean {
+    return this.#leaderBallot.node === this.#unwanted;
   }
 
   /** Whether it is happy because of the last round's answers, and not only because a leader is new. @internal */
@@ -86,6 +95,11 @@ export class LeaderElection {
     this.#newLeaderSince = true;
   }
 
+  /** Names the node that this one does not want as its leader, if any. @internal */
+  objectTo(node: NodeId | undefined): void {
+    this.#unwanted = node;
+  }
+
   /** Processes the answers of one heartbeat round. A node with a stalled disk neither leads nor starts an election. */
   onHeartbeatRound(replies: ReadonlyMap<NodeId, GroupHeartbeat>, stalled = false): void {
     const answers = [...replies.values()];
@@ -109,6 +123,10 @@ export class LeaderElection {
       mark('left-behind-member');
       this.#takeOver(answers);
       return;
+    }
+    if (this.objects) {
+      const others = answers.filter(({ ballot }) => ballot.node !== this.#unwanted);
+      if (this.#isMajority(others.length) && !others.some(({ happy }) => happy)) return this.#takeOver(answers);
     }
     if (this.#happy || !this.#isMajority(answers.length) || answers.some((answer) => answer.happy)) return;
     if (this.#patience > 0) this.#patience -= 1;

@@ -135,7 +135,8 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   }
 
   heartbeat(): GroupHeartbeat {
-    const { ownBallot, leaderBallot, happy } = this.#election;
+    const { ownBallot, leaderBallot, objects } = this.#election;
+    const happy = this.#election.happy && !objects;
     return { ballot: ownBallot, leaderBallot, happy, leadingDecidedIndex: this.leading ? this.decidedIndex : 0 };
   }
 
@@ -238,6 +239,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
         if (this.#isHeartbeatPlausible(input.from, input.heartbeat)) this.#election.onNews(input.heartbeat);
         return;
       case 'heartbeat-round':
+        this.#election.objectTo(input.unwanted);
         this.#onHeartbeatRound(input.replies, input.stalled ?? false, input.delayed);
         return;
       case 'transfer-leader':

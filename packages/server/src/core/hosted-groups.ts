@@ -372,7 +372,7 @@ export class HostedGroups implements Member {
       }
       // An elected replica that needs a snapshot would block its group until it has one, so it lets another member start an election.
       const isUnfit = (stalled && !this.#leadsReadOnly(replica)) || this.#parts.receiver.isAwaited(group);
-      replica.onHeartbeatRound(answers, isUnfit, nowMs, delayed);
+      replica.onHeartbeatRound(answers, isUnfit, nowMs, delayed, this.#parts.balancer.unwantedLeaderOf(replica, nowMs));
     }
     this.#parts.balancer.onHeartbeatRound();
     this.router.onHeartbeatRound();

@@ -5,6 +5,20 @@ const late = { breaks: 'liveness', area: 'protocol', scenario: 'leaders-come-hom
 export const leaderBugs = [
   {
     ...late,
+    scenario: 'half-dead-node',
+    name: 'erratic-leader-stays',
+    wrong: 'Members keep their objections to themselves, so a leader that always answers late is never replaced.',
+    edits: [{ at: 'SequencePaxos.heartbeat', find: ' && !objects', replace: '' }],
+  },
+  {
+    ...late,
+    scenario: 'flapping-node',
+    name: 'probation-does-not-grow',
+    wrong: 'A node gets its groups back equally soon after every failure.',
+    edits: [{ at: 'Probation.has', find: ' * GROWTH ** repeats', replace: '' }],
+  },
+  {
+    ...late,
     name: 'leaders-stay-away',
     wrong: 'Groups stay where elections took them, and a node that was restarted leads nothing.',
     edits: [

@@ -54,6 +54,16 @@ export class LeaderBalancer {
     this.#onHandedOver = undefined;
   }
 
+  /**
+   * The group's leader, if it is erratic and the other members can do better. A leader that was replaced is on probation, so a load that
+   * makes every leader erratic does not drive the group from node to node.
+   */
+  unwantedLeaderOf(replica: GroupReplica, nowMs: number): NodeId | undefined {
+    const { erratic, canLead } = this.#host.liveness;
+    if (!canLead || !erratic.includes(replica.leader)) return undefined;
+    return this.#preferredLeaders.hasSoundMajority(replica.members, replica.leader, nowMs) ? replica.leader : undefined;
+  }
+
   onOpened(replica: GroupReplica): void {
     this.#preferredLeaders.onOpened(replica, this.#clock.monotonicMs());
   }
@@ -83,14 +93,10 @@ export class LeaderBalancer {
   #requestTransfers(): boolean {
     const { self, replicas, liveness } = this.#host;
     const nowMs = this.#clock.monotonicMs();
+    const { steadyReplies } = liveness;
     let isInFlight = false;
     for (const replica of replicas.values()) {
-      const to = this.#preferredLeaders.successorOf(
-        replica,
-        liveness.replies,
-        nowMs,
-        this.#host.shouldHandOver(replica),
-      );
+      const to = this.#preferredLeaders.successorOf(replica, steadyReplies, nowMs, this.#host.shouldHandOver(replica));
       if (to !== undefined) replica.input({ type: 'transfer-leader', to });
       // The successor has not taken over yet, or this node has been elected and does not serve yet.
       const isBetweenLeaders = replica.term.node === self && !replica.serves && replica.leader !== 0;

@@ -3,15 +3,17 @@
  * but an election after a failure moves leadership elsewhere. The leader transfers it back once the preferred member is up, has caught up
  * and reaches the same members, like Kafka's preferred leader election. A node that is stopping transfers to any member that reaches them.
  *
- * State: when each node was last unavailable, and when each group may last have been transferred, as far as this node can tell. Invariant:
+ * State: each node's probation, and when each group may last have been transferred, as far as this node can tell. Invariant:
  * a group is transferred at most once per `leaderTransferPauseMs`, across changes of leader, except by a node that is stopping or unfit. This needs
  * no messages: see `onOpened` and `onLeaderChanged`.
  */
 import type { GroupId, NodeId, Timings } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
 import type { GroupReplica } from '../replication/group-replica.ts';
+import type { ProbationTimings } from './probation.ts';
+import { Probation } from './probation.ts';
 
-type LeaderTimings = Pick<Timings, 'leaderTransferPauseMs' | 'leaderWarmUpMs'>;
+type LeaderTimings = Pick<Timings, 'leaderTransferPauseMs'> & ProbationTimings;
 
 export type LedGroup = Pick<GroupReplica, 'group' | 'leader' | 'log' | 'members' | 'protocol' | 'serves' | 'term'>;
 
@@ -22,8 +24,7 @@ export class PreferredLeaders {
   readonly #self: NodeId;
   readonly #timings: LeaderTimings;
   readonly #transferredMs = new Map<GroupId, number>();
-  /** When each node last missed a round or could not lead. */
-  readonly #missedMs = new Map<NodeId, number>();
+  readonly #probation: Probation;
   #isLeaving = false;
   /** The number of heartbeat rounds so far. */
   #rounds = 0;
@@ -31,6 +32,7 @@ export class PreferredLeaders {
   constructor(self: NodeId, timings: LeaderTimings) {
     this.#self = self;
     this.#timings = timings;
+    this.#probation = new Probation(timings);
   }
 
   /** Marks this node as stopping. From now on any suitable member may take over its groups. */
@@ -45,7 +47,7 @@ export class PreferredLeaders {
   /** Ends a heartbeat round. `missed` are the nodes that did not answer or cannot lead. */
   onRound(missed: Iterable<NodeId>, nowMs: number): void {
     this.#rounds += 1;
-    for (const node of missed) this.#missedMs.set(node, nowMs);
+    for (const node of missed) this.#probation.onUnavailable(node, nowMs);
   }
 
   /**
@@ -53,7 +55,7 @@ export class PreferredLeaders {
    * like a node that was unavailable, and later gets the group back.
    */
   onAsked({ group, members }: Pick<LedGroup, 'group' | 'members'>, from: NodeId, nowMs: number): void {
-    if (from === members[0]) this.#missedMs.set(from, nowMs);
+    if (from === members[0]) this.#probation.onUnavailable(from, nowMs);
     else this.onTransferred(group, nowMs);
   }
 
@@ -77,6 +79,7 @@ export class PreferredLeaders {
    * first leader, and this node directly succeeding the leader that it knew: `onAsked` reports whether that was a transfer.
    */
   onLeaderChanged(group: GroupId, term: Term, former: Term, nowMs: number): void {
+    if (former.number > 0 && former.node !== term.node) this.#probation.onReplaced(former.node, nowMs);
     const succeeds = term.node === this.#self && term.number === former.number + 1;
     if (former.number > 0 && !succeeds) this.onTransferred(group, nowMs);
   }
@@ -93,8 +96,14 @@ export class PreferredLeaders {
     const [preferred] = members;
     if (preferred === undefined || preferred === this.#self) return undefined;
     if (nowMs - (this.#transferredMs.get(group) ?? -Infinity) < this.#timings.leaderTransferPauseMs) return undefined;
-    if (nowMs - (this.#missedMs.get(preferred) ?? -Infinity) < this.#timings.leaderWarmUpMs) return undefined;
+    if (this.#probation.has(preferred, nowMs)) return undefined;
     return this.#isAsWellPlaced(preferred, led, answers) ? preferred : undefined;
+  }
+
+  /** Whether a majority of the members remains without the leader and those on probation. */
+  hasSoundMajority(members: readonly NodeId[], leader: NodeId, nowMs: number): boolean {
+    const sound = members.filter((member) => member !== leader && !this.#probation.has(member, nowMs));
+    return 2 * sound.length > members.length;
   }
 
   /** Whether the candidate reaches every member that this node does. Otherwise it would leave a member behind, or lack a majority. */

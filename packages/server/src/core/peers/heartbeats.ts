@@ -8,6 +8,7 @@ import { roundTripMsMax } from '@kvorum/common/internal';
 import { FailureDetector } from '@kvorum/consensus';
 import { mark } from '../marks.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
+import { LateReplies } from './late-replies.ts';
 import { SlowLinks } from './slow-links.ts';
 
 type HeartbeatReply = Extract<PeerMessage, { type: 'heartbeat-reply' }>;
@@ -31,6 +32,8 @@ export class Heartbeats {
   readonly #logger: Logger;
   readonly #host: HeartbeatHost;
   readonly #detector: FailureDetector;
+  readonly #lateReplies: LateReplies;
+  #erratic: readonly NodeId[] = [];
   /** The latest reply of each peer. */
   readonly #answers = new Map<NodeId, HeartbeatReply>();
   readonly #incarnations = new Map<NodeId, number>();
@@ -54,6 +57,7 @@ export class Heartbeats {
     this.#timings = timings;
     const { heartbeatRoundMs, electionTimeoutMs, suspicionStepMs, calmRounds } = timings;
     this.slowLinks = new SlowLinks(clock, roundTripMsMax(timings));
+    this.#lateReplies = new LateReplies(timings);
     this.#detector = new FailureDetector(peers, {
       delayMs: heartbeatRoundMs,
       delayStepMs: suspicionStepMs,
@@ -65,6 +69,11 @@ export class Heartbeats {
 
   get suspects(): ReadonlySet<NodeId> {
     return this.#detector.suspects;
+  }
+
+  /** The peers that answer late far more often than the others, as of the last round. @internal */
+  get erratic(): readonly NodeId[] {
+    return this.#erratic;
   }
 
   /** Whether the peer's address has refused a connection, and the peer has not answered since. @internal */
@@ -127,6 +136,7 @@ export class Heartbeats {
     const { round, ask } = this.#detector.startRound(this.#roundStartedMs);
     this.#round = round;
     this.slowLinks.startRound(round);
+    this.#lateReplies.startRound(round, ask, this.#roundStartedMs);
     this.#roundMs = this.#detector.delayMs * length;
     for (const peer of ask) this.#ask(peer);
     // Defer once more, so that replies that arrived while this node was busy are handled before any peer is suspected.
@@ -147,6 +157,7 @@ export class Heartbeats {
   onProgress(peer: NodeId, direction: 'inbound' | 'outbound'): void {
     if (this.#stopped || !this.#detector.knows(peer)) return;
     this.slowLinks.onProgress(peer, direction);
+    this.#lateReplies.onProgress(peer, this.#clock.monotonicMs());
     this.#answeredMs.set(peer, this.#clock.monotonicMs());
     if (this.#detector.onProgress(peer, this.#clock.monotonicMs())) this.#onBack(peer);
   }
@@ -172,6 +183,7 @@ export class Heartbeats {
     const nowMs = this.#clock.monotonicMs();
     this.#answeredMs.set(from, nowMs);
     if (message.round === this.#round) this.#host.onRoundTrip?.(nowMs - this.#roundStartedMs);
+    this.#lateReplies.onReply(from, message.round, this.slowLinks.isBusy(from), nowMs);
     this.slowLinks.onReply(from, message.round);
     if (this.#detector.onReply(from, message.round, nowMs)) this.#onBack(from);
     else if (answer === undefined) this.#endSoon();
@@ -228,9 +240,20 @@ export class Heartbeats {
         });
       const answers = new Map<NodeId, HeartbeatReply>();
       for (const [peer, answer] of this.#answers) if (alive.has(peer)) answers.set(peer, answer);
+      this.#findErratic(answers);
       this.#host.onHeartbeatRound(answers);
     }
     this.#begin();
+  }
+
+  #findErratic(answers: ReadonlyMap<NodeId, HeartbeatReply>): void {
+    const known = this.#erratic;
+    this.#erratic = this.#lateReplies.erratic(answers, known);
+    for (const peer of this.#erratic) {
+      if (known.includes(peer)) continue;
+      const message = `node ${nodeName(peer)} often answers late and should not lead; check for packet loss and CPU load`;
+      this.#logger.warn(message, { event: 'peer.erratic', peer: nodeName(peer) });
+    }
   }
 }
 

@@ -49,15 +49,25 @@ export class PeerLiveness {
     this.#host = host;
   }
 
-  /** The replies of the last round. */
-  get replies(): HeartbeatReplies {
-    return this.#replies;
+  /** The replies of the last round, without those of erratic peers. */
+  get steadyReplies(): HeartbeatReplies {
+    const { erratic } = this;
+    return erratic.length === 0 ? this.#replies : new Map([...this.#replies].filter(([id]) => !erratic.includes(id)));
   }
 
-  /** The peers that are suspected, or that reported in the last round that they cannot lead. */
+  get erratic(): readonly NodeId[] {
+    return this.#host.heartbeats.erratic;
+  }
+
+  /** Whether this node reports that it is able to lead. */
+  get canLead(): boolean {
+    return this.#reachable.length > 0;
+  }
+
+  /** The peers that are suspected or erratic, or that reported in the last round that they cannot lead. */
   get unavailable(): readonly NodeId[] {
     const unable = [...this.#replies.keys()].filter((peer) => !this.isAvailable(peer));
-    return [...this.#host.heartbeats.suspects, ...unable];
+    return [...this.#host.heartbeats.suspects, ...this.erratic, ...unable];
   }
 
   /** Whether the peer replied in the last round and is able to lead. The reply of a delayed peer may be old. */

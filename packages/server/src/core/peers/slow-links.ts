@@ -64,6 +64,11 @@ export class SlowLinks {
     this.#links.delete(peer);
   }
 
+  /** Whether the link has moved bulk data in the last rounds. */
+  isBusy(peer: NodeId): boolean {
+    return this.#links.has(peer);
+  }
+
   isDelayed(peer: NodeId): boolean {
     return (this.#links.get(peer)?.provenRound ?? Infinity) < this.#round;
   }

@@ -214,9 +214,10 @@ export class GroupReplica extends DeprecatedGroupView {
     stalled: boolean,
     nowMs: number,
     delayed?: ReadonlySet<NodeId>,
+    unwanted?: NodeId,
   ): void {
     this.#intentWaits?.onHeartbeatRound(this.logState?.revision ?? 0);
-    const round = { type: 'heartbeat-round', answers, stalled, delayed } as const;
+    const round = { type: 'heartbeat-round', answers, stalled, delayed, unwanted } as const;
     if (this.#isAwake || this.#logReplica?.canSkip(round, nowMs, this.#inputs.length > 0) !== true) this.input(round);
   }
 

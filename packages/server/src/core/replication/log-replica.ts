@@ -350,7 +350,8 @@ export class LogReplica<T extends LogTypes> implements Replica {
         for (const [from, body] of input.answers) {
           this.#tryDecode(from, () => replies.set(from, this.#heartbeats.read(from, body)));
         }
-        this.#inputs.push({ type: 'heartbeat-round', replies, stalled: input.stalled, delayed: input.delayed });
+        const { stalled, delayed, unwanted } = input;
+        this.#inputs.push({ type: 'heartbeat-round', replies, stalled, delayed, unwanted });
         this.#onRoundEnd();
         this.#reads.onHeartbeatRound();
         return;

@@ -55,9 +55,9 @@ export class RedundantRounds {
   }
 
   /** Returns false if the round needs a step. `hasInputs`: deferred inputs wait for one. */
-  trySkip({ answers, stalled }: Round, hasInputs: boolean, nowMs: number): boolean {
+  trySkip({ answers, stalled, unwanted }: Round, hasInputs: boolean, nowMs: number): boolean {
     const last = this.#last;
-    if (last?.stalled !== stalled || last.answers.size !== answers.size) return false;
+    if (last?.stalled !== stalled || last.unwanted !== unwanted || last.answers.size !== answers.size) return false;
     if (nowMs < this.#idleUntilMs) return !hasInputs && hasSameAnswers(last, answers);
     const decidedIndex = this.#host.decidedIndex();
     const isRecent = nowMs - this.#stepMs < this.#idleMsMax;

@@ -152,6 +152,8 @@ export type ReplicaInput =
       readonly stalled: boolean;
       /** The peers whose messages, in either direction, may still be queued on a slow link. @internal */
       readonly delayed?: ReadonlySet<NodeId> | undefined;
+      /** A leader that serves badly. It is replaced if the other members find the same. @internal */
+      readonly unwanted?: NodeId | undefined;
     }
   /** Asks a leader to transfer leadership to this member, if that can be done quickly. Leaderless protocols ignore it. */
   | { readonly type: 'transfer-leader'; readonly to: NodeId }

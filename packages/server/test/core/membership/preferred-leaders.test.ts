@@ -7,6 +7,7 @@ import { protocols } from '../../../src/core/index.ts';
 
 const PAUSE_MS = 10_000;
 const WARM_UP_MS = 2000;
+const MEMORY_MS = 300_000;
 const protocol = protocols.get('sequence-paxos') as ReplicationProtocol;
 
 /** Group 1 as node 2 leads it; node 1 should. */
@@ -27,7 +28,11 @@ const answers = (reached: Readonly<Record<NodeId, readonly NodeId[]>>): Map<Node
 const everybody = answers({ 1: [2, 3], 3: [1, 2] });
 
 const create = (): PreferredLeaders =>
-  new PreferredLeaders(2, { leaderTransferPauseMs: PAUSE_MS, leaderWarmUpMs: WARM_UP_MS });
+  new PreferredLeaders(2, {
+    leaderTransferPauseMs: PAUSE_MS,
+    leaderWarmUpMs: WARM_UP_MS,
+    leaderFailureMemoryMs: MEMORY_MS,
+  });
 
 describe('a group goes to its first member', () => {
   it('from any other one that leads it', () => {
@@ -93,6 +98,42 @@ it('a node that comes back gets nothing before it has answered for a while', () 
   leaders.onRound([1], 500);
   expect(leaders.successorOf(replica(), everybody, 500 + WARM_UP_MS - 1)).toBeUndefined();
   expect(leaders.successorOf(replica(), everybody, 500 + WARM_UP_MS)).toBe(1);
+});
+
+describe('the wait of a node that comes back', () => {
+  /** Node 1 is away for a second at each of these times. Returns the seconds until it gets group 1 after each. */
+  function waits(seconds: readonly number[], lostGroups = [1, 2], replacedFirst = false): number[] {
+    const leaders = create();
+    return seconds.map((second) => {
+      const backMs = 1000 * (second + 1);
+      if (!replacedFirst) leaders.onRound([1], backMs - 1000);
+      for (const group of lostGroups)
+        leaders.onLeaderChanged(group, { number: 5, node: 2 }, { number: 4, node: 1 }, backMs - 900);
+      leaders.onRound([1], backMs);
+      let wait = 0;
+      while (leaders.successorOf(replica(), everybody, backMs + 1000 * wait) === undefined) wait += 1;
+      return wait;
+    });
+  }
+
+  it.each([false, true])('grows with each outage that costs it groups, up to a bound: %#', (replacedFirst) => {
+    expect(waits([0, 20, 40, 100, 300], [1, 2], replacedFirst)).toEqual([2, 8, 32, 128, 128]);
+  });
+
+  it('does not grow if it lost none, because this node may have been the one that was cut off', () => {
+    expect(waits([0, 20, 40], [])).toEqual([2, 2, 2]);
+  });
+
+  it('shrinks step by step', () => {
+    expect(waits([0, 20, 40, 350, 1300])).toEqual([2, 8, 32, 32, 2]);
+  });
+});
+
+it('a node on probation is no part of a majority that could replace a leader', () => {
+  const leaders = create();
+  leaders.onRound([3], 0);
+  expect(leaders.hasSoundMajority([1, 2, 3], 1, WARM_UP_MS - 1)).toBe(false);
+  expect(leaders.hasSoundMajority([1, 2, 3], 1, WARM_UP_MS)).toBe(true);
 });
 
 describe('a group is not moved again for a while', () => {

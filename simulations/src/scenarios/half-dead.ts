@@ -1,0 +1,96 @@
+/** Nodes that are neither well nor dead. */
+import { defaultTimings, METADATA_PROTOCOL } from '@kvorum/common';
+import type { Run, Scenario } from '../run/run.ts';
+import type { ProcessId } from '../world/network.ts';
+import { ledBy } from './leaders.ts';
+
+const LOSS = 0.35;
+/** By then, leaders and clients have left the node for as long as its fault lasts. */
+const LEFT_MS_MAX = 15_000;
+/** Less than one retransmission. */
+const LATENCY_MS_MAX = 200;
+const FLAPS = 5;
+/** The third wait is longer than the time between two flaps. */
+const RETURNS = 2;
+
+const cluster = {
+  nodes: 3,
+  partitions: 2,
+  seconds: 15,
+  turnUsMax: 100,
+  unsuited: ({ name }) => (name === METADATA_PROTOCOL ? undefined : 'it checks the elections of Sequence Paxos'),
+} satisfies Partial<Scenario>;
+
+export const halfDeadNode: Scenario = {
+  ...cluster,
+  name: 'half-dead-node',
+  summary: 'one node loses 35 % of its packets, or gets ever slower; leaders and clients leave it until it is well',
+  run(run) {
+    const { nemesis, random, world } = run;
+    const victim = begin(run);
+    const peers = world.processes.filter((process) => process !== victim);
+    const others = random.chance(0.5) ? peers : [...peers, ...world.clients.processes];
+    const fault = random.pick(['inbound', 'outbound', 'both', 'creeping']);
+    if (fault === 'inbound' || fault === 'both') nemesis.losePackets(others, [victim], LOSS);
+    if (fault === 'outbound' || fault === 'both') nemesis.losePackets([victim], others, LOSS);
+    // The heartbeat rounds keep up with this delay, so the node is never suspected.
+    for (let delayMs = 20; fault === 'creeping' && delayMs <= 300; delayMs += 20) {
+      for (const peer of peers) nemesis.slowLink(victim, peer, delayMs);
+      world.runFor(500);
+    }
+    world.runFor(LEFT_MS_MAX);
+    const leftUs = world.nowMs * 1000;
+    run.expect(!world.runUntil(() => leads(run, victim), run.durationMs, 10), `a node with a fault (${fault}) leads`);
+    for (const { kind, invokedAt, returnedAt } of run.load.calls) {
+      if (invokedAt < leftUs || kind !== 'put') continue;
+      const tookMs = (returnedAt - invokedAt) / 1000;
+      run.longest('put beside a half-dead node ms', tookMs);
+      run.expect(tookMs <= LATENCY_MS_MAX, `a put begun at ${invokedAt / 1e6} s took ${tookMs} ms`);
+    }
+    end(run, victim);
+  },
+};
+
+export const flappingNode: Scenario = {
+  ...cluster,
+  name: 'flapping-node',
+  summary:
+    'one node keeps being killed, paused or cut off; it gets its groups back twice, and then only once it is stable',
+  run(run) {
+    const { nemesis, random, world } = run;
+    const victim = begin(run);
+    let returns = 0;
+    for (let flap = 0; flap < FLAPS; flap += 1) {
+      random.pick([() => nemesis.kill(victim), () => nemesis.pause(victim, 1000), () => nemesis.isolate(victim)])();
+      world.runFor(1000);
+      nemesis.heal();
+      world.runFor(defaultTimings.leaderTransferPauseMs + 1000);
+      if (leads(run, victim)) returns += 1;
+    }
+    run.expect(returns === RETURNS, `leadership returned ${returns} times in ${FLAPS} flaps`);
+    end(run, victim);
+  },
+};
+
+/** Returns the leader of a partition. */
+function begin(run: Run): ProcessId {
+  run.form();
+  run.awaitLeadersAtHome();
+  run.startLoad({ keys: 8, pauseMs: [0, 150] });
+  run.world.runFor(2000);
+  return run.leaderOf(1);
+}
+
+function end(run: Run, victim: ProcessId): void {
+  run.nemesis.heal();
+  run.expect(
+    run.world.runUntil(() => leads(run, victim), 60_000, 100),
+    'a node that is well again leads nothing',
+  );
+  run.heal();
+  run.finish({ okShareMin: 0.5 });
+}
+
+function leads(run: Run, process: ProcessId): boolean {
+  return ledBy(run).get(process) !== 0;
+}
