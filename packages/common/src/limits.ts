@@ -156,7 +156,7 @@ export const defaultLimits = {
   pendingCommandsPerGroupMax: 16_384,
   /** Reads waiting in one group. Further ones are refused as `busy`. */
   pendingReadsPerGroupMax: 65_536,
-  /** Values that one group reads in one turn of the event loop. */
+  /** Values that a node reads in one turn of the event loop. */
   readBytesPerTurnMax: 2 * 1024 * 1024,
   /** The reply to a batch of gets ends with the value that reaches this size. */
   readBytesPerReplyMax: 256 * 1024,

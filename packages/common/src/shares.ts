@@ -5,6 +5,8 @@
  * Holders form a tree, and the rule applies at each level: among tokens, among the hosts of a token, and among the programs of a host.
  * So a token gains nothing against other tokens by using many hosts or names.
  *
+ * Time is shared with two trees, of the waiting work and of the time that was lately used: see `takeLeast`.
+ *
  * State: the tree. Invariants: a node's amount is the sum of the items below it; only the root can be empty.
  */
 
@@ -67,6 +69,40 @@ export class Shares<Item> {
     if (entry === undefined) return;
     this.#entries.delete(item);
     this.#change(entry.holder, -entry.amount, -1).items.delete(item);
+  }
+
+  /** Increases the item's amount. */
+  add(item: Item, holder: Holder, amount: number): void {
+    this.set(item, holder, amount + (this.#entries.get(item)?.amount ?? 0));
+  }
+
+  /** Halves every amount, and forgets the items that reach 0. */
+  halve(): void {
+    for (const [item, { holder, amount }] of [...this.#entries]) {
+      if (amount < 2) this.delete(item);
+      else this.set(item, holder, Math.floor(amount / 2));
+    }
+  }
+
+  /** Removes and returns the oldest item of the holder that has the least in `used`, level by level. Equal holders take turns. */
+  takeLeast<Use>(used: Shares<Use>): Item | undefined {
+    let share = this.#root;
+    let usage: Share<Use> | undefined = used.#root;
+    while (share.children.size > 0) {
+      const { children } = share;
+      let [chosen, least] = ['', Infinity];
+      for (const key of children.keys()) {
+        const amount = usage?.children.get(key)?.amount ?? 0;
+        if (amount < least) [chosen, least] = [key, amount];
+        if (least === 0) break;
+      }
+      share = children.get(chosen) as Share<Item>;
+      usage = usage?.children.get(chosen);
+      if (children.size > 1 && children.delete(chosen)) children.set(chosen, share);
+    }
+    const [item] = share.items;
+    if (item !== undefined) this.delete(item);
+    return item;
   }
 
   /** The items of the largest holder, oldest first. */

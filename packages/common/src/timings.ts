@@ -97,13 +97,13 @@ export const defaultTimings = {
   firstFrameTimeoutMs: 10_000,
   /** An unfinished client frame must be completed, or grow by `transferBytesMin`, within this time. */
   frameTimeoutMs: 10_000,
-  /** A deferred read is refused as `busy` after this time, well before its client's attempt times out. */
+  /** A deferred or parked read is refused as `busy` after this time, well before its client's attempt times out. */
   readWaitMsMax: 500,
   /** A client that has used up a read budget and reads nothing for this long is closed. */
   clientStallMsMax: 5000,
   /** The same while the whole read budget of the node is spent. */
   congestedStallMsMax: 1000,
-  /** After this time, one turn of the event loop leaves further client frames, or further groups, to the next turn. */
+  /** After this time, one turn of the event loop leaves further client frames, groups or reads to the next turn. */
   turnSliceMs: 10,
   /** The idle time before TCP keep-alive probes a client's connection. */
   keepAliveMs: 30_000,

@@ -29,7 +29,7 @@ export function clientNameProblem(name: string): string | undefined {
 }
 
 /** @internal */
-export type SharedResource = 'connections' | 'watches' | 'bytes';
+export type SharedResource = 'connections' | 'watches' | 'bytes' | 'reads';
 
 /** The resource usage of one connection. The component that serves the connection keeps it up to date. @internal */
 export interface ClientAccount {

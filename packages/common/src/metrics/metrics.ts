@@ -423,8 +423,8 @@ export const metricFamilies = {
   client_refusals_total: {
     kind: 'counter',
     unit: 'none',
-    help: 'Connections, watches and bytes in flight that a full node refused a token, or took from it for another client. Tokens after the first 64 count as "(other)".',
-    labels: { token: OPEN, resource: ['connections', 'watches', 'bytes'] },
+    help: 'Connections, watches, bytes in flight and reads that a full node refused a token, or took from it for another client. Tokens after the first 64 count as "(other)".',
+    labels: { token: OPEN, resource: ['connections', 'watches', 'bytes', 'reads'] },
   },
   client_backlog_bytes: {
     kind: 'gauge',

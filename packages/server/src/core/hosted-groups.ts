@@ -185,6 +185,7 @@ export class HostedGroups implements Member {
     this.#parts.eraser.stop();
     this.#parts.sender.close();
     this.#parts.receiver.close();
+    this.#parts.readScheduler.stop();
     this.exports.close();
     this.snapshots.stop();
     this.#parts.transactions.stop();
@@ -215,6 +216,7 @@ export class HostedGroups implements Member {
   endTurn(): void {
     this.watches.endTurn();
     this.#parts.readBudgets.endTurn();
+    this.#parts.readScheduler.endTurn();
     this.#parts.workBudget.endTurn();
     this.#parts.memoryGuard.endTurn();
     this.#eventLog.flush();
@@ -278,6 +280,7 @@ export class HostedGroups implements Member {
     const budgets = {
       ...noServices,
       workBudget: this.#parts.workBudget,
+      readScheduler: this.#parts.readScheduler,
       isDiskBehind: () => this.#parts.memoryGuard.shouldWait(group),
       mayApply: () => this.#parts.memoryGuard.mayApply(group),
       hostedGroups: () => this.replicas.size,
@@ -382,6 +385,7 @@ export class HostedGroups implements Member {
     if (this.#hasDelayedRequests) this.#options.onDelayed?.();
     this.#parts.sender.onHeartbeatRound();
     this.#parts.receiver.onHeartbeatRound();
+    this.#parts.readScheduler.onHeartbeatRound();
     this.exports.onHeartbeatRound();
     this.snapshots.onHeartbeatRound();
     this.#parts.learning.onHeartbeatRound();

@@ -21,6 +21,7 @@ import { Eraser } from './replication/eraser.ts';
 import type { FlusherHost } from './replication/flusher.ts';
 import { Flusher } from './replication/flusher.ts';
 import type { GroupReplica, Waiter } from './replication/group-replica.ts';
+import { ReadScheduler } from './replication/read-scheduler.ts';
 import { ReplicaSet } from './replication/replica-set.ts';
 import { SnapshotReceiver } from './replication/snapshot-receiver.ts';
 import { SnapshotSender } from './replication/snapshot-sender.ts';
@@ -58,6 +59,7 @@ interface ReplicationParts {
   readonly receiver: SnapshotReceiver;
   readonly flusher: Flusher;
   readonly workBudget: WorkBudget;
+  readonly readScheduler: ReadScheduler;
   readonly rebuildGuard: RebuildGuard;
   readonly eraser: Eraser;
 }
@@ -203,6 +205,7 @@ function wireReplication(
   };
   const flusher = new Flusher(clock, ports.stateStorage, flusherHost, settings, checkpointDuration);
   const workBudget = new WorkBudget(clock, settings.limits, (group) => loop.wake(group));
+  const readScheduler = new ReadScheduler(clock, ports.stateStorage, settings);
   const rebuildHost = { ...shared, flusher, isLearner: () => !learning.isEmpty, rebuild: () => options.onRebuild?.() };
   const rebuildGuard = new RebuildGuard(ports, rebuildHost, firstTransfer);
   const eraser = new Eraser(ports, {
@@ -218,7 +221,7 @@ function wireReplication(
       ...sender.names,
     ],
   });
-  return { sender, receiver, flusher, workBudget, rebuildGuard, eraser };
+  return { sender, receiver, flusher, workBudget, readScheduler, rebuildGuard, eraser };
 }
 
 function wireRequests(
@@ -276,12 +279,13 @@ function wireRequests(
 function wireStreams(
   { ports: { stateStorage }, options, loop }: MemberHost,
   shared: Shared,
-  { heartbeats, flusher, router }: MembershipParts & ReplicationParts & RequestParts,
+  { heartbeats, flusher, readScheduler, router }: MembershipParts & ReplicationParts & RequestParts,
 ): StreamParts {
   const { self, clock, settings } = shared;
   const { metrics } = options.measures;
   const exportHost = {
     ...shared,
+    readScheduler,
     read: (request: GroupRequest, waiter: Waiter) => router.submit(request, false, waiter),
     flush: (done: () => void) => flusher.flushAll(done),
   };
@@ -289,6 +293,7 @@ function wireStreams(
   let lastSnapshotId = options.incarnation * SNAPSHOT_IDS_PER_INCARNATION;
   const snapshotHost: SnapshotHost = {
     ...shared,
+    readScheduler,
     roundTripMs: () => heartbeats.roundTripMs,
     nextId: () => (lastSnapshotId += 1),
     hasRestarted: (node, id) => id < heartbeats.incarnationOf(node) * SNAPSHOT_IDS_PER_INCARNATION,

@@ -26,6 +26,7 @@ import { AUTHOR_BYTES_MAX } from '@kvorum/common/internal';
 import { extended } from './extended.ts';
 import type { PinMessage } from './pin-protocol.ts';
 import { readPinMessage, writePinMessage } from './pin-protocol.ts';
+import type { ReaderId } from './reader-id.ts';
 import type { StateRecord } from './storage/storage-ports.ts';
 
 /** A member's heartbeat state for one group, encoded by the group's protocol. */
@@ -114,6 +115,8 @@ export type PeerMessage =
       readonly incarnation: number;
       readonly hops: number;
       readonly request: GroupRequest;
+      /** The client of a read. @internal */
+      readonly reader?: ReaderId | undefined;
     }
   | { readonly type: 'forwarded'; readonly id: number; readonly reply: GroupReply }
   | { readonly type: 'layout-request' }
@@ -190,6 +193,8 @@ const kinds = [
   'forward-by',
   'clock-request',
   'clock-reply',
+  // A `forward` with a reader. It needs cluster version 5.
+  'forward-for',
 ] as const;
 
 /** The most times that a node can be started, far more than any real node is. */
@@ -209,7 +214,10 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
     message.type === 'forward' && 'principal' in message.request ? message.request.principal : undefined;
   const author = message.type === 'forward' && message.request.type === 'execute' ? message.request.author : undefined;
   const isChanges = message.type === 'snapshot-part' && message.isChanges === true;
-  if (principal === undefined) writer.u8(kinds.indexOf(isChanges ? 'snapshot-changes' : message.type));
+  if (message.type === 'forward' && message.reader !== undefined) {
+    writer.u8(kinds.indexOf('forward-for'));
+    for (const hash of message.reader) writer.u32(hash);
+  } else if (principal === undefined) writer.u8(kinds.indexOf(isChanges ? 'snapshot-changes' : message.type));
   else if (author === undefined) writer.u8(kinds.indexOf('forward-as')).uint(principal);
   else writer.u8(kinds.indexOf('forward-by')).uint(principal).text(author);
   switch (message.type) {
@@ -333,6 +341,10 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       if (request.type !== 'execute' && request.type !== 'open-session')
         throw new DecodeError('a read has no principal');
       return { ...forward, request: extended(request, { principal }) };
+    }
+    case 'forward-for': {
+      const client = [reader.u32(), reader.u32(), reader.u32(), reader.u32()] as const;
+      return extended(readForward(reader), { reader: client });
     }
     case 'forward-by': {
       const sender = { principal: reader.uint(), author: reader.text(AUTHOR_BYTES_MAX) };

@@ -3,10 +3,14 @@
  * is unknown until the values are read, so the budget is checked when the read is served, not when it arrives.
  */
 import type { Answer, ReadReply, ReplyBody } from '@kvorum/common';
+import { RETRY_AFTER_MS_MAX } from '@kvorum/common';
 import { definitionOfAnswer } from '@kvorum/common/internal';
+import type { ReaderId } from './reader-id.ts';
 import { refusal } from './replies.ts';
 
 export interface ReadBudget {
+  /** Whose share of the node's time the read counts against. @internal */
+  readonly reader?: ReaderId;
   /** Whether the budget allows another read. */
   hasRoom(): boolean;
   /** Charges a reply of this size. Returns false if the reply must be discarded instead. */
@@ -22,6 +26,12 @@ export const OVER_BUDGET = refusal('busy', 'too many bytes of read replies are i
 export function isOverBudget(body: ReplyBody): boolean {
   return body.type === 'refused' && body.message === OVER_BUDGET.message;
 }
+
+/** The reply to a read that was parked for too long. The client's node recognizes it by its message, and logs the client. */
+export const NO_TIME = {
+  ...refusal('busy', "this client's reads exceed its share of the node's time; send fewer at once, or retry later"),
+  retryAfterMs: RETRY_AFTER_MS_MAX,
+};
 
 /** The size of the keys and values in a reply. */
 export function payloadBytes(reply: Answer | ReadReply): number {

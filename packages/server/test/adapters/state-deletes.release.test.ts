@@ -14,6 +14,7 @@ import type { AppliedState, PeerMessage, StateInstall, StateRecord } from '../..
 import { spansOf } from '../../src/core/index.ts';
 import { SnapshotReceiver } from '../../src/core/replication/snapshot-receiver.ts';
 import { SnapshotSender } from '../../src/core/replication/snapshot-sender.ts';
+import { ReadScheduler } from '../../src/core/replication/read-scheduler.ts';
 import { Exports } from '../../src/core/requests/exports.ts';
 import { installedRecord } from '../../src/core/state/group-state.ts';
 import { b, text } from '../core/values.ts';
@@ -74,10 +75,12 @@ describe('with 8 MiB of deleted values around two keys', () => {
     const turns: (() => void)[] = [];
     const replies: ReplyBody[] = [];
     const served = { node: 1, ballot: 1, revision: 0 };
+    const readScheduler = new ReadScheduler(new ManualClock(), state, defaultSettings);
     const exports = new Exports(
       state,
       { defer: (turn) => void turns.push(turn) },
       {
+        readScheduler,
         read: (_, waiter) => waiter.reply({ type: 'page', entries: [], count: 0, next: undefined, served }),
         flush: (done) => done(),
         isDiskFull: () => false,
@@ -88,7 +91,10 @@ describe('with 8 MiB of deleted values around two keys', () => {
     );
     const take = (body: ReplyBody): void => void replies.push(body);
     exports.start(GROUP, { reply: take, push: take, credit: MIB, isAbandoned: () => false, onCredit: () => undefined });
-    for (const turn of turns) turn();
+    for (const turn of turns) {
+      readScheduler.endTurn();
+      turn();
+    }
     expect(turns.length).toBeGreaterThanOrEqual(8);
     expect(replies.map(({ type }) => type)).toEqual([...turns.map(() => 'page'), 'revision']);
     const entries = replies.flatMap((reply) => (reply.type === 'page' ? reply.entries : []));

@@ -100,8 +100,8 @@ export const boundBugs = [
     },
     {
       at: 'ReadQueue.#admit',
-      find: 'if (this.#pendingOperations < this.#limits.pendingReadsPerGroupMax)',
-      replace: '',
+      find: 'filled < 1',
+      replace: 'true',
     },
   ),
   late(

@@ -155,7 +155,7 @@ export const levelBugs = [
     edits: [
       {
         at: 'ReadQueue.#serveLocalReads',
-        find: 'read.minRevision > served.revision ||',
+        find: 'if (read.minRevision > revision) return true;',
         replace: '',
       },
     ],

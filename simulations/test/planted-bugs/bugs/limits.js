@@ -55,9 +55,9 @@ export const limitBugs = [
     scenario: 'chaos-limits',
     edits: [
       {
-        at: 'ReadQueue.#mustYield',
-        find: 'this.#bytesThisTurn > this.#limits.readBytesPerTurnMax',
-        replace: 'this.#bytesThisTurn + 200 > this.#limits.readBytesPerTurnMax',
+        at: 'ReadQueue.#serveRead',
+        find: 'const bytes = payloadBytes(reply);',
+        replace: 'const bytes = payloadBytes(reply); if (200 > this.#limits.readBytesPerTurnMax) return 0;',
       },
     ],
   },

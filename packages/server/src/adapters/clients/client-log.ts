@@ -13,6 +13,7 @@ const NOUNS: Readonly<Record<SharedResource, string>> = {
   connections: 'connections',
   watches: 'watches',
   bytes: 'bytes in flight',
+  reads: 'reads',
 };
 
 export class ClientLog {

@@ -3,6 +3,7 @@ import type { ReadBudget } from '../read-budget.ts';
 import type { Stamp } from '../state/batch.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
 import { unwatched } from '../state/change-sink.ts';
+import type { ReadScheduler } from './read-scheduler.ts';
 import type { WorkBudget } from './work-budget.ts';
 
 export interface NodeServices {
@@ -14,6 +15,8 @@ export interface NodeServices {
   readonly wake: () => void;
   /** The budget that the reply to a read is charged to; undefined if there is none. */
   readonly budgetOf: (ticket: number) => ReadBudget | undefined;
+  /** Shares the node's time among the reads of all groups. A replica outside a node creates its own. @internal */
+  readonly readScheduler?: ReadScheduler;
   /** The stamp of the entries that are proposed now. Without stamps, the group keeps no history. */
   readonly stamp: () => Stamp | undefined;
   /** The `spareBytes` of that stamp. */

@@ -1,16 +1,13 @@
 /**
  * The pending reads of a log replica. Linearizable reads are batched: the log confirms one read index for each batch, and the batch is
- * served once that index is applied. A local read needs no leader and waits only for its minimum revision. A cold read, whose data is not
- * in memory, leaves the queue and is served from the then current state once its data is loaded. A linearizable read that waits for a tick
- * (rule 4 of ticker.ts) leaves the queue too.
+ * served once that index is applied. A local read needs no leader and waits only for its minimum revision. A read that is ready goes to the
+ * scheduler, which may run it after the step, on the then current state. A linearizable read may return to wait for a tick (rule 4 of ticker.ts).
  *
- * State: the open batch, batches that await their read index, confirmed batches, local reads, cold reads and reads that wait for a tick.
+ * State: the open batch, batches that await their read index, confirmed batches, local reads, and reads that wait for a tick or a snapshot.
  * Invariants: a read is never served from a state older than its read index or minimum revision; an admitted read counts against
- * `pendingReadsPerGroupMax` until it finishes, which it does once; a turn stops serving once it has read more than `readBytesPerTurnMax`; a
- * read whose destination is over budget is refused without being read, so it holds up no read behind it.
+ * `pendingReadsPerGroupMax` until it finishes, which it does once; a read whose destination is over budget is refused without being read.
  */
 import type {
-  Answer,
   GetBlock,
   GroupReply,
   GroupRequest,
@@ -21,16 +18,19 @@ import type {
   Version,
   Versioned,
 } from '@kvorum/common';
-import { GetCursor, NumberMap, PAGE_BYTES_MAX, PAGE_BYTES_READ_MAX } from '@kvorum/common';
+import { GetCursor, NumberMap } from '@kvorum/common';
 import { invariant } from '@kvorum/consensus';
 import { mark } from '../marks.ts';
 import { OVER_BUDGET, payloadBytes } from '../read-budget.ts';
+import { readerOfNode } from '../reader-id.ts';
 import type { ReplySink } from '../replies.ts';
 import { refusal } from '../replies.ts';
 import type { GroupState } from '../state/group-state.ts';
 import type { LogTime, QueryTime } from '../state/state-machine.ts';
 import { COLD, isWarm } from '../storage/cold-read.ts';
-import { Prefetcher } from '../storage/prefetcher.ts';
+import type { Prefetcher } from '../storage/prefetcher.ts';
+import type { ReadClaim, ReadSource } from './read-scheduler.ts';
+import { isRangeQuery, ReadScheduler } from './read-scheduler.ts';
 import type { LogSeat } from './replication-protocol.ts';
 
 interface Read {
@@ -44,8 +44,6 @@ interface Read {
 interface ConfirmedBatch {
   readonly readIndex: number;
   readonly reads: readonly Read[];
-  /** The position of the first read that is not served yet. */
-  next: number;
 }
 
 interface LocalRead extends Read {
@@ -59,21 +57,10 @@ interface EarlyRead {
   roundsLeft: number;
 }
 
-interface ColdRead {
-  readonly read: Read;
-  readonly prefetcher: Prefetcher;
-}
-
 /** The heartbeat rounds for which a read waits for a tick. */
 const TICK_ROUNDS_MAX = 6;
-/** What a cold get counts against the budget of a turn. */
-const COLD_GET_BYTES = 1024;
-/** A short or cold page may have read much, and a TTL is read with its value. */
-const READ_BYTES_MIN: Partial<Record<Query['type'], number>> = {
-  scan: PAGE_BYTES_MAX,
-  ttl: PAGE_BYTES_MAX,
-  history: PAGE_BYTES_READ_MAX,
-};
+/** What a reply counts besides its keys and values. */
+const REPLY_BYTES = 32;
 
 export class ReadQueue {
   readonly #seat: LogSeat;
@@ -81,6 +68,19 @@ export class ReadQueue {
   readonly #state: GroupState;
   readonly #sink: ReplySink;
   readonly #now: LogTime;
+  readonly #scheduler: ReadScheduler;
+  readonly #source: ReadSource<Read> = {
+    claimOf: (read) => this.#claimOf(read),
+    attempt: (read, prefetcher) => {
+      const bytes = this.#serveRead(read, prefetcher);
+      if (!this.#isServing && !prefetcher.isLoading) this.#seat.wake();
+      return bytes;
+    },
+    refuse: (read, why) => {
+      this.#finish(read, why);
+      this.#seat.wake();
+    },
+  };
 
   #pendingOperations = 0;
   #openBatch: Read[] = [];
@@ -90,15 +90,13 @@ export class ReadQueue {
   readonly #confirmed: ConfirmedBatch[] = [];
   #localReads: LocalRead[] = [];
   #roundsSinceLocalRead = Infinity;
-  #coldReads: ColdRead[] = [];
   #earlyReads: EarlyRead[] = [];
-  /** Whether the data of a cold read has been loaded. */
-  #hasLoaded = false;
-  /** Shared by all reads. A cold read takes it over, and a new one replaces it. */
-  #prefetcher: Prefetcher;
-
-  #bytesThisTurn = 0;
-  #isBehind = false;
+  /** The reads that were due to run while a snapshot replaced the state. */
+  readonly #displacedReads: Read[] = [];
+  /** Whether `serve` is running. A read that runs at another time needs a step to deliver its reply. */
+  #isServing = false;
+  /** The next slice of a scheduler that this queue has created. */
+  readonly #slices: (() => void)[] = [];
 
   constructor(seat: LogSeat, state: GroupState, sink: ReplySink, now: LogTime) {
     this.#seat = seat;
@@ -106,14 +104,17 @@ export class ReadQueue {
     this.#state = state;
     this.#sink = sink;
     this.#now = now;
-    this.#prefetcher = this.#newPrefetcher();
+    this.#scheduler = seat.readScheduler ?? this.#ownScheduler();
   }
 
-  #newPrefetcher(): Prefetcher {
-    return new Prefetcher(this.#seat.stateStorage, () => {
-      this.#hasLoaded = true;
-      this.#seat.wake();
-    });
+  /** Outside a node, each step is a turn. */
+  #ownScheduler(): ReadScheduler {
+    const { clock, stateStorage, settings, wake } = this.#seat;
+    const defer = (slice: () => void): void => {
+      this.#slices.push(slice);
+      wake();
+    };
+    return new ReadScheduler({ monotonicMs: () => clock.monotonicMs(), defer }, stateStorage, settings);
   }
 
   /** Whether the open batch has reads. */
@@ -121,9 +122,9 @@ export class ReadQueue {
     return this.#openBatch.length > 0;
   }
 
-  /** Whether the last call of `serve` spent its budget while reads were ready. */
+  /** Whether parked reads need another step. */
   get isBehind(): boolean {
-    return this.#isBehind;
+    return this.#slices.length > 0;
   }
 
   /** Whether a local read arrived within the last `localReadRoundsMax` rounds, which holds while any is pending. */
@@ -161,23 +162,25 @@ export class ReadQueue {
   }
 
   confirm(batchId: number, readIndex: number): void {
-    this.#confirmed.push({ readIndex, reads: this.#takeUnconfirmed(batchId), next: 0 });
+    this.#confirmed.push({ readIndex, reads: this.#takeUnconfirmed(batchId) });
   }
 
   refuse(batchId: number, reply: GroupReply): void {
     for (const read of this.#takeUnconfirmed(batchId)) this.#finish(read, reply);
   }
 
-  /** Serves the reads that the applied state can answer, within the byte budget of one turn. */
+  /** Serves the reads that the applied state can answer, or has them parked. */
   serve(): void {
-    this.#bytesThisTurn = 0;
-    this.#isBehind = false;
-    // Cold reads go first, because they hold memory, and newer reads could spend the budget of every turn.
-    if (this.#hasLoaded) this.#serveColdReads();
+    this.#isServing = true;
+    this.#slices.pop()?.();
+    if (this.#displacedReads.length > 0 && !this.#state.isBeingReplaced)
+      for (const read of this.#displacedReads.splice(0)) this.#start(read);
     if (this.#earlyReads.length > 0) this.#serveEarlyReads();
     while (this.#confirmed.length > 0 && this.#serveBatch(this.#confirmed[0] as ConfirmedBatch))
       this.#confirmed.shift();
     this.#serveLocalReads();
+    this.#isServing = false;
+    if (this.#seat.readScheduler === undefined) this.#scheduler.endTurn();
   }
 
   /** Times out local reads, so that their clients can try a replica that lags less. */
@@ -198,7 +201,8 @@ export class ReadQueue {
 
   /** Counts the read as pending, or refuses it and returns false if the queue is full. */
   #admit(ticket: number, operations: number): boolean {
-    if (this.#pendingOperations < this.#limits.pendingReadsPerGroupMax) {
+    const filled = this.#pendingOperations / this.#limits.pendingReadsPerGroupMax;
+    if (filled < 1 || filled < this.#scheduler.overdraft(this.#claimOf({ ticket, operations }))) {
       this.#pendingOperations += operations;
       return true;
     }
@@ -213,30 +217,32 @@ export class ReadQueue {
     return reads;
   }
 
-  /** Returns true once the whole batch is served. */
+  /** Returns false if the batch must wait for entries to be applied. */
   #serveBatch(batch: ConfirmedBatch): boolean {
     if (batch.readIndex > this.#state.applied.index) return false;
-    const served = this.#sink.served();
-    for (; batch.next < batch.reads.length; batch.next += 1) {
-      if (!this.#serveRead(batch.reads[batch.next] as Read, served)) return false;
-    }
+    for (const read of batch.reads) this.#start(read);
     return true;
   }
 
   #serveLocalReads(): void {
     // While a snapshot is being installed, the storage may already hold the new state.
     if (this.#localReads.length === 0 || this.#state.isBeingReplaced) return;
-    const served = this.#sink.served();
-    this.#localReads = this.#localReads.filter(
-      (read) => read.minRevision > served.revision || !this.#serveRead(read, served),
-    );
+    const { revision } = this.#state.applied;
+    this.#localReads = this.#localReads.filter((read) => {
+      if (read.minRevision > revision) return true;
+      this.#start(read);
+      return false;
+    });
   }
 
   #serveEarlyReads(): void {
     if (this.#state.isBeingReplaced) return;
     const served = this.#sink.served();
     this.#earlyReads = this.#earlyReads.filter(({ read, roundsLeft }) => {
-      if (!this.#isEarly(read)) return !this.#serveRead(read, served);
+      if (!this.#isEarly(read)) {
+        this.#start(read);
+        return false;
+      }
       if (roundsLeft > 0) return true;
       // A query for the revision shows no key, so cluster snapshots and weak reads continue while the group cannot write.
       const message = `group ${this.#seat.group} has not yet committed the expiry of data that this read needs; retry later`;
@@ -250,56 +256,46 @@ export class ReadQueue {
     return horizon !== undefined && this.#state.applied.logMs < horizon.logMs;
   }
 
-  #awaitTick(read: Read): true {
+  #awaitTick(read: Read): void {
     mark('read-waits-for-tick');
     this.#earlyReads.push({ read, roundsLeft: TICK_ROUNDS_MAX });
-    return true;
   }
 
-  #serveColdReads(): void {
-    if (this.#state.isBeingReplaced) return;
-    const served = this.#sink.served();
-    this.#hasLoaded = false;
-    for (const cold of this.#coldReads.splice(0)) {
-      const { read, prefetcher } = cold;
-      if (prefetcher.isLoading || !this.#serveRead(read, served, prefetcher)) this.#coldReads.push(cold);
-    }
-    this.#hasLoaded ||= this.#isBehind;
+  #claimOf({ ticket, operations }: Read): ReadClaim {
+    const request = this.#seat.awaited(ticket);
+    const reader = this.#seat.budgetOf(ticket)?.reader ?? readerOfNode(this.#seat.self);
+    return { reader, operations, isRange: request !== undefined && 'query' in request && isRangeQuery(request.query) };
   }
 
-  /** Called before serving a read that is ready: if the turn's budget is spent, records that the read is left over. */
-  #mustYield(): boolean {
-    this.#isBehind = this.#bytesThisTurn > this.#limits.readBytesPerTurnMax;
-    return this.#isBehind;
+  /** A query for the revision reads nothing, so it is never parked. */
+  #start(read: Read): void {
+    if (this.#seat.awaited(read.ticket)?.type !== 'revision') this.#scheduler.run(this.#source, read);
+    else if (this.#isEarly(read)) this.#awaitTick(read);
+    else this.#finish(read, { type: 'revision', served: this.#sink.served() });
   }
 
-  /** Returns false if the read must wait for the next turn. */
-  #serveRead(read: Read, served: Served, prefetcher = this.#prefetcher): boolean {
+  /** Returns the size of what it has read. */
+  #serveRead(read: Read, prefetcher: Prefetcher): number {
     const request = this.#seat.awaited(read.ticket);
     const budget = this.#seat.budgetOf(read.ticket);
-    if (request === undefined) this.#finish(read);
-    else if (!('query' in request)) {
-      if (this.#isEarly(read)) return this.#awaitTick(read);
-      this.#finish(read, { type: 'revision', served });
-    } else if (budget?.hasRoom() === false) this.#finish(read, OVER_BUDGET);
-    else if (this.#mustYield()) return false;
+    if (request === undefined || !('query' in request)) this.#finish(read);
+    else if (budget?.hasRoom() === false) this.#finish(read, OVER_BUDGET);
+    else if (this.#state.isBeingReplaced) this.#displacedReads.push(read);
     else {
       const { logMs, leaseMs } = this.#now;
       const now: QueryTime = this.#isEarly(read) ? { logMs, leaseMs, horizon: read.horizon } : this.#now;
-      const reply = prefetcher.read(() => this.#replyTo(request.query, served, now));
-      if (reply === undefined) return this.#park(read, prefetcher);
+      const reply = prefetcher.read(() => this.#replyTo(request.query, this.#sink.served(), now));
+      if (reply === undefined) {
+        mark('cold-read');
+        return 0;
+      }
+      const bytes = payloadBytes(reply);
       const blocked = this.#blockedReply(request, reply);
-      if (blocked === undefined && now.needsTick === true) return this.#awaitTick(read);
-      this.#finish(read, blocked ?? (budget?.take(payloadBytes(reply)) === false ? OVER_BUDGET : reply));
+      if (blocked === undefined && now.needsTick === true) this.#awaitTick(read);
+      else this.#finish(read, blocked ?? (budget?.take(bytes) === false ? OVER_BUDGET : reply));
+      return REPLY_BYTES + bytes;
     }
-    return true;
-  }
-
-  #park(read: Read, prefetcher: Prefetcher): true {
-    mark('cold-read');
-    this.#coldReads.push({ read, prefetcher });
-    if (prefetcher === this.#prefetcher) this.#prefetcher = this.#newPrefetcher();
-    return true;
+    return 0;
   }
 
   /** An intent may have committed already, so only an `eventual` read, which has no floor, may return what it replaces. */
@@ -313,30 +309,22 @@ export class ReadQueue {
 
   #replyTo(query: Query | GetBlock, served: Served, now: QueryTime): ReadReply {
     if (query.type !== 'gets') {
-      const answer = this.#query(query, now);
+      const answer = this.#state.query(query, now);
       return answer.type === 'value' ? { type: 'value', found: answer.found, served } : { ...answer, served };
     }
     const found: (Versioned | undefined)[] = [];
-    const bytesMax = this.#bytesThisTurn + this.#limits.readBytesPerReplyMax;
+    let bytes = 0;
     const readOne = (get: GetCursor): void => {
-      const answer = this.#query(get.decode(), now);
+      const answer = this.#state.query(get.decode(), now);
       invariant(answer.type === 'value', 'a get is answered with a value');
       found.push(answer.found);
+      bytes += answer.found?.value.length ?? 0;
     };
-    let coldGets = 0;
-    for (const get = new GetCursor(query); this.#bytesThisTurn < bytesMax && get.next();)
-      if (!isWarm(readOne, get)) coldGets += 1;
-    this.#bytesThisTurn += coldGets * COLD_GET_BYTES;
-    if (coldGets > 0) throw COLD;
+    let isCold = false;
+    for (const get = new GetCursor(query); bytes < this.#limits.readBytesPerReplyMax && get.next();)
+      if (!isWarm(readOne, get)) isCold = true;
+    if (isCold) throw COLD;
     return { type: 'values', found, served };
-  }
-
-  #query(query: Query, now: QueryTime): Answer {
-    const bytesMin = READ_BYTES_MIN[query.type] ?? 0;
-    this.#bytesThisTurn += bytesMin;
-    const answer = this.#state.query(query, now);
-    this.#bytesThisTurn += Math.max(0, payloadBytes(answer) - bytesMin);
-    return answer;
   }
 
   /** An abandoned read finishes without a reply. */

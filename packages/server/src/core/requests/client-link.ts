@@ -8,6 +8,8 @@ import { CREDIT_BYTES_MAX, dialectOf, FRAME_BYTES_MAX, Writer, writeReply } from
 import type { ClientAccount } from '@kvorum/common/internal';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { mark } from '../marks.ts';
+import type { ReaderId } from '../reader-id.ts';
+import { readerOfClient } from '../reader-id.ts';
 import { principalOf } from './principal.ts';
 import type { ReadPacer } from './read-pacer.ts';
 import { ReadAccount } from './read-pacer.ts';
@@ -47,6 +49,8 @@ export class ClientLink {
   readonly account = new ReadAccount(this);
   /** What the client uses, and whose share that counts against. @internal */
   readonly usage: ClientAccount;
+  /** @internal */
+  readonly reader: ReaderId;
   readonly #connection: Connection;
   readonly #backlogBytesMax: number;
   readonly #host: LinkHost;
@@ -71,6 +75,7 @@ export class ClientLink {
     this.credential = (connection.isEncrypted === true ? connection.credential : undefined) ?? { type: 'anonymous' };
     this.principal = principalOf(this.credential);
     this.usage = connection.account ?? unlistedAccount([String(this.principal)]);
+    this.reader = readerOfClient(this.usage.holder, connection.remote);
     this.#host = host;
     this.#connection = connection;
     this.#backlogBytesMax = host.backlogBytesMax;

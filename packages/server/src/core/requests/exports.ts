@@ -10,19 +10,24 @@ import type { Clock, GroupId, GroupReply, GroupRequest, PageEntry, Served, Setti
 import { ANY_PAGE, keysWith, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { isSaved, Shares, unlistedAccount } from '@kvorum/common/internal';
+import type { ReaderId } from '../reader-id.ts';
+import { readerOfClient } from '../reader-id.ts';
 import { refusal } from '../replies.ts';
 import type { LogState } from '../replication/applied-view.ts';
 import type { Waiter } from '../replication/group-replica.ts';
+import type { ReadScheduler, ReadSource } from '../replication/read-scheduler.ts';
 import type { AppliedState } from '../replication/replication-protocol.ts';
 import { storedApplied } from '../state/group-state.ts';
 import { withLifetime } from '../state/key-value/key-record.ts';
 import { MACHINE_RECORD } from '../state/state-machine.ts';
-import { Prefetcher } from '../storage/prefetcher.ts';
+import type { Prefetcher } from '../storage/prefetcher.ts';
 import { SkipBudget } from '../storage/skip-budget.ts';
 import type { AppliedStateStorage, StateRecord, StateSnapshot } from '../storage/storage-ports.ts';
 import type { Responder } from './gateway.ts';
 
 export interface ExportHost {
+  /** @internal */
+  readonly readScheduler: ReadScheduler;
   read(request: GroupRequest, waiter: Waiter): void;
   /** Calls back once everything applied so far is in the storage. */
   flush(done: () => void): void;
@@ -36,13 +41,15 @@ interface Export {
   readonly group: GroupId;
   readonly served: Served;
   readonly view: StateSnapshot;
-  readonly prefetcher: Prefetcher;
+  readonly reader: ReaderId;
   readonly entryOf: (record: StateRecord) => PageEntry;
   readonly responder: Responder;
   /** The records that were read and not sent yet. */
   records: readonly StateRecord[];
   /** The heartbeat rounds since the client last had credit. */
   idleRounds: number;
+  /** Whether the scheduler has its next page. */
+  isReading: boolean;
 }
 
 /** An export that waits for the intents up to `served.revision`. */
@@ -50,6 +57,7 @@ interface Blocked {
   readonly group: GroupId;
   readonly served: Served;
   readonly responder: Responder;
+  readonly reader: ReaderId;
   roundsLeft: number;
 }
 
@@ -70,6 +78,13 @@ export class Exports {
   readonly #blocked = new Set<Blocked>();
   /** The exports that wait for a flush. */
   readonly #flushing = new Set<Responder>();
+  readonly #source: ReadSource<Export> = {
+    claimOf: ({ reader }) => ({ reader, isRange: true, operations: 1 }),
+    attempt: (one, prefetcher) => {
+      this.#sendPage(one, prefetcher);
+      return this.#settings.limits.exportPageBytes;
+    },
+  };
 
   constructor(storage: AppliedStateStorage, clock: Pick<Clock, 'defer'>, host: ExportHost, settings: Settings) {
     this.#storage = storage;
@@ -98,9 +113,10 @@ export class Exports {
       return;
     }
     this.#shares.set(responder, account.holder);
+    const reader = readerOfClient(account.holder);
     const reply = (answer: GroupReply): void => {
       if (answer.type !== 'page') return this.#refuse(responder, answer);
-      this.#blocked.add({ group, served: answer.served, responder, roundsLeft: BLOCKED_ROUNDS_MAX });
+      this.#blocked.add({ group, served: answer.served, responder, reader, roundsLeft: BLOCKED_ROUNDS_MAX });
       this.onApplied(group);
     };
     // Any query will do: the read only ensures that this member has applied every acknowledged write.
@@ -127,11 +143,11 @@ export class Exports {
     }
   }
 
-  #flush({ group, served, responder }: Blocked): void {
+  #flush({ group, served, responder, reader }: Blocked): void {
     if (this.#host.isDiskFull()) return this.#refuse(responder, refusal('unavailable', NO_SPACE));
     this.#flushing.add(responder);
     this.#host.flush(() => {
-      if (this.#flushing.delete(responder)) this.#begin(group, served, responder);
+      if (this.#flushing.delete(responder)) this.#begin(group, served, responder, reader);
     });
   }
 
@@ -140,7 +156,7 @@ export class Exports {
     responder.reply(why);
   }
 
-  #begin(group: GroupId, { node, ballot }: Served, responder: Responder): void {
+  #begin(group: GroupId, { node, ballot }: Served, responder: Responder, reader: ReaderId): void {
     const applied = this.#host.applied(group);
     if (applied === undefined || applied.isBeingReplaced) {
       this.#refuse(responder, refusal('unavailable', `group ${group} is installing a snapshot; retry later`));
@@ -157,29 +173,38 @@ export class Exports {
       group,
       served: { node, ballot, revision },
       view,
-      prefetcher: new Prefetcher(this.#storage, () => this.#push(one)),
+      reader,
       entryOf,
       responder,
       records: [],
       idleRounds: 0,
+      isReading: false,
     };
     this.#open.add(one);
     responder.onCredit(() => this.#push(one));
     this.#push(one);
   }
 
-  /** Sends one page per turn, so that other work can run. A turn that finds only tombstones sends an empty page, so that the client does not time out. */
+  /** Sends one page per turn, so that other work can run. */
   #push(one: Export): void {
-    const { responder, view, served } = one;
-    if (!this.#open.has(one)) return;
-    if (responder.isAbandoned()) {
-      this.#end(one);
-      return;
-    }
-    if (responder.credit === 0) return;
+    if (!this.#isWanted(one) || one.isReading || one.responder.credit === 0) return;
     one.idleRounds = 0;
+    one.isReading = true;
+    this.#host.readScheduler.run(this.#source, one);
+  }
+
+  /** Ends the export if its client has left. */
+  #isWanted(one: Export): boolean {
+    if (this.#open.has(one) && one.responder.isAbandoned()) this.#end(one);
+    return this.#open.has(one);
+  }
+
+  /** A read that finds only tombstones sends an empty page, so that the client does not time out. */
+  #sendPage(one: Export, prefetcher: Prefetcher): void {
+    const { responder, view, served } = one;
+    if (!this.#isWanted(one)) return;
     const nextPart = (): readonly StateRecord[] => view.next(this.#settings.limits.exportPageBytes, new SkipBudget());
-    const records = one.records.length > 0 ? one.records : one.prefetcher.read(nextPart);
+    const records = one.records.length > 0 ? one.records : prefetcher.read(nextPart);
     if (records === undefined) return;
     if (records.length === 0) {
       this.#end(one);
@@ -193,6 +218,7 @@ export class Exports {
       .filter(({ key }) => isSaved(key));
     one.records = live.slice(PAGE_KEYS_MAX);
     responder.push({ type: 'page', entries, count: entries.length, next: undefined, served });
+    one.isReading = false;
     this.#clock.defer(() => this.#push(one));
   }
 
@@ -211,7 +237,7 @@ export class Exports {
       this.#refuse(one.responder, refusal('unavailable', message));
     }
     for (const one of this.#open) {
-      if (!one.prefetcher.isLoading) one.idleRounds += 1;
+      if (!one.isReading) one.idleRounds += 1;
       if (one.idleRounds <= this.#settings.timings.exportIdleRoundsMax) continue;
       this.#end(one);
       one.responder.reply(

@@ -8,10 +8,12 @@
  */
 import type { GroupId, GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { isRead, nodeName } from '@kvorum/common';
+import { extended } from '../extended.ts';
 import { mark } from '../marks.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import { noAnswer } from '../replies.ts';
 import type { Waiter } from '../replication/group-replica.ts';
+import { supports } from '../versions/features.ts';
 import type { RouterHost } from './router-host.ts';
 
 interface InFlight {
@@ -61,7 +63,8 @@ export class Forwarder {
     const roundsLeft = this.#host.settings.timings.forwardRoundsMax;
     this.#inFlight.set(id, { waiter, to, incarnation, isRead: isRead(request), roundsLeft });
     waiter.budget?.onForwarded?.();
-    this.#host.send(to, { type: 'forward', id, incarnation, hops: hops + 1, request });
+    const reader = supports(this.#host.layout(), 'forwardedReaders') ? waiter.budget?.reader : undefined;
+    this.#host.send(to, { type: 'forward', id, incarnation, hops: hops + 1, request, reader });
   }
 
   /** Accepts a peer's request and returns the waiter that sends its reply back. Returns undefined if it must not be served. */
@@ -86,7 +89,9 @@ export class Forwarder {
       }
       this.#received.add(name);
     }
-    return { reply, budget: this.#host.readBudgetOf(from) };
+    const { reader } = message;
+    const budget = this.#host.readBudgetOf(from);
+    return { reply, budget: reader === undefined ? budget : extended(budget, { reader }) };
   }
 
   onReply(from: NodeId, message: Extract<PeerMessage, { type: 'forwarded' }>): void {

@@ -6,6 +6,7 @@
  */
 import type { Limits, NodeId, PeerTransport } from '@kvorum/common';
 import type { ReadBudget } from '../read-budget.ts';
+import { readerOfNode } from '../reader-id.ts';
 
 /** The share of `peerBacklogBytesMax` at which a link counts as congested. */
 const BACKLOG_SHARE = 1 / 4;
@@ -35,6 +36,7 @@ export class PeerReadBudgets {
     const { readBytesPerConnectionMax, peerBacklogBytesMax } = this.#limits;
     const turnBytes = (): number => this.#turnBytes.get(peer) ?? 0;
     return {
+      reader: readerOfNode(peer),
       hasRoom: () =>
         turnBytes() < readBytesPerConnectionMax &&
         (this.#transport.backlogBytes?.(peer) ?? 0) < peerBacklogBytesMax * BACKLOG_SHARE,

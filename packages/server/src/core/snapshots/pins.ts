@@ -16,8 +16,8 @@ import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
 import type { AppliedStateStorage } from '../storage/storage-ports.ts';
 import type { PinnedCommit, PinRequest } from '../pin-protocol.ts';
+import { PinReads } from './pin-reads.ts';
 import { PinnedGroup } from './pinned-group.ts';
-import { ReadTurns } from './read-turns.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
 import { expired, RENEWAL_ROUNDS } from './snapshot-host.ts';
 import { WritePause } from './write-pause.ts';
@@ -48,7 +48,7 @@ export class Pins {
   readonly #host: SnapshotHost;
   readonly #storage: AppliedStateStorage;
   readonly #pause: WritePause;
-  readonly #reads: ReadTurns;
+  readonly #reads: PinReads;
   readonly #lost: GroupReply;
   readonly #pins = new Map<number, Pin>();
   readonly #draining = new Set<Pin>();
@@ -56,7 +56,7 @@ export class Pins {
   constructor(host: SnapshotHost, storage: AppliedStateStorage, metrics: Metrics) {
     this.#host = host;
     this.#storage = storage;
-    this.#reads = new ReadTurns(host, storage);
+    this.#reads = new PinReads(host);
     this.#lost = expired(`${nodeName(host.self)} has restarted, or has lost contact with the coordinator`);
     this.#pause = new WritePause(host, metrics.histogram('snapshot_pause_seconds'), () => {
       for (const pin of this.#draining) this.#refuse(pin, 'conflict', 'did not commit its pending writes in time');
@@ -90,7 +90,7 @@ export class Pins {
       pin.idleRounds = 0;
       return view.read(query);
     };
-    this.#reads.add(read, waiter);
+    this.#reads.add(query, read, waiter);
   }
 
   onHeartbeatRound(): void {

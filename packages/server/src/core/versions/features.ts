@@ -34,6 +34,8 @@ export const SINCE = {
   reservations: 4,
 
   quotas: 5,
+  /** A forwarded read names its client. */
+  forwardedReaders: 5,
 } as const;
 
 export function supports(layout: Layout, feature: keyof typeof SINCE): boolean {

@@ -1,6 +1,7 @@
 import { defaultSettings } from '@kvorum/common';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
+import { ReadScheduler } from '../../../src/core/replication/read-scheduler.ts';
 import { Exports } from '../../../src/core/requests/exports.ts';
 import { ColdStorage } from '../cold-storage.ts';
 import { execute, GROUP, Replica } from '../state/coordination/rig.ts';
@@ -13,14 +14,16 @@ function coldExport() {
   storage.write(GROUP, replica.state.startFlush().records);
   storage.evictAll();
   const served = { node: 1, ballot: 1, revision: 2 };
+  const clock = { defer: (turn) => turn(), monotonicMs: () => 0 };
   const host = {
+    readScheduler: new ReadScheduler(clock, storage, defaultSettings),
     read: (_, waiter) => waiter.reply({ type: 'page', entries: [], count: 0, next: undefined, served }),
     flush: (done) => done(),
     isDiskFull: () => false,
     logState: () => undefined,
     applied: () => ({ entryOf: (record) => replica.state.machine.entryOf(record) }),
   };
-  const exports = new Exports(storage, { defer: (turn) => turn() }, host, defaultSettings);
+  const exports = new Exports(storage, clock, host, defaultSettings);
   const replies: string[] = [];
   const take = (body) => void replies.push(body.entries?.map(({ key }) => text(key)).join() ?? body.type);
   const responder = { reply: take, push: take, credit: 10, isAbandoned: () => false, onCredit: () => undefined };

@@ -5,7 +5,8 @@ import { decodeCommands, defaultSettings, defaultTimings, settingsWith } from '@
 import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
 import type { PeerMessage } from '../../../src/core/index.ts';
-import { ReadTurns } from '../../../src/core/snapshots/read-turns.ts';
+import { ReadScheduler } from '../../../src/core/replication/read-scheduler.ts';
+import { PinReads } from '../../../src/core/snapshots/pin-reads.ts';
 import { ANONYMOUS, Caller, create, formSecured, get, manage, toGroup, token } from '../access/secured-cluster.ts';
 import { b, text } from '../values.ts';
 import { errorOf, isStep, SnapshotRig } from './snapshot-rig.ts';
@@ -77,9 +78,15 @@ describe('a snapshot', () => {
     expect([rig.values(rig.open().wait()), writes]).toEqual(['old old', []]);
   });
 
-  it('is read one page a turn', () => {
+  it('is read one slice a turn', () => {
     const clock = new ManualClock();
-    const turns = new ReadTurns({ clock, settings: defaultSettings }, {});
+    let nowMs = 0;
+    const readScheduler = new ReadScheduler(
+      { defer: (slice) => clock.defer(slice), monotonicMs: () => nowMs },
+      {},
+      defaultSettings,
+    );
+    const reads = new PinReads({ self: 1, readScheduler, settings: defaultSettings });
     const events: string[] = [];
     const page = {
       type: 'page',
@@ -88,7 +95,8 @@ describe('a snapshot', () => {
       next: undefined,
       served: { node: 1, ballot: 1, revision: 1 },
     } as const;
-    for (const name of ['first', 'second']) turns.add(() => page, { reply: () => void events.push(name) });
+    for (const name of ['first', 'second'])
+      reads.add({ type: 'scan' }, () => ((nowMs += 2), page), { reply: () => void events.push(name) });
     clock.defer(() => void events.push('write'));
     clock.settle();
     expect(events).toEqual(['first', 'write', 'second']);

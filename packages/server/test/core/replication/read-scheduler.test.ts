@@ -1,0 +1,100 @@
+import { defaultSettings } from '@kvorum/common';
+import { expect, it } from 'vitest';
+import { readerOfClient } from '../../../src/core/reader-id.ts';
+import { ReadScheduler } from '../../../src/core/replication/read-scheduler.ts';
+import { ColdStorage } from '../cold-storage.ts';
+
+class Rig {
+  nowMs = 0;
+  readonly storage = new ColdStorage();
+  readonly served: string[] = [];
+  readonly refused: string[] = [];
+  readonly #slices: (() => void)[] = [];
+  readonly scheduler = new ReadScheduler(
+    { monotonicMs: () => this.nowMs, defer: (slice) => void this.#slices.push(slice) },
+    this.storage,
+    defaultSettings,
+  );
+  readonly #source = {
+    claimOf: ({ who, isRange }) => ({ reader: readerOfClient(who.split('/'), who), isRange, operations: 1 }),
+    attempt: ({ who, ms, key }, prefetcher) => {
+      this.nowMs += ms;
+      if (prefetcher.read(() => [this.storage.get(1, Buffer.from(`k${key}`))]) !== undefined) this.served.push(who);
+      return 0;
+    },
+    refuse: ({ who }) => void this.refused.push(who),
+  };
+
+  /** `who` is token/host/name/connection. */
+  read(who: string, count = 1, { ms = 1, isRange = true } = {}): this {
+    for (let place = 0; place < count; place += 1)
+      this.scheduler.run(this.#source, { who, ms, isRange, key: who + String(place) });
+    return this;
+  }
+
+  /** Returns whose reads these slices have served. */
+  slices(count = 1): string[] {
+    this.served.length = 0;
+    for (let left = count; left > 0; left -= 1) this.#slices.shift()?.();
+    return this.served;
+  }
+}
+
+const countOf = (who: string, served: string[]): number => served.filter((each) => each === who).length;
+
+it('runs reads at once until the turn is spent, and the rest in slices', () => {
+  const rig = new Rig().read('a', 14);
+  expect([rig.served.length, rig.slices().length, rig.slices().length]).toEqual([10, 2, 2]);
+  rig.scheduler.endTurn();
+  expect(countOf('b', rig.read('b', 10).served)).toBe(10);
+});
+
+it('gives reads as much time as the other work took, up to a turn', () => {
+  const rig = new Rig().read('a', 100);
+  expect([6, 50].map((ms) => ((rig.nowMs += ms), rig.slices().length))).toEqual([6, 10]);
+});
+
+it.each(['u/h/n/c', 't/i/n/c', 't/h/o/c', 't/h/n/d'])('lets %s pass the backlog of t/h/n/c', (who) => {
+  expect(new Rig().read('t/h/n/c', 100).read(who).slices()).toContain(who);
+});
+
+it("lets a get pass its own connection's scans", () => {
+  const rig = new Rig().read('a', 100).read('a', 5, { ms: 0, isRange: false });
+  expect(rig.slices()).toHaveLength(7);
+});
+
+it('gives tokens equal time, whatever their reads cost and however many names they use', () => {
+  const rig = new Rig();
+  for (let name = 0; name < 50; name += 1) rig.read(`a/h/${name}`, 10, { ms: 4 });
+  const served = rig.read('b', 2000, { ms: 0.5 }).slices(300);
+  expect(countOf('b', served) / served.length).toBeCloseTo(8 / 9, 2);
+});
+
+it('forgets the time that a client used long ago', () => {
+  const rig = new Rig().read('a', 2000, { ms: 2 });
+  rig.slices(1500);
+  expect(rig.read('b', 1000, { ms: 2 }).slices(150)).toContain('a');
+});
+
+it('refuses the reads that have waited too long, and never runs them', () => {
+  const rig = new Rig().read('a', 12);
+  rig.nowMs += defaultSettings.timings.readWaitMsMax;
+  rig.read('b').scheduler.onHeartbeatRound();
+  expect([rig.refused, rig.slices(5)]).toEqual([['a', 'a'], ['b']]);
+});
+
+it('lets ranges take turns at a slow disk, and gets pass them', () => {
+  const rig = new Rig();
+  rig.storage.evictAll();
+  rig.read('a', 100, { ms: 0 }).read('b').read('c', 1, { isRange: false }).slices(5);
+  expect(rig.storage.loading.slice(31)).toEqual(['a31', 'c0']);
+  rig.storage.load('a0');
+  expect([rig.slices(5), rig.storage.loading.slice(31)]).toEqual([['a'], ['c0', 'b0']]);
+  expect([1, 2, 3, 4].flatMap(() => (rig.storage.load(), rig.slices(5)))).toHaveLength(101);
+});
+
+it('runs no parked read after it has stopped', () => {
+  const rig = new Rig().read('a', 20);
+  rig.scheduler.stop();
+  expect(rig.slices()).toEqual([]);
+});
