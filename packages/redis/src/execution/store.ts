@@ -1,7 +1,7 @@
 /** The cluster as the gateway's transactions use it, with one caller's rights. State: the keys that have had conflicts. */
 import type { Client } from '@kvorum/client';
 import type { RecordRead, Reservation, TransactionParts } from '@kvorum/client/internal';
-import { transactionPartsOf } from '@kvorum/client/internal';
+import { Gate, transactionPartsOf } from '@kvorum/client/internal';
 import type { Expiry, TransactionOperation, Version } from '@kvorum/common';
 import { KEEP_EXPIRY, KEY_TTL_MS_MIN, KvorumError, NO_EXPIRY } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
@@ -25,6 +25,7 @@ export const READ_BYTES = 256;
 const TURN_KEYS_MAX = 1024;
 /** How long scripts take turns after a conflict. It is long, because a gateway that stops makes the others conflict. */
 const TURNS_MS = 600_000;
+const LISTINGS_MAX = 8;
 
 export class Store {
   readonly client: Client;
@@ -32,6 +33,12 @@ export class Store {
   readonly budget: ReadBudget;
   readonly parts: TransactionParts;
   readonly services: Services;
+  /** The nodes cannot tell this caller's connections apart, so they take turns here at the commands that read many keys. */
+  readonly listings = {
+    dbsize: new Gate(LISTINGS_MAX, 'DBSIZE commands'),
+    keys: new Gate(LISTINGS_MAX, 'KEYS commands'),
+    scan: new Gate(LISTINGS_MAX, 'SCAN commands'),
+  };
   readonly hotKeys = new HotKeys();
   /** A script that names one of these keys takes a turn. */
   readonly turnKeys = new LRUCache<string, true>({ max: TURN_KEYS_MAX, ttl: TURNS_MS });

@@ -21,10 +21,16 @@ export const keyspaceCommands: SessionCommands = {
     arity: -2,
     run: (session, args) => {
       const { budget, account } = session.store;
-      return budget.run(account, performance.now() + RETRY_MS_MAX, (hold) => scan(session, args, hold));
+      return session.list('scan', () =>
+        budget.run(account, performance.now() + RETRY_MS_MAX, (hold) => scan(session, args, hold)),
+      );
     },
   },
-  dbsize: { arity: 1, run: async (session) => session.client.count({ prefix: toBytes(await prefixOf(session)) }) },
+  dbsize: {
+    arity: 1,
+    run: (session) =>
+      session.list('dbsize', async () => session.client.count({ prefix: toBytes(await prefixOf(session)) })),
+  },
   flushdb: flushing(async (session) => [await prefixOf(session)]),
   flushall: flushing(() => Promise.resolve(['', hiddenKinds.named])),
 };

@@ -14,8 +14,9 @@ import { checkDatabase, isDatabase, parseDatabase } from '../commands/databases.
 import { dataCommands, usesDatabase } from '../commands/table.ts';
 import { failureReply, isExpected } from '../execution/failures.ts';
 import type { Step } from '../execution/request.ts';
-import { commandOf, isRequest, requestOf } from '../execution/request.ts';
+import { commandOf, hasCommand, isRequest, requestOf } from '../execution/request.ts';
 import type { Store } from '../execution/store.ts';
+import { RETRY_MS_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { arityError, fail, ReplyError } from '../resp/reply.ts';
@@ -173,11 +174,20 @@ export class Session {
   async execute(steps: readonly Step[], extend?: () => void): Promise<string[]> {
     if ((this.#login?.executor.abandonedBytes ?? 0) > this.shared.crowdedBytes && steps.some(isRequest)) {
       this.account?.onRefused('bytes');
-      return steps.map((step) => (isRequest(step) ? failureReply(ABANDONED, step.writes) : step));
+      return refusalsOf(steps, ABANDONED);
     }
-    const replies = (await this.#login?.executor.execute(steps, extend)) ?? (steps as string[]);
+    const run = (): Promise<string[]> | string[] => this.#login?.executor.execute(steps, extend) ?? (steps as string[]);
+    const isListing = hasCommand(steps, (name) => name === 'keys');
+    const replies = await (isListing
+      ? this.list('keys', run).catch((cause: unknown) => refusalsOf(steps, cause))
+      : run());
     if (this.#scripts.isReviewDue(replies)) await this.#scripts.review(steps, replies, this.callerId);
     return replies;
+  }
+
+  /** Runs a command that reads many keys, in this connection's turn. Rejects with `busy` if that does not come. */
+  list<Result>(command: keyof Store['listings'], work: () => Result | Promise<Result>): Promise<Result> {
+    return this.store.listings[command].run(this.account ?? this.store.account, RETRY_MS_MAX, work);
   }
 
   /** Returns a task without a reply that must run before the command is accepted. */
@@ -310,4 +320,8 @@ export class Session {
 
 function numberOf(database: string): number {
   return database === '0' || !isDatabase(database) ? 0 : Number(database);
+}
+
+function refusalsOf(steps: readonly Step[], cause: unknown): string[] {
+  return steps.map((step) => (isRequest(step) ? failureReply(cause, step.writes) : step));
 }

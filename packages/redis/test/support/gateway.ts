@@ -33,7 +33,7 @@ export async function serveRedis(cluster: TestCluster, limits: Partial<Limits> =
   const peer = {
     takesTokens: false,
     authenticate: (token?: string) => ({
-      id: token ?? 'anonymous',
+      id: token?.split('/')[0] ?? 'anonymous',
       account: token === undefined ? undefined : accountOf(token),
       connect: () => client,
     }),
@@ -50,7 +50,7 @@ export async function serveRedis(cluster: TestCluster, limits: Partial<Limits> =
     /** The token and the resource of each refusal. */
     refused,
     open: () => RespClient.open(port),
-    /** Any text is a token with all rights. */
+    /** Any text is a token with all rights. A suffix `/NAME` stands for one of its programs. */
     async openAs(token: string) {
       const redis = await RespClient.open(port);
       await redis.call('auth', 'default', token);
