@@ -49,6 +49,8 @@ const SLICE_MS_MIN = 2;
 const HALF_LIFE_US = 200_000;
 /** Enough to keep the reader threads busy. */
 const COLD_RANGES_MAX = 32;
+/** A refusal is work too, and thousands would hold up the replies to other clients. */
+const REFUSALS_AT_ONCE_MAX = 128;
 const KEY_QUERIES: readonly (Query | GetBlock)['type'][] = ['get', 'gets', 'ttl', 'record', 'lock-state', 'removals'];
 
 export function isRangeQuery({ type }: Query | GetBlock): boolean {
@@ -113,14 +115,9 @@ export class ReadScheduler {
     this.#spentBytes = 0;
   }
 
-  /** Rule 5. */
+  /** Held reads expire even if no load completes. */
   onHeartbeatRound(): void {
-    const nowMs = this.#clock.monotonicMs();
-    for (const [parked, deadlineMs] of this.#deadlines) {
-      if (deadlineMs > nowMs) break;
-      for (const each of [this.#deadlines, this.#ready, this.#held, this.#coldRanges]) each.delete(parked);
-      parked.source.refuse?.(parked.read, NO_TIME);
-    }
+    if (this.#held.total > 0) this.#refuseOverdue();
   }
 
   /** No parked read runs afterwards. Their sources answer them. */
@@ -165,8 +162,21 @@ export class ReadScheduler {
       if (next.isRange && next.prefetcher === undefined && this.#isDiskBusy) this.#held.set(next, next.holder);
       else this.#runParked(next);
     } while (!this.#isSpent(sliceMs));
+    this.#refuseOverdue();
     this.#isScheduled = false;
     if (this.#ready.total > 0 || (this.#held.total > 0 && !this.#isDiskBusy)) this.#schedule();
+  }
+
+  /** Rule 5. */
+  #refuseOverdue(): void {
+    const nowMs = this.#clock.monotonicMs();
+    let left = REFUSALS_AT_ONCE_MAX;
+    for (const [parked, deadlineMs] of this.#deadlines) {
+      if (deadlineMs > nowMs || left === 0) break;
+      left -= 1;
+      for (const each of [this.#deadlines, this.#ready, this.#held, this.#coldRanges]) each.delete(parked);
+      parked.source.refuse?.(parked.read, NO_TIME);
+    }
   }
 
   #runParked(parked: Parked): void {

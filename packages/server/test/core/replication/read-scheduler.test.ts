@@ -25,6 +25,11 @@ class Rig {
     refuse: ({ who }) => void this.refused.push(who),
   };
 
+  withoutRefusals(): this {
+    delete this.#source.refuse;
+    return this;
+  }
+
   /** `who` is token/host/name/connection. */
   read(who: string, count = 1, { ms = 1, isRange = true } = {}): this {
     for (let place = 0; place < count; place += 1)
@@ -64,23 +69,32 @@ it("lets a get pass its own connection's scans", () => {
 });
 
 it('gives tokens equal time, whatever their reads cost and however many names they use', () => {
-  const rig = new Rig();
+  const rig = new Rig().withoutRefusals();
   for (let name = 0; name < 50; name += 1) rig.read(`a/h/${name}`, 10, { ms: 4 });
   const served = rig.read('b', 2000, { ms: 0.5 }).slices(300);
   expect(countOf('b', served) / served.length).toBeCloseTo(8 / 9, 2);
 });
 
 it('forgets the time that a client used long ago', () => {
-  const rig = new Rig().read('a', 2000, { ms: 2 });
+  const rig = new Rig().withoutRefusals().read('a', 2000, { ms: 2 });
   rig.slices(1500);
   expect(rig.read('b', 1000, { ms: 2 }).slices(150)).toContain('a');
 });
 
-it('refuses the reads that have waited too long, and never runs them', () => {
-  const rig = new Rig().read('a', 12);
+it('refuses the reads that have waited too long, a part in each slice', () => {
+  const rig = new Rig().read('a', 200);
   rig.nowMs += defaultSettings.timings.readWaitMsMax;
-  rig.read('b').scheduler.onHeartbeatRound();
-  expect([rig.refused, rig.slices(5)]).toEqual([['a', 'a'], ['b']]);
+  expect([rig.slices().length, rig.refused.length]).toEqual([10, 128]);
+  expect([rig.slices(100).length, rig.refused.length]).toEqual([2, 178]);
+});
+
+it('refuses the ranges that wait for a hung disk', () => {
+  const rig = new Rig();
+  rig.storage.evictAll();
+  rig.read('a', 32, { ms: 0 }).read('b').slices(5);
+  rig.nowMs += defaultSettings.timings.readWaitMsMax;
+  rig.scheduler.onHeartbeatRound();
+  expect(rig.refused).toEqual(['b']);
 });
 
 it('lets ranges take turns at a slow disk, and gets pass them', () => {
