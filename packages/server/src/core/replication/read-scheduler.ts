@@ -2,7 +2,7 @@
  * Shares a node's time among the reads of all its groups, pins and exports. A read is charged the time that it took, so no type of query
  * needs a price.
  *
- * 1. A read runs at once, unless the turn's time or bytes are spent, or others are parked.
+ * 1. A read runs at once, unless the turn's time or bytes are spent, or others are parked. A read of single keys passes parked ranges.
  * 2. Parked reads run in slices between turns. The next is the oldest read of the holder that has lately used the least time. A program's
  *    ranges and its single keys are separate holders, so its gets do not wait for its own scans.
  * 3. A cold read is parked again once its data is loaded. It then goes first within its holder, because it holds memory.
@@ -64,6 +64,8 @@ export class ReadScheduler {
   readonly #settings: Settings;
   /** The reads that can run, weighed by their operations. */
   readonly #ready = new Shares<Parked>();
+  /** Those among them that are not ranges. */
+  readonly #readyKeys = new Set<Parked>();
   /** The ranges that rule 4 holds back. */
   readonly #held = new Shares<Parked>();
   /** When rule 5 refuses each ready or held read, earliest first. */
@@ -91,8 +93,9 @@ export class ReadScheduler {
 
   /** Rule 1. */
   run<Read>(source: ReadSource<Read>, read: Read): void {
-    const mustWait = this.#ready.total > 0 || this.#isSpent(this.#settings.timings.turnSliceMs);
-    if (mustWait || (this.#isDiskBusy && source.claimOf(read).isRange)) return this.park(source, read);
+    const mustWait = this.#readyKeys.size > 0 || this.#isSpent(this.#settings.timings.turnSliceMs);
+    const rangesWait = this.#ready.total > 0 || this.#isDiskBusy;
+    if (mustWait || (rangesWait && source.claimOf(read).isRange)) return this.park(source, read);
     this.#attempt(source, read, this.#prefetcher);
     if (!this.#prefetcher.isLoading) return;
     const parked = parkedOf(source, read);
@@ -139,6 +142,7 @@ export class ReadScheduler {
     // Rule 3: time is never charged to this path.
     const holder = parked.prefetcher === undefined ? parked.holder : parked.holder.with(-1, 'loaded');
     this.#ready.set(parked, holder, parked.operations);
+    if (!parked.isRange) this.#readyKeys.add(parked);
     this.#schedule();
   }
 
@@ -162,6 +166,8 @@ export class ReadScheduler {
       if (next.isRange && next.prefetcher === undefined && this.#isDiskBusy) this.#held.set(next, next.holder);
       else this.#runParked(next);
     } while (!this.#isSpent(sliceMs));
+    // The bytes still count, because the slice's replies leave with those of the next turn.
+    this.#spentMs = 0;
     this.#refuseOverdue();
     this.#isScheduled = false;
     if (this.#ready.total > 0 || (this.#held.total > 0 && !this.#isDiskBusy)) this.#schedule();
@@ -174,7 +180,8 @@ export class ReadScheduler {
     for (const [parked, deadlineMs] of this.#deadlines) {
       if (deadlineMs > nowMs || left === 0) break;
       left -= 1;
-      for (const each of [this.#deadlines, this.#ready, this.#held, this.#coldRanges]) each.delete(parked);
+      for (const each of [this.#deadlines, this.#ready, this.#readyKeys, this.#held, this.#coldRanges])
+        each.delete(parked);
       parked.source.refuse?.(parked.read, NO_TIME);
     }
   }
@@ -183,6 +190,7 @@ export class ReadScheduler {
     const { source, read, holder, prefetcher = this.#prefetcher } = parked;
     const beforeMs = this.#spentMs;
     this.#deadlines.delete(parked);
+    this.#readyKeys.delete(parked);
     this.#attempt(source, read, prefetcher);
     this.#charge(holder, this.#spentMs - beforeMs);
     if (prefetcher.isLoading) this.#awaitLoad(parked);

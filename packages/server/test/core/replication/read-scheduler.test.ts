@@ -68,6 +68,12 @@ it("lets a get pass its own connection's scans", () => {
   expect(rig.slices()).toHaveLength(7);
 });
 
+it.each([true, false])('runs a get at once only if the parked reads are ranges: %s', (isRange) => {
+  const rig = new Rig().read('a', 100, { isRange, ms: 20 });
+  rig.slices();
+  expect(rig.read('b', 1, { isRange: false }).served.includes('b')).toBe(isRange);
+});
+
 it('gives tokens equal time, whatever their reads cost and however many names they use', () => {
   const rig = new Rig().withoutRefusals();
   for (let name = 0; name < 50; name += 1) rig.read(`a/h/${name}`, 10, { ms: 4 });
