@@ -203,8 +203,9 @@ export class ReadScheduler {
     this.#spentMs += this.#clock.monotonicMs() - startedMs;
   }
 
+  /** A pause of the process can make any read look long, so none is charged more than a turn. */
   #charge(holder: Holder, ms: number): void {
-    this.#usedUs.add(holder.join(), holder, 1 + Math.floor(1000 * ms));
+    this.#usedUs.add(holder.join(), holder, 1 + Math.floor(1000 * Math.min(ms, this.#settings.timings.turnSliceMs)));
     if (this.#usedUs.total >= 2 * HALF_LIFE_US) this.#usedUs.halve();
   }
 

@@ -81,6 +81,11 @@ it('gives tokens equal time, whatever their reads cost and however many names th
   expect(countOf('b', served) / served.length).toBeCloseTo(8 / 9, 2);
 });
 
+it('does not charge a client for a pause of the process', () => {
+  const rig = new Rig().read('a', 200).read('b', 1, { ms: 200 }).read('b');
+  expect(countOf('b', rig.slices(10))).toBe(2);
+});
+
 it('forgets the time that a client used long ago', () => {
   const rig = new Rig().withoutRefusals().read('a', 2000, { ms: 2 });
   rig.slices(1500);
