@@ -25,6 +25,7 @@ const benchmarks = {
   steady: 'memory, disk and write amplification under sustained load',
   overload: 'errors, latency, elections and memory beside a misbehaving client',
   memory: 'peak memory within --memory, under greedy clients of every protocol, a backup and a move',
+  'memory-trials': 'the same in a restart, a catch-up and churn, and with many sessions, leases or snapshots',
   failover: 'formation time, and write outages when a leader is killed, paused, stopped or cut off',
   start: 'restart time with much data',
   'catch-up': 'latency while a server receives snapshots',

@@ -1,0 +1,125 @@
+/** The short trials of memory-trials.js. Each gets a new cluster, and calls `report` after each phase. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { on } from 'node:events';
+import { decodeReplies, encodeRequests } from '@kvorum/common';
+import { during, fill, inParallel, until } from '../lib/load.js';
+import { MIB } from '../lib/processes.js';
+import { openWebSocket } from '../overload/loads.js';
+
+const PATIENT = { timeoutMs: 120_000 };
+const POLL_MS = 500;
+const RETURNING = 2;
+const SESSIONS = 300_000;
+const SESSIONS_PER_FRAME = 1000;
+const KEYS_PER_LEASE = 500;
+/** Leases are granted until the cluster refuses them, or for this long. */
+const GRANT_MS = 40_000;
+const SNAPSHOTS = 32;
+const MISMATCHES = 1000;
+
+export const trials = { restart, sessions, revocation, expiry, snapshots, mismatches };
+
+/** One server misses all data and catches up. Then all are killed right after further writes. */
+async function restart(cluster, report, { dataMb, valueBytes }) {
+  const client = await cluster.connect(PATIENT);
+  const keys = Math.ceil((dataMb * 1e6) / valueBytes);
+  const load = { keys, value: randomBytes(valueBytes), outstanding: Math.min(1000, Math.ceil(MIB / valueBytes)) };
+  await cluster.kill(RETURNING, 'SIGKILL');
+  await fill(client, load);
+  await cluster.launch(RETURNING, '/livez');
+  await report(`${dataMb} MB without one server`);
+  await fill(client, { ...load, keys: keys / 4 });
+  await untilCaughtUp(cluster);
+  await report('its catch-up, under writes');
+  await fill(client, { ...load, keys: keys / 10 });
+  await Promise.all(cluster.founders.map((index) => cluster.kill(index, 'SIGKILL')));
+  await cluster.form();
+  assert.equal(await client.count(), keys);
+  await report('a restart of all, and a count');
+}
+
+async function untilCaughtUp(cluster) {
+  const { groups: targets } = await cluster.status(0);
+  const hasReached = ({ group, appliedIndex }) =>
+    appliedIndex >= targets.find((target) => target.group === group).appliedIndex;
+  await until('the catch-up', async () => (await cluster.status(RETURNING)).groups.every(hasReached), POLL_MS);
+}
+
+/** Opens sessions as very many short-lived clients would, while one client goes on writing. */
+async function sessions(cluster, report, { partitions }) {
+  const client = await cluster.connect();
+  const socket = await openWebSocket(cluster.addresses[0], cluster.access);
+  const frames = on(socket, 'message');
+  let [id, answered] = [0, 0];
+  const open = () => ({
+    id: (id += 1),
+    body: { type: 'group', forward: true, request: { type: 'open-session', group: 1 + (id % partitions) } },
+  });
+  while (id < SESSIONS) {
+    socket.send(encodeRequests(Array.from({ length: SESSIONS_PER_FRAME }, open)));
+    await client.put(`modest-${id}`, 'value');
+    while (answered < id) answered += decodeReplies((await frames.next()).value[0]).length;
+  }
+  socket.close();
+  await report(`${SESSIONS} sessions`);
+}
+
+async function revocation(cluster, report, { keyBytes }) {
+  const client = await cluster.connect();
+  const leases = await grantLeases(client, report, keyBytes, () => 3_600_000);
+  await Promise.all(leases.map(({ id }) => client.leases.revoke(id, PATIENT)));
+  await untilNoLeases(cluster);
+  await report('their revocation');
+}
+
+async function expiry(cluster, report, { keyBytes }) {
+  const endMs = performance.now() + 1.5 * GRANT_MS;
+  await grantLeases(await cluster.connect(), report, keyBytes, () => Math.round(endMs - performance.now()));
+  await untilNoLeases(cluster);
+  await report('their expiry');
+}
+
+async function grantLeases(client, report, keyBytes, ttlMsOf) {
+  const leases = [];
+  let [keys, refusal] = [0, undefined];
+  const hasTime = during(GRANT_MS);
+  const grant = async (n) => {
+    const lease = await client.lease({ ttlMs: ttlMsOf(), renew: false });
+    leases.push(lease);
+    const batch = client.atomic();
+    for (let key = 0; key < KEYS_PER_LEASE; key += 1) batch.put(`{${n}}${key}`.padEnd(keyBytes, '.'), '', { lease });
+    await batch.commit();
+    keys += KEYS_PER_LEASE;
+  };
+  await inParallel(2, () => hasTime() && refusal === undefined, (n) => grant(n).catch(({ message }) => (refusal ??= /out of memory/.exec(message)?.[0])));
+  await report(`${keys} leased keys, and ${refusal ?? 'no refusal'}`);
+  return leases;
+}
+
+async function untilNoLeases(cluster) {
+  for (const index of cluster.founders)
+    await until('the end of the leases', async () => (await cluster.status(index)).groups.every(({ leases }) => !leases), POLL_MS);
+}
+
+/** Each snapshot begins after a burst of writes, and stays open. */
+async function snapshots(cluster, report) {
+  const client = await cluster.connect(PATIENT);
+  const scans = [];
+  for (let n = 0; n < SNAPSHOTS; n += 1) {
+    await fill(client, { keys: 10_000, value: randomBytes(200) });
+    const scan = client.keys({ snapshot: true, timeoutMs: 1000 })[Symbol.asyncIterator]();
+    await scan.next().then(() => scans.push(scan), () => undefined);
+  }
+  await report(`${scans.length} open snapshots`);
+  await Promise.all(scans.map((scan) => scan.return()));
+}
+
+/** Large commands that change nothing still fill the log. */
+async function mismatches(cluster, report) {
+  const client = await cluster.connect(PATIENT);
+  const value = randomBytes(MIB / 2);
+  const fail = (n) => client.atomic().check(`${n}`, { exists: true }).put(`${n}`, value).commit();
+  await inParallel(4, (n) => n < MISMATCHES, fail);
+  await report(`${MISMATCHES} large writes whose check fails`);
+}
