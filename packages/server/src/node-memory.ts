@@ -9,7 +9,8 @@ import { MemoryWatch } from './adapters/process/memory-watch.ts';
 import { systemClock } from './adapters/process/system-clock.ts';
 import type { Storages } from './adapters/storage/storages.ts';
 import type { MemoryBudget } from './config/memory-budget.ts';
-import { ceilingOf, limitsWithin } from './config/memory-shares.ts';
+import { ceilingOf, leaseBytesWithin, limitsWithin } from './config/memory-shares.ts';
+import type { ProcessMemory } from './core/requests/member-budgets.ts';
 
 interface MemoryParts {
   /** Changed in place while memory is short. The owners of client queues read them at each use. */
@@ -20,8 +21,7 @@ interface MemoryParts {
   readonly registry: Pick<ClientRegistry, 'disconnectLargest'>;
 }
 
-export interface NodeMemory {
-  readonly isFull: boolean;
+export interface NodeMemory extends ProcessMemory {
   readonly warning: string | undefined;
   /** Checks the memory after every `CHECK_BYTES`, without waiting for the turn of the event loop to end. */
   onTraffic(bytes: number): void;
@@ -71,6 +71,7 @@ export function watchMemory(
   if (budget.warning !== undefined) logger.warn(budget.warning);
   let uncheckedBytes = 0;
   return {
+    leaseBytesMax: leaseBytesWithin(budget.bytes),
     onTraffic: (bytes) => {
       uncheckedBytes += bytes;
       if (uncheckedBytes < CHECK_BYTES) return;

@@ -97,6 +97,8 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
     case 'size-request':
     case 'size-reply':
       return part('layout', NO_GROUP, 'disk full');
+    case 'memory':
+      return part('heartbeat', NO_GROUP, 'memory report');
     case 'clock-request':
     case 'clock-reply':
       return part('heartbeat', NO_GROUP, 'clock probe');

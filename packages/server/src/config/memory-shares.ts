@@ -63,6 +63,12 @@ export function ceilingOf(budgetBytes: number): number {
   return Math.max(budgetBytes, MEMORY_BYTES_MIN) - runtime - reserve;
 }
 
+/** Leases have no share. They may displace caches and client queues, but not the memory that it takes to end them. */
+export function leaseBytesWithin(budgetBytes: number): number {
+  const { heap, unwritten, logTails, watchHistory } = sharesOf(budgetBytes);
+  return ceilingOf(budgetBytes) - heap - unwritten - logTails - watchHistory;
+}
+
 /** The limits that depend on the budget. Only the caches grow beyond their defaults. */
 export function limitsWithin(budgetBytes: number, isShort = false): Partial<Limits> {
   const shares = sharesOf(budgetBytes);

@@ -17,6 +17,7 @@ import type { NodeMeasures } from './node-measures.ts';
 import type { ControlMessage } from './peer-protocol.ts';
 import type { PeerCommits } from './peers/peer-commits.ts';
 import type { ProtocolTable } from './replication/replication-protocol.ts';
+import type { ProcessMemory } from './requests/member-budgets.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
 import type { Disposal, PurgedFiles } from './storage/disposal.ts';
 import type { RebuildStorage } from './storage/rebuild-storage.ts';
@@ -37,8 +38,8 @@ export interface HostPorts {
   readonly nodeRecords?: NodeRecords;
   /** Without it, a node with a full disk waits for space. @internal */
   readonly rebuildStorage?: RebuildStorage;
-  /** Whether the process has used up its memory budget. @internal */
-  readonly memory?: { readonly isFull: boolean };
+  /** Absent if the process has no memory budget. @internal */
+  readonly memory?: ProcessMemory;
 }
 
 export interface HostOptions {

@@ -316,9 +316,10 @@ export class HostedGroups implements Member {
     const wallMs = Math.max(0, Math.floor(this.#ports.clock.wallMs()));
     const spareBytes = this.#parts.diskGuard.spareForHistory(group);
     const clusterVersion = supports(layout, 'overdueAbsent') ? clusterVersionOf(layout) : undefined;
-    const keptReplyBytesMax = clusterVersion && this.#parts.memoryGuard.keptReplyShare(shares);
+    const limits = clusterVersion === undefined ? undefined : this.#parts.budgets.limitsOf(group);
+    const { keptReplyBytesMax, sessionBytesMax } = limits ?? {};
     const deferred = clusterVersion === undefined ? undefined : logState?.coordination?.history.uncounted;
-    return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, deferred };
+    return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, deferred, sessionBytesMax };
   }
 
   #onClosed(group: GroupId): void {
@@ -352,6 +353,7 @@ export class HostedGroups implements Member {
     this.#isDiskStalled = !isDiskSound || this.#ports.logStorage.isFull;
     this.#parts.diskGuard.onHeartbeatRound();
     this.#parts.rebuildGuard.onHeartbeatRound();
+    this.#parts.budgets.onHeartbeatRound();
     this.#eventLog.onHeartbeatRound(this.#loop.hungCommitMs, hungReadMs, hungFlushMs);
     this.#parts.liveness.onRound(
       replies,

@@ -28,6 +28,7 @@ import { SnapshotSender } from './replication/snapshot-sender.ts';
 import { WorkBudget } from './replication/work-budget.ts';
 import { DiskGuard } from './requests/disk-guard.ts';
 import { Exports } from './requests/exports.ts';
+import { MemberBudgets } from './requests/member-budgets.ts';
 import { MemoryGuard } from './requests/memory-guard.ts';
 import { PeerReadBudgets } from './requests/peer-read-budgets.ts';
 import type { RouterHost } from './requests/router.ts';
@@ -66,6 +67,7 @@ interface ReplicationParts {
 
 interface RequestParts {
   readonly diskGuard: DiskGuard;
+  readonly budgets: MemberBudgets;
   readonly memoryGuard: MemoryGuard;
   readonly quotaGuard: QuotaGuard;
   readonly firstCounts: FirstCounts;
@@ -240,8 +242,10 @@ function wireRequests(
     missedForMs: (peer) => heartbeats.missedForMs(peer),
   });
   const { limits } = options.settings;
+  const budgets = new MemberBudgets(shared, ports.memory);
   const memoryGuard = new MemoryGuard({
     limits,
+    budgets,
     memory: ports.memory,
     disk: ports.logStorage,
     replicas: shared.replicas,
@@ -273,7 +277,7 @@ function wireRequests(
     onDelayed: host.onDelayed,
     onRedirect: (reason) => measures.redirects[reason].add(1),
   });
-  return { diskGuard, memoryGuard, quotaGuard, firstCounts, transactions, readBudgets, router };
+  return { diskGuard, budgets, memoryGuard, quotaGuard, firstCounts, transactions, readBudgets, router };
 }
 
 function wireStreams(

@@ -18,6 +18,7 @@ import type { GroupReplica } from './replication/group-replica.ts';
 import type { SnapshotReceiver } from './replication/snapshot-receiver.ts';
 import type { SnapshotSender } from './replication/snapshot-sender.ts';
 import type { DiskGuard } from './requests/disk-guard.ts';
+import type { MemberBudgets } from './requests/member-budgets.ts';
 import type { Router } from './requests/router.ts';
 import type { ClusterSnapshots } from './snapshots/cluster-snapshots.ts';
 
@@ -32,6 +33,7 @@ export interface PeerHandlers {
   readonly layouts: LayoutManager;
   readonly router: Router;
   readonly diskGuard: DiskGuard;
+  readonly budgets: MemberBudgets;
   readonly rebuildGuard: RebuildGuard;
   readonly snapshots: ClusterSnapshots;
   readonly sender: SnapshotSender;
@@ -138,6 +140,9 @@ export class PeerDispatcher {
         return;
       case 'disk-space':
         this.#handlers.diskGuard.onReport(from, message);
+        return;
+      case 'memory':
+        this.#handlers.budgets.onReport(from, message);
         return;
       case 'clock-request':
         this.#handlers.clocks.onRequest(from, message);

@@ -79,6 +79,8 @@ export type PeerMessage =
   /** Asks for the receiver's wall clock; the reply repeats `probe`. Both need cluster version 4. See clock-watch.ts. */
   | { readonly type: 'clock-request'; readonly probe: number }
   | { readonly type: 'clock-reply'; readonly probe: number; readonly wallMs: number }
+  /** The sender's memory for the sessions and the leases of each replica. It needs cluster version 5. See member-budgets.ts. */
+  | { readonly type: 'memory'; readonly sessionBytes: number; readonly leaseBytes: number; readonly isFull: boolean }
   /** Sent to every peer in every round. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
@@ -195,6 +197,7 @@ const kinds = [
   'clock-reply',
   // A `forward` with a reader. It needs cluster version 5.
   'forward-for',
+  'memory',
 ] as const;
 
 /** The most times that a node can be started, far more than any real node is. */
@@ -247,6 +250,9 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       return;
     case 'disk-space':
       writer.bool(message.isLow).bool(message.isBacklogged).uint(message.spareBytes);
+      return;
+    case 'memory':
+      writer.uint(message.sessionBytes).uint(message.leaseBytes).bool(message.isFull);
       return;
     case 'pin':
       writePinMessage(writer, message.body);
@@ -359,6 +365,8 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { type };
     case 'disk-space':
       return { type, isLow: reader.bool(), isBacklogged: reader.bool(), spareBytes: reader.uint() };
+    case 'memory':
+      return { type, sessionBytes: reader.uint(), leaseBytes: reader.uint(), isFull: reader.bool() };
     case 'clock-request':
       return { type, probe: reader.uint() };
     case 'clock-reply':

@@ -28,6 +28,8 @@ export interface LogState extends AppliedState {
   readonly hasOverdue: boolean;
   /** The size of the replies that the sessions keep for retries. */
   readonly keptReplyBytes: number;
+  /** The approximate memory of the sessions, without their large replies. @internal */
+  readonly sessionBytes: number;
   /** The approximate memory of the leases, lock claims and names of leased keys. */
   readonly leaseBytes: number;
   /** Limits the tombstones of the entries that this replica proposes. */
@@ -93,6 +95,10 @@ export class AppliedView<T extends LogTypes> implements LogState {
 
   get keptReplyBytes(): number {
     return this.#state.sessions.replyBytes;
+  }
+
+  get sessionBytes(): number {
+    return this.#state.sessions.bytes;
   }
 
   get leaseBytes(): number {

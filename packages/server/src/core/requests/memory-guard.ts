@@ -7,23 +7,26 @@
  * 2. With more of it, followers delay the messages of their leaders (held-messages.ts). The data reaches the disk without those messages.
  * 3. A short command can write much, which shows only when it is applied. So replicas then also wait before they apply entries, and take
  *    turns.
- * 4. While memory is full, a group with many leases or large kept replies refuses the commands that add to them.
+ * 4. While memory is full, a group with many leases or large kept replies refuses the commands that add to them. For leases, the
+ *    memory of every host counts (member-budgets.ts).
  * 5. The metadata group is exempt.
  *
  * State: the groups that wait under rules 2 and 3, and those whose turn has come. Invariant: while a group waits, a flush or a WAL write is
  * in flight.
  */
 import type { CommandCursor, GroupId, GroupRequest, Limits } from '@kvorum/common';
-import { METADATA_GROUP, RETRY_AFTER_MS_MAX } from '@kvorum/common';
+import { METADATA_GROUP, nodeName, RETRY_AFTER_MS_MAX } from '@kvorum/common';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
 import type { Flusher } from '../replication/flusher.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import { growingCommands } from '../state/growing-commands.ts';
+import type { MemberBudgets } from './member-budgets.ts';
 
 export interface MemoryGuardHost {
   readonly limits: Limits;
   readonly memory: { readonly isFull: boolean } | undefined;
+  readonly budgets: Pick<MemberBudgets, 'limitsOf'>;
   readonly disk: { readonly isFull: boolean };
   readonly replicas: { readonly size: number };
   readonly flusher: Pick<Flusher, 'unwrittenBytes' | 'hurry'>;
@@ -54,7 +57,8 @@ export class MemoryGuard {
     if (request.type !== 'execute' || request.group === METADATA_GROUP) return undefined;
     const { commands, group } = request;
     const isBehind = this.#exceeds(commands.weight > SMALL_REQUEST_BYTES ? LARGE_SHARE : SMALL_SHARE);
-    if (!isBehind && this.#host.memory?.isFull !== true) return undefined;
+    const fullHost = this.#host.budgets.limitsOf(group)?.fullHost;
+    if (!isBehind && fullHost === undefined && this.#host.memory?.isFull !== true) return undefined;
     for (const cursor of growingCommands(commands)) {
       if (isBehind) {
         const message = `the leader of group ${group} has too much unwritten data; retry later`;
@@ -62,8 +66,9 @@ export class MemoryGuard {
         return { ...refusal('busy', message), retryAfterMs: RETRY_AFTER_MS_MAX };
       }
       const remedy = this.#remedyFor(cursor, replica);
-      if (remedy !== undefined)
-        return refusal('busy', `the leader of group ${group} is out of memory; ${remedy}, or raise --memory`);
+      if (remedy === undefined) continue;
+      const node = fullHost === undefined ? 'the leader' : `member ${nodeName(fullHost)}`;
+      return refusal('busy', `${node} of group ${group} is out of memory; ${remedy}, or raise --memory`);
     }
     return undefined;
   }
@@ -84,13 +89,6 @@ export class MemoryGuard {
     return false;
   }
 
-  /** The limit that a leader writes into its entries. Undefined if the fixed limit of a group is lower. */
-  keptReplyShare(partitions: number): number | undefined {
-    const { keptReplyBytesPerNodeMax, sessionReplyBytesMax } = this.#host.limits;
-    const bytes = Math.floor(keptReplyBytesPerNodeMax / partitions);
-    return bytes < sessionReplyBytesMax ? bytes : undefined;
-  }
-
   endTurn(): void {
     if (this.#toApply.size + this.#waiting.size === 0) return;
     const isBehind = this.#exceeds(1);
@@ -108,10 +106,10 @@ export class MemoryGuard {
   /** Rule 4. Undefined if the command is admitted. */
   #remedyFor(cursor: CommandCursor, { logState }: Pick<GroupReplica, 'logState'>): string | undefined {
     if (cursor.type === 'put' || cursor.type === 'add' || logState === undefined) return undefined;
-    const { replicas, limits } = this.#host;
+    const { replicas, limits, memory } = this.#host;
     if (addsToLeases(cursor))
       return logState.leaseBytes * replicas.size > LEASE_BYTES_MIN ? 'end leases and locks' : undefined;
-    if (logState.keptReplyBytes <= KEPT_REPLY_SHARE * limits.keptReplyBytesPerNodeMax) return undefined;
+    if (memory?.isFull !== true || logState.keptReplyBytes <= KEPT_REPLY_SHARE * limits.keptReplyBytesPerNodeMax) return undefined;
     return 'wait until idle sessions with large replies have expired';
   }
 

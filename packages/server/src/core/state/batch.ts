@@ -40,12 +40,14 @@ export interface Stamp {
   readonly spareBytes: number | undefined;
   /** Present from cluster version 4. The history stores neither this field nor the later ones. */
   readonly clusterVersion?: number | undefined;
-  /** The group's share of the leader's memory for kept replies. It needs `clusterVersion`. */
+  /** The group's share of memory for kept replies, at its smallest host. It needs `clusterVersion`. */
   readonly keptReplyBytesMax?: number | undefined;
   /** The entry's plain puts keep no previous values. Only a leader of release 0.4 sets it, with `clusterVersion`. */
   readonly isBusy?: boolean | undefined;
-  /** The size of the deferred previous values of the span that begins with this segment. It needs cluster version 5, and ends the entry. */
+  /** The size of the deferred previous values of the span that begins with this segment. It needs cluster version 5. */
   readonly deferred?: { readonly span: number; readonly bytes: number } | undefined;
+  /** The group's share of memory for sessions, while they take too much of a host's. It needs cluster version 5, and ends the entry. */
+  readonly sessionBytesMax?: number | undefined;
 }
 
 export interface Batch extends Elapsed {
@@ -80,6 +82,8 @@ const NO_TOMBSTONE_LIMIT = 2 ** 34;
 const NO_EXPIRY_LIMIT = 2 ** 14 - 1;
 /** Likewise for an absent `keptReplyBytesMax` before `isBusy`. */
 const NO_REPLY_LIMIT = 2 ** 34;
+/** Likewise for the span of an absent `deferred` before `sessionBytesMax`. */
+const NO_SPAN = Number.MAX_SAFE_INTEGER;
 /** The largest size of a span's deferred values. It exceeds every budget of the history. @internal */
 export const DEFERRED_BYTES_MAX = 2 ** 46;
 /** The latest time that a `Date` can hold. */
@@ -109,8 +113,10 @@ function readLastStamp(reader: Reader): Stamp {
   const replyBytes = reader.remaining === 0 ? NO_REPLY_LIMIT : reader.uint();
   const keptReplyBytesMax = replyBytes === NO_REPLY_LIMIT ? undefined : replyBytes;
   const isBusy = reader.remaining === 0 ? undefined : reader.bool();
-  const deferred = reader.remaining === 0 ? undefined : { span: reader.uint(), bytes: reader.uint(DEFERRED_BYTES_MAX) };
-  return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, isBusy, deferred };
+  const span = reader.remaining === 0 ? NO_SPAN : reader.uint();
+  const deferred = span === NO_SPAN ? undefined : { span, bytes: reader.uint(DEFERRED_BYTES_MAX) };
+  const sessionBytesMax = reader.remaining === 0 ? undefined : reader.uint();
+  return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, isBusy, deferred, sessionBytesMax };
 }
 
 function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Version): void {
@@ -159,10 +165,12 @@ export function encodeBatch(
   else if (expiredKeysMax !== undefined) writer.uint(tombstoneBytesMax ?? NO_TOMBSTONE_LIMIT).uint(expiredKeysMax);
   else if (tombstoneBytesMax !== undefined) writer.uint(tombstoneBytesMax);
   if (stamp?.clusterVersion !== undefined) writer.uint(stamp.clusterVersion);
-  if (stamp?.isBusy === true || stamp?.deferred !== undefined)
+  if (stamp?.isBusy === true || stamp?.deferred !== undefined || stamp?.sessionBytesMax !== undefined)
     writer.uint(stamp.keptReplyBytesMax ?? NO_REPLY_LIMIT).bool(stamp.isBusy === true);
   else if (stamp?.keptReplyBytesMax !== undefined) writer.uint(stamp.keptReplyBytesMax);
   if (stamp?.deferred !== undefined) writer.uint(stamp.deferred.span).uint(stamp.deferred.bytes);
+  else if (stamp?.sessionBytesMax !== undefined) writer.uint(NO_SPAN);
+  if (stamp?.sessionBytesMax !== undefined) writer.uint(stamp.sessionBytesMax);
   return writer.finish(arena);
 }
 

@@ -175,6 +175,7 @@ export class GroupState {
     const { logMs, leaseMs } = this.#timeAfter(batch);
     this.#context.begin(this.applied.revision, logMs, leaseMs, batch);
     for (const table of this.#tables) table.expire?.(this.#context);
+    if (batch.stamp?.sessionBytesMax !== undefined) this.#sessions.shrink(batch.stamp.sessionBytesMax, leaseMs);
     const replies = batch.commands.map((command) => this.#applyLogged(command, leaseMs));
     this.coordination?.history.end();
     // A purge erases all kept values, because a session does not know the keys of its replies, and needs them only for seconds.

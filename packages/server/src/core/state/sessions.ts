@@ -58,6 +58,15 @@ const REPEAT_WORK_PER_BYTE = 4;
 /** Only a session that keeps more than this in values is evicted for its group's share of memory. */
 const LARGE_PAYLOAD_BYTES = 4096;
 
+/** The approximate memory of a session without replies. */
+const SESSION_BYTES = 512;
+/** A kept reply takes up to this multiple of its counted size in memory, besides its values. */
+const REPLY_FACTOR = 4;
+/** A session that was unused for this long is unlikely to see a retry. */
+const RETRY_MS = 10_000;
+/** `shrink` sorts all sessions, so it goes down to this part of the limit. */
+const SHRUNK_SHARE = 7 / 8;
+
 /** The refusals of commands that their session does not admit. */
 export const notAdmitted: { readonly [T in Exclude<Admission['type'], 'execute' | 'done'>]: Problem } = {
   expired: { code: 'session-expired', message: 'the session is unknown or has expired; open a new one' },
@@ -86,6 +95,9 @@ export class Sessions implements Table {
   readonly #evicted: Counter;
   readonly #expired: Counter;
   #replyBytes = 0;
+  #bytes = 0;
+  /** The sessions from this id on were opened since the last flush, and need no tombstone. */
+  #firstUnstored = Infinity;
   /** The most recently used session, if it still exists. It saves the other commands of a batch a lookup. */
   #latest: Session | undefined;
 
@@ -99,7 +111,7 @@ export class Sessions implements Table {
     for (const session of stored.sort((a, b) => a.usedRevision - b.usedRevision)) {
       session.use = this.#lastUse += 1;
       this.#byId.set(session.id, session);
-      this.#replyBytes += session.replies.bytes;
+      this.#count(session, 1);
     }
   }
 
@@ -109,6 +121,11 @@ export class Sessions implements Table {
 
   get replyBytes(): number {
     return this.#replyBytes;
+  }
+
+  /** The approximate memory of the sessions, without their large replies. All replicas agree on it. @internal */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   /** Opens the session whose id is this revision. */
@@ -126,6 +143,8 @@ export class Sessions implements Table {
     this.#byId.set(session.id, session);
     this.#latest = session;
     this.#changed.add(session.id);
+    this.#firstUnstored = Math.min(this.#firstUnstored, session.id);
+    this.#count(session, 1);
     this.#evict();
   }
 
@@ -180,9 +199,9 @@ export class Sessions implements Table {
     const session = this.#find(id);
     // The session was dropped during the command. Bytes that were added now would never be subtracted.
     if (session === undefined) return;
-    const { bytes } = session.replies;
+    this.#count(session, -1);
     session.replies.add(sequence, result);
-    this.#replyBytes += session.replies.bytes - bytes;
+    this.#count(session, 1);
     if (this.#replyBytes > shareBytes && isLarge(session)) this.#evictLarge(shareBytes, session);
     this.#evict();
   }
@@ -199,12 +218,26 @@ export class Sessions implements Table {
     }
   }
 
+  /**
+   * Evicts sessions if they exceed the limit: first the idle ones, and then the largest in whole KiB, so that a greedy client cannot
+   * displace modest ones. Among equals, the least recently used goes first. @internal
+   */
+  shrink(bytesMax: number, leaseMs: number): void {
+    if (this.#bytes <= bytesMax) return;
+    const rankOf = (session: Session): number =>
+      leaseMs - session.usedMs > RETRY_MS ? Number.MAX_SAFE_INTEGER : bytesOf(session) >> 10;
+    for (const session of [...this.#byId.values()].sort((a, b) => rankOf(b) - rankOf(a) || a.use - b.use))
+      if (this.#bytes > SHRUNK_SHARE * bytesMax) this.#evictOne(session);
+    // The list would keep the evicted sessions in memory.
+    this.#byUse = [];
+  }
+
   /** Erases the replies that hold values. Their commands still count as executed. */
   eraseValues(): void {
-    for (const { id, replies } of this.#byId.values()) {
-      const { bytes } = replies;
-      if (replies.eraseValues()) this.#changed.add(id);
-      this.#replyBytes += replies.bytes - bytes;
+    for (const session of this.#byId.values()) {
+      this.#count(session, -1);
+      if (session.replies.eraseValues()) this.#changed.add(session.id);
+      this.#count(session, 1);
     }
   }
 
@@ -222,11 +255,18 @@ export class Sessions implements Table {
         return encodeRecord(sessionRecords, bytesToMapKey(new Writer().f64(id).finish()), session);
       });
     this.#changed = new Set();
+    this.#firstUnstored = Infinity;
     return flushOf(records);
   }
 
   #find(id: number): Session | undefined {
     return this.#latest?.id === id ? this.#latest : this.#byId.get(id);
+  }
+
+  /** Adds the session to the totals, or subtracts it before a change. */
+  #count(session: Session, sign: 1 | -1): void {
+    this.#replyBytes += sign * session.replies.bytes;
+    this.#bytes += sign * bytesOf(session);
   }
 
   #touch(session: Session, revision: number, leaseMs: number): void {
@@ -252,9 +292,9 @@ export class Sessions implements Table {
 
   #forgetBelow(session: Session, floor: number): void {
     if (floor <= session.floor) return;
-    const { bytes } = session.replies;
+    this.#count(session, -1);
     session.replies.forgetBelow(floor);
-    this.#replyBytes += session.replies.bytes - bytes;
+    this.#count(session, 1);
     session.floor = floor;
   }
 
@@ -281,11 +321,16 @@ export class Sessions implements Table {
   #drop(session: Session): void {
     if (session === this.#latest) this.#latest = undefined;
     this.#byId.delete(session.id);
-    this.#changed.add(session.id);
-    this.#replyBytes -= session.replies.bytes;
+    if (session.id >= this.#firstUnstored) this.#changed.delete(session.id);
+    else this.#changed.add(session.id);
+    this.#count(session, -1);
     // `#byUse` may still refer to it.
     session.replies.forgetBelow(Infinity);
   }
+}
+
+function bytesOf({ replies: { bytes, payloadBytes } }: Session): number {
+  return SESSION_BYTES + REPLY_FACTOR * (bytes - payloadBytes) + Math.min(payloadBytes, LARGE_PAYLOAD_BYTES);
 }
 
 function isLarge({ replies }: Session): boolean {

@@ -36,6 +36,8 @@ export const SINCE = {
   quotas: 5,
   /** A forwarded read names its client. */
   forwardedReaders: 5,
+  /** Reports of memory between peers, and the limit on sessions in an entry. */
+  memoryReports: 5,
 } as const;
 
 export function supports(layout: Layout, feature: keyof typeof SINCE): boolean {

@@ -51,6 +51,8 @@ export class Server {
   /** The calls of its disposal port. */
   readonly disposed: string[] = [];
   canSetAside = true;
+  /** Its memory budget from the next start on. */
+  memory: { isFull: boolean; leaseBytesMax: number } | undefined;
   /** Whether dials get no answer at all while the server is down. */
   isBlackHole = false;
 
@@ -162,6 +164,7 @@ export class MemoryCluster {
           setAside: () => server.canSetAside && server.disposed.push('set aside') > 0,
           purge: () => void server.disposed.push('purge'),
         },
+        memory: server.memory,
         rebuildStorage: server.rebuildStorage,
         transport: { ...transport, send, isSecure },
         dialer: { dial: (address, handlers) => this.#dial(server, clock, address, handlers) },

@@ -17,6 +17,7 @@ function rig() {
   const host = {
     limits: { ...defaultLimits, unwrittenBytesPerNodeMax: 1000 },
     memory: { isFull: false },
+    budgets: { limitsOf: () => undefined },
     disk: { isFull: false },
     replicas: { size: 4 },
     flusher: { unwrittenBytes: 0, hurry: vi.fn() },
@@ -85,13 +86,6 @@ test('replicas take turns at applying while the disk is behind, unless it is ful
   guard.endTurn();
   expect(host.loop.wake.mock.calls.slice(3)).toEqual([[2], [3], [1]]);
   expect(guard.mayApply(2)).toBe(true);
-});
-
-test('entries limit the kept replies only below the fixed limit of a group', () => {
-  const { host, guard } = rig();
-  expect(guard.keptReplyShare(12)).toBeUndefined();
-  host.limits.keptReplyBytesPerNodeMax = 1205;
-  expect(guard.keptReplyShare(12)).toBe(100);
 });
 
 test('full memory refuses only the commands that add to what is large', () => {

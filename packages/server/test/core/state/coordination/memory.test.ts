@@ -2,10 +2,11 @@
 import type { Command } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { b, cas, put, setHistory } from '../../values.ts';
-import { execute, grant, leased, lock, putWith, renew, revoke, Rig, VERSION_4 } from './rig.ts';
+import { execute, grant, leased, lock, names, putWith, renew, revoke, Rig, VERSION_4 } from './rig.ts';
 
 const MIB = 1024 * 1024;
 const VERSION_3 = { ...VERSION_4, clusterVersion: undefined };
+const VERSION_5 = { ...VERSION_4, clusterVersion: 5 };
 
 it.each([false, true])('evicts only sessions with large replies beyond the share (after a restart: %s)', (restarts) => {
   const rig = new Rig();
@@ -50,4 +51,24 @@ it('counts the memory of leases, claims and leased keys until they end', () => {
   expect(sizes.map((bytes, n) => bytes > (sizes[n - 1] ?? 0))).toEqual([true, true, true]);
   expect(rig.reopen().state.coordination?.leaseBytes).toBe(sizes[2]);
   expect([revoke(1), revoke(2)].map(bytesAfter)[1]).toBe(0);
+});
+
+it.each([false, true])('evicts idle sessions, then large ones, then old ones (after a restart: %s)', (restarts) => {
+  const rig = new Rig();
+  const open = (replies: number, elapsedMs = 0): number => {
+    const [{ session }] = rig.apply([{ type: 'open-session' }], elapsedMs) as [{ session: number }];
+    rig.apply([{ ...execute(names(replies).map((key) => put(key, 'v'))), session }]);
+    return session;
+  };
+  const sessions = { idle: open(1), old: open(1, 11_000), recent: open(2), large: open(10) };
+  const keptAfterShrinking = (): string => {
+    const sessionBytesMax = rig.state.sessions.bytes - 1;
+    rig.stamp = { ...VERSION_5, sessionBytesMax, ...(restarts && { deferred: { span: 0, bytes: 0 } }) };
+    (restarts ? rig.reopen() : rig).tick(0);
+    return Object.entries(sessions).flatMap(([name, id]) => (rig.state.sessions.hasReply(id, 1) ? name : [])).join();
+  };
+  expect([1, 2, 3, 4].map(keptAfterShrinking)).toEqual(['old,recent,large', 'old,recent', 'recent', '']);
+  expect(rig.state.sessions.bytes).toBe(0);
+  // Only a stored session leaves a tombstone.
+  expect([...rig.state.sessions.startFlush().records]).toHaveLength(restarts ? 1 : 0);
 });
