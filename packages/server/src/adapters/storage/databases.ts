@@ -370,6 +370,7 @@ class TreeStateStorage implements OwnState, StateUpkeep {
     return {
       get: (_, key) => tree.get(dataKey(group, current, key)),
       snapshot: (_, range = allKeys, reverse = false) => snapshotOf(tree, group, current, range, reverse),
+      retained: tree.recent.map(({ bytes }) => bytes),
       close: () => tree.close(),
     };
   }

@@ -36,6 +36,8 @@ export interface LogState extends AppliedState {
   readonly expiryPacer: Pick<ExpiryPacer, 'bytesMax' | 'isInFlight'>;
   /** Undefined if the group runs a custom state machine. */
   readonly coordination: CoordinationView | undefined;
+  /** The payloads of the log entries that no completed flush covers. Unflushed values refer to them. @internal */
+  unflushedEntries(): Uint8Array[];
   /** Whether every growing command of the request has been executed or is in the log, so that it adds no data. */
   isRepeat(request: ExecuteRequest): boolean;
   /** Whether a fetched snapshot at `index` would load. `records` are those that a replica reads when it opens. */
@@ -160,6 +162,10 @@ export class AppliedView<T extends LogTypes> implements LogState {
 
   query(query: Query): Answer {
     return this.#state.query(query, this.#parts.time.estimate);
+  }
+
+  unflushedEntries(): Uint8Array[] {
+    return entriesAfter(this.#parts.log, this.durableIndex).map(({ payload }) => payload);
   }
 
   isRepeat(request: ExecuteRequest): boolean {

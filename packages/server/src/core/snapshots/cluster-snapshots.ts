@@ -66,6 +66,11 @@ export class ClusterSnapshots {
     }
     const refused = gate(CLUSTER_SNAPSHOT, clusterVersionOf(layout));
     if (refused !== undefined) return responder.reply(refused);
+    // Any number of snapshots can share the pins of one barrier, but each is a stream like a watch.
+    const { watchesPerNodeMax } = this.#host.settings.limits;
+    const streams = this.#open.size + this.#waiting.length + (this.#running?.clients.length ?? 0);
+    if (streams >= watchesPerNodeMax)
+      return responder.reply(refusal('busy', `this node has ${streams} open snapshots; close some, or retry later`));
     this.#waiting.push({ responder, link });
     this.#startBarrier();
   }

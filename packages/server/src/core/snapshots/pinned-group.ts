@@ -18,16 +18,20 @@ import type { SnapshotRead } from './snapshot-host.ts';
 export class PinnedGroup {
   readonly served: Served;
   readonly commits: readonly PinnedCommit[];
+  /** The buffers that it keeps alive, and may share with other pins. A short value keeps the whole buffer of its log entry. */
+  readonly buffers: readonly ArrayBufferLike[];
   readonly #stored: PinnedState;
   readonly #copy: PinnedTables;
   readonly #logMs: number;
 
-  constructor(coordination: CoordinationView, stored: PinnedState, served: Served, logMs: number) {
+  constructor(coordination: CoordinationView, stored: PinnedState, served: Served, logMs: number, entries: readonly Uint8Array[]) {
     this.#copy = coordination.pin(stored);
     this.served = served;
     this.commits = this.#copy.commits;
     this.#stored = stored;
     this.#logMs = logMs;
+    const prepared = this.#copy.intents.flatMap(({ writes }) => writes.map(({ key, record }) => record?.value ?? key));
+    this.buffers = [...new Set([...entries, ...prepared, ...(stored.retained ?? [])].map(({ buffer }) => buffer))];
   }
 
   /** The approximate memory of the unflushed changes. */

@@ -41,7 +41,7 @@ interface Pin {
 }
 
 const IDLE_ROUNDS_MAX = 10 * RENEWAL_ROUNDS;
-/** A pin that keeps less is never refused for memory, so a retry succeeds once the groups have flushed. */
+/** A pin that adds less is never refused for memory, so a retry can succeed once the groups have flushed. */
 const SMALL_PIN_BYTES = 128 * 1024;
 
 export class Pins {
@@ -135,8 +135,9 @@ export class Pins {
     }
     const parts = [...pin.parts.values()];
     if (parts.some(({ view }) => view === undefined)) return;
-    const othersBytes = bytesOf(this.#pins.values()) - bytesOf([pin]);
-    if (bytesOf([pin]) > SMALL_PIN_BYTES && othersBytes > this.#host.settings.limits.unwrittenBytesPerNodeMax)
+    const othersBytes = bytesOf([...this.#pins.values()].filter((each) => each !== pin));
+    const addedBytes = bytesOf(this.#pins.values()) - othersBytes;
+    if (addedBytes > SMALL_PIN_BYTES && othersBytes > this.#host.settings.limits.unwrittenBytesPerNodeMax)
       return this.#refuse(
         pin,
         'busy',
@@ -154,7 +155,7 @@ export class Pins {
       return undefined;
     const stored = this.#storage.pin?.(group);
     const served = { node: this.#host.self, ballot, revision: logState.revision };
-    return stored && new PinnedGroup(logState.coordination, stored, served, logState.logMs);
+    return stored && new PinnedGroup(logState.coordination, stored, served, logState.logMs, logState.unflushedEntries());
   }
 
   /** Rules 2 and 3. */
@@ -202,8 +203,14 @@ export class Pins {
   }
 }
 
+/** Both the changes and the buffers include the unflushed values, so the larger of the two counts. */
 function bytesOf(pins: Iterable<Pin>): number {
-  return [...pins].flatMap(({ parts }) => [...parts.values()]).reduce((sum, { view }) => sum + (view?.bytes ?? 0), 0);
+  const views = [...pins].flatMap(({ parts }) => [...parts.values()]).flatMap(({ view }) => view ?? []);
+  const buffers = [...new Set(views.flatMap((view) => view.buffers))];
+  return Math.max(
+    views.reduce((sum, { bytes }) => sum + bytes, 0),
+    buffers.reduce((sum, { byteLength }) => sum + byteLength, 0),
+  );
 }
 
 function startIndexOf({ log }: GroupReplica): number | undefined {

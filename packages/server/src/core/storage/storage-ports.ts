@@ -83,6 +83,8 @@ export interface StateSnapshot {
 
 /** Reads one group as it was when it was pinned, whatever is committed or installed later. @internal */
 export interface PinnedState extends Pick<AppliedStateStorage, 'get' | 'snapshot'> {
+  /** The storage's memory that cannot be freed until `close`. */
+  readonly retained?: readonly Uint8Array[];
   close(): void;
 }
 

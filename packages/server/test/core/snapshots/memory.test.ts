@@ -1,7 +1,7 @@
 /** How a node bounds the changes that wait for a flush, and those that snapshots keep. */
-import { settingsWith } from '@kvorum/common';
+import { NO_EXPIRY, settingsWith } from '@kvorum/common';
 import { expect, it, vi } from 'vitest';
-import { isStep, SnapshotRig } from './snapshot-rig.ts';
+import { errorOf, isStep, SnapshotRig } from './snapshot-rig.ts';
 
 const rigWith = (unwrittenBytesPerNodeMax: number): SnapshotRig =>
   new SnapshotRig(3, { settings: settingsWith({ limits: { unwrittenBytesPerNodeMax } }) });
@@ -39,4 +39,36 @@ it('delays a snapshot until a flush while the open ones keep too much, and close
   const second = open(1);
   expect(refusals).toBeGreaterThan(0);
   for (const snapshot of [...first, ...second]) expect(rig.values(snapshot)).toBe(`- ${value}`);
+});
+
+it('counts the memory that a storage keeps for snapshots, once for all that share it', () => {
+  const rig = rigWith(1_000_000);
+  const { stateStorage } = rig.cluster.server(rig.leaderOf(1));
+  const pin = stateStorage.pin.bind(stateStorage);
+  let retained = [new Uint8Array(1_000_001)];
+  vi.spyOn(stateStorage, 'pin').mockImplementation((group) => ({ ...pin(group), retained }));
+  const sharing = [rig.open().wait(), rig.open().wait()];
+  retained = [new Uint8Array(200_000)];
+  expect(errorOf(rig.open(rig.core, 1000))?.message).toContain('keeps too much memory');
+  for (const snapshot of sharing) snapshot.release();
+  expect(errorOf(rig.open())).toBeUndefined();
+});
+
+it('counts the whole log entry of a short value', () => {
+  const rig = rigWith(1_000_000);
+  const refusals: unknown[] = [];
+  rig.hold = (message) => (isStep(message, 'refused') && refusals.push(message), false);
+  const put = (bytes: number) => ({ type: 'put', key: rig.key(1), value: new Uint8Array(bytes), expiry: NO_EXPIRY }) as const;
+  for (let n = 0; n < 4; n += 1) {
+    expect(refusals).toEqual([]);
+    rig.transact(put(400_000), put(1)).wait();
+    rig.open().wait();
+  }
+  expect(refusals).not.toEqual([]);
+});
+
+it('bounds the snapshots that share their pins', () => {
+  const rig = new SnapshotRig(3, { settings: settingsWith({ limits: { watchesPerNodeMax: 2 } }) });
+  const opening = Array.from({ length: 7 }, () => rig.open(rig.core, 1000));
+  expect(opening.map((each) => errorOf(each)?.message)).toContainEqual(expect.stringContaining('has 2 open snapshots'));
 });

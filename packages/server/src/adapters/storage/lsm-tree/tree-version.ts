@@ -15,7 +15,7 @@ import { TreeSnapshot } from './tree-snapshot.ts';
 import type { ValueFiles } from './value-files.ts';
 import { ValueReference } from './value-reference.ts';
 
-export type PinnedVersion = Pick<TreeVersion, 'get' | 'snapshot'> & { close(): void };
+export type PinnedVersion = Pick<TreeVersion, 'get' | 'snapshot' | 'recent'> & { close(): void };
 
 export class TreeVersion {
   /** The records that are in no table on disk; the newest first. */
@@ -60,6 +60,7 @@ export class TreeVersion {
     return {
       get: (key) => this.get(key),
       snapshot: (range, reverse) => this.snapshot(range, reverse),
+      recent: this.recent,
       close: this.retain(),
     };
   }
