@@ -5,8 +5,10 @@ import { during, openLoop } from '../lib/load.js';
 import { quantile } from '../lib/statistics.js';
 import { show, showFailures } from '../lib/table.js';
 
-const VISITS_PER_SECOND = 4;
-/** Allowed between the medians of the last two quarters. Sessions and log tails fill during the first half. */
+const VISITS_PER_SECOND = 2;
+/** Large enough to fill the log tails and the change rings within ten minutes at the smallest budget. */
+const VALUE = 'v'.repeat(4000);
+/** Allowed between the medians of the last two quarters. Sessions accumulate for ten minutes. */
 const GROWTH_MIB_MAX = 1;
 
 export async function churn(cluster, report, { minutes }) {
@@ -33,7 +35,7 @@ export async function churn(cluster, report, { minutes }) {
 /** One lease is revoked and one expires, a lock changes hands, and a watch gets an event. */
 async function visit(first, second, name) {
   const lease = await first.lease({ ttlMs: 10_000 });
-  await first.put(`workers/${name}`, 'idle', { lease });
+  await first.put(`workers/${name}`, VALUE, { lease });
   for await (const { type } of second.watch({ key: `workers/${name}`, start: 'state' })) if (type === 'synced') break;
   const held = await first.mutex(name).acquire();
   const [next] = await Promise.all([second.mutex(name).acquire(), held.release(), lease.revoke()]);

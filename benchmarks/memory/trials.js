@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { on } from 'node:events';
 import { decodeReplies, encodeRequests } from '@kvorum/common';
-import { during, fill, inParallel, until } from '../lib/load.js';
+import { fill, inParallel, until } from '../lib/load.js';
 import { MIB } from '../lib/processes.js';
 import { openWebSocket } from '../overload/loads.js';
 
@@ -13,8 +13,9 @@ const RETURNING = 2;
 const SESSIONS = 300_000;
 const SESSIONS_PER_FRAME = 1000;
 const KEYS_PER_LEASE = 500;
-/** Leases are granted until the cluster refuses them, or for this long. */
-const GRANT_MS = 40_000;
+const LEASES_MAX = 2000;
+/** Longer than it takes to grant the leases. A renewal then gives them all one deadline. */
+const EXPIRY_MS = 90_000;
 const SNAPSHOTS = 32;
 const MISMATCHES = 1000;
 
@@ -65,35 +66,38 @@ async function sessions(cluster, report, { partitions }) {
   await report(`${SESSIONS} sessions`);
 }
 
-async function revocation(cluster, report, { keyBytes }) {
-  const client = await cluster.connect();
-  const leases = await grantLeases(client, report, keyBytes, () => 3_600_000);
-  await Promise.all(leases.map(({ id }) => client.leases.revoke(id, PATIENT)));
+async function revocation(cluster, report, flags) {
+  const client = await cluster.connect(PATIENT);
+  const leases = await grantLeases(cluster, report, flags, { ttlMs: 3_600_000, renew: false });
+  await Promise.all(leases.map((id) => client.leases.revoke(id)));
   await untilNoLeases(cluster);
   await report('their revocation');
 }
 
-async function expiry(cluster, report, { keyBytes }) {
-  const endMs = performance.now() + 1.5 * GRANT_MS;
-  await grantLeases(await cluster.connect(), report, keyBytes, () => Math.round(endMs - performance.now()));
+async function expiry(cluster, report, flags) {
+  const client = await cluster.connect(PATIENT);
+  const leases = await grantLeases(cluster, report, flags, { ttlMs: EXPIRY_MS, renew: false });
+  await Promise.allSettled(leases.map((id) => client.leases.renew(id)));
   await untilNoLeases(cluster);
   await report('their expiry');
 }
 
-async function grantLeases(client, report, keyBytes, ttlMsOf) {
+/** Grants leases with keys until the cluster refuses them for lack of memory, and returns their ids. */
+async function grantLeases(cluster, report, { keyBytes }, options) {
+  const client = await cluster.connect();
   const leases = [];
-  let [keys, refusal] = [0, undefined];
-  const hasTime = during(GRANT_MS);
+  let [keys, isRefused] = [0, false];
   const grant = async (n) => {
-    const lease = await client.lease({ ttlMs: ttlMsOf(), renew: false });
+    const { id: lease } = await client.lease(options);
     leases.push(lease);
     const batch = client.atomic();
     for (let key = 0; key < KEYS_PER_LEASE; key += 1) batch.put(`{${n}}${key}`.padEnd(keyBytes, '.'), '', { lease });
     await batch.commit();
     keys += KEYS_PER_LEASE;
   };
-  await inParallel(2, () => hasTime() && refusal === undefined, (n) => grant(n).catch(({ message }) => (refusal ??= /out of memory/.exec(message)?.[0])));
-  await report(`${keys} leased keys, and ${refusal ?? 'no refusal'}`);
+  const onError = ({ code, message }) => (isRefused ||= code === 'limit-exceeded' || message.includes('out of memory'));
+  await inParallel(2, (n) => n < LEASES_MAX && !isRefused, (n) => grant(n).catch(onError));
+  await report(`${keys} leased keys`);
   return leases;
 }
 
