@@ -3,7 +3,7 @@ import type { CommandResult, GroupId, LeaseCommand, LeasePart, LeaseStatus, Vers
 import { homeOfLease, LEASE_PARTS_MAX, LEASES_PER_COMMAND_MAX, LEASES_PER_GROUP_MAX } from '@kvorum/common';
 import type { Overdue } from '../overdue.ts';
 import type { ApplyContext, Execution } from '../state-machine.ts';
-import { failed, KEY_WORK_BYTES } from '../state-machine.ts';
+import { failed } from '../state-machine.ts';
 import { chargeLease } from '../tombstone-limit.ts';
 import type { Lease } from '../leases/lease-record.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
@@ -51,7 +51,7 @@ export function link(
   if (typeof lease === 'string') return failed(lease);
   if (hasLostPart(lease, part)) {
     // A lease must not outlive any of its keys.
-    context.workBytes += KEY_WORK_BYTES * leases.end(lease, revision, 'expired', context);
+    leases.end(lease, revision, 'expired', context);
     return failed('lease-expired');
   }
   if (part !== undefined && !lease.links.some(({ group }) => group === part.group)) {
@@ -102,7 +102,7 @@ export function revoke(
       code: 'busy',
       message: 'the group is reclaiming the disk space of earlier deletes; retry later',
     };
-  context.workBytes += KEY_WORK_BYTES * leases.end(lease, revision, 'delete', context);
+  leases.end(lease, revision, 'delete', context);
   return { type: 'revoked', existed: true, parts: lease.links };
 }
 

@@ -18,7 +18,7 @@ import type { Keyspace } from '../keyspace.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { numberToName, SideRecords, storedRecords } from '../side-records.ts';
 import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
-import { KEY_WORK_BYTES } from '../state-machine.ts';
+import { ENTRY_WORK_BYTES_MAX, KEY_WORK_BYTES } from '../state-machine.ts';
 import { chargeLease, tombstoneBytes } from '../tombstone-limit.ts';
 import type { Claim, Lease } from './lease-record.ts';
 import { leaseRecords } from './lease-record.ts';
@@ -29,6 +29,10 @@ import { LockTable, stateIn } from './lock-table.ts';
 export const LINK_BYTES = 64;
 /** The approximate memory of a part, without its links, keys and claim. */
 const PART_BYTES = 512;
+/** The name of a removed key is copied into its two tombstones, the history and the change ring. */
+const NAME_COPIES = 4;
+/** From this cluster version on, those copies count as work, and the work of an entry also bounds expiry out of turn. */
+const BOUNDED_VERSION = 5;
 
 export class LeaseTable implements Table {
   readonly #records: SideRecords<Lease>;
@@ -140,17 +144,21 @@ export class LeaseTable implements Table {
     this.#keys.changes.granted(mapKeyToBytes(name), revision, token, value);
   }
 
-  /** Ends the part, and reports `event` for each of its keys. Returns their number. */
-  end(lease: Lease, revision: Version, event: 'delete' | 'expired', now: LogTime): number {
+  /** Ends the part, and reports `event` for each of its keys, which count as work of the entry. Returns their number. */
+  end(lease: Lease, revision: Version, event: 'delete' | 'expired', context: ApplyContext): number {
     const { leased, changes } = this.#keys;
     const keys = leased.keysOf(lease.id);
-    for (const key of keys) this.#keys.remove(key, event, revision);
+    const copies = isBounded(context) ? NAME_COPIES : 0;
+    for (const key of keys) {
+      this.#keys.remove(key, event, revision);
+      context.workBytes += KEY_WORK_BYTES + copies * key.length;
+    }
     const successor = this.#remove(lease);
     if (lease.claim !== undefined) changes.released(mapKeyToBytes(lease.claim.name), revision, lease.claim.token);
     // The empty name is the lease feed: see `WatchTarget`.
     changes.released(NO_KEY, revision, lease.grantedAt);
     if (successor !== undefined) {
-      this.grantLock(successor, revision, now);
+      this.grantLock(successor, revision, context);
       changes.granted(NO_KEY, revision, successor.token, NO_KEY);
     }
     return keys.length;
@@ -185,17 +193,18 @@ export class LeaseTable implements Table {
     return (this.get(id)?.deadlineMs ?? Infinity) <= leaseMs && !this.#intents.deferExpiry(leaseLock(id));
   }
 
-  /** Expires an overdue lease out of turn. The limits of the entry do not apply. */
+  /** Expires an overdue lease out of turn. Beyond the entry's limit of work it stays, and the command that names it is refused. */
   expireIfDue(id: number, context: ApplyContext): void {
+    if (context.workBytes > ENTRY_WORK_BYTES_MAX && isBounded(context)) return;
     if (this.mustExpire(id, context)) this.#expireOne(this.get(id) as Lease, context);
   }
 
   /** Returns the number of keys that the lease counts as. */
   #expireOne(lease: Lease, context: ApplyContext): number {
-    const keys = Math.max(1, this.end(lease, context.nextRevision(), 'expired', context));
-    context.workBytes += KEY_WORK_BYTES * keys;
+    const keys = this.end(lease, context.nextRevision(), 'expired', context);
+    if (keys === 0) context.workBytes += KEY_WORK_BYTES;
     this.#expirations.add(1);
-    return keys;
+    return Math.max(1, keys);
   }
 
   /** Expires a lease that ran out while an intent had locked it, unless it was renewed since. */
@@ -245,6 +254,10 @@ export class LeaseTable implements Table {
     this.#claimBytes -= bytesOf(claim);
     return claim && this.#locks.remove(claim);
   }
+}
+
+function isBounded({ stamp }: ApplyContext): boolean {
+  return (stamp?.clusterVersion ?? 0) >= BOUNDED_VERSION;
 }
 
 function bytesOf(claim: Claim | undefined): number {

@@ -2,7 +2,21 @@
 import type { Command } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { b, cas, put, setHistory } from '../../values.ts';
-import { execute, grant, leased, lock, names, putWith, renew, revoke, Rig, VERSION_4 } from './rig.ts';
+import {
+  atomic,
+  execute,
+  grant,
+  leased,
+  lock,
+  names,
+  putAll,
+  putWith,
+  renew,
+  revoke,
+  Rig,
+  step,
+  VERSION_4,
+} from './rig.ts';
 
 const MIB = 1024 * 1024;
 const VERSION_3 = { ...VERSION_4, clusterVersion: undefined };
@@ -65,10 +79,29 @@ it.each([false, true])('evicts idle sessions, then large ones, then old ones (af
     const sessionBytesMax = rig.state.sessions.bytes - 1;
     rig.stamp = { ...VERSION_5, sessionBytesMax, ...(restarts && { deferred: { span: 0, bytes: 0 } }) };
     (restarts ? rig.reopen() : rig).tick(0);
-    return Object.entries(sessions).flatMap(([name, id]) => (rig.state.sessions.hasReply(id, 1) ? name : [])).join();
+    return Object.entries(sessions)
+      .flatMap(([name, id]) => (rig.state.sessions.hasReply(id, 1) ? name : []))
+      .join();
   };
   expect([1, 2, 3, 4].map(keptAfterShrinking)).toEqual(['old,recent,large', 'old,recent', 'recent', '']);
   expect(rig.state.sessions.bytes).toBe(0);
   // Only a stored session leaves a tombstone.
   expect([...rig.state.sessions.startFlush().records]).toHaveLength(restarts ? 1 : 0);
+});
+
+it.each([
+  [VERSION_4, ['revoked', 'revoked', 'revoked'], 'failed'],
+  [VERSION_5, ['revoked', 'revoked', 'refused'], 'refused'],
+])('bounds the names of the leased keys that one entry removes (%#)', (stamp, revocations, transaction) => {
+  const rig = new Rig();
+  const leases = [1, 2, 3];
+  for (const id of leases) rig.runAll([grant(id), putAll(names(850, `${id}`.repeat(1000)), leased(id))]);
+  rig.flush().stamp = stamp;
+  expect(rig.runAll(leases.map(revoke)).map(({ type }) => type)).toEqual(revocations);
+
+  rig.restart();
+  const namesOverdue = atomic(leases.map((id) => step.put(`${id}`, 'v', leased(id))));
+  expect(rig.apply([execute([namesOverdue])], 1000, 0, 0)).toMatchObject([{ results: [{ type: transaction }] }]);
+  expect(rig.state.coordination?.tables.leases.size).toBe(stamp === VERSION_5 ? 1 : 0);
+  expect(rig.run(namesOverdue)?.type).toBe('failed');
 });
