@@ -111,8 +111,9 @@ export class AppliedView<T extends LogTypes> implements LogState {
     return this.#state.hasUnflushed;
   }
 
+  /** An entry stays in memory until a flush, even if it has changed nothing. */
   get unflushedBytes(): number {
-    return this.hasUnflushed ? this.#state.machine.unflushedBytes : 0;
+    return this.hasUnflushed ? Math.max(this.#state.machine.unflushedBytes, this.#state.unflushedLogBytes) : 0;
   }
 
   storedIndex(): number {

@@ -102,6 +102,8 @@ export class GroupState {
   readonly coordination: CoordinationMachine | undefined;
   /** The sum of `workBytes` over all entries that this object has applied. */
   totalWorkBytes = 0;
+  /** The size of the entries that were applied since the last flush began. @internal */
+  unflushedLogBytes = 0;
   readonly #place: GroupStorage;
   readonly #options: StateOptions;
   readonly #changes: ChangeSink;
@@ -135,6 +137,7 @@ export class GroupState {
     this.#proof = new SingleRecord<Uint8Array | undefined>(this.#place, proofRecord, undefined);
     this.#tables = [this.#proof, this.machine, this.#position, this.#sessions];
     this.#durableIndex = this.applied.index;
+    this.unflushedLogBytes = 0;
     this.#loadedRevision = this.applied.revision;
   }
 
@@ -182,6 +185,7 @@ export class GroupState {
     if ((this.coordination?.purges.latest ?? 0) > this.applied.revision) this.#sessions.eraseValues();
     this.#position.set({ index: index + 1, revision: this.#context.revision, logMs, leaseMs });
     this.totalWorkBytes += this.#context.workBytes;
+    this.unflushedLogBytes += payload.length;
     return replies;
   }
 
@@ -282,6 +286,7 @@ export class GroupState {
     if (!this.hasUnflushed) return undefined;
     const { index } = this.applied;
     const tables = this.#tables;
+    this.unflushedLogBytes = 0;
     const flush = flushAll(tables, () => (this.#durableIndex = Math.max(this.#durableIndex, index)));
     return { ...flush, isVoid: () => this.#beingReplaced || this.#tables !== tables };
   }

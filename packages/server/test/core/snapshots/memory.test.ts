@@ -58,7 +58,8 @@ it('counts the whole log entry of a short value', () => {
   const rig = rigWith(1_000_000);
   const refusals: unknown[] = [];
   rig.hold = (message) => (isStep(message, 'refused') && refusals.push(message), false);
-  const put = (bytes: number) => ({ type: 'put', key: rig.key(1), value: new Uint8Array(bytes), expiry: NO_EXPIRY }) as const;
+  const put = (bytes: number) =>
+    ({ type: 'put', key: rig.key(1), value: new Uint8Array(bytes), expiry: NO_EXPIRY }) as const;
   for (let n = 0; n < 4; n += 1) {
     expect(refusals).toEqual([]);
     rig.transact(put(400_000), put(1)).wait();
@@ -71,4 +72,17 @@ it('bounds the snapshots that share their pins', () => {
   const rig = new SnapshotRig(3, { settings: settingsWith({ limits: { watchesPerNodeMax: 2 } }) });
   const opening = Array.from({ length: 7 }, () => rig.open(rig.core, 1000));
   expect(opening.map((each) => errorOf(each)?.message)).toContainEqual(expect.stringContaining('has 2 open snapshots'));
+});
+
+it('flushes for large entries that change nothing, so that the log can be trimmed', () => {
+  const rig = new SnapshotRig(3, { settings: settingsWith({ limits: { flushBytes: 10_000 } }) });
+  const state = rig.cluster.server(rig.leaderOf(1)).node.group(1)?.logState;
+  const key = rig.key(1);
+  const operations = [
+    { type: 'put', key, value: new Uint8Array(30_000), expiry: NO_EXPIRY },
+    { type: 'delete', key },
+  ] as const;
+  rig.transact(...operations).wait();
+  rig.cluster.run(50);
+  expect(state?.hasUnflushed).toBe(false);
 });
