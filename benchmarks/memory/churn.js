@@ -19,14 +19,22 @@ export async function churn(cluster, report, { minutes }) {
       const visitor = await connect(cluster.access);
       const [first, second] = n % 2 === 0 ? [visitor, resident] : [resident, visitor];
       // This watch ends only with its connection.
-      void visitor.watch({ prefix: `never/${minute}-${n}/` })[Symbol.asyncIterator]().next().catch(() => undefined);
+      void visitor
+        .watch({ prefix: `never/${minute}-${n}/` })
+        [Symbol.asyncIterator]()
+        .next()
+        .catch(() => undefined);
       await visit(first, second, `${minute}-${n}`).finally(() => visitor.close());
     });
     samples.push(await report(`minute ${minute}: ${count} clients, ${showFailures(failures)} failed`));
   }
   const quarter = Math.ceil(minutes / 4);
   for (const index of cluster.founders) {
-    const median = (from, to) => quantile(samples.slice(from, to).map((mib) => mib[index]), 0.5);
+    const median = (from, to) =>
+      quantile(
+        samples.slice(from, to).map((mib) => mib[index]),
+        0.5,
+      );
     const growthMib = median(-quarter) - median(-2 * quarter, -quarter);
     assert.ok(growthMib <= GROWTH_MIB_MAX, `the heap of server ${index} still grows, by ${show(growthMib)} MiB`);
   }

@@ -44,7 +44,10 @@ async function untilCaughtUp(cluster) {
   const { groups: targets } = await cluster.status(0);
   const hasReached = ({ group, appliedIndex }) =>
     appliedIndex >= targets.find((target) => target.group === group).appliedIndex;
-  await until('the catch-up', async () => (await cluster.status(RETURNING)).groups.every(hasReached), POLL_MS);
+  const countReached = async () => (await cluster.status(RETURNING)).groups.filter(hasReached).length;
+  // Each group has its own timeout, because snapshots arrive one at a time.
+  for (let count = 1; count <= targets.length; count += 1)
+    await until(`the catch-up of ${count} groups`, async () => (await countReached()) >= count, POLL_MS);
 }
 
 /** Opens sessions as very many short-lived clients would, while one client goes on writing. */
@@ -85,25 +88,32 @@ async function expiry(cluster, report, flags) {
 /** Grants leases with keys until the cluster refuses them for lack of memory, and returns their ids. */
 async function grantLeases(cluster, report, { keyBytes }, options) {
   const client = await cluster.connect();
-  const leases = [];
   let [keys, isRefused] = [0, false];
   const grant = async (n) => {
     const { id: lease } = await client.lease(options);
-    leases.push(lease);
     const batch = client.atomic();
     for (let key = 0; key < KEYS_PER_LEASE; key += 1) batch.put(`{${n}}${key}`.padEnd(keyBytes, '.'), '', { lease });
     await batch.commit();
     keys += KEYS_PER_LEASE;
   };
   const onError = ({ code, message }) => (isRefused ||= code === 'limit-exceeded' || message.includes('out of memory'));
-  await inParallel(2, (n) => n < LEASES_MAX && !isRefused, (n) => grant(n).catch(onError));
+  await inParallel(
+    2,
+    (n) => n < LEASES_MAX && !isRefused,
+    (n) => grant(n).catch(onError),
+  );
   await report(`${keys} leased keys`);
-  return leases;
+  // The list includes the grants whose replies timed out.
+  return (await client.leases.list(PATIENT)).map(({ id }) => id);
 }
 
 async function untilNoLeases(cluster) {
   for (const index of cluster.founders)
-    await until('the end of the leases', async () => (await cluster.status(index)).groups.every(({ leases }) => !leases), POLL_MS);
+    await until(
+      'the end of the leases',
+      async () => (await cluster.status(index)).groups.every(({ leases }) => !leases),
+      POLL_MS,
+    );
 }
 
 /** Each snapshot begins after a burst of writes, and stays open. */
@@ -113,7 +123,10 @@ async function snapshots(cluster, report) {
   for (let n = 0; n < SNAPSHOTS; n += 1) {
     await fill(client, { keys: 10_000, value: randomBytes(200) });
     const scan = client.keys({ snapshot: true, timeoutMs: 1000 })[Symbol.asyncIterator]();
-    await scan.next().then(() => scans.push(scan), () => undefined);
+    await scan.next().then(
+      () => scans.push(scan),
+      () => undefined,
+    );
   }
   await report(`${scans.length} open snapshots`);
   await Promise.all(scans.map((scan) => scan.return()));
