@@ -234,7 +234,7 @@ export const defaultLimits = {
   replyBytesPerSessionMax: 1024 * 1024,
   /** Replies kept for the retries of all sessions of a group. */
   sessionReplyBytesMax: 32 * 1024 * 1024,
-  /** Replies kept for retries in all partitions. A leader writes its group's share into each entry, and sessions with large replies are evicted beyond it. */
+  /** Replies kept for retries in all partitions of a node, and likewise the sessions themselves. A leader writes its group's share into entries, and sessions are evicted beyond it. */
   keptReplyBytesPerNodeMax: 1024 * 1024 * 1024,
   /** How far a session's sequence numbers may run ahead of its lowest pending one. */
   sessionWindowMax: 16_384,

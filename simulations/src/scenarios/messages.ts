@@ -27,8 +27,13 @@ export const exactlyOnce: Scenario = {
   nodes: 3,
   partitions: 2,
   seconds: 20,
-  // Half of the seeds have fewer sessions than clients: one is forgotten while its client waits for an answer.
-  limits: (random) => (random.chance(0.5) ? { sessionsPerGroupMax: random.int(2, 5) } : {}),
+  // Most seeds have fewer sessions than clients, by count or by memory: one is forgotten while its client waits for an answer.
+  limits: (random) =>
+    random.chance(0.5)
+      ? { sessionsPerGroupMax: random.int(2, 5) }
+      : random.chance(0.5)
+        ? { keptReplyBytesPerNodeMax: random.int(4000, 8000) }
+        : {},
   run(run) {
     run.form();
     run.startLoad({ keys: 1, counters: 3 });

@@ -94,12 +94,18 @@ export class MemberBudgets {
     const { self, settings } = this.#host;
     const { isFull = false, leaseBytesMax = Infinity } = this.#memory ?? {};
     const sessionBytes = Math.floor(settings.limits.keptReplyBytesPerNodeMax / replicas.length);
-    const report: Report = { type: 'memory', sessionBytes, leaseBytes: Math.floor(leaseBytesMax / replicas.length), isFull };
+    const report: Report = {
+      type: 'memory',
+      sessionBytes,
+      leaseBytes: Math.floor(leaseBytesMax / replicas.length),
+      isFull,
+    };
     this.#rounds += 1;
     const isDue = this.#rounds % REPORT_ROUNDS === 0 || isFull !== this.#reports.get(self)?.isFull;
     this.#reports.set(self, report);
     if (!isDue || !isSupported || this.#memory === undefined) return;
-    for (const node of new Set(replicas.flatMap(({ hosts }) => hosts))) if (node !== self) this.#host.send(node, report);
+    for (const node of new Set(replicas.flatMap(({ hosts }) => hosts)))
+      if (node !== self) this.#host.send(node, report);
   }
 }
 

@@ -109,7 +109,8 @@ export class MemoryGuard {
     const { replicas, limits, memory } = this.#host;
     if (addsToLeases(cursor))
       return logState.leaseBytes * replicas.size > LEASE_BYTES_MIN ? 'end leases and locks' : undefined;
-    if (memory?.isFull !== true || logState.keptReplyBytes <= KEPT_REPLY_SHARE * limits.keptReplyBytesPerNodeMax) return undefined;
+    if (memory?.isFull !== true || logState.keptReplyBytes <= KEPT_REPLY_SHARE * limits.keptReplyBytesPerNodeMax)
+      return undefined;
     return 'wait until idle sessions with large replies have expired';
   }
 

@@ -24,7 +24,13 @@ export class PinnedGroup {
   readonly #copy: PinnedTables;
   readonly #logMs: number;
 
-  constructor(coordination: CoordinationView, stored: PinnedState, served: Served, logMs: number, entries: readonly Uint8Array[]) {
+  constructor(
+    coordination: CoordinationView,
+    stored: PinnedState,
+    served: Served,
+    logMs: number,
+    entries: readonly Uint8Array[],
+  ) {
     this.#copy = coordination.pin(stored);
     this.served = served;
     this.commits = this.#copy.commits;

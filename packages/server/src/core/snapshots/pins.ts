@@ -155,7 +155,9 @@ export class Pins {
       return undefined;
     const stored = this.#storage.pin?.(group);
     const served = { node: this.#host.self, ballot, revision: logState.revision };
-    return stored && new PinnedGroup(logState.coordination, stored, served, logState.logMs, logState.unflushedEntries());
+    return (
+      stored && new PinnedGroup(logState.coordination, stored, served, logState.logMs, logState.unflushedEntries())
+    );
   }
 
   /** Rules 2 and 3. */

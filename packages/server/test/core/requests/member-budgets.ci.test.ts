@@ -60,17 +60,23 @@ it('refuses the leases that a follower cannot hold, and nothing else', () => {
   expect([put('k', 'v'), renew(1), revoke(1), grant(4)].filter(refusalOf)).toEqual([]);
 });
 
-it.each([4, 5])('limits kept replies below the fixed limit, and sessions from version 5 (version %d)', (clusterVersion) => {
-  const limits = { ...defaultLimits };
-  const replicas = new Map(
-    Array.from({ length: 13 }, (_, group) => [group, { group, hosts: [1, 2], logState: { sessionBytes: 512 } }]),
-  );
-  const host = { self: 1, settings: { limits }, replicas, layout: () => ({ clusterVersion }), send: vi.fn() };
-  const budgets = new MemberBudgets(host as never, { isFull: false, leaseBytesMax: MIB });
-  budgets.onHeartbeatRound();
-  expect(budgets.limitsOf(1)).toEqual({});
-  limits.keptReplyBytesPerNodeMax = 1205;
-  budgets.onHeartbeatRound();
-  expect(budgets.limitsOf(1)).toEqual({ keptReplyBytesMax: 100, sessionBytesMax: clusterVersion === 5 ? 100 : undefined });
-  expect(host.send).toHaveBeenCalledTimes(clusterVersion === 5 ? 1 : 0);
-});
+it.each([4, 5])(
+  'limits kept replies below the fixed limit, and sessions from version 5 (version %d)',
+  (clusterVersion) => {
+    const limits = { ...defaultLimits };
+    const replicas = new Map(
+      Array.from({ length: 13 }, (_, group) => [group, { group, hosts: [1, 2], logState: { sessionBytes: 512 } }]),
+    );
+    const host = { self: 1, settings: { limits }, replicas, layout: () => ({ clusterVersion }), send: vi.fn() };
+    const budgets = new MemberBudgets(host as never, { isFull: false, leaseBytesMax: MIB });
+    budgets.onHeartbeatRound();
+    expect(budgets.limitsOf(1)).toEqual({});
+    limits.keptReplyBytesPerNodeMax = 1205;
+    budgets.onHeartbeatRound();
+    expect(budgets.limitsOf(1)).toEqual({
+      keptReplyBytesMax: 100,
+      sessionBytesMax: clusterVersion === 5 ? 100 : undefined,
+    });
+    expect(host.send).toHaveBeenCalledTimes(clusterVersion === 5 ? 1 : 0);
+  },
+);
