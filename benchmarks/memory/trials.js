@@ -73,7 +73,8 @@ async function revocation(cluster, report, flags) {
   const client = await cluster.connect(PATIENT);
   const leases = await grantLeases(cluster, report, flags, { ttlMs: 3_600_000, renew: false });
   await Promise.all(leases.map((id) => client.leases.revoke(id)));
-  await untilNoLeases(cluster);
+  await untilCaughtUp(cluster);
+  assert.equal(await client.count(), 0);
   await report('their revocation');
 }
 

@@ -121,7 +121,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(22);
+    expect(seen.size).toBe(23);
   });
 
   it('read the same whatever their sender said before, and keep what it says again', () => {
