@@ -69,9 +69,14 @@ async function sessions(cluster, report, { partitions }) {
   await report(`${SESSIONS} sessions`);
 }
 
+/** One server misses the grants, and so gets the leases in replica snapshots. */
 async function revocation(cluster, report, flags) {
   const client = await cluster.connect(PATIENT);
-  const leases = await grantLeases(cluster, report, flags, { ttlMs: 3_600_000, renew: false });
+  await cluster.kill(RETURNING);
+  const leases = await grantLeases(cluster, flags, { ttlMs: 3_600_000, renew: false });
+  await cluster.launch(RETURNING, '/livez');
+  await untilCaughtUp(cluster);
+  await report(`${await client.count()} leased keys, and a catch-up`);
   await Promise.all(leases.map((id) => client.leases.revoke(id)));
   await untilCaughtUp(cluster);
   assert.equal(await client.count(), 0);
@@ -80,22 +85,21 @@ async function revocation(cluster, report, flags) {
 
 async function expiry(cluster, report, flags) {
   const client = await cluster.connect(PATIENT);
-  const leases = await grantLeases(cluster, report, flags, { ttlMs: EXPIRY_MS, renew: false });
+  const leases = await grantLeases(cluster, flags, { ttlMs: EXPIRY_MS, renew: false });
   await Promise.allSettled(leases.map((id) => client.leases.renew(id)));
   await untilNoLeases(cluster);
-  await report('their expiry');
+  await report(`the expiry of ${leases.length} leases`);
 }
 
 /** Grants leases with keys until the cluster refuses them for lack of memory, and returns their ids. */
-async function grantLeases(cluster, report, { keyBytes }, options) {
+async function grantLeases(cluster, { keyBytes }, options) {
   const client = await cluster.connect();
-  let [keys, isRefused] = [0, false];
+  let isRefused = false;
   const grant = async (n) => {
     const { id: lease } = await client.lease(options);
     const batch = client.atomic();
     for (let key = 0; key < KEYS_PER_LEASE; key += 1) batch.put(`{${n}}${key}`.padEnd(keyBytes, '.'), '', { lease });
     await batch.commit();
-    keys += KEYS_PER_LEASE;
   };
   const onError = ({ code, message }) => (isRefused ||= code === 'limit-exceeded' || message.includes('out of memory'));
   await inParallel(
@@ -103,7 +107,6 @@ async function grantLeases(cluster, report, { keyBytes }, options) {
     (n) => n < LEASES_MAX && !isRefused,
     (n) => grant(n).catch(onError),
   );
-  await report(`${keys} leased keys`);
   // The list includes the grants whose replies timed out.
   return (await client.leases.list(PATIENT)).map(({ id }) => id);
 }

@@ -8,7 +8,7 @@
  * log position; the old state stays in force until the last part has been checked and is durable.
  */
 import type { Clock, Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
-import { bytesToMapKey, copyBytes, METADATA_GROUP } from '@kvorum/common';
+import { copyBytes, METADATA_GROUP } from '@kvorum/common';
 import { mark } from '../marks.ts';
 import type { PeerMessageOf, SnapshotProgress } from '../peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../peer-protocol.ts';
@@ -16,10 +16,11 @@ import { installedRecord } from '../state/group-state.ts';
 import { precedesParts } from '../state/history/previous-records.ts';
 import { isReadOnDemand } from '../state/side-records.ts';
 import { compareKey } from '../storage/key-order.ts';
-import type { AppliedStateStorage, StateInstall, StateRecord } from '../storage/storage-ports.ts';
+import type { AppliedStateStorage, StateInstall } from '../storage/storage-ports.ts';
 import { areStorable } from './peer-input.ts';
 import type { SenderHost } from './snapshot-sender.ts';
 import { checksumAfter, recordBytes } from './snapshot-sender.ts';
+import { TrialRecords } from './trial-records.ts';
 
 type Part = PeerMessageOf<'snapshot-part'>;
 
@@ -52,8 +53,8 @@ interface Fetch {
   progress: SnapshotProgress | undefined;
   /** The last part had changes, and more may be due before that position is reached. No other transfer can resume from here. */
   isAmidChanges: boolean;
-  /** The received records that a replica reads when it opens, by key: all but the users' keys and their timers. */
-  readonly loaded: Map<string, StateRecord>;
+  /** The received records that a replica reads when it opens: all but the users' keys and their timers. */
+  loaded: TrialRecords;
   transfer: Transfer;
   receivedBytes: number;
   /** Whether a part is being written, or the rate limit delays the next one. */
@@ -154,7 +155,7 @@ export class SnapshotReceiver {
     const wanted = { group, atLeast, offeredBy, offered: atLeast, failed: [] };
     const transfer = this.#transferFrom(this.#senderFor(wanted) ?? offeredBy);
     const install = this.#ports.stateStorage.install(group);
-    const received = { progress: undefined, isAmidChanges: false, loaded: new Map<string, StateRecord>() };
+    const received = { progress: undefined, isAmidChanges: false, loaded: new TrialRecords() };
     const fetch = { ...wanted, ...received, install, receivedBytes: 0, transfer, isWriting: false };
     this.#fetches.set(group, fetch);
     this.#retainLogs(fetch);
@@ -247,7 +248,7 @@ export class SnapshotReceiver {
     fetch.install = this.#ports.stateStorage.install(fetch.group);
     fetch.progress = undefined;
     fetch.isAmidChanges = false;
-    fetch.loaded.clear();
+    fetch.loaded = new TrialRecords();
     fetch.receivedBytes = 0;
   }
 
@@ -257,12 +258,8 @@ export class SnapshotReceiver {
     const bytes = isChanges === true ? 0 : recordBytes(records);
     this.#receivedBytes.add(bytes);
     fetch.receivedBytes += bytes;
-    for (const record of records) {
-      if (isReadOnDemand(record) && fetch.group !== METADATA_GROUP) continue;
-      const { key, value } = record;
-      if (value === undefined) fetch.loaded.delete(bytesToMapKey(key));
-      else fetch.loaded.set(bytesToMapKey(key), { key: copyBytes(key), value: copyBytes(value) });
-    }
+    for (const record of records)
+      if (!isReadOnDemand(record) || fetch.group === METADATA_GROUP) fetch.loaded.write(record);
     const refillMs = (1000 * bytes) / this.#settings.limits.snapshotBytesPerSecond;
     const goOn = (): void => {
       if (this.#fetches.get(fetch.group) !== fetch) return;
@@ -286,7 +283,7 @@ export class SnapshotReceiver {
 
   #finish(fetch: Fetch, { index, proof }: Part): void {
     const { group, atLeast, install } = fetch;
-    const loaded = [...fetch.loaded.values()].sort((a, b) => compareKey(a.key, b.key));
+    const loaded = fetch.loaded.inOrder();
     const canInstall = this.#host.logState(group)?.canInstall(index, proof, loaded) ?? true;
     if (!canInstall || this.#host.applied(group)?.beginReplacement(atLeast, proof) !== true) {
       mark('snapshot-cancelled');
