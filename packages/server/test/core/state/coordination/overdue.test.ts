@@ -87,7 +87,7 @@ describe.each(['timed', 'leased'])('an overdue key (%s)', (key) => {
 
   it('is absent in a pin, whatever happens later', () => {
     const rig = withOverdueKeys();
-    const pinned = new PinnedGroup(rig.state.machine, rig.storage.pin(GROUP), { revision: 0 }, 0);
+    const pinned = new PinnedGroup(rig.state.machine, rig.storage.pin(GROUP), { revision: 0 }, 0, []);
     rig.runAll([grant(1, 9000), putWith(key, leased(1))]);
     expect([pinned.read({ type: 'get', key: b(key) }).found, pinned.read(SCAN).count]).toEqual([undefined, 1]);
   });

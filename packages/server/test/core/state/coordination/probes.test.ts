@@ -105,7 +105,7 @@ it('a pin loads the values of touched keys together, and then applies the commit
   const revision = intentOf(rig.run(prepare(steps)));
   const { storage, state } = rig;
   const { tables } = state.machine;
-  const pinned = new PinnedGroup(state.machine, storage, { node: 1, ballot: 1, revision }, 0);
+  const pinned = new PinnedGroup(state.machine, storage, { node: 1, ballot: 1, revision }, 0, []);
   const resolve = () => pinned.resolveIntents([{ group: GROUP, revision, home: tables.intents.get(revision).home }]);
   const prefetcher = new Prefetcher(storage, () => undefined);
   storage.evictAll();
