@@ -44,6 +44,8 @@ export type Shares = Readonly<Record<keyof typeof SHARES, number>>;
 const OVERDRAFT = 2;
 /** Beyond this, memory serves better as the system's page cache. */
 const CACHE_BYTES_MAX = 1792 * MIB;
+/** What one entry of revocations and its flush take beyond the share of unwritten data. */
+const REVOCATION_BYTES = 20 * MIB;
 
 /** Returns 0 at the smallest budget, and 1 at the default. */
 function extraOf(budgetBytes: number): number {
@@ -66,7 +68,7 @@ export function ceilingOf(budgetBytes: number): number {
 /** Leases have no share. They may displace caches and client queues, but not the memory that it takes to end them. */
 export function leaseBytesWithin(budgetBytes: number): number {
   const { heap, unwritten, logTails, watchHistory } = sharesOf(budgetBytes);
-  return ceilingOf(budgetBytes) - heap - unwritten - logTails - watchHistory;
+  return ceilingOf(budgetBytes) - heap - unwritten - logTails - watchHistory - REVOCATION_BYTES;
 }
 
 /** The limits that depend on the budget. Only the caches grow beyond their defaults. */
