@@ -1,7 +1,8 @@
 /** `kvorum cluster set quota`. It asks nothing, because a quota deletes nothing. */
 import type { QuotaLimits, QuotaUsage } from '@kvorum/client';
 import { encodeUtf8 } from '@kvorum/common';
-import { filledShareOf, showSize } from '@kvorum/common/internal';
+import type { Quota } from '@kvorum/common/internal';
+import { changedQuotas, filledShareOf, showSize } from '@kvorum/common/internal';
 import { wholeNumber } from '../command-arguments.ts';
 import type { Report } from '../report.ts';
 import { ok } from '../report.ts';
@@ -40,8 +41,17 @@ export async function runSetQuota(
   }
   const name = `"${showPrefix(prefix)}"`;
   if (limits === undefined || limits === null || dryRun) {
-    const present = (await client.cluster.quotas({ signal })).filter((quota) => quota.prefix === prefix);
+    const all = await client.cluster.quotas({ signal });
+    const present = all.filter((quota) => quota.prefix === prefix);
     const absent = present.length === 0 ? [`the prefix ${name} has no quota`] : [];
+    if (dryRun && limits) {
+      const { bytes = present[0]?.bytesMax, keys = present[0]?.keysMax } = limits;
+      const planned = changedQuotas(all, [{ prefix, bytesMax: bytes ?? undefined, keysMax: keys ?? undefined }]);
+      if ('code' in planned) throw new UsageError(planned.message);
+      const use = present[0] ?? (await client.du({ prefix, limit: 1, signal }));
+      const withUse = (quota: Quota) => ({ ...quota, keys: use.keys, bytes: use.bytes, isEstimate: false });
+      return report(planned.filter((quota) => quota.prefix === prefix).map(withUse), DRY_RUN);
+    }
     if (dryRun) return report(present, DRY_RUN, ...absent);
     if (limits === undefined || present.length === 0) return report(present, ...absent);
   }
