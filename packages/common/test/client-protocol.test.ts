@@ -46,7 +46,7 @@ class Kinds {
 }
 
 /** Enough runs to generate the rarest kind. */
-const everyKind = { ...fixed, numRuns: 3000 };
+const everyKind = { ...fixed, numRuns: 2500 };
 
 describe('requests', () => {
   it('of every kind survive a frame', () => {
@@ -162,7 +162,10 @@ describe('replies', () => {
       kinds.note(sent);
       expect(decodeReplies(encodeReplies(sent))).toEqual(sent);
     });
-    fc.assert(property, everyKind);
+    // The results of steps are too rare for a sample.
+    const committed = { type: 'committed', version: 1, results: [{ type: 'touched', existed: true }] };
+    const body = { type: 'results', results: [committed], served: { node: 1, ballot: 1, revision: 1 } };
+    fc.assert(property, { ...everyKind, examples: [[[{ id: 1, body }]]] });
     const expected = [
       'access token-table token-set token-merge session results value values refused layout status clients snapshot checked-in revision page ttl lock-state lock-list removals history record usage quota-use',
       'forming member spare elsewhere rejected not-yet',

@@ -53,7 +53,7 @@ export const halfDeadNode: Scenario = {
 
 export const flappingNode: Scenario = {
   ...cluster,
-  name: 'flapping-node',
+  name: 'flapping-leader',
   summary:
     'one node keeps being killed, paused or cut off; it gets its groups back twice, and then only once it is stable',
   run(run) {

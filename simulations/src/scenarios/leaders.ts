@@ -27,7 +27,7 @@ export const leadersComeHome: Scenario = {
   partitions: 5,
   seconds: 20,
   turnUsMax: 100,
-  // Each crash stands for a single one. `flapping-node` covers the growing wait.
+  // Each crash stands for a single one. `flapping-leader` covers the growing wait.
   timings: { leaderFailureMemoryMs: defaultTimings.leaderWarmUpMs },
   run(run) {
     const { nemesis, random, world } = run;

@@ -121,6 +121,8 @@ function filled(): MetricsRegistry {
   }
   metrics.counter('group_operations_total', { group: '1' }).add(1);
   metrics.gauge('peer_suspected', { peer: 'n2' }).set(0);
+  for (const name of ['quota_used_bytes', 'quota_limit_bytes', 'quota_used_keys', 'quota_limit_keys'] as const)
+    metrics.gauge(name, { prefix: 'logs/' }).set(1);
   metrics.gauge('peer_clock_offset_seconds', { peer: 'n2' }).set(-1.5);
   metrics.gauge('tls_certificate_warning_time_seconds', { certificate: 'node' }).set(1_824_219_595);
   metrics.counter('log_lines_dropped_total').add(1);

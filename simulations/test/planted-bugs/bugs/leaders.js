@@ -12,7 +12,7 @@ export const leaderBugs = [
   },
   {
     ...late,
-    scenario: 'flapping-node',
+    scenario: 'flapping-leader',
     name: 'probation-does-not-grow',
     wrong: 'A node gets its groups back equally soon after every failure.',
     edits: [{ at: 'Probation.has', find: ' * GROWTH ** repeats', replace: '' }],
