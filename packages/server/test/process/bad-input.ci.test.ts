@@ -66,7 +66,7 @@ describe('frames that do not decode', () => {
     ['text that is not UTF-8', Uint8Array.of(1, 0, 3, 2, 0xc3, 0x28), 'UTF-8'],
     ['bytes after a whole request', Uint8Array.of(1, 0, 0, 5), 'unexpected end'],
     ['more credit than can be granted', Uint8Array.of(1, 0xff, 0xff, 0xff, 0x7f, 0), 'over its limit'],
-    ['an unknown query', Uint8Array.of(1, 0, 2, 1, 2, 1, 0, 9), 'an operation of format 9'],
+    ['an unknown query', Uint8Array.of(1, 0, 2, 1, 2, 1, 0, 99), 'an operation of format 99'],
     ['a block of fewer gets than it says', Uint8Array.of(1, 0, 2, 1, 2, 1, 2, 1, 0x6b), 'unexpected end'],
     ['a block of too many gets', Uint8Array.of(1, 0, 2, 1, 2, 1, 0x81, 8), 'over its limit of 1024'],
     [
