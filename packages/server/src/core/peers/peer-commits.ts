@@ -21,6 +21,8 @@ const SECRET_RECORD = 'commits-secret';
 const SECRET_FORMAT = 1;
 /** No node commits this often between two frames. A larger jump indicates corruption or a foreign program. */
 const LEAP_MAX = 2 ** 32;
+/** A lone digest takes several times as long as one of many, because its code has left the CPU cache. */
+const PROOFS_AT_ONCE = 64;
 
 const none: CommitCount = { count: 0, proof: 0 };
 
@@ -29,7 +31,8 @@ export class PeerCommits {
   readonly #digest: Digest;
   readonly #secret: string;
   readonly #counts: Map<NodeId, CommitCount>;
-  #own = none;
+  /** The latest own counts, and the next ones. */
+  #own: readonly CommitCount[] = [];
   #changed = false;
   /** The commits that the WAL has lost. They still count, so that this node's count never falls below what peers have seen. */
   lost = 0;
@@ -59,8 +62,14 @@ export class PeerCommits {
   /** The count and proof that this node reports when its WAL holds `inLog` commits. */
   own(inLog: number): CommitCount {
     const count = this.lost + inLog;
-    if (count !== this.#own.count) this.#own = { count, proof: this.#proofOf(count) };
-    return this.#own;
+    if (count === 0) return none;
+    const first = count - (count % PROOFS_AT_ONCE);
+    if (this.#own[0]?.count !== first)
+      this.#own = Array.from({ length: PROOFS_AT_ONCE }, (_, at) => ({
+        count: first + at,
+        proof: this.#proofOf(first + at),
+      }));
+    return this.#own[count - first] as CommitCount;
   }
 
   /** Whether this node issued the count, possibly from a later state of its data. */
