@@ -62,6 +62,13 @@ describe('a quota', () => {
     await client.put('c/fits', '');
   });
 
+  it('lets a counter change, but not grow', async () => {
+    await client.put('n/1', '1');
+    await client.cluster.setQuota('n/', { bytes: 4 });
+    await client.add('n/1', 8);
+    await expect(client.add('n/1', 1)).rejects.toMatchObject(FULL);
+  });
+
   it('lets a delete offset one put, and no more', async () => {
     await client.put('d/{t}old', 'value');
     await client.cluster.setQuota('d/', { keys: 1 });

@@ -51,7 +51,15 @@ const HALF_LIFE_US = 200_000;
 const COLD_RANGES_MAX = 32;
 /** A refusal is work too, and thousands would hold up the replies to other clients. */
 const REFUSALS_AT_ONCE_MAX = 128;
-const KEY_QUERIES: readonly (Query | GetBlock)['type'][] = ['get', 'gets', 'ttl', 'record', 'lock-state', 'removals'];
+const KEY_QUERIES: readonly (Query | GetBlock)['type'][] = [
+  'get',
+  'gets',
+  'ttl',
+  'record',
+  'lock-state',
+  'removals',
+  'quota-use',
+];
 
 export function isRangeQuery({ type }: Query | GetBlock): boolean {
   return !KEY_QUERIES.includes(type);

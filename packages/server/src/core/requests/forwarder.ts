@@ -63,7 +63,9 @@ export class Forwarder {
     const roundsLeft = this.#host.settings.timings.forwardRoundsMax;
     this.#inFlight.set(id, { waiter, to, incarnation, isRead: isRead(request), roundsLeft });
     waiter.budget?.onForwarded?.();
-    const reader = supports(this.#host.layout(), 'forwardedReaders') ? waiter.budget?.reader : undefined;
+    // A message names either the reader or the principal.
+    const reader =
+      isRead(request) && supports(this.#host.layout(), 'forwardedReaders') ? waiter.budget?.reader : undefined;
     this.#host.send(to, { type: 'forward', id, incarnation, hops: hops + 1, request, reader });
   }
 
@@ -89,7 +91,9 @@ export class Forwarder {
       }
       this.#received.add(name);
     }
-    const { reader } = message;
+    const { reader, request } = message;
+    // Writes wait for a survey of the quotas, so the replies to clients must not crowd it out.
+    if (request.type === 'read' && request.query.type === 'quota-use' && reader === undefined) return { reply };
     const budget = this.#host.readBudgetOf(from);
     return { reply, budget: reader === undefined ? budget : extended(budget, { reader }) };
   }

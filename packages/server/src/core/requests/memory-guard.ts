@@ -41,6 +41,8 @@ const SMALL_SHARE = 2;
 const LEASE_BYTES_MIN = 4 * 1024 * 1024;
 /** Likewise for the kept replies of one group, as a share of `keptReplyBytesPerNodeMax`. */
 const KEPT_REPLY_SHARE = 1 / 4;
+/** A token may always have this many leases, lock claims and leased keys in a group, whatever other tokens hold. */
+const FEW_LEASES = 64;
 
 export class MemoryGuard {
   readonly #host: MemoryGuardHost;
@@ -65,7 +67,7 @@ export class MemoryGuard {
         // Ask for the longest pause, because a retry sends all values again.
         return { ...refusal('busy', message), retryAfterMs: RETRY_AFTER_MS_MAX };
       }
-      const remedy = this.#remedyFor(cursor, replica);
+      const remedy = this.#remedyFor(cursor, replica, request.principal);
       if (remedy === undefined) continue;
       const node = fullHost === undefined ? 'the leader' : `member ${nodeName(fullHost)}`;
       return refusal('busy', `${node} of group ${group} is out of memory; ${remedy}, or raise --memory`);
@@ -104,11 +106,13 @@ export class MemoryGuard {
   }
 
   /** Rule 4. Undefined if the command is admitted. */
-  #remedyFor(cursor: CommandCursor, { logState }: Pick<GroupReplica, 'logState'>): string | undefined {
+  #remedyFor(cursor: CommandCursor, { logState }: Pick<GroupReplica, 'logState'>, principal = 0): string | undefined {
     if (cursor.type === 'put' || cursor.type === 'add' || logState === undefined) return undefined;
     const { replicas, limits, memory } = this.#host;
-    if (addsToLeases(cursor))
-      return logState.leaseBytes * replicas.size > LEASE_BYTES_MIN ? 'end leases and locks' : undefined;
+    if (addsToLeases(cursor)) {
+      const isModest = principal !== 0 && logState.coordination?.leases.hasFewerThan(FEW_LEASES, principal) === true;
+      return !isModest && logState.leaseBytes * replicas.size > LEASE_BYTES_MIN ? 'end leases and locks' : undefined;
+    }
     if (memory?.isFull !== true || logState.keptReplyBytes <= KEPT_REPLY_SHARE * limits.keptReplyBytesPerNodeMax)
       return undefined;
     return 'wait until idle sessions with large replies have expired';

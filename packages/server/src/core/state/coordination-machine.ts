@@ -121,6 +121,7 @@ export type CoordinationView = Pick<
   | 'decisions'
   | 'history'
   | 'purges'
+  | 'leases'
   | 'usage'
   | 'keys'
   | 'restoreVersion'
@@ -181,6 +182,10 @@ export class CoordinationMachine implements StateMachine {
   /** Whether the group has a key with a TTL, or a lease. */
   get canExpire(): boolean {
     return this.#tables.keys.timers.size + this.#tables.leases.size > 0;
+  }
+
+  get leases(): Pick<LeaseTable, 'hasFewerThan'> {
+    return this.#tables.leases;
   }
 
   get leaseBytes(): number {

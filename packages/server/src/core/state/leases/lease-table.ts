@@ -40,6 +40,8 @@ export class LeaseTable implements Table {
   readonly #intents: IntentTable;
   readonly #expirations: Counter;
   readonly #byId = new Map<number, Lease>();
+  /** The ids of each token's parts. */
+  readonly #byPrincipal = new Map<number, Set<number>>();
   readonly #deadlines = new DeadlineQueue<number>();
   readonly #locks = new LockTable();
   /** The number of links of all parts. */
@@ -59,6 +61,13 @@ export class LeaseTable implements Table {
 
   get size(): number {
     return this.#byId.size;
+  }
+
+  /** Whether the token has fewer parts and leased keys than this. */
+  hasFewerThan(count: number, principal: number): boolean {
+    for (const id of this.#byPrincipal.get(principal) ?? [])
+      if ((count -= 1 + this.#keys.leased.countOf(id)) <= 0) return false;
+    return true;
   }
 
   /** The approximate memory of the parts, with their claims and the names of their keys. */
@@ -239,6 +248,11 @@ export class LeaseTable implements Table {
   #index(lease: Lease): void {
     const before = this.#byId.get(lease.id);
     this.#byId.set(lease.id, lease);
+    if (before === undefined && lease.principal !== 0)
+      this.#byPrincipal.set(
+        lease.principal,
+        (this.#byPrincipal.get(lease.principal) ?? new Set<number>()).add(lease.id),
+      );
     this.#deadlines.set(lease.id, lease.deadlineMs);
     this.#links += lease.links.length - (before?.links.length ?? 0);
     this.#claimBytes += bytesOf(lease.claim) - bytesOf(before?.claim);
@@ -246,9 +260,11 @@ export class LeaseTable implements Table {
   }
 
   /** Returns the claim that holds a lock in place of this part's claim, if any. */
-  #remove({ id, links, claim }: Lease): Claim | undefined {
+  #remove({ id, links, claim, principal }: Lease): Claim | undefined {
     this.#records.remove(numberToName(id));
     this.#byId.delete(id);
+    const own = this.#byPrincipal.get(principal);
+    if (own?.delete(id) === true && own.size === 0) this.#byPrincipal.delete(principal);
     this.#deadlines.delete(id);
     this.#links -= links.length;
     this.#claimBytes -= bytesOf(claim);

@@ -1,6 +1,6 @@
 /** How much writes add under each quota, before they are applied. Reads throw `COLD`. */
 import type { Command, KeyRange } from '@kvorum/common';
-import { bytesToMapKey, unwrapped } from '@kvorum/common';
+import { bytesToMapKey, parseCounter, unwrapped } from '@kvorum/common';
 import type { Use } from '@kvorum/common/internal';
 import { addUse, attachmentIdOf, isOfKind, keyOfId, noUse } from '@kvorum/common/internal';
 import { overlap } from '../../storage/cold-read.ts';
@@ -12,6 +12,8 @@ export interface KeyWrite {
   readonly key: Uint8Array;
   /** Undefined for a delete. */
   readonly value?: Uint8Array | undefined;
+  /** What an `add` adds. */
+  readonly delta?: bigint;
 }
 
 /** The count of the attachments that get a new owner. It advances by one page each time that their write is added. */
@@ -22,7 +24,7 @@ export interface MoveCount {
   idleRounds: number;
 }
 
-/** Stands for the result of an `add`, and is as long as any. A counter that exists counts as unchanged. */
+/** Stands for the result of an `add`, and is as long as any. */
 const COUNTER = new Uint8Array(20);
 
 /** What the command writes if its checks pass. */
@@ -31,7 +33,7 @@ export function writesOf(outer: Command): KeyWrite[] {
   const writes: KeyWrite[] = [];
   for (const step of 'operations' in command ? command.operations : [command]) {
     if (step.type === 'put' || step.type === 'delete') writes.push(step);
-    else if (step.type === 'add') writes.push({ key: step.key, value: COUNTER });
+    else if (step.type === 'add') writes.push({ key: step.key, value: COUNTER, delta: step.delta });
     else if (step.type === 'cas' || step.type === 'cas-version') writes.push({ key: step.key, value: step.next });
   }
   return writes;
@@ -72,13 +74,13 @@ export class Growth<T extends { readonly prefix: string }> {
     const net = new Map<T, Use>();
     const shrinking: string[] = [];
     let hasGrowth = false;
-    overlap(latest, ([name, { key, value }]) => {
+    overlap(latest, ([name, { key, value, delta }]) => {
       const quotas = this.#index.covering(countedKeyOf(key, valueOf));
       if (quotas.length === 0) return;
       if (isOfKind(key, 'owner')) this.#addMove(key, quotas, page);
       const former = isExact && !this.offsetting.has(name) ? keys.get(key)?.value : undefined;
-      if (former !== undefined && value === COUNTER) return;
-      const change = addUse(useOf(key, value?.length), useOf(key, former?.length), -1);
+      const bytes = former === undefined || delta === undefined ? value?.length : sumBytes(former, delta);
+      const change = addUse(useOf(key, bytes), useOf(key, former?.length), -1);
       if (change.bytes < 0) shrinking.push(name);
       hasGrowth ||= change.bytes > 0;
       for (const quota of quotas) addUse(useIn(net, quota), change);
@@ -102,6 +104,12 @@ export class Growth<T extends { readonly prefix: string }> {
     this.isPartial ||= next?.rest !== undefined;
     for (const quota of entered) addUse(useIn(this.byQuota, quota), count.use);
   }
+}
+
+/** The size of a value after an `add`. A counter that shrinks offsets nothing, because concurrent adds may make it grow again. */
+function sumBytes(value: Uint8Array, delta: bigint): number {
+  const counter = parseCounter(value);
+  return Math.max(value.length, counter === undefined ? 0 : String(counter + delta).length);
 }
 
 export function atLeastNone({ keys, bytes }: Use): Use {

@@ -1,5 +1,6 @@
 /** What short commands can make a group hold. */
 import type { Command } from '@kvorum/common';
+import { defaultLimits } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { b, cas, put, setHistory } from '../../values.ts';
 import {
@@ -17,6 +18,7 @@ import {
   step,
   VERSION_4,
 } from './rig.ts';
+import { MemoryGuard } from '../../../../src/core/requests/memory-guard.ts';
 
 const MIB = 1024 * 1024;
 const VERSION_3 = { ...VERSION_4, clusterVersion: undefined };
@@ -104,4 +106,22 @@ it.each([
   expect(rig.apply([execute([namesOverdue])], 1000, 0, 0)).toMatchObject([{ results: [{ type: transaction }] }]);
   expect(rig.state.coordination?.tables.leases.size).toBe(stamp === VERSION_5 ? 1 : 0);
   expect(rig.run(namesOverdue)?.type).toBe('failed');
+});
+
+it('refuses the leases of a greedy token on a full node, and not those of a modest one', () => {
+  const rig = new Rig();
+  for (let lease = 1; lease <= 64; lease += 1) rig.run(grant(lease), 7);
+  const guard = new MemoryGuard({
+    limits: defaultLimits,
+    memory: { isFull: true },
+    budgets: { limitsOf: () => undefined },
+    replicas: { size: 1 },
+    flusher: { unwrittenBytes: 0 },
+    loop: { uncommittedBytes: 0 },
+  });
+  const replica = { logState: { leaseBytes: 2 ** 30, coordination: rig.state.coordination } };
+  const codeOf = (principal) => guard.refusalOf(replica, { ...execute([grant(99)]), group: 1, principal })?.code;
+  expect([0, 7, 8].map(codeOf)).toEqual(['busy', 'busy', undefined]);
+  rig.run(revoke(1), 7);
+  expect(codeOf(7)).toBeUndefined();
 });
