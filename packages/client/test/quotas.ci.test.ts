@@ -76,6 +76,17 @@ describe('a quota', () => {
     expect((await collect(client.scan({ prefix: 'd/' }))).map(({ text }) => text)).toEqual(['v']);
   });
 
+  it('lets a transaction move data between partitions, and use the last bytes', async () => {
+    const move = (from, to, value) => client.atomic().delete(`m/${from}`).put(`m/${to}`, value).commit();
+    await client.put('m/10', 'v'.repeat(100));
+    await client.cluster.setQuota('m/', { keys: 1, bytes: 108 });
+    for (let at = 10; at < 16; at += 1) await move(at, at + 1, 'v'.repeat(100));
+    for (let at = 16; at < 20; at += 1) await eventually(() => move(at, at + 1, 'v'.repeat(85 + at)));
+    await expect(move(20, 21, 'v'.repeat(105))).rejects.toMatchObject(FULL);
+    await Promise.allSettled(times(20, (at) => move(20, 30 + at, 'last')));
+    expect((await collect(client.scan({ prefix: 'm/' }))).map(({ text }) => text)).toEqual(['last']);
+  });
+
   it('answers a repeated write with its first result', async () => {
     await client.cluster.setQuota('e/', { keys: 1 });
     const once = { idempotencyKey: createIdempotencyKey() };

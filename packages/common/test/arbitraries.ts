@@ -233,7 +233,7 @@ const query = fc.oneof(
     offset: uint,
     separators: fc.array(fc.uint8Array({ maxLength: 4 }), { maxLength: 3 }),
   }),
-  tagged('quota-use', { key: bytes, epoch: uint, isExact: fc.boolean() }),
+  tagged('quota-use', { key: bytes, epoch: uint, isExact: fc.boolean(), intent: fc.option(uint, { nil: undefined }) }),
   tagged('record', { key: bytes }),
   tagged('history', {
     key: bytes,

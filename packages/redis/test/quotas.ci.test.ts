@@ -70,6 +70,16 @@ it.each<[string, string, (at: number) => Word[], (at: number) => Word[]]>([
   expect([...refused]).toEqual([]);
 });
 
+it('renames and moves within a full prefix', async () => {
+  await run('set m:a v, rpush m:1 a b c, rpush m:2 a, rpush m:3 a');
+  await fill('m:x', 1);
+  await setQuota('m:', 1);
+  expect(await run('rename m:a m:b, rename m:x m:y')).toBe('+OK +OK');
+  for (const line of ['rename m:b m:c', 'rename m:y m:z', 'rpoplpush m:1 m:2', 'rpoplpush m:1 m:3'])
+    expect(await run(line)).toMatch(/^[+$]/);
+  expect(await run('rename m:c m:longer')).toBe('-OOM');
+});
+
 it('trims thousands of pages at a full quota', async () => {
   for (let round = 0; round < 5; round += 1) await redis.call('rpush', 'long', ...times(900, () => 'x'.repeat(1025)));
   await run('rename long b:long');

@@ -1,12 +1,12 @@
 /**
- * Fills two nested quotas with puts and transactions, empties them now and then, and checks that:
+ * Fills two nested quotas with puts, transactions and renames, empties them now and then, and checks that:
  *
  * 1. the keys that are known to exist never exceed a quota by more than its bound;
  * 2. no refused write has taken effect;
  * 3. in the end, the tallies of every replica equal its keys;
  * 4. deleting makes room.
  */
-import type { Command } from '@kvorum/common';
+import type { Command, TransactionOperation } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, keysWith, NO_KEY, PAGE_KEYS_MAX } from '@kvorum/common';
 import { isSpaceRefusal } from '@kvorum/common/internal';
 import type { ClientCore } from '@kvorum/client/core';
@@ -33,6 +33,7 @@ export class QuotaLoad {
   /** The keys whose put was acknowledged, and for which no delete was sent. */
   readonly #live = new Set<string>();
   readonly #refused = new Set<string>();
+  #renamed: string | undefined;
   #lastKey = 0;
   #writers = WRITERS;
   #isStopped = false;
@@ -77,11 +78,14 @@ export class QuotaLoad {
     const random = this.#random;
     const newName = (): string => `q/${random.pick(['a', 'b'])}/${String((this.#lastKey += 1)).padStart(6, '0')}`;
     const names = Array.from({ length: random.int(1, KEYS_PER_REQUEST_MAX) }, newName);
-    core.submit(commandOf(names), TIMEOUT_MS, (outcome) => {
+    // Several writers may rename the same key, and only one of them frees its room.
+    const deleted = random.chance(0.2) ? this.#renamed : undefined;
+    this.#live.delete(deleted ?? '');
+    core.submit(commandOf(names, deleted), TIMEOUT_MS, (outcome) => {
       if (!(outcome instanceof Error)) this.#onWritten(names);
       else if (isSpaceRefusal(outcome) && outcome.outcome === 'not-applied') {
         for (const name of names) this.#refused.add(name);
-        if (this.#live.size > 100 && random.chance(0.03)) this.#delete(core, this.#live);
+        if (this.#live.size > 90 && random.chance(0.03)) this.#delete(core, this.#live);
       }
       this.#run.world.schedule.after(random.int(0, outcome instanceof Error ? 100_000 : 2000), () => this.#write(core));
     });
@@ -95,6 +99,7 @@ export class QuotaLoad {
   #onWritten(names: readonly string[]): void {
     const run = this.#run;
     for (const name of names) this.#live.add(name);
+    [this.#renamed] = names;
     for (const { prefix, keysMax, bytesMax } of QUOTAS) {
       const limit = keysMax ?? bytesMax / KEY_BYTES;
       const keys = [...this.#live].filter((name) => name.startsWith(prefix)).length;
@@ -122,10 +127,16 @@ export class QuotaLoad {
   }
 }
 
-function commandOf(names: readonly string[]): Command {
-  const operations = names.map(
-    (name) => ({ type: 'put', key: encodeUtf8(name), value: VALUE, expiry: { type: 'none' } }) as const,
-  );
-  const { key } = operations[0] as (typeof operations)[number];
-  return names.length === 1 ? { type: 'put', key, value: VALUE } : { type: 'distributed', key, checks: [], operations };
+function commandOf(names: readonly string[], deleted: string | undefined): Command {
+  const operations = names.map((name): TransactionOperation => ({
+    type: 'put',
+    key: encodeUtf8(name),
+    value: VALUE,
+    expiry: { type: 'none' },
+  }));
+  if (deleted !== undefined) operations.push({ type: 'delete', key: encodeUtf8(deleted) });
+  const { key } = operations[0] as TransactionOperation;
+  return operations.length === 1
+    ? { type: 'put', key, value: VALUE }
+    : { type: 'distributed', key, checks: [], operations };
 }

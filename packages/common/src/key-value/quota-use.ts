@@ -3,6 +3,7 @@ import { QUOTAS_VERSION } from '../layout/quotas.ts';
 import { QUOTA_PREFIX_BYTES_MAX, QUOTAS_MAX } from '../limits.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { keylessProblem } from './definitions.ts';
+import { readOptionalUint, writeOptionalUint } from './fields.ts';
 import type { Use } from './usage.ts';
 
 /** @internal */
@@ -13,6 +14,8 @@ export interface QuotaUseQuery {
   readonly epoch: number;
   /** Whether the leader flushes first, so that only intents are pending. */
   readonly isExact: boolean;
+  /** Asks about the intent with this revision instead: `pending` is then what it adds, and `stored` what it frees. */
+  readonly intent?: number | undefined;
 }
 
 /** @internal */
@@ -39,8 +42,14 @@ export const quotaUseQuery: Definition<QuotaUseQuery> = {
   // The status shows the same figures to every role.
   scope: () => [],
   isGroupAddressed: true,
-  write: (writer, { epoch, isExact }) => void writer.uint(epoch).bool(isExact),
-  read: (reader, key) => ({ type: 'quota-use', key, epoch: reader.uint(), isExact: reader.bool() }),
+  write: (writer, { epoch, isExact, intent }) => writeOptionalUint(writer.uint(epoch).bool(isExact), intent),
+  read: (reader, key) => ({
+    type: 'quota-use',
+    key,
+    epoch: reader.uint(),
+    isExact: reader.bool(),
+    intent: readOptionalUint(reader),
+  }),
   problem: keylessProblem,
   targetProblem: ({ epoch }, { layout }) =>
     epoch > layout.epoch ? { code: 'unavailable', message: 'this node has not seen the latest quotas yet' } : undefined,

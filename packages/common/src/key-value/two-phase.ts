@@ -16,7 +16,7 @@ import type { CommandDefinitions, ResultDefinition, ResultDefinitions } from './
 import { badRequest, countProblem, keylessProblem } from './definitions.ts';
 import type { Failed } from './failure.ts';
 import { failedResult } from './failure.ts';
-import { anyBytes, readOptionalUint, writeOptionalUint } from './fields.ts';
+import { anyBytes, readKind, readOptionalUint, writeOptionalUint } from './fields.ts';
 import type { Version } from './records.ts';
 import type { Committed, Rejected, Steps } from './transactions.ts';
 import {
@@ -49,6 +49,10 @@ export interface DistributedCommand extends Steps {
   readonly type: 'distributed';
 }
 
+const shareKinds = ['netted'] as const;
+/** @internal */
+export type ShareKind = (typeof shareKinds)[number];
+
 /** Evaluates a group's share, and stores the result as an intent. @internal */
 export interface PrepareCommand extends Steps {
   readonly type: 'prepare';
@@ -57,6 +61,8 @@ export interface PrepareCommand extends Steps {
   readonly base: Version;
   /** The age of the transaction, which gives its place among those that wait for locks. Undefined if it must not wait. */
   readonly ageMs: number | undefined;
+  /** No quota refuses a `netted` share, because home judges the sum of all shares. Needs cluster version 5. */
+  readonly kind?: ShareKind | undefined;
 }
 
 /** Evaluates home's share and decides the transaction. It takes the place of the `distributed` command in the client's session. @internal */
@@ -133,6 +139,8 @@ const internal = { ...feature, isInternal: true, isGroupAddressed: true, scope: 
 /** These commands release locks and delete commit records, so neither overload nor a full disk may refuse them. */
 const cleanup = { ...internal, hasPriority: true, problem: keylessProblem, grows: () => false } as const;
 
+const SHARE_KINDS = { clusterVersion: 5, displayName: 'this kind of transaction', isNegotiated: true } as const;
+
 /** The largest encoding of a revision, with its group or base. */
 const ITEM_BYTES = 16;
 /** Takes the place of a list's length if a field of cluster version 4 precedes the list. No list is that long. */
@@ -160,20 +168,21 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
     tag: 17,
     problem: shareProblem,
     write: (writer, command) => {
-      writeOptionalUint(writer.uint(command.home).uint(command.base), command.ageMs);
+      writeOptionalUint(writeKindAndGroup(writer, command.kind, command.home).uint(command.base), command.ageMs);
       stepsDefinition.write(writer, command);
     },
     read: (reader, key) => {
-      const [home, base, ageMs] = [readDataGroup(reader), reader.uint(), readOptionalUint(reader)];
+      const [[kind, home], base, ageMs] = [readKindAndGroup(reader), reader.uint(), readOptionalUint(reader)];
       const { checks, operations } = readSteps(reader);
-      return { type: 'prepare', key, home, base, ageMs, checks, operations };
+      return { type: 'prepare', key, home, base, ageMs, kind, checks, operations };
     },
     skip: (reader) => {
-      readDataGroup(reader);
+      readKindAndGroup(reader);
       reader.uint();
       readOptionalUint(reader);
       return skipSteps(reader);
     },
+    newerOption: ({ kind }) => kind && SHARE_KINDS,
     // An intent whose home group does not exist could never be resolved.
     targetProblem: ({ home }, { layout }) =>
       home < layout.groups.length ? undefined : badRequest(`there is no group ${home}`),
@@ -319,6 +328,16 @@ function readOwner(reader: Reader): number {
 
 function readRevisions(reader: Reader): Version[] {
   return reader.list(INTENTS_PER_GROUP_MAX, (r) => r.uint());
+}
+
+/** A kind precedes the group, after a 0, which is no data group. */
+function writeKindAndGroup(writer: Writer, kind: ShareKind | undefined, group: GroupId): Writer {
+  return (kind === undefined ? writer : writer.uint(0).u8(shareKinds.indexOf(kind))).uint(group);
+}
+
+function readKindAndGroup(reader: Reader): [ShareKind | undefined, GroupId] {
+  const group = reader.uint(PARTITIONS_MAX);
+  return group === 0 ? [readKind(reader, shareKinds), readDataGroup(reader)] : [undefined, group];
 }
 
 /** Nodes send commands to the groups that intents and commit records name, and the metadata group's log must get none of them. @internal */

@@ -3,7 +3,7 @@
  * into its key when it has shrunk to half of one. Under a prefix of `--keep-previous` it moves only when it outgrows a value, because
  * pages have no history. The sweeper frees the pages that no key links to any more.
  *
- * A full quota refuses growth in any one partition. So in a cluster with quotas, a collection that shrinks takes no form that adds to one.
+ * A full quota refuses growth. So in a cluster with quotas, a collection that shrinks takes no form that adds to its size.
  *
  * State: the pages of the open collections, the messages, and the changes so far.
  */
@@ -16,7 +16,7 @@ import type { Change, DraftHost, Shape, Ttl } from './draft-host.ts';
 import { parseItems } from './items.ts';
 import { eventKeyOf, isHiddenKey, KEPT_PREFIXES, queryOf } from './names.ts';
 import type { PageHost } from './pages.ts';
-import { headKeyOf, PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from './pages.ts';
+import { PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from './pages.ts';
 import type { Collection, Link, Value } from './value.ts';
 import { decodeValue, encodeLink, encodeValue, typeOf } from './value.ts';
 
@@ -89,15 +89,14 @@ export class Writes implements PageHost {
   add(key: string, value: Value | undefined, ttl: Ttl): void {
     if (value === undefined) return void this.changes.push({ type: 'delete', key });
     const stored = this.#asOneValue(key, value) ?? this.#withoutTrimmedPages(value as Collection);
-    const left =
-      stored !== value && this.#host.layout.hasQuotas === true ? this.#pages.get(value as Collection) : undefined;
-    left?.abandon(value as Collection);
+    if (stored !== value && this.#host.layout.hasQuotas === true)
+      this.#pages.get(value as Collection)?.abandon(value as Collection);
     if (typeof stored === 'string') this.#put(key, stored, ttl, `the ${typeOf(value)}`);
-    else this.addAsPages(key, stored, ttl, left && headKeyOf(left.id));
+    else this.addAsPages(key, stored, ttl);
   }
 
-  addAsPages(key: string, collection: Collection, ttl: Ttl, neighbour = key): void {
-    const pages = this.#pages.get(collection) ?? new Pages(newIdBeside(neighbour, this.#host.layout), this);
+  addAsPages(key: string, collection: Collection, ttl: Ttl): void {
+    const pages = this.#pages.get(collection) ?? new Pages(newIdBeside(key, this.#host.layout), this);
     this.#put(key, encodeLink({ id: pages.id, type: collection.type }), ttl, 'the link');
     pages.store(collection, key);
   }
@@ -118,13 +117,8 @@ export class Writes implements PageHost {
   #asOneValue(key: string, value: Value): string | undefined {
     if (typeof value === 'string') return encodeValue(value);
     const { layout, reads } = this.#host;
-    const pages = this.#pages.get(value);
-    if (pages !== undefined) {
-      if (treesOf(value).some(({ top }) => top.bytes > PAGE_BYTES / 2)) return undefined;
-      // A RENAME leaves the pages in the partition of the old name.
-      const isApart = groupOf(toBytes(key), layout) !== groupOf(toBytes(headKeyOf(pages.id)), layout);
-      return isApart && layout.hasQuotas === true ? undefined : encodeValue(value);
-    }
+    if (this.#pages.has(value))
+      return treesOf(value).some(({ top }) => top.bytes > PAGE_BYTES / 2) ? undefined : encodeValue(value);
     const encoded = encodeValue(value);
     if (layout.hasQuotas === true && encoded.length <= (reads.get(key)?.value.length ?? 0)) return encoded;
     const stays = encoded.length <= PAGE_BYTES || layout.clusterVersion < HIDDEN_KEYS_VERSION;

@@ -79,7 +79,8 @@ export class QuotaAccount {
     return { ...this.quota, ...use, isEstimate: this.#survey === undefined || this.#incompleteSinceMs !== undefined };
   }
 
-  judge(group: GroupId, ballot: number, growth: Use, arrivedMs: number): Verdict {
+  /** `prepared` is what the write's own intents add, which a survey since its arrival has found pending. */
+  judge(group: GroupId, ballot: number, growth: Use, arrivedMs: number, prepared?: Use): Verdict {
     const survey = this.#survey;
     const { stored, pending, unflushed, assumed } = this.#found;
     let verdict: Verdict = 'admit';
@@ -88,12 +89,13 @@ export class QuotaAccount {
       if (survey === undefined) return 'wait';
       const room = this.#limitOf(measure) - stored[measure] - growth[measure];
       // Intents may have aborted since, so they count only against writes that were waiting already.
-      const intended = survey.startMs >= arrivedMs ? pending[measure] : 0;
+      const isLater = survey.startMs >= arrivedMs;
+      const others = pending[measure] - (isLater ? Math.min(pending[measure], prepared?.[measure] ?? 0) : 0);
+      const intended = isLater ? others : 0;
       if (survey.isExact && arrivedMs - this.#surveyEndMs < REFUSES_FOR_MS && room < intended)
         return this.#refusal(measure, growth[measure] + intended);
       if (room >= 0 && room < assumed[measure]) return 'blocked';
-      if (room < pending[measure] + unflushed[measure] + assumed[measure] + this.#all.spent[measure])
-        verdict = 'wait-for-exact';
+      if (room < others + unflushed[measure] + assumed[measure] + this.#all.spent[measure]) verdict = 'wait-for-exact';
       else if (verdict === 'admit' && (survey.ballots.get(group) !== ballot || this.#spentShare(group, measure) >= 1))
         verdict = 'wait';
     }

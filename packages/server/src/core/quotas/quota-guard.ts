@@ -5,6 +5,7 @@
  *    to the present keys. quota-account.ts has the rules for both.
  * 2. A write that waits for a survey or for the disk holds back the later ones of its session. After a while it is refused as `busy`.
  * 3. Within a transaction, keys that shrink offset keys that grow. Until it has finished, no other write is judged by their size.
+ *    A netted prepare always passes, and its `decide` is judged by the sum of all shares.
  * 4. An admin's restore is exempt. So is a write that expects a past version, because its sender must learn of the mismatch.
  * 5. A write that moves attachments under a quota waits until they are counted. Its retry continues that count.
  *
@@ -12,8 +13,8 @@
  */
 import type { CancelTimer, Command, ExecuteRequest, GroupReply, GroupRequest, Version } from '@kvorum/common';
 import { bytesToMapKey, CommandCursor, METADATA_GROUP, unwrapped } from '@kvorum/common';
-import type { QuotaStatus } from '@kvorum/common/internal';
-import { isHidden } from '@kvorum/common/internal';
+import type { GroupUse, QuotaStatus, Use } from '@kvorum/common/internal';
+import { addUse, isHidden, noUse } from '@kvorum/common/internal';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { soleOutcome } from '../replication/sole-command.ts';
 import { notLeader, refusal } from '../replies.ts';
@@ -23,6 +24,7 @@ import type { MoveCount } from '../state/usage/growth.ts';
 import { Growth, writesOf } from '../state/usage/growth.ts';
 import { isWarm, COLD } from '../storage/cold-read.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
+import type { DecideRequest } from '../transactions/intent-uses.ts';
 import type { QuotaAccount, Survey, Verdict } from './quota-account.ts';
 import type { QuotaHost } from './quota-host.ts';
 import { Surveyor } from './surveyor.ts';
@@ -30,7 +32,7 @@ import { Surveyor } from './surveyor.ts';
 interface Write {
   readonly replica: GroupReplica;
   readonly tables: CoordinationView;
-  readonly request: ExecuteRequest;
+  readonly request: DecideRequest;
   readonly waiter: Waiter;
   readonly arrivedMs: number;
   roundsLeft: number;
@@ -178,14 +180,17 @@ export class QuotaGuard {
     const growth = new Growth(this.#surveyor.accounts, () => tables.keys.without(undefined), this.#moves);
     let isOffset = false;
     let isCold = false;
+    const { intentUses } = request;
     const add = (command: Command): void => {
       const writes = this.#isRestore(command, request, tables.restoreVersion) ? [] : writesOf(command);
+      if (command.type === 'prepare' && command.kind !== undefined)
+        return growth.addOffsetting(command.home === request.group ? [] : writes);
       if (isExact && expectsPastVersion(command, tables, replica.logState?.revision ?? 0)) return;
-      if (!isExact && !writes.some(({ key }) => isHidden(key))) {
+      if (!isExact && intentUses === undefined && !writes.some(({ key }) => isHidden(key))) {
         for (const { key, value } of writes) if (value !== undefined) growth.addPut(key, 0, key.length, value.length);
         return;
       }
-      growth.addWrites(writes, isExact);
+      growth.addWrites(writes, isExact, intentUses && this.#netOf(intentUses));
       if (isExact && this.#offsetting.size > 0)
         isOffset ||= writes.some(({ key }) => this.#offsetting.get(bytesToMapKey(key))?.());
     };
@@ -199,11 +204,18 @@ export class QuotaGuard {
     if (isOffset as boolean) return { verdict: 'wait-for-write', growth };
     let verdict: Verdict = 'admit';
     for (const [account, use] of growth.byQuota) {
-      const own = account.judge(request.group, replica.term.number, use, arrivedMs);
+      const prepared = intentUses && sumOf(intentUses, account, 'pending');
+      const own = account.judge(request.group, replica.term.number, use, arrivedMs, prepared);
       if (typeof own === 'object' || own === 'blocked') return { verdict: own, growth };
       if (verdict === 'admit' || own === 'wait-for-exact') verdict = own;
     }
     return { verdict: growth.isPartial ? 'wait-for-count' : verdict, growth };
+  }
+
+  #netOf(uses: readonly GroupUse[]): Map<QuotaAccount, Use> {
+    const netOf = (account: QuotaAccount) =>
+      addUse(sumOf(uses, account, 'pending'), sumOf(uses, account, 'stored'), -1);
+    return new Map(this.#surveyor.accounts.all.map((account) => [account, netOf(account)]));
   }
 
   #admit({ replica, tables, request, waiter }: Write, { byQuota, offsetting }: Growth<QuotaAccount>): void {
@@ -211,8 +223,8 @@ export class QuotaGuard {
     for (const [account, use] of byQuota) if (account.charge(request.group, use)) this.#wanted ??= 'wait';
     /** The revision of the write's intent, or 0. Undefined until the write is answered. */
     let intent: Version | undefined;
-    for (const name of offsetting)
-      this.#offsetting.set(name, () => intent === undefined || (replica.serves && tables.intents.has(intent)));
+    const isUnfinished = (): boolean => intent === undefined || (replica.serves && tables.intents.has(intent));
+    for (const name of offsetting) this.#offsetting.set(name, isUnfinished);
     const reply = (answer: GroupReply): void => {
       for (const [account, use] of byQuota) account.settle(request.group, use);
       const outcome = soleOutcome(answer);
@@ -242,10 +254,15 @@ function expectsPastVersion(outer: Command, tables: CoordinationView, revision: 
     !tables.intents.has(version) &&
     tables.keys.without(undefined).get(key)?.version !== version;
   const command = unwrapped(outer);
+  if (command.type === 'decide' && command.others.outcome.type !== 'committed') return true;
   if (command.type === 'cas-version') return isPast(command.key, command.expectedVersion);
   return (
     'checks' in command && command.checks.some((check) => check.type === 'version' && isPast(check.key, check.version))
   );
+}
+
+function sumOf(uses: readonly GroupUse[], { prefix }: QuotaAccount, part: 'stored' | 'pending'): Use {
+  return uses.reduce((sum, use) => (use.prefix === prefix ? addUse(sum, use[part]) : sum), noUse());
 }
 
 function queueOf(write: Write): string | Write {

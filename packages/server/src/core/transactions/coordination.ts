@@ -9,6 +9,7 @@
  * 4. An intent is dropped only if `decide` was never proposed, or was applied and did not commit that intent. If its outcome is unknown,
  *    the participants resolve their intents themselves.
  * 5. Before a refusal, the session and the idempotency key are looked up through the log: an earlier request may have committed.
+ * 6. If a quota refuses a share, other shares may free as much. So the next attempts are netted: home alone judges their sum.
  *
  * State: the base and the votes of the current attempt. It is volatile, and safety does not depend on it.
  */
@@ -22,7 +23,15 @@ import type {
   Version,
 } from '@kvorum/common';
 import { encodeCommands, withIdempotency } from '@kvorum/common';
-import type { DecideCommand, DistributedCommand, IntentId, TransactionOutcome, Verdict } from '@kvorum/common/internal';
+import type {
+  DecideCommand,
+  DistributedCommand,
+  GroupUse,
+  IntentId,
+  TransactionOutcome,
+  Verdict,
+} from '@kvorum/common/internal';
+import { QUOTA_REFUSAL } from '@kvorum/common/internal';
 import { extended } from '../extended.ts';
 import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
@@ -31,6 +40,8 @@ import { notLeader, refusal } from '../replies.ts';
 import { mergeOutcomes } from '../state/commands/merge-outcomes.ts';
 import { supports } from '../versions/features.ts';
 import type { Finisher } from './finisher.ts';
+import type { DecideRequest } from './intent-uses.ts';
+import { askIntentUses } from './intent-uses.ts';
 import type { Share, Shares } from './shares.ts';
 import { divide, homeOrOthers, keysOf, withoutHome } from './shares.ts';
 import type { TransactionHost } from './transaction-host.ts';
@@ -67,6 +78,7 @@ export class Coordination {
   readonly #home: GroupReplica;
   readonly #done: (reply: GroupReply) => void;
   #attempts = 0;
+  #kind: 'netted' | undefined;
   #base: Version = 0;
   readonly #votes = new Map<Share, Vote>();
 
@@ -134,7 +146,16 @@ export class Coordination {
     const reservation = hasIntents ? this.#reservation : this.#transaction.request.reservation;
     const { key } = this.#transaction.command;
     const home = this.#home.group;
-    const command = { type: 'prepare', key, home, base: this.#base, ageMs, checks, operations } as const;
+    const command = {
+      type: 'prepare',
+      key,
+      home,
+      base: this.#base,
+      ageMs,
+      kind: this.#kind,
+      checks,
+      operations,
+    } as const;
     const plain = nodeRequest(group, command, after);
     const request = reservation === undefined ? plain : extended(plain, { reservation });
     const sender = author === undefined ? { principal } : { principal, author };
@@ -148,12 +169,14 @@ export class Coordination {
     });
   }
 
-  #decide(): void {
+  #decide(intentUses?: readonly GroupUse[]): void {
     const { host, finisher, attempts } = this.#parts;
     const { owners } = this.#shares;
     const [own, ...others] = this.#shares.shares;
     const votes = others.map((share) => this.#votes.get(share) as Vote);
     const intents = votes.map(({ intent }) => intent);
+    if (this.#kind === 'netted' && intentUses === undefined)
+      return askIntentUses(host, intents, (uses) => ('code' in uses ? this.#abort(uses) : this.#decide(uses)));
     const outcome = mergeOutcomes(
       votes.map((vote) => vote.outcome),
       withoutHome(owners),
@@ -176,9 +199,10 @@ export class Coordination {
       operations: own.operations,
     };
     const after = Math.max(this.#transaction.request.after, ...intents.map(({ revision }) => revision));
-    this.#submit(command, after, (reply) => {
+    this.#submit(command, after, intentUses, (reply) => {
       const result = soleOutcome(reply);
-      if (result.type === 'refused' && result.code === 'conflict') return this.#abort(result);
+      if (result.type === 'refused' && (result.code === 'conflict' || this.#mayFitNetted(result)))
+        return this.#abort(result);
       const isUnknown = result.type === 'refused' && result.code === 'outcome-unknown';
       attempts[isUnknown ? 'unknown' : result.type === 'refused' ? 'aborted' : 'decided'].add(1);
       // Rule 4. The verdict may be the stored one of an earlier request.
@@ -205,10 +229,19 @@ export class Coordination {
     mark(isConflict ? 'transaction-conflict' : 'transaction-aborted');
     attempts[isConflict ? 'conflict' : 'aborted'].add(1);
     for (const intent of this.intents) finisher.abort(intent);
-    if (!isConflict || this.#attempts === ATTEMPTS_MAX)
+    if (this.#mayFitNetted(problem)) {
+      // The ordered attempt waits for the intents that were just dropped.
+      [this.#kind, this.#attempts] = ['netted', 1];
+      this.attempt();
+    } else if (!isConflict || this.#attempts === ATTEMPTS_MAX)
       this.#refuse(refusal(isConflict ? 'busy' : problem.code, problem.message));
     else if (this.#attempts > 1 && supports(this.#parts.host.layout(), 'reservations')) this.#awaitGaps();
     else this.attempt();
+  }
+
+  /** Rule 6. */
+  #mayFitNetted({ message }: Problem): boolean {
+    return this.#kind === undefined && message.startsWith(QUOTA_REFUSAL);
   }
 
   /** Rule 2. Whatever the groups answer, the attempt follows. */
@@ -230,7 +263,7 @@ export class Coordination {
   /** Rule 5. A state machine never executes `distributed`, so only a stored result can come back. */
   #refuse(refused: GroupReply): void {
     const probe = { ...this.#transaction.command, checks: [], operations: [] };
-    this.#submit(probe, 0, (reply) => {
+    this.#submit(probe, 0, undefined, (reply) => {
       const result = soleOutcome(reply);
       if (result.type !== 'refused') this.#done(reply);
       else if (result.code === 'outcome-unknown') this.#done(refusal('unavailable', result.message));
@@ -239,13 +272,19 @@ export class Coordination {
   }
 
   /** Submits a command in the place that the transaction has in its session. Rule 3. */
-  #submit(command: DecideCommand | DistributedCommand, after: Version, reply: Waiter['reply']): void {
+  #submit(
+    command: DecideCommand | DistributedCommand,
+    after: Version,
+    intentUses: DecideRequest['intentUses'],
+    reply: Waiter['reply'],
+  ): void {
     const { host } = this.#parts;
     const home = this.#home;
     if (host.replicas.get(home.group) !== home) return reply(notLeader(home.group, 0));
     const { request, sequence, idempotency } = this.#transaction;
     const commands = encodeCommands([{ sequence, command: withIdempotency(command, idempotency) }]);
-    host.admit(home, { ...request, after, commands }, { reply });
+    const plain = { ...request, after, commands };
+    host.admit(home, intentUses === undefined ? plain : extended(plain, { intentUses }), { reply });
   }
 }
 

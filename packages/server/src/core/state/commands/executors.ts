@@ -142,6 +142,7 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
     case 'usage':
       return usagePage(keys.table.without(overdue), query);
     case 'quota-use':
+      if (query.intent !== undefined) return { type: 'quota-use', uses: tables.usage.reportIntent(query.intent) };
       return { type: 'quota-use', uses: tables.usage.report(query.isExact) };
   }
 }

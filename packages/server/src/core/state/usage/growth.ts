@@ -65,19 +65,21 @@ export class Growth<T extends { readonly prefix: string }> {
     }
   }
 
-  /** Adds the writes of one transaction. Unless it `isExact`, all keys count as new, and it reads only the owners of attachments. */
-  addWrites(writes: readonly KeyWrite[], isExact: boolean): void {
+  /**
+   * Adds the writes of one transaction. Unless it `isExact`, all keys count as new, and it reads only the owners of attachments.
+   * `net` has the transaction's change in other groups. Returns it with the change in this group added.
+   */
+  addWrites(writes: readonly KeyWrite[], isExact: boolean, net = new Map<T, Use>()): Map<T, Use> {
     const keys = this.#keys();
     const page = new PageReader(keys);
     const latest = new Map(writes.map((write) => [bytesToMapKey(write.key), write]));
     const valueOf = (key: Uint8Array) => (latest.get(bytesToMapKey(key)) ?? keys.get(key))?.value;
-    const net = new Map<T, Use>();
     const shrinking: string[] = [];
-    let hasGrowth = false;
+    let hasGrowth = net.size > 0;
     overlap(latest, ([name, { key, value, delta }]) => {
       const quotas = this.#index.covering(countedKeyOf(key, valueOf));
       if (quotas.length === 0) return;
-      if (isOfKind(key, 'owner')) this.#addMove(key, quotas, page);
+      if (isOfKind(key, 'owner')) this.#addMove(key, quotas, page, net);
       const former = isExact && !this.offsetting.has(name) ? keys.get(key)?.value : undefined;
       const bytes = former === undefined || delta === undefined ? value?.length : sumBytes(former, delta);
       const change = addUse(useOf(key, bytes), useOf(key, former?.length), -1);
@@ -85,13 +87,19 @@ export class Growth<T extends { readonly prefix: string }> {
       hasGrowth ||= change.bytes > 0;
       for (const quota of quotas) addUse(useIn(net, quota), change);
     });
-    if (hasGrowth as boolean) for (const name of shrinking) this.offsetting.add(name);
+    if (hasGrowth) for (const name of shrinking) this.offsetting.add(name);
     for (const [quota, use] of net)
       if (use.keys > 0 || use.bytes > 0) addUse(useIn(this.byQuota, quota), atLeastNone(use));
+    return net;
+  }
+
+  /** Notes writes that may offset the growth in other groups. */
+  addOffsetting(writes: readonly KeyWrite[]): void {
+    for (const { key } of writes) this.offsetting.add(bytesToMapKey(key));
   }
 
   /** A new owner brings the attachments under its quotas. */
-  #addMove(record: Uint8Array, quotas: readonly T[], page: PageReader): void {
+  #addMove(record: Uint8Array, quotas: readonly T[], page: PageReader, net: Map<T, Use>): void {
     const owner = this.#keys().get(record)?.value;
     const entered = quotas.filter((quota) => owner !== undefined && !this.#index.covering(owner).includes(quota));
     if (entered.length === 0) return;
@@ -102,7 +110,7 @@ export class Growth<T extends { readonly prefix: string }> {
     const next = count.rest && page.sum(count.rest);
     this.#moves.set(name, { use: addUse(count.use, next?.use ?? noUse()), rest: next?.rest, idleRounds: 0 });
     this.isPartial ||= next?.rest !== undefined;
-    for (const quota of entered) addUse(useIn(this.byQuota, quota), count.use);
+    for (const quota of entered) addUse(useIn(net, quota), count.use);
   }
 }
 

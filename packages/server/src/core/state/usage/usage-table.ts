@@ -3,6 +3,7 @@
  *
  * State: a tally for each prefix. Invariant: a counted tally equals the use of the stored keys, and is stored with them.
  */
+import type { Version } from '@kvorum/common';
 import { FRAME_BYTES_MAX } from '@kvorum/common';
 import type { GroupUse, Use } from '@kvorum/common/internal';
 import { addUse, isOfKind, noUse } from '@kvorum/common/internal';
@@ -15,7 +16,7 @@ import type { KeyTable } from '../key-value/key-table.ts';
 import type { GroupStorage, RecordKind } from '../side-records.ts';
 import { encodeRecord, flushOf, SIDE_RECORD, sideKinds, storedRecord } from '../side-records.ts';
 import type { Table } from '../state-machine.ts';
-import type { KeyWrite } from './growth.ts';
+import type { KeyWrite, MoveCount } from './growth.ts';
 import { atLeastNone, Growth } from './growth.ts';
 import { useOf } from './key-use.ts';
 import { PrefixIndex } from './prefix-index.ts';
@@ -49,6 +50,7 @@ const talliesRecord: RecordKind<readonly Tally[]> = {
 export class UsageTable implements Table {
   readonly #keys: KeyTable;
   readonly #intents: IntentTable;
+  readonly #moves = new WeakMap<Intent, Map<string, MoveCount>>();
   #index: PrefixIndex<Tally>;
   #mayBeStored: boolean;
 
@@ -84,6 +86,21 @@ export class UsageTable implements Table {
       isCounted: tally.isCounted,
       stored: atLeastNone(tally),
       pending: isExact ? (tally.intended ?? noUse()) : bound,
+    }));
+  }
+
+  /** What an intent adds and frees. Its locks keep that exact. While attachments are being counted, each call advances by a page. */
+  reportIntent(revision: Version): GroupUse[] {
+    const intent = this.#intents.get(revision);
+    if (intent === undefined) return [];
+    const moves = this.#moves.get(intent) ?? new Map<string, MoveCount>();
+    this.#moves.set(intent, moves);
+    const growth = new Growth(this.#index, () => this.#keys.without(undefined), moves);
+    return Array.from(growth.addWrites(writesOf(intent), true), ([{ prefix }, net]) => ({
+      prefix,
+      isCounted: !growth.isPartial,
+      stored: atLeastNone(addUse(noUse(), net, -1)),
+      pending: atLeastNone(net),
     }));
   }
 
