@@ -19,3 +19,5 @@ export { digestOf, hasIdempotencyKeys, idempotencyKeyExpiryMs } from './api/writ
 export { type FileKind, fileKindOf, FROM_CONSUL, FROM_ETCD } from './api/file-kinds.ts';
 export { type Risk, riskOf } from './api/risky-options.ts';
 export { IncompleteRestore, MissingPages, missingPagesText } from './api/missing-pages.ts';
+export type { KeyStep } from './core/procedures/large-transaction.ts';
+export { forEachInSlices } from './api/time-slices.ts';

@@ -81,6 +81,8 @@ export type { ListedHolder, ListedLock, LockListAnswer, LockListQuery } from './
 export { listedLockBytes } from './key-value/lock-list.ts';
 export { lockLabelProblem } from './key-value/locks.ts';
 export { definitionOf, queryTypes, scopeOf } from './key-value/operations.ts';
+export type { DecidePartsCommand, EndPartsCommand, PartCommand } from './key-value/parts.ts';
+export { PARTS_HOME } from './key-value/parts.ts';
 export type { PurgeCommand } from './key-value/purge.ts';
 export { definitionOfAnswer, isAnswer } from './key-value/queries.ts';
 export { keyAfter } from './key-value/records.ts';
@@ -104,7 +106,7 @@ export type {
 } from './key-value/two-phase.ts';
 export type { ReserveCommand, Reserved } from './key-value/reserve.ts';
 export { RESERVED_KEYS_MAX } from './key-value/reserve.ts';
-export { readDataGroup, valueBytesOf } from './key-value/two-phase.ts';
+export { readDataGroup, readKindAndGroup, valueBytesOf, writeKindAndGroup } from './key-value/two-phase.ts';
 export type { Computation } from './layout/computation.ts';
 export { intendedMembers, newcomersOf } from './layout/layout.ts';
 export { dataGroups, rangeOf } from './layout/partitions.ts';
@@ -125,6 +127,7 @@ export {
   LARGE_TRANSACTION_STEPS_MAX,
   INTENTS_PER_GROUP_MAX,
   RESERVATION_MS,
+  TRANSACTION_PARTS_MAX,
   LOCK_LABEL_BYTES_MAX,
 } from './limits.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './partial-records.ts';

@@ -40,6 +40,8 @@ export const LARGE_TRANSACTION_BYTES_MAX = 2944 * 1024;
 export const TRANSACTION_READ_BYTES_MAX = 32 * 1024 * 1024;
 /** Partitions in one transaction. @internal */
 export const TRANSACTION_PARTITIONS_MAX = 64;
+/** Parts of a large transaction. @internal */
+export const TRANSACTION_PARTS_MAX = 1024;
 /** Transactions across partitions that are open in one partition. @internal */
 export const INTENTS_PER_GROUP_MAX = 4096;
 /** Keys and values of those transactions in one partition. @internal */

@@ -30,7 +30,7 @@ export function expireNamed(model: GroupModel, command: Command): void {
     for (const { lease } of model.queueOf(decodeUtf8(name)).reverse()) model.expireOutOfTurn(lease);
   };
   if (command.type === 'idempotent') return expireNamed(model, command.command);
-  if (command.type === 'distributed') return;
+  if (command.type === 'distributed' || command.type === 'part') return;
   if (KEY_COMMANDS.includes(command.type)) model.expireOutOfTurn(decodeUtf8(command.key));
   if (command.type === 'lock') expireClaims(command.key);
   if ('lease' in command) model.expireOutOfTurn(command.lease);
@@ -63,6 +63,7 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
       return;
     case 'prepare': {
       const { shared, exclusive } = locksOf(model, command);
+      if (command.kind === 'part') model.intents.parts.add(model.revision);
       if (succeeds(model, command)) return model.prepare({ shared, exclusive }, () => operateAll(model, command));
       return model.prepare({ shared: [...shared, ...exclusive], exclusive: [] }, () => undefined);
     }
@@ -71,13 +72,23 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
       model.retention.advanceTo(command.others.timeMs);
       operateAll(model, command);
       return model.intents.commit(command.others.intents);
-    case 'finish':
-      for (const { revision, timeMs } of command.decisions ?? []) model.decide(revision, timeMs);
-      for (const revision of command.commit) model.finish(revision, 'applied');
-      for (const revision of command.abort) model.finish(revision, 'dropped');
+    case 'decide-parts':
+      if (command.base < model.intents.partsWatermark) return;
+      model.retention.advanceTo(command.timeMs);
+      return model.intents.commit(command.intents);
+    case 'finish': {
+      const left = [...command.commit, ...command.abort]
+        .filter((revision) => model.intents.parts.has(revision))
+        .slice(1);
+      const isDue = (revision: number): boolean => !left.includes(revision);
+      for (const { revision, timeMs } of command.decisions ?? []) if (isDue(revision)) model.decide(revision, timeMs);
+      for (const revision of command.commit.filter(isDue)) model.finish(revision, 'applied');
+      for (const revision of command.abort.filter(isDue)) model.finish(revision, 'dropped');
       return;
+    }
     case 'resolve':
-      for (const { revision, base } of command.intents) model.intents.resolve({ group: command.group, revision }, base);
+      for (const { revision, base } of command.intents)
+        model.intents.resolve({ group: command.group, revision }, base, command.kind === 'part');
       return;
     case 'forget':
       for (const revision of command.revisions) model.intents.forget({ group: command.group, revision });
@@ -105,6 +116,8 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
       return model.endLease(command.lease, 'delete');
     case 'lease-list':
     case 'reserve':
+    case 'part':
+    case 'end-parts':
     case 'history-hold':
       return;
     case 'history-set':

@@ -26,6 +26,9 @@ export class Intents implements GroupIntents {
   readonly commits: IntentId[] = [];
   records: IntentId[] = [];
   watermark: Version = 0;
+  partsWatermark: Version = 0;
+  /** The open intents of large transactions. */
+  readonly parts = new Set<Version>();
   deferredExpiries = 0;
   /** The oldest first. */
   readonly #open = new Map<Version, Intent>();
@@ -56,6 +59,7 @@ export class Intents implements GroupIntents {
     const intent = this.#open.get(revision);
     if (intent === undefined) return [];
     this.#open.delete(revision);
+    this.parts.delete(revision);
     this.fates.set(revision, fate);
     if (fate === 'applied') intent.write();
     this.deferredExpiries += intent.overdue.size;
@@ -72,8 +76,9 @@ export class Intents implements GroupIntents {
     this.records.push(...intents);
   }
 
-  resolve(intent: IntentId, base: Version): void {
-    if (!this.records.some((record) => isSame(record, intent))) this.watermark = Math.max(this.watermark, base + 1);
+  resolve(intent: IntentId, base: Version, isPart: boolean): void {
+    const name = isPart ? 'partsWatermark' : 'watermark';
+    if (!this.records.some((record) => isSame(record, intent))) this[name] = Math.max(this[name], base + 1);
   }
 
   forget(intent: IntentId): void {

@@ -34,6 +34,10 @@ export class Gate {
     this.#subject = subject;
   }
 
+  get isAwaited(): boolean {
+    return this.#waiting.size > 0;
+  }
+
   /** Rejects with `busy` if the work does not get a slot within `waitMs`. */
   async run<Result>(account: ClientAccount, waitMs: number, work: () => Result | Promise<Result>): Promise<Result> {
     let turn: Turn | undefined;

@@ -184,7 +184,7 @@ export function groupOf(task: Task, layout: Layout): GroupId {
 /** The groups that a routed task involves. Only a transaction across groups has several, and it is alone in its task. */
 export function groupsOf(task: Task, layout: Layout): Iterable<GroupId> {
   const command = unwrapped(operationOf(task));
-  return command.type === 'distributed' ? groupsOfSteps(layout, command) : [task.group];
+  return command.type === 'distributed' || command.type === 'part' ? groupsOfSteps(layout, command) : [task.group];
 }
 
 /** Whether the task's commands may have been executed, or still may be. That includes a current attempt that has been sent. */

@@ -31,6 +31,8 @@ import type { LeaseCommand, LeaseResult } from './leases.ts';
 import { leaseCommands, leaseResults } from './leases.ts';
 import type { AcquiredResult, ClaimResult, LockCommand } from './locks.ts';
 import { lockCommand, lockResults } from './locks.ts';
+import type { PartsCommand } from './parts.ts';
+import { partsCommands } from './parts.ts';
 import type { PurgeCommand } from './purge.ts';
 import { purgeCommand } from './purge.ts';
 import type { Records, Version } from './records.ts';
@@ -50,6 +52,7 @@ export type Command =
   | FenceCommand
   | IdempotentCommand
   | TwoPhaseCommand
+  | PartsCommand
   | HistorySetCommand
   | HistoryHoldCommand
   | PurgeCommand
@@ -64,6 +67,7 @@ export const commands: CommandDefinitions<Command> = {
   fence: fenceCommand,
   idempotent: idempotentCommand,
   ...twoPhaseCommands,
+  ...partsCommands,
   'history-set': historySetCommand,
   'history-hold': historyHoldCommand,
   purge: purgeCommand,

@@ -15,6 +15,8 @@ export interface ReserveCommand {
   /** Other reservations may read these keys too. */
   readonly reads: readonly Uint8Array[];
   readonly writes: readonly Uint8Array[];
+  /** Prolongs the granted reservation, and lets no write pass. It has no `reads` and `writes`. Needs cluster version 5. */
+  readonly prolongs?: true | undefined;
 }
 
 const states = ['granted', 'waiting', 'ended'] as const;
@@ -31,8 +33,12 @@ export const RESERVED_KEYS_MAX = TRANSACTION_CHECKS_MAX + TRANSACTION_OPERATIONS
 /** About the memory that the leader needs for a key, besides its bytes. */
 const KEY_BYTES = 128;
 
+/** Takes the place of the number of reads. */
+const PROLONGS = RESERVED_KEYS_MAX + 1;
+const PROLONGING = { clusterVersion: 5, displayName: 'a long reservation', isNegotiated: true } as const;
+
 const keysOf = ({ key, reads, writes }: ReserveCommand): Uint8Array[] => [key, ...reads, ...writes];
-const readKeys = (reader: Reader): Uint8Array[] => reader.list(RESERVED_KEYS_MAX, (r) => r.bytes(anyBytes));
+const readKey = (reader: Reader): Uint8Array => reader.bytes(anyBytes);
 const writeKey = (writer: Writer, key: Uint8Array): void => void writer.bytes(key);
 
 export const reserveCommand: CommandDefinition<ReserveCommand> = {
@@ -42,8 +48,15 @@ export const reserveCommand: CommandDefinition<ReserveCommand> = {
   isNegotiated: true,
   hasPriority: true,
   scope: keysOf,
-  write: (writer, { reads, writes }) => void writer.list(reads, writeKey).list(writes, writeKey),
-  read: (reader, key) => ({ type: 'reserve', key, reads: readKeys(reader), writes: readKeys(reader) }),
+  write: (writer, { reads, writes, prolongs }) =>
+    void (prolongs ? writer.uint(PROLONGS) : writer.list(reads, writeKey).list(writes, writeKey)),
+  read: (reader, key) => {
+    const length = reader.uint(PROLONGS);
+    if (length === PROLONGS) return { type: 'reserve', key, reads: [], writes: [], prolongs: true };
+    const reads = Array.from({ length }, () => readKey(reader));
+    return { type: 'reserve', key, reads, writes: reader.list(RESERVED_KEYS_MAX, readKey) };
+  },
+  newerOption: ({ prolongs }) => prolongs && PROLONGING,
   payloadBytes: ({ reads, writes }) => [...reads, ...writes].reduce((sum, key) => sum + KEY_BYTES + key.length, 0),
   problem: (command, limits) =>
     countProblem('keys in the reservation', command.reads.length + command.writes.length, RESERVED_KEYS_MAX) ??

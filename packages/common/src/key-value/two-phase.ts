@@ -49,7 +49,7 @@ export interface DistributedCommand extends Steps {
   readonly type: 'distributed';
 }
 
-const shareKinds = ['netted'] as const;
+const shareKinds = ['netted', 'part'] as const;
 /** @internal */
 export type ShareKind = (typeof shareKinds)[number];
 
@@ -61,7 +61,7 @@ export interface PrepareCommand extends Steps {
   readonly base: Version;
   /** The age of the transaction, which gives its place among those that wait for locks. Undefined if it must not wait. */
   readonly ageMs: number | undefined;
-  /** No quota refuses a `netted` share, because home judges the sum of all shares. Needs cluster version 5. */
+  /** No quota refuses a `netted` share, or a `part` of a large transaction, because home judges their sum. Needs cluster version 5. */
   readonly kind?: ShareKind | undefined;
 }
 
@@ -103,6 +103,8 @@ export interface ResolveCommand {
   readonly type: 'resolve';
   readonly key: Uint8Array;
   readonly group: GroupId;
+  /** `part` if the intents are parts. */
+  readonly kind?: ShareKind | undefined;
   readonly intents: readonly { readonly revision: Version; readonly base: Version }[];
 }
 
@@ -128,7 +130,7 @@ export interface Verdict {
   readonly version?: undefined;
 }
 
-/** The result of `resolve`. The result of `finish` and `forget` has the same type, with empty lists. @internal */
+/** The result of `resolve`. That of `finish` lists the parts that are left, and that of `forget` nothing. @internal */
 export interface Settled extends Fates {
   readonly type: 'settled';
   readonly version?: undefined;
@@ -142,11 +144,11 @@ const cleanup = { ...internal, hasPriority: true, problem: keylessProblem, grows
 const SHARE_KINDS = { clusterVersion: 5, displayName: 'this kind of transaction', isNegotiated: true } as const;
 
 /** The largest encoding of a revision, with its group or base. */
-const ITEM_BYTES = 16;
+export const ITEM_BYTES = 16;
 /** Takes the place of a list's length if a field of cluster version 4 precedes the list. No list is that long. */
 const EXTENDED = 2 ** 14 - 1;
 /** The latest time that a `Date` can hold. */
-const TIME_MS_MAX = 8.64e15;
+export const TIME_MS_MAX = 8.64e15;
 
 export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
   distributed: {
@@ -223,14 +225,17 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
   resolve: {
     ...cleanup,
     tag: 20,
-    write: (writer, { group, intents }) =>
-      void writer.uint(group).list(intents, (w, { revision, base }) => void w.uint(revision).uint(base)),
-    read: (reader, key) => ({
-      type: 'resolve',
-      key,
-      group: readDataGroup(reader),
-      intents: reader.list(INTENTS_PER_GROUP_MAX, (r) => ({ revision: r.uint(), base: r.uint() })),
-    }),
+    write: (writer, { kind, group, intents }) =>
+      void writeKindAndGroup(writer, kind, group).list(
+        intents,
+        (w, { revision, base }) => void w.uint(revision).uint(base),
+      ),
+    read: (reader, key) => {
+      const [kind, group] = readKindAndGroup(reader);
+      const intents = reader.list(INTENTS_PER_GROUP_MAX, (r) => ({ revision: r.uint(), base: r.uint() }));
+      return { type: 'resolve', key, group, kind, intents };
+    },
+    newerOption: ({ kind }) => kind && SHARE_KINDS,
     payloadBytes: ({ intents }) => ITEM_BYTES * intents.length,
   },
   forget: {
@@ -330,12 +335,13 @@ function readRevisions(reader: Reader): Version[] {
   return reader.list(INTENTS_PER_GROUP_MAX, (r) => r.uint());
 }
 
-/** A kind precedes the group, after a 0, which is no data group. */
-function writeKindAndGroup(writer: Writer, kind: ShareKind | undefined, group: GroupId): Writer {
+/** A kind precedes the group, after a 0, which is no data group. @internal */
+export function writeKindAndGroup(writer: Writer, kind: ShareKind | undefined, group: GroupId): Writer {
   return (kind === undefined ? writer : writer.uint(0).u8(shareKinds.indexOf(kind))).uint(group);
 }
 
-function readKindAndGroup(reader: Reader): [ShareKind | undefined, GroupId] {
+/** @internal */
+export function readKindAndGroup(reader: Reader): [ShareKind | undefined, GroupId] {
   const group = reader.uint(PARTITIONS_MAX);
   return group === 0 ? [readKind(reader, shareKinds), readDataGroup(reader)] : [undefined, group];
 }

@@ -35,6 +35,7 @@ export type RequestOperation =
       | 'quota-use'
       | 'record'
       | `history${string}`
+      | `${string}part${string}`
       | TwoPhaseCommand['type']
     >
   | 'lease'

@@ -7,7 +7,7 @@ import type { Coordinator } from './transactions/coordinator.ts';
 import type { QuotaGuard } from './quotas/quota-guard.ts';
 
 export interface AdmissionStages {
-  readonly transactions: Pick<Coordinator, 'start' | 'resolve'>;
+  readonly transactions: Pick<Coordinator, 'start' | 'resolve' | 'large'>;
   readonly memoryGuard?: Pick<MemoryGuard, 'refusalOf'>;
   readonly diskGuard: Pick<DiskGuard, 'admit'>;
   readonly quotaGuard?: Pick<QuotaGuard, 'submit'>;
@@ -27,6 +27,7 @@ export function admitRequest(
   // 1. The coordinator takes a transaction across groups, and a participant's inquiry about one.
   if (request.type === 'execute') {
     if (type === 'distributed') return transactions.start(replica, request, waiter);
+    if (type === 'part' || type === 'end-parts') return transactions.large.take(replica, request, waiter);
     if (type === 'resolve') return transactions.resolve(replica, request, waiter);
   }
   // 2. The guards refuse or delay a write that would exceed the memory budget, use the disk reserve, or exceed a quota.

@@ -18,6 +18,8 @@ export const mark = declareMarks('server', [
   'intent-resolved',
   'layout-moved',
   'local-read-behind',
+  'parts-aborted',
+  'parts-committed',
   'pause-timed-out',
   'pending-given-up',
   'pin-refused',

@@ -254,7 +254,10 @@ function wireRequests(
   });
   const admit: RouterHost['admit'] = (replica, request, waiter, type) =>
     admitRequest(stages, replica, request, waiter, type);
-  const transactions = new Coordinator({ ...shared, admit }, measures.metrics);
+  const transactions = new Coordinator(
+    { ...shared, admit, partBytesMax: () => limits.unwrittenBytesPerNodeMax },
+    measures.metrics,
+  );
   const isAdmin = (author: string): boolean => options.access?.isAdmin?.(author) === true;
   const quotaHost = { ...shared, stateStorage: ports.stateStorage, flusher, isAdmin };
   const [quotaGuard, firstCounts] = [new QuotaGuard(quotaHost), new FirstCounts(quotaHost)];

@@ -2,6 +2,7 @@
 import type { TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { groupOfKey, keysWith, KvorumError } from '@kvorum/common';
 import { READ_HISTORY_POLICY } from '@kvorum/common/internal';
+import type { KeyStep, LargeOutcome } from '../../core/procedures/large-transaction.ts';
 import type { PinnedRead } from '../../core/procedures/read-host.ts';
 import { readHost } from '../../core/procedures/read-host.ts';
 import { Reservation } from '../../core/procedures/reservation.ts';
@@ -19,6 +20,7 @@ import { scanGroups } from '../scan.ts';
 import { runReads } from '../snapshot-reads.ts';
 import type { Verdict } from '../writes/commit.ts';
 import { atomicCommand, commit } from '../writes/commit.ts';
+import { commitLarge } from '../writes/commit-large.ts';
 import { reserve } from './reserve.ts';
 
 export interface RecordRead extends KeyRead {
@@ -118,6 +120,10 @@ export class TransactionParts {
 
   reserve(reservation: Reservation, timeoutMs: number, onAnswer: () => void): Promise<void> {
     return reserve(this.#context, reservation, timeoutMs, onAnswer);
+  }
+
+  commitLarge(steps: Iterable<KeyStep>): Promise<LargeOutcome> {
+    return commitLarge(this.#context, steps, NO_OPTIONS);
   }
 
   async commit(

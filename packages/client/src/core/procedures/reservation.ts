@@ -11,6 +11,7 @@ import type { ReserveCommand } from '@kvorum/common/internal';
 import { definitionOf, groupsOfSteps, RESERVATION_MS, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routes.ts';
 import type { Operation } from '../task.ts';
+import { hasLargeTransactions } from './large-transaction.ts';
 import type { RequestCore } from './requests.ts';
 import { submitting } from './requests.ts';
 import type { Action, Steps } from './steps.ts';
@@ -99,6 +100,18 @@ export class Reservation {
   renew(): void {
     for (const { command, grantedMs } of this.#shares)
       if (grantedMs > -Infinity) this.#core.submit(this.within(command), RESERVATION_MS, () => undefined);
+  }
+
+  /** Like `renew`, but no write passes. Does nothing before cluster version 5. */
+  prolong(): void {
+    if (this.#acquiredMs === Infinity || !hasLargeTransactions(this.#core.layout as Layout)) return;
+    this.#acquiredMs = this.#ports.clock.monotonicMs();
+    for (const { command } of this.#shares)
+      this.#core.submit(
+        this.within({ ...command, reads: [], writes: [], prolongs: true }),
+        REQUEST_MS,
+        () => undefined,
+      );
   }
 
   release(): void {

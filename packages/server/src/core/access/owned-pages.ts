@@ -9,16 +9,14 @@
  * A gateway frees the head first and the record last, so every such attachment has an owner record.
  */
 import type { Command, CommandBlock, TransactionOperation } from '@kvorum/common';
-import { bytesToMapKey, CommandCursor, equalBytes, unwrapped } from '@kvorum/common';
+import { CommandCursor, equalBytes, unwrapped } from '@kvorum/common';
 import { attachmentIdOf, hiddenKinds, isHidden, isOfKind, keyOfId, linkOf, nameStartOf } from '@kvorum/common/internal';
 import { refusal } from '../replies.ts';
 import { writesOf } from '../state/usage/growth.ts';
+import { NO_OWNER, PageOwners } from '../state/usage/page-owners.ts';
 import { hasKey } from './prefixes.ts';
 
-export const UNOWNED = refusal(
-  'forbidden',
-  'the pages of a collection need an owner under the prefixes of the token; write them through the Redis port, or with "kvorum client import" of release 0.5 or later',
-);
+export const UNOWNED = refusal(NO_OWNER.code, NO_OWNER.message);
 
 const FIRST_HIDDEN_BYTE = hiddenKinds.owner.charCodeAt(0);
 
@@ -37,17 +35,11 @@ export function keepsPagesOwned(
 }
 
 function isOwned(prefixes: readonly Uint8Array[], command: Command): boolean {
-  const { checks, operations } = 'operations' in command ? command : { checks: [], operations: [command] };
+  const operations = 'operations' in command ? command.operations : [command];
   const records = operations.filter(({ type, key }) => type !== 'get' && isOfKind(key, 'owner'));
   if (!records.every((step) => namesOwner(prefixes, step))) return false;
-  const written = new Set(records.map(({ key }) => attachmentIdOf(key)));
-  const present = checks.filter((check) => check.type === 'exists' || (check.type === 'version' && check.version > 0));
-  const existing = new Set(present.filter(({ key }) => isHidden(key)).map(({ key }) => bytesToMapKey(key)));
-  return writesOf(command).every(({ key, value }) => {
-    const id = value && attachmentIdOf(key);
-    if (id === undefined || written.has(id) || existing.has(hiddenKinds.attachment + id)) return true;
-    return existing.has(hiddenKinds.owner + id) && equalBytes(key, keyOfId('attachment', id));
-  });
+  // The coordinator of a large transaction checks its parts together.
+  return command.type === 'part' || new PageOwners().add(command).areKnown;
 }
 
 /** Rule 1. An id without its braces would spread the attachments over groups that lack the record. */

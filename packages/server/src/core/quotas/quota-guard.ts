@@ -16,7 +16,7 @@ import { bytesToMapKey, CommandCursor, METADATA_GROUP, unwrapped } from '@kvorum
 import type { GroupUse, QuotaStatus, Use } from '@kvorum/common/internal';
 import { addUse, isHidden, noUse } from '@kvorum/common/internal';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
-import { soleOutcome } from '../replication/sole-command.ts';
+import { soleCommand, soleOutcome } from '../replication/sole-command.ts';
 import { notLeader, refusal } from '../replies.ts';
 import { refuseUnlessRepeat } from '../requests/refuse-unless-repeat.ts';
 import type { CoordinationView } from '../state/coordination-machine.ts';
@@ -144,6 +144,8 @@ export class QuotaGuard {
     const judgement = this.#judge(write);
     const verdict = judgement?.verdict;
     if (judgement?.verdict === 'admit') this.#admit(write, judgement.growth);
+    // A coordinator looks for an earlier result itself.
+    else if (typeof verdict === 'object' && request.intentUses !== undefined) waiter.reply(verdict);
     else if (typeof verdict === 'object') refuseUnlessRepeat(this.#host, replica, request, verdict, waiter);
     else if (verdict === 'blocked') {
       // Waiting for an outage would leave the outcome unknown at the sender's deadline.
@@ -184,7 +186,7 @@ export class QuotaGuard {
     const add = (command: Command): void => {
       const writes = this.#isRestore(command, request, tables.restoreVersion) ? [] : writesOf(command);
       if (command.type === 'prepare' && command.kind !== undefined)
-        return growth.addOffsetting(command.home === request.group ? [] : writes);
+        return growth.addOffsetting(command.kind === 'netted' && command.home === request.group ? [] : writes);
       if (isExact && expectsPastVersion(command, tables, replica.logState?.revision ?? 0)) return;
       if (!isExact && intentUses === undefined && !writes.some(({ key }) => isHidden(key))) {
         for (const { key, value } of writes) if (value !== undefined) growth.addPut(key, 0, key.length, value.length);
@@ -204,7 +206,8 @@ export class QuotaGuard {
     if (isOffset as boolean) return { verdict: 'wait-for-write', growth };
     let verdict: Verdict = 'admit';
     for (const [account, use] of growth.byQuota) {
-      const prepared = intentUses && sumOf(intentUses, account, 'pending');
+      const arePending = intentUses !== undefined && soleCommand(request)?.type !== 'decide-parts';
+      const prepared = arePending ? sumOf(intentUses, account, 'pending') : undefined;
       const own = account.judge(request.group, replica.term.number, use, arrivedMs, prepared);
       if (typeof own === 'object' || own === 'blocked') return { verdict: own, growth };
       if (verdict === 'admit' || own === 'wait-for-exact') verdict = own;

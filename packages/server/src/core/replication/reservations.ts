@@ -13,6 +13,7 @@
  * 6. Reads wait for intents, so a transaction that has intents in other groups never waits: its prepare names a reservation, and is
  *    refused. A transaction without intents waits `BRIEF_MS`. After a refusal, the coordinator asks for gaps (reservation-gaps.ts).
  * 7. The commands of a batch that need not wait proceed at once, and the client resends the others.
+ * 8. A large transaction prolongs its granted reservation. A write that has waited too long is then refused, and its client retries.
  *
  * State: the reservations and the waiting writes in order of arrival, and the keys of both.
  */
@@ -52,6 +53,7 @@ interface Reservation {
   endsAtMs: number;
   /** After this time, a renewed reservation loses its place in the queue. */
   turnEndsAtMs: number;
+  isProlonged: boolean;
   poll: { readonly waiter: Waiter; readonly endsAtMs: number } | undefined;
 }
 
@@ -69,6 +71,9 @@ const POLL_MS = 200;
 /** A transaction that has lost its turn in one group must find its places in the others when it returns. */
 const PLACE_MS = 30_000;
 const TURN_MS_MAX = 5000;
+/** How long one request prolongs a reservation, and how long all may. */
+const PROLONGED_MS = 3000;
+const PROLONGED_MS_MAX = 120_000;
 /** The longest wait of a write. Only a reservation whose grant was slow lasts that long. */
 const WAIT_MS_MAX = 950;
 /** The longest wait of a prepare. Most reservations end sooner. */
@@ -123,6 +128,7 @@ export class Reservations {
     const locks = { shared: command.reads.map(keyLock), exclusive: command.writes.map(keyLock) };
     // Only a coordinator has no session.
     if (request.session === 0) this.#gaps.open(name, locks, () => this.#reply(waiter, 'granted'));
+    else if (command.prolongs) this.#prolong(this.#reservations.get(name), waiter);
     else this.#reserve(name, locks, request, waiter);
     return true;
   }
@@ -169,6 +175,7 @@ export class Reservations {
         state: 'queued',
         endsAtMs: 0,
         turnEndsAtMs: Infinity,
+        isProlonged: false,
         poll: undefined,
       };
       this.#reservations.set(name, reservation);
@@ -181,6 +188,15 @@ export class Reservations {
     this.#answer(reservation, 'waiting');
     reservation.poll = { waiter, endsAtMs: nowMs + POLL_MS };
     if (reservation.state === 'queued') reservation.endsAtMs = nowMs + PLACE_MS;
+  }
+
+  /** Rule 8. */
+  #prolong(reservation: Reservation | undefined, waiter: Waiter): void {
+    if (reservation?.state !== 'granted') return this.#reply(waiter, 'ended');
+    const nowMs = this.#seat.clock.monotonicMs();
+    reservation.isProlonged = true;
+    reservation.endsAtMs = Math.min(nowMs + PROLONGED_MS, reservation.turnEndsAtMs + PROLONGED_MS_MAX);
+    this.#reply(waiter, 'granted');
   }
 
   /** Returns whether another reservation fits. At a limit, it first drops the queued ones that have no request. */
@@ -201,6 +217,9 @@ export class Reservations {
   #holdBack(request: ExecuteRequest, waiter: Waiter): boolean {
     const nowMs = this.#seat.clock.monotonicMs();
     const commands = commandsOf(request);
+    const [command] = commands as [Command];
+    // A holder may be waiting for the end of this part's transaction.
+    if (command.type === 'prepare' && command.kind === 'part') return false;
     const locks = commands.map(writtenByCommand);
     // A commit goes before the writes that have waited for it.
     const isBlocked = locks.map((each) => this.#isTaken(each, request.reservation === undefined));
@@ -208,7 +227,6 @@ export class Reservations {
       if (isBlocked[place] !== true) this.#gaps.forgetLosses(request.session, conditionallyWrittenBy(command), nowMs);
     });
     if (!isBlocked.includes(true)) return false;
-    const [command] = commands as [Command];
     // The transaction's own intent already holds its place, and the reservation waits for that intent.
     if (command.type === 'decide' && this.#meetsIntent(exclusively([...command.checks, ...command.operations])))
       return false;
@@ -238,6 +256,8 @@ export class Reservations {
       const isBlocked = locks.some((each) => this.#isTaken(each));
       if (isBlocked && nowMs < dueMs) this.#keepWaiting(write);
       else if (isBlocked && isPrepare) waiter.reply(IN_CONFLICT);
+      else if (isBlocked && [...this.#reservations.values()].some(({ isProlonged }) => isProlonged))
+        waiter.reply(refusal(WAITS.code, WAITS.message));
       else this.#host.pass(request, waiter);
     }
   }

@@ -16,7 +16,8 @@ export function commandsOf({ commands }: ExecuteRequest): Command[] {
 /** The keys that are deleted with a lease are left out, because a lease ends only once. */
 export function writtenByCommand(command: Command): Locks {
   if (command.type === 'delete-range') return rangeLock({ start: command.key, end: command.end }, true);
-  if ('operations' in command) return exclusively(command.operations.filter(({ type }) => type !== 'get'));
+  if ('operations' in command && command.type !== 'part')
+    return exclusively(command.operations.filter(({ type }) => type !== 'get'));
   return exclusively(isBasicType(command.type) ? [command] : []);
 }
 

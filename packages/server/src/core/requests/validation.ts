@@ -97,6 +97,7 @@ export class RequestValidator {
         return refusal('bad-request', 'a transaction across partitions needs a request of its own');
       // A client sends it only after it has seen the cluster version.
       if (type === 'distributed' && !supports(layout, 'distributedTransactions')) return NOT_RAISED;
+      if ((type === 'part' || type === 'end-parts') && !supports(layout, 'largeTransactions')) return NOT_RAISED;
       const problem = this.#checkOperation(decoded, group, layout);
       if (problem !== undefined || commands.length === 1) return problem ?? type;
     }

@@ -62,7 +62,7 @@ export interface CoordinationParts {
   readonly attempts: Readonly<Record<'decided' | 'conflict' | 'aborted' | 'unknown', Counter>>;
 }
 
-interface Vote {
+export interface Vote {
   readonly outcome: TransactionOutcome;
   readonly intent: IntentId;
   readonly timeMs: number | undefined;
@@ -140,7 +140,7 @@ export class Coordination {
   /** A prepare is never sent again. If its reply is lost, the participant resolves the intent. */
   #prepare(share: Share, ageMs: number | undefined, done: (problem?: Problem) => void): void {
     const { group, checks, operations } = share;
-    const { after, principal, author } = this.#transaction.request;
+    const { after } = this.#transaction.request;
     // A prepare that names a reservation waits for none.
     const hasIntents = this.#votes.size > 0 && supports(this.#parts.host.layout(), 'reservations');
     const reservation = hasIntents ? this.#reservation : this.#transaction.request.reservation;
@@ -158,8 +158,7 @@ export class Coordination {
     } as const;
     const plain = nodeRequest(group, command, after);
     const request = reservation === undefined ? plain : extended(plain, { reservation });
-    const sender = author === undefined ? { principal } : { principal, author };
-    this.#parts.host.sendToLeader(principal === undefined ? request : extended(request, sender), {
+    this.#parts.host.sendToLeader(onBehalfOf(this.#transaction.request, request), {
       reply: (reply) => {
         const vote = voteIn(soleOutcome(reply), share);
         if ('code' in vote) return done(vote);
@@ -201,8 +200,7 @@ export class Coordination {
     const after = Math.max(this.#transaction.request.after, ...intents.map(({ revision }) => revision));
     this.#submit(command, after, intentUses, (reply) => {
       const result = soleOutcome(reply);
-      if (result.type === 'refused' && (result.code === 'conflict' || this.#mayFitNetted(result)))
-        return this.#abort(result);
+      if (result.type === 'refused' && (result.code === 'conflict' || isOverQuota(result))) return this.#abort(result);
       const isUnknown = result.type === 'refused' && result.code === 'outcome-unknown';
       attempts[isUnknown ? 'unknown' : result.type === 'refused' ? 'aborted' : 'decided'].add(1);
       // Rule 4. The verdict may be the stored one of an earlier request.
@@ -229,7 +227,7 @@ export class Coordination {
     mark(isConflict ? 'transaction-conflict' : 'transaction-aborted');
     attempts[isConflict ? 'conflict' : 'aborted'].add(1);
     for (const intent of this.intents) finisher.abort(intent);
-    if (this.#mayFitNetted(problem)) {
+    if (this.#kind === undefined && isOverQuota(problem)) {
       // The ordered attempt waits for the intents that were just dropped.
       [this.#kind, this.#attempts] = ['netted', 1];
       this.attempt();
@@ -237,11 +235,6 @@ export class Coordination {
       this.#refuse(refusal(isConflict ? 'busy' : problem.code, problem.message));
     else if (this.#attempts > 1 && supports(this.#parts.host.layout(), 'reservations')) this.#awaitGaps();
     else this.attempt();
-  }
-
-  /** Rule 6. */
-  #mayFitNetted({ message }: Problem): boolean {
-    return this.#kind === undefined && message.startsWith(QUOTA_REFUSAL);
   }
 
   /** Rule 2. Whatever the groups answer, the attempt follows. */
@@ -288,8 +281,18 @@ export class Coordination {
   }
 }
 
+function isOverQuota({ message }: Problem): boolean {
+  return message.startsWith(QUOTA_REFUSAL);
+}
+
+/** Gives a coordinator's request the sender of the client's. */
+export function onBehalfOf({ principal, author }: ExecuteRequest, request: ExecuteRequest): ExecuteRequest {
+  if (principal === undefined) return request;
+  return extended(request, author === undefined ? { principal } : { principal, author });
+}
+
 /** The share's vote, or what the client is told without one. Whatever became of the prepare, the transaction was not applied. */
-function voteIn(result: CommandOutcome, { group }: Share): Vote | Problem {
+export function voteIn(result: CommandOutcome, { group }: Pick<Share, 'group'>): Vote | Problem {
   if (result.type === 'verdict' && result.intents[0]?.group === group)
     return { outcome: result.outcome, intent: result.intents[0], timeMs: result.timeMs };
   if (result.type === 'refused' && ['conflict', 'busy', 'too-large'].includes(result.code)) return result;

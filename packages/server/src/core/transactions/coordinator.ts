@@ -14,6 +14,7 @@ import { refusal } from '../replies.ts';
 import type { CoordinationParts } from './coordination.ts';
 import { Coordination } from './coordination.ts';
 import { Finisher } from './finisher.ts';
+import { LargeTurns } from './large-turns.ts';
 import type { TransactionHost } from './transaction-host.ts';
 
 interface Running {
@@ -26,6 +27,7 @@ const REFUSED_ROUNDS = 5;
 const STOPPED = refusal('unavailable', 'this node is closing its replicas');
 
 export class Coordinator {
+  readonly large: LargeTurns;
   readonly #node: TransactionHost;
   readonly #parts: CoordinationParts;
   readonly #running = new Map<string, Running>();
@@ -49,10 +51,12 @@ export class Coordinator {
     };
     this.#node = node;
     this.#parts = { host, finisher: new Finisher(host), attempts };
+    this.large = new LargeTurns(this.#parts);
   }
 
   onHeartbeatRound(): void {
     this.#parts.finisher.onHeartbeatRound();
+    this.large.onHeartbeatRound();
     for (const [name, refused] of this.#refused) if ((refused.roundsLeft -= 1) === 0) this.#refused.delete(name);
   }
 
@@ -89,7 +93,9 @@ export class Coordinator {
     const command = soleCommand(request)?.decode() as ResolveCommand;
     const running = [...this.#running.values()].flatMap(({ coordination }) => coordination.intents);
     const inUse = new Set(running.filter(({ group }) => group === command.group).map(({ revision }) => revision));
-    const intents = command.intents.filter(({ revision }) => !inUse.has(revision));
+    const intents = command.intents.filter(({ revision, base }) =>
+      command.kind === 'part' ? base !== this.large.base : !inUse.has(revision),
+    );
     if (intents.length === 0) waiter.reply(refusal('busy', 'the transactions are still running'));
     else this.#parts.host.admit(home, nodeRequest(home.group, { ...command, intents }), waiter);
   }

@@ -1,7 +1,7 @@
 /**
  * The second phase of two-phase commit: tells groups the fate of their intents, and cleans up after coordinators that could not.
  *
- * 1. The fates that become known in one turn go to each group in one `finish`.
+ * 1. The fates that become known in one turn go to each group in one `finish`, which is repeated while it leaves parts.
  * 2. Home deletes a commit record with `forget` after the participant has applied the intent, once per heartbeat round.
  * 3. Home's leader repeats the `finish` of a stale commit record.
  * 4. A participant's leader asks home to `resolve` a stale intent, and finishes it accordingly. So an abort is never repeated.
@@ -11,7 +11,7 @@
 import type { GroupId, GroupReply, Version } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
 import type { Fates, IntentId, TwoPhaseCommand } from '@kvorum/common/internal';
-import { INTENTS_PER_GROUP_MAX } from '@kvorum/common/internal';
+import { INTENTS_PER_GROUP_MAX, PARTS_HOME } from '@kvorum/common/internal';
 import { mark } from '../marks.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import { nodeRequest, soleOutcome } from '../replication/sole-command.ts';
@@ -21,7 +21,7 @@ import type { TransactionHost } from './transaction-host.ts';
 
 type HomeRecord = CommitRecord & { readonly home: GroupId };
 /** An intent without a commit record is dropped. */
-type Fate = HomeRecord | IntentId;
+export type Fate = HomeRecord | IntentId;
 
 export class Finisher {
   readonly #host: TransactionHost;
@@ -44,6 +44,22 @@ export class Finisher {
   /** Drops the intent before whatever this node sends to its group next. */
   abortAtOnce({ group, revision }: IntentId): void {
     this.#finish(group, { commit: [], abort: [revision] }, 0);
+  }
+
+  /** Calls `done` when each group has finished its parts, or has failed to answer. */
+  finishParts(fates: readonly Fate[], done: () => void): void {
+    const batches = batchesOf(fates, ({ group }) => group);
+    let left = batches.length;
+    if (left === 0) done();
+    for (const batch of batches) {
+      // Rule 3 would double the pace.
+      const name = `finish ${PARTS_HOME} ${batch[0].group}`;
+      this.#inFlight.add(name);
+      this.#finishAll(batch[0].group, batch, () => {
+        this.#inFlight.delete(name);
+        if ((left -= 1) === 0) done();
+      });
+    }
   }
 
   onHeartbeatRound(): void {
@@ -82,7 +98,11 @@ export class Finisher {
     after: Version,
     done?: (reply: GroupReply) => void,
   ): void {
-    this.#send(group, { type: 'finish', key: NO_KEY, commit, abort, decisions }, after, done);
+    this.#send(group, { type: 'finish', key: NO_KEY, commit, abort, decisions }, after, (reply) => {
+      const left = soleOutcome(reply);
+      if (left.type === 'settled' && left.commit.length + left.abort.length > 0) this.#finish(group, left, after, done);
+      else done?.(reply);
+    });
   }
 
   /** Rule 2. */
@@ -110,10 +130,11 @@ export class Finisher {
   /** Rule 4. */
   #resolveIntents({ group, logState, staleUpTo }: GroupReplica): void {
     const stale = [...(logState?.coordination?.intents.all ?? [])].filter(({ revision }) => revision <= staleUpTo);
-    for (const intents of batchesOf(stale, ({ home }) => home)) {
-      const [{ home }] = intents;
-      this.#unlessInFlight(`resolve ${home} ${group}`, (done) => {
-        this.#send(home, { type: 'resolve', key: NO_KEY, group, intents }, 0, (reply) => {
+    for (const intents of batchesOf(stale, ({ home, isPart }) => `${home} ${isPart}`)) {
+      const [{ home, isPart }] = intents;
+      const kind = isPart ? 'part' : undefined;
+      this.#unlessInFlight(`resolve ${home} ${group} ${isPart}`, (done) => {
+        this.#send(home, { type: 'resolve', key: NO_KEY, group, kind, intents }, 0, (reply) => {
           const fates = soleOutcome(reply);
           if (fates.type !== 'settled' || reply.type !== 'results') return done();
           mark('intent-resolved');

@@ -6,6 +6,8 @@ export interface TransactionHost {
   readonly clock: Pick<Clock, 'defer' | 'monotonicMs'>;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   layout(): Layout;
+  /** The memory that the parts of a large transaction may take. */
+  partBytesMax(): number;
   /** Sends the request to its group's leader, which may be on another node. */
   sendToLeader(request: GroupRequest, waiter: Waiter): void;
   /** Hands the request to this node's replica, and never forwards it. */

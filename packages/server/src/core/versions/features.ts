@@ -34,6 +34,7 @@ export const SINCE = {
   reservations: 4,
 
   quotas: 5,
+  largeTransactions: 5,
   /** A forwarded read names its client. */
   forwardedReaders: 5,
   /** Reports of memory between peers, and the limit on sessions in an entry. */

@@ -7,7 +7,7 @@ import { onGroup, onIntents, onKey, onLease, onLock, onRange, onSteps } from './
 import { historyPage } from './history-page.ts';
 import { executeOnce } from './execute-once.ts';
 import { CONFLICT, conflictOfCommand } from './conflicts.ts';
-import { decide, finish, forget, prepareShare, resolve } from './two-phase-commands.ts';
+import { decide, decideParts, ENDED, finish, forget, prepareShare, resolve } from './two-phase-commands.ts';
 import { compareVersion, deleteRange, hasKeys, updateKey } from './key-commands.ts';
 import type { KeyRecord } from '../key-value/key-record.ts';
 import { commit, prepare } from './transaction.ts';
@@ -65,6 +65,10 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
   finish: { ...onIntents, run: (tables, command, _, context) => finish(tables, command, context) },
   resolve: { run: resolve },
   forget: { run: forget },
+  // Home logs these only if it does not have their transaction.
+  part: { run: () => ENDED },
+  'end-parts': { run: () => ENDED },
+  'decide-parts': { run: decideParts },
   // A leader answers a valid one without the log.
   reserve: {
     run: () => ({

@@ -89,7 +89,8 @@ export const onGroup: Footprint<Command> = {
 };
 
 export const onIntents: Footprint<FinishCommand> = {
-  probe: ({ keys, intents, history }, { commit, abort }, probe) => {
+  probe: ({ keys, intents, history }, fates, probe) => {
+    const [{ commit, abort }] = intents.divide(fates);
     for (const revision of [...commit, ...abort]) probe.read(() => history.probeFinish(revision));
     for (const revision of commit)
       for (const { key, record } of intents.get(revision)?.writes ?? NONE)

@@ -6,9 +6,11 @@ import type { Version } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
 import type {
   DecideCommand,
+  DecidePartsCommand,
   FinishCommand,
   ForgetCommand,
   PrepareCommand,
+  Reserved,
   ResolveCommand,
   Settled,
 } from '@kvorum/common/internal';
@@ -23,6 +25,8 @@ import { lockedBy } from '../intents/lock-set.ts';
 import { mergeOutcomes } from './merge-outcomes.ts';
 
 const DONE: Settled = { type: 'settled', commit: [], abort: [] };
+/** The result of a large transaction that must start again. */
+export const ENDED: Reserved = { type: 'reserved', state: 'ended' };
 
 /** A share that is rejected or fails keeps shared locks, so that what it has seen still holds when home decides. */
 export function prepareShare(
@@ -45,7 +49,9 @@ export function prepareShare(
   const shared = isDraft ? locks.shared : [...locks.shared, ...locks.exclusive];
   const exclusive = isDraft ? locks.exclusive : [];
   const { home, base } = command;
-  intents.add({ revision, home, base, logMs: context.logMs, shared, exclusive, writes, overdue: [] });
+  const isPart = command.kind === 'part';
+  if (isPart) context.workBytes += KEY_WORK_BYTES * Math.max(shared.length, exclusive.length);
+  intents.add({ revision, home, base, isPart, logMs: context.logMs, shared, exclusive, writes, overdue: [] });
   keys.announce(writes, revision, home);
   return { type: 'verdict', outcome: outcomeOf(prepared), intents: [{ group, revision }], timeMs: history.timeMs };
 }
@@ -69,20 +75,31 @@ export function decide(
   return { type: 'verdict', outcome, intents: others.intents };
 }
 
-export function finish(tables: Tables, command: FinishCommand, context: ApplyContext): Settled {
+/** The client needs only the latest intent of each group, for its session. */
+export function decideParts({ decisions, history }: Tables, command: DecidePartsCommand, version: Version): Execution {
+  if (command.base < decisions.partsWatermark) return ENDED;
+  history.advanceTo(command.timeMs);
+  for (const part of command.intents) decisions.commit(part, version, history.timeMs);
+  const latest = new Map(command.intents.map((intent) => [intent.group, intent]));
+  return { type: 'verdict', outcome: { type: 'committed', version, results: [] }, intents: [...latest.values()] };
+}
+
+export function finish(tables: Tables, fates: FinishCommand, context: ApplyContext): Settled {
+  const [command, left] = tables.intents.divide(fates);
   for (const decision of command.decisions ?? [])
     if (tables.intents.has(decision.revision)) tables.history.decided(decision);
   for (const revision of command.commit) finishIntent(tables, revision, true, context);
   for (const revision of command.abort) finishIntent(tables, revision, false, context);
-  return DONE;
+  return { type: 'settled', ...left };
 }
 
-export function resolve({ decisions }: Tables, { group, intents }: ResolveCommand, revision: Version): Settled {
+export function resolve({ decisions }: Tables, { group, kind, intents }: ResolveCommand, revision: Version): Settled {
   const fates = { commit: new Array<Version>(), abort: new Array<Version>() };
+  const watermark = kind === 'part' ? 'parts' : 'shares';
   for (const intent of intents) {
     const isCommitted = decisions.recordOf({ group, revision: intent.revision }) !== undefined;
     // Whatever a peer claims, the attempts that begin from now on must be able to commit.
-    if (!isCommitted) decisions.raiseWatermark(Math.min(intent.base + 1, revision));
+    if (!isCommitted) decisions.raiseWatermark(Math.min(intent.base + 1, revision), watermark);
     fates[isCommitted ? 'commit' : 'abort'].push(intent.revision);
   }
   const records = fates.commit.flatMap((revision) => decisions.recordOf({ group, revision }) ?? []);

@@ -51,22 +51,28 @@ const commitRecords: RecordKind<CommitRecord> = {
   }),
 };
 
-const watermarkRecord: RecordKind<Version> = {
+/** Large transactions have a watermark of their own, which is stored only once it has risen. */
+type Watermarks = Readonly<Record<'shares' | 'parts', Version>>;
+
+const watermarkRecord: RecordKind<Watermarks> = {
   prefix: [SIDE_RECORD, sideKinds.watermark],
   what: (group) => `the transaction watermark of group ${group}`,
-  write: (writer, watermark) => void writer.uint(watermark),
-  read: (reader) => reader.uint(),
+  write: (writer, { shares, parts }) => {
+    writer.uint(shares);
+    if (parts > 0) writer.uint(parts);
+  },
+  read: (reader) => ({ shares: reader.uint(), parts: reader.remaining === 0 ? 0 : reader.uint() }),
 };
 
 export class DecisionTable implements Table {
   readonly #records: SideRecords<CommitRecord>;
   readonly #commits: Map<string, CommitRecord>;
-  readonly #watermark: SingleRecord<Version>;
+  readonly #watermark: SingleRecord<Watermarks>;
 
   constructor(place: GroupStorage) {
     this.#records = new SideRecords(place, commitRecords);
     this.#commits = new Map(storedRecords(place, commitRecords));
-    this.#watermark = new SingleRecord(place, watermarkRecord, 0);
+    this.#watermark = new SingleRecord(place, watermarkRecord, { shares: 0, parts: 0 });
   }
 
   /** The number of commit records. */
@@ -79,7 +85,11 @@ export class DecisionTable implements Table {
   }
 
   get watermark(): Version {
-    return this.#watermark.value;
+    return this.#watermark.value.shares;
+  }
+
+  get partsWatermark(): Version {
+    return this.#watermark.value.parts;
   }
 
   get unflushedBytes(): number {
@@ -103,8 +113,9 @@ export class DecisionTable implements Table {
     if (this.#commits.delete(name)) this.#records.remove(name);
   }
 
-  raiseWatermark(to: Version): void {
-    if (to > this.watermark) this.#watermark.set(to);
+  raiseWatermark(to: Version, of: keyof Watermarks): void {
+    const { value } = this.#watermark;
+    if (to > value[of]) this.#watermark.set({ ...value, [of]: to });
   }
 
   startFlush(): Flush {

@@ -1,7 +1,7 @@
 /** An intent: a prepared share of a transaction across groups, whose fate this group does not know yet. Also its stored record. */
 import type { GroupId, Reader, Version, Writer } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, FRAME_BYTES_MAX, mapKeyToBytes } from '@kvorum/common';
-import { LARGE_TRANSACTION_STEPS_MAX, readDataGroup } from '@kvorum/common/internal';
+import { LARGE_TRANSACTION_STEPS_MAX, readKindAndGroup, writeKindAndGroup } from '@kvorum/common/internal';
 import type { KeyRecord } from '../key-value/key-record.ts';
 import type { RecordKind } from '../side-records.ts';
 import { SIDE_RECORD, sideKinds } from '../side-records.ts';
@@ -19,6 +19,8 @@ export interface Intent extends NamedLocks {
   /** The group that decides its fate. */
   readonly home: GroupId;
   readonly base: Version;
+  /** Whether it is a part of a large transaction. */
+  readonly isPart: boolean;
   /** The log time of its `prepare`. */
   readonly logMs: number;
   /** Empty if the share was rejected or has failed. A record with an older version is a touch, and is kept without its value. */
@@ -34,8 +36,10 @@ const NAMES_MAX = 3 * 2 * LARGE_TRANSACTION_STEPS_MAX;
 export const intentRecords: RecordKind<Intent> = {
   prefix: [SIDE_RECORD, sideKinds.intent],
   what: (group) => `an intent of group ${group}`,
-  write: (writer, { revision, home, base, logMs, shared, exclusive, overdue, writes }) => {
-    writer.uint(revision).uint(home).uint(base).uint(logMs);
+  write: (writer, { revision, home, base, isPart, logMs, shared, exclusive, overdue, writes }) => {
+    writeKindAndGroup(writer.uint(revision), isPart ? 'part' : undefined, home)
+      .uint(base)
+      .uint(logMs);
     for (const names of [shared, exclusive, overdue]) writer.list(names, (w, name) => w.bytes(mapKeyToBytes(name)));
     writer.list(writes, writeWrite);
     // The TTLs are stored only from cluster version 4.
@@ -44,7 +48,7 @@ export const intentRecords: RecordKind<Intent> = {
   },
   read: (reader) => ({
     revision: reader.uint(),
-    home: readDataGroup(reader),
+    ...readHome(reader),
     base: reader.uint(),
     logMs: reader.uint(),
     shared: readNames(reader),
@@ -53,6 +57,11 @@ export const intentRecords: RecordKind<Intent> = {
     writes: readWrites(reader),
   }),
 };
+
+function readHome(reader: Reader): Pick<Intent, 'home' | 'isPart'> {
+  const [kind, home] = readKindAndGroup(reader);
+  return { home, isPart: kind === 'part' };
+}
 
 function readNames(reader: Reader): string[] {
   return reader.list(NAMES_MAX, (r) => bytesToMapKey(r.bytes(FRAME_BYTES_MAX)));

@@ -6,6 +6,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
+import type { Fates } from '@kvorum/common/internal';
 import { INTENT_BYTES_PER_GROUP_MAX, INTENTS_PER_GROUP_MAX } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import { leasedKeyBytes } from '../key-value/leased-keys.ts';
@@ -19,6 +20,7 @@ import { LockSet } from './lock-set.ts';
 
 /** The approximate memory of a lock, besides its name. */
 const LOCK_BYTES = 128;
+const NO_FATES: Fates = { commit: [], abort: [] };
 
 export class IntentTable implements Table {
   readonly #records: SideRecords<Intent>;
@@ -38,7 +40,7 @@ export class IntentTable implements Table {
     return this.#byRevision.size;
   }
 
-  /** The last intent that is added may go beyond the limit of bytes. */
+  /** The last intent that is added may go beyond the limit of bytes. Parts do not count against it, because their home bounds them. */
   get isFull(): boolean {
     return this.size >= INTENTS_PER_GROUP_MAX || this.#bytes >= INTENT_BYTES_PER_GROUP_MAX;
   }
@@ -77,6 +79,19 @@ export class IntentTable implements Table {
   /** The revision of the oldest intent that conflicts with these locks; Infinity if none does. */
   blockerOf(wanted: Locks): Version {
     return this.#locks.blockerOf(wanted);
+  }
+
+  /** Divides a finish into the fates to apply now, with one part at most, and the parts that are left. */
+  divide(fates: Fates): [now: Fates, left: Fates] {
+    const parts = [...fates.commit, ...fates.abort].filter((revision) => this.get(revision)?.isPart);
+    if (parts.length <= 1) return [fates, NO_FATES];
+    const left = new Set(parts.slice(1));
+    const select = (isLeft: boolean): Fates => ({
+      commit: fates.commit.filter((revision) => left.has(revision) === isLeft),
+      abort: fates.abort.filter((revision) => left.has(revision) === isLeft),
+      decisions: fates.decisions?.filter(({ revision }) => left.has(revision) === isLeft),
+    });
+    return [select(false), select(true)];
   }
 
   add(intent: Intent): void {
@@ -123,10 +138,12 @@ export class IntentTable implements Table {
     this.#account(intent, 1);
   }
 
-  #account({ shared, exclusive, writes }: Intent, sign: 1 | -1): void {
-    for (const names of [shared, exclusive]) for (const name of names) this.#bytes += sign * (LOCK_BYTES + name.length);
+  #account({ shared, exclusive, writes, isPart }: Intent, sign: 1 | -1): void {
+    const weight = isPart ? 0 : sign;
+    for (const names of [shared, exclusive])
+      for (const name of names) this.#bytes += weight * (LOCK_BYTES + name.length);
     for (const { key, record } of writes) {
-      this.#bytes += sign * (key.length + (record?.value.length ?? 0));
+      this.#bytes += weight * (key.length + (record?.value.length ?? 0));
       if (record?.lease === undefined) continue;
       const names = this.#namesByLease.get(record.lease) ?? new Set();
       names[sign === 1 ? 'add' : 'delete'](bytesToMapKey(key));

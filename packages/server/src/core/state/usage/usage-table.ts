@@ -4,7 +4,7 @@
  * State: a tally for each prefix. Invariant: a counted tally equals the use of the stored keys, and is stored with them.
  */
 import type { Version } from '@kvorum/common';
-import { FRAME_BYTES_MAX } from '@kvorum/common';
+import { bytesToMapKey, FRAME_BYTES_MAX } from '@kvorum/common';
 import type { GroupUse, Use } from '@kvorum/common/internal';
 import { addUse, isOfKind, noUse } from '@kvorum/common/internal';
 import type { Flush, FlushSteps } from '../../storage/record-span.ts';
@@ -65,6 +65,11 @@ export class UsageTable implements Table {
     return this.#index.all;
   }
 
+  /** The intents that count as pending. A large transaction counts from its finish. */
+  get #shares(): Intent[] {
+    return [...this.#intents.all].filter(({ isPart }) => !isPart);
+  }
+
   /** Keeps tallies for just these prefixes. Returns the new ones, to which the caller must add the keys stored now. No flush may be in flight. */
   track(prefixes: readonly string[]): Tally[] {
     const known = new Map(this.tallies.map((tally) => [tally.prefix, tally]));
@@ -78,7 +83,7 @@ export class UsageTable implements Table {
   report(isExact: boolean): GroupUse[] {
     const { changes, bytes, hasOwnerRecord } = this.#keys.unflushed;
     const bound = { keys: changes, bytes };
-    const intended = [...this.#intents.all].flatMap(writesOf);
+    const intended = this.#shares.flatMap(writesOf);
     for (const { key, value } of intended) addUse(bound, useOf(key, value?.length));
     if (hasOwnerRecord || intended.some(({ key }) => isOfKind(key, 'owner'))) bound.bytes = ANY_BYTES;
     return this.tallies.map((tally) => ({
@@ -96,6 +101,10 @@ export class UsageTable implements Table {
     const moves = this.#moves.get(intent) ?? new Map<string, MoveCount>();
     this.#moves.set(intent, moves);
     const growth = new Growth(this.#index, () => this.#keys.without(undefined), moves);
+    if (intent.isPart && intent.writes.some(({ key }) => isOfKind(key, 'attachment')))
+      for (const { isPart, writes } of this.#intents.all)
+        for (const { key, record } of isPart ? writes : [])
+          if (isOfKind(key, 'owner')) growth.owners.set(bytesToMapKey(key), record);
     return Array.from(growth.addWrites(writesOf(intent), true), ([{ prefix }, net]) => ({
       prefix,
       isCounted: !growth.isPartial,
@@ -110,7 +119,7 @@ export class UsageTable implements Table {
     if (index.all.length === 0 && !this.#mayBeStored) return flushOf([]);
     const keys = this.#keys;
     const flush = new UsageFlush(index, keys);
-    const intents = [...this.#intents.all];
+    const intents = this.#shares;
     const counted = index.all.filter(({ isCounted }) => isCounted);
     let intended: Growth<Tally> | undefined;
     const readIntents = (): void => {

@@ -1,0 +1,34 @@
+/** Commits a large transaction without blocking the event loop. Stateless. */
+import { KvorumError } from '@kvorum/common';
+import { definitionOf } from '@kvorum/common/internal';
+import type { KeyStep, LargeOutcome } from '../../core/procedures/large-transaction.ts';
+import { hasLargeTransactions, LargeTransaction } from '../../core/procedures/large-transaction.ts';
+import type { Action } from '../../core/procedures/steps.ts';
+import { run } from '../../core/procedures/steps.ts';
+import { toPromise } from '../bridge.ts';
+import type { ClientContext } from '../context.ts';
+import { currentLayout } from '../current-layout.ts';
+import type { CallOptions } from '../key-value.ts';
+import { forEachInSlices } from '../time-slices.ts';
+
+/** The timeout of `options` applies to each part. */
+export async function commitLarge(
+  context: ClientContext,
+  steps: Iterable<KeyStep>,
+  options: CallOptions,
+  skipsChanged = false,
+): Promise<LargeOutcome> {
+  const { clusterVersion } = definitionOf('part');
+  if (!hasLargeTransactions(await currentLayout(context, await context.ready(options), options, clusterVersion))) {
+    const remedy = 'upgrade every member, then run "kvorum cluster finalize"';
+    throw new KvorumError('too-large', `a transaction of this size needs cluster version ${clusterVersion}; ${remedy}`);
+  }
+  const transaction = new LargeTransaction(context, context.core, {
+    requestMs: context.timeoutOf(options),
+    skipsChanged,
+  });
+  await forEachInSlices(steps, (step) => transaction.add(step));
+  const commit: Action<LargeOutcome> = (leftMs, done) =>
+    run(transaction.commit(), () => context.clock.monotonicMs(), leftMs, done);
+  return toPromise(commit, options.signal, undefined, Infinity);
+}

@@ -1,0 +1,194 @@
+/**
+ * Divides a transaction into parts, and commits them together. docs/internals/large-transactions.md has the rules.
+ *
+ * State: the parts. Invariants: the keys of a group keep their order; only the failure of `end-parts` can leave the outcome unknown.
+ */
+import type { CommandResult, FailedCheck, GroupId, Layout, TransactionOperation, Version } from '@kvorum/common';
+import { clusterVersionOf, failureText, groupOfKey, KvorumError, TRANSACTION_PARTITIONS_MAX } from '@kvorum/common';
+import type { EndPartsCommand, PartCommand } from '@kvorum/common/internal';
+import { definitionOf, PARTS_HOME } from '@kvorum/common/internal';
+import { hasDistributed } from '../admission.ts';
+import type { ClientPorts } from '../routes.ts';
+import { throwAsNotApplied } from './errors.ts';
+import type { RequestCore, Submitted } from './requests.ts';
+import { submitting, unexpectedReply } from './requests.ts';
+import type { Action, Steps } from './steps.ts';
+import { pause, perform } from './steps.ts';
+
+/** All that a transaction does with one key. */
+export interface KeyStep {
+  readonly key: Uint8Array;
+  /** The version that the key must have. */
+  readonly version?: Version | undefined;
+  readonly operation?: TransactionOperation | undefined;
+}
+
+export interface LargeOutcome {
+  isCommitted: boolean;
+  /** The steps whose keys have another version. Without a commit, there may be more. */
+  readonly changed: Map<KeyStep, FailedCheck>;
+  /** The number of deleted keys that existed. */
+  deleted: number;
+}
+
+export interface LargeOptions {
+  /** The timeout of each request, so that progress extends the transaction's time. */
+  readonly requestMs: number;
+  /** Whether the transaction commits without the steps whose keys have changed. */
+  readonly skipsChanged?: boolean;
+  readonly partKeysMax?: number;
+}
+
+type Ports = Pick<ClientPorts, 'clock' | 'random'>;
+type Part = readonly KeyStep[];
+
+/** A replica applies such a part in a few milliseconds. */
+const PART_KEYS_MAX = 1000;
+const PART_BYTES_MAX = 256 * 1024;
+const POLL_MS = 50;
+/** A turn is lost when a leader fails. */
+const TURNS_MAX = 8;
+
+export function hasLargeTransactions(layout: Layout): boolean {
+  return clusterVersionOf(layout) >= definitionOf('part').clusterVersion && hasDistributed(layout);
+}
+
+export class LargeTransaction {
+  readonly #ports: Ports;
+  readonly #core: RequestCore;
+  readonly #options: LargeOptions;
+  /** The parts, in the order of their latest steps. */
+  readonly #parts = new Set<Part>();
+  readonly #open = new Map<GroupId, { readonly steps: KeyStep[]; bytes: number }>();
+
+  /** The core must know the layout. */
+  constructor(ports: Ports, core: RequestCore, options: LargeOptions) {
+    this.#ports = ports;
+    this.#core = core;
+    this.#options = options;
+  }
+
+  /** Each key may be added once. Throws `too-large`. */
+  add(step: KeyStep): void {
+    const { partKeysMax = PART_KEYS_MAX } = this.#options;
+    const group = groupOfKey(this.#core.layout as Layout, step.key);
+    const bytes = 2 * step.key.length + (step.operation?.type === 'put' ? step.operation.value.length : 0);
+    let part = this.#open.get(group);
+    if (part === undefined || part.steps.length === partKeysMax || part.bytes + bytes > PART_BYTES_MAX)
+      this.#open.set(group, (part = { steps: [], bytes: 0 }));
+    if (this.#open.size > TRANSACTION_PARTITIONS_MAX)
+      throw new KvorumError(
+        'too-large',
+        `the transaction exceeds ${TRANSACTION_PARTITIONS_MAX} partitions; give its keys a tag`,
+      );
+    part.steps.push(step);
+    part.bytes += bytes;
+    this.#parts.delete(part.steps);
+    this.#parts.add(part.steps);
+  }
+
+  *commit(): Steps<LargeOutcome> {
+    for (let turn = 0; turn < TURNS_MAX; turn += 1) {
+      const outcome = yield* new Turn(this.#ports, this.#core, this.#options, [...this.#parts]).run();
+      if (outcome !== undefined) return outcome;
+    }
+    throw new KvorumError(
+      'unavailable',
+      `the transaction lost a leader ${TURNS_MAX} times; check "kvorum cluster status"`,
+    );
+  }
+}
+
+/** One attempt to commit the parts. */
+class Turn {
+  readonly #ports: Ports;
+  readonly #core: RequestCore;
+  readonly #options: LargeOptions;
+  readonly #unsent: Part[];
+  readonly #id: number;
+  readonly #key: Uint8Array;
+  readonly #outcome: LargeOutcome = { isCommitted: false, changed: new Map(), deleted: 0 };
+  #prepared = 0;
+
+  constructor(ports: Ports, core: RequestCore, options: LargeOptions, parts: Part[]) {
+    this.#ports = ports;
+    this.#core = core;
+    this.#options = options;
+    this.#unsent = parts;
+    this.#id = (ports.random.nextUint32() >>> 16) * 2 ** 32 + ports.random.nextUint32();
+    this.#key = (parts[0]?.[0] as KeyStep).key;
+  }
+
+  /** Returns undefined if the turn was lost, and nothing was written. */
+  *run(): Steps<LargeOutcome | undefined> {
+    const [outcome, end] = [this.#outcome, { type: 'end-parts', key: this.#key, count: 0 } as const];
+    try {
+      const state = yield* this.#prepareAll();
+      if (state !== 'prepared') return state === 'lost' ? undefined : outcome;
+      outcome.isCommitted = (yield* this.#send({ ...end, count: this.#prepared })).type === 'committed';
+      return outcome.isCommitted ? outcome : undefined;
+    } finally {
+      // Home would otherwise keep the locks until it finds the client silent.
+      if (!outcome.isCommitted) this.#submitting(end)(Infinity, () => undefined);
+    }
+  }
+
+  *#prepareAll(): Steps<'prepared' | 'rejected' | 'lost'> {
+    try {
+      let turn;
+      while ((turn = yield* this.#sendPart(0, [])).type === 'reserved' && turn.state === 'waiting')
+        yield* perform(pause(this.#ports.clock, POLL_MS));
+      for (let number = 1; this.#unsent.length > 0; number += 1) {
+        const result = yield* this.#prepare(number, this.#unsent.shift() as Part);
+        if (result?.type === 'reserved') return 'lost';
+        if (result?.type === 'rejected' && this.#options.skipsChanged !== true) return 'rejected';
+      }
+      return this.#prepared === 0 ? 'rejected' : 'prepared';
+    } catch (error) {
+      return throwAsNotApplied(error);
+    }
+  }
+
+  /** A part whose stored values are too much to read at once returns to the queue in halves, and a rejected one without its changed keys. */
+  *#prepare(number: number, part: Part): Steps<CommandResult | undefined> {
+    let result;
+    try {
+      result = yield* this.#sendPart(number, part);
+    } catch (error) {
+      if (!(error instanceof KvorumError && error.detail === failureText('too-large')) || part.length === 1)
+        throw error;
+      return void this.#unsent.unshift(part.slice(0, part.length >> 1), part.slice(part.length >> 1));
+    }
+    const outcome = this.#outcome;
+    if (result.type === 'committed') {
+      this.#prepared += 1;
+      outcome.deleted += result.results.filter((step) => step.type === 'deleted' && step.existed).length;
+    } else if (result.type === 'rejected') {
+      const checked = part.filter(({ version }) => version !== undefined);
+      for (const check of result.failed) outcome.changed.set(checked[check.index] as KeyStep, check);
+      const rest = part.filter((step) => !outcome.changed.has(step));
+      if (rest.length > 0) this.#unsent.unshift(rest);
+    }
+    return result;
+  }
+
+  #sendPart(number: number, part: Part): Steps<CommandResult> {
+    const checks = part.flatMap(({ key, version }) =>
+      version === undefined ? [] : ({ type: 'version', key, version } as const),
+    );
+    const operations = part.flatMap(({ operation }) => operation ?? []);
+    return this.#send({ type: 'part', key: part[0]?.key ?? this.#key, number, checks, operations });
+  }
+
+  *#send(command: PartCommand | EndPartsCommand): Steps<CommandResult> {
+    const { reply } = yield* perform(this.#submitting(command));
+    if (reply.type !== 'result') throw unexpectedReply(command.type, reply);
+    return reply.result;
+  }
+
+  #submitting(command: PartCommand | EndPartsCommand): Action<Submitted> {
+    const named = { ...command, reservation: this.#id };
+    const submit = submitting(this.#core, named, { group: PARTS_HOME });
+    return (timeoutMs, done) => submit(Math.min(timeoutMs, this.#options.requestMs), done);
+  }
+}

@@ -1,0 +1,101 @@
+/** The commands of a large transaction. A client's request names the transaction as its reservation. docs/internals/large-transactions.md has the rules. */
+import type { GroupId } from '../ids.ts';
+import { TRANSACTION_PARTS_MAX } from '../limits.ts';
+import type { CommandDefinitions, Problem, Target } from './definitions.ts';
+import { badRequest, keylessProblem, sizeProblem } from './definitions.ts';
+import type { Version } from './records.ts';
+import type { Steps } from './transactions.ts';
+import { groupsOfSteps, readSteps, skipSteps, stepsDefinition } from './transactions.ts';
+import type { IntentId } from './two-phase.ts';
+import { ITEM_BYTES, readDataGroup, TIME_MS_MAX } from './two-phase.ts';
+
+/** The home of all large transactions. @internal */
+export const PARTS_HOME: GroupId = 1;
+
+/** Prepares some steps of one group. Number 0 has none, and asks for the turn. @internal */
+export interface PartCommand extends Steps {
+  readonly type: 'part';
+  readonly number: number;
+}
+
+/** Commits the transaction if `count` parts have succeeded. A count of 0 aborts it. `key` is any of its keys. @internal */
+export interface EndPartsCommand {
+  readonly type: 'end-parts';
+  readonly key: Uint8Array;
+  readonly count: number;
+}
+
+/** Commits the intents. It takes the place of `end-parts` in the client's session. @internal */
+export interface DecidePartsCommand {
+  readonly type: 'decide-parts';
+  readonly key: Uint8Array;
+  readonly base: Version;
+  /** The transaction's time in the history must not be earlier. */
+  readonly timeMs: number;
+  readonly intents: readonly IntentId[];
+}
+
+/** @internal */
+export type PartsCommand = PartCommand | EndPartsCommand | DecidePartsCommand;
+
+const feature = {
+  clusterVersion: 5,
+  displayName: 'a transaction of this size',
+  metricLabel: 'atomic',
+  isGroupAddressed: true,
+  isNegotiated: true,
+} as const;
+
+export const partsCommands: CommandDefinitions<PartsCommand> = {
+  part: {
+    ...stepsDefinition,
+    ...feature,
+    tag: 26,
+    write: (writer, command) => stepsDefinition.write(writer.uint(command.number), command),
+    read: (reader, key) => ({ type: 'part', key, number: reader.uint(), ...readSteps(reader) }),
+    skip: (reader) => {
+      reader.uint();
+      return skipSteps(reader);
+    },
+    targetProblem: (command, target) =>
+      groupsOfSteps(target.layout, command).size > 1 ? badRequest('a part spans several groups') : homeProblem(target),
+  },
+  'end-parts': {
+    ...feature,
+    tag: 27,
+    scope: 'key',
+    hasPriority: true,
+    write: (writer, { count }) => void writer.uint(count),
+    read: (reader, key) => ({ type: 'end-parts', key, count: reader.uint() }),
+    payloadBytes: () => 0,
+    problem: ({ key }, limits) => sizeProblem(key.length, 0, limits),
+    targetProblem: (_, target) => homeProblem(target),
+    grows: () => false,
+  },
+  'decide-parts': {
+    ...feature,
+    tag: 28,
+    scope: 'group',
+    isInternal: true,
+    hasPriority: true,
+    write: (writer, { base, timeMs, intents }) =>
+      void writer
+        .uint(base)
+        .uint(timeMs)
+        .list(intents, (w, { group, revision }) => void w.uint(group).uint(revision)),
+    read: (reader, key) => ({
+      type: 'decide-parts',
+      key,
+      base: reader.uint(),
+      timeMs: reader.uint(TIME_MS_MAX),
+      intents: reader.list(TRANSACTION_PARTS_MAX, (r) => ({ group: readDataGroup(r), revision: r.uint() })),
+    }),
+    payloadBytes: ({ intents }) => ITEM_BYTES * intents.length,
+    problem: keylessProblem,
+    grows: () => false,
+  },
+};
+
+function homeProblem({ group }: Target): Problem | undefined {
+  return group === PARTS_HOME ? undefined : badRequest(`the home of a large transaction is group ${PARTS_HOME}`);
+}

@@ -1,0 +1,71 @@
+/**
+ * Gives large transactions their turns, at the leader of their home. docs/internals/large-transactions.md has the rules.
+ *
+ * State: the transaction whose turn it is, and those that wait, in order of arrival. Invariant: a transaction keeps its place only while
+ * its client keeps asking.
+ */
+import type { ExecuteRequest, Version } from '@kvorum/common';
+import type { EndPartsCommand, PartCommand } from '@kvorum/common/internal';
+import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
+import { soleCommand } from '../replication/sole-command.ts';
+import { refusal } from '../replies.ts';
+import type { CoordinationParts } from './coordination.ts';
+import { LargeCoordination } from './large-coordination.ts';
+
+const PLACE_ROUNDS = 10;
+const WAITING_MAX = 1024;
+
+export class LargeTurns {
+  readonly #parts: CoordinationParts;
+  /** The heartbeat rounds for which each keeps its place. */
+  readonly #waiting = new Map<string, number>();
+  #present: { readonly name: string; readonly coordination: LargeCoordination } | undefined;
+
+  constructor(parts: CoordinationParts) {
+    this.#parts = parts;
+  }
+
+  /** The base of the parts that must not be resolved. */
+  get base(): Version | undefined {
+    return this.#present?.coordination.base;
+  }
+
+  onHeartbeatRound(): void {
+    this.#present?.coordination.onHeartbeatRound();
+    for (const [name, rounds] of this.#waiting) {
+      if (rounds === 0) this.#waiting.delete(name);
+      else this.#waiting.set(name, rounds - 1);
+    }
+  }
+
+  take(home: GroupReplica, request: ExecuteRequest, waiter: Waiter): void {
+    const command = soleCommand(request)?.decode() as PartCommand | EndPartsCommand;
+    const name = `${request.principal ?? 0} ${request.reservation ?? 0}`;
+    if (command.type === 'part' && command.number === 0 && this.#present?.name !== name) {
+      if (this.#waiting.size >= WAITING_MAX && !this.#waiting.has(name))
+        return waiter.reply(refusal('busy', 'too many large transactions are waiting; retry later'));
+      const [first] = this.#waiting.set(name, PLACE_ROUNDS).keys();
+      if (this.#present !== undefined || first !== name) return replyWaiting(home, waiter);
+      this.#waiting.delete(name);
+      this.#present = {
+        name,
+        coordination: new LargeCoordination(this.#parts, home, () => (this.#present = undefined)),
+      };
+    }
+    // Rule 4: the log answers with `ended`, or with the stored verdict.
+    if (this.#present?.name !== name || !this.#present.coordination.take(request, command, waiter))
+      this.#parts.host.admit(home, request, waiter);
+  }
+}
+
+/** A quorum confirms the leader first, so that no client waits at one that is deposed. */
+function replyWaiting(home: GroupReplica, waiter: Waiter): void {
+  const results = [{ type: 'reserved', state: 'waiting' }] as const;
+  home.submit(
+    { type: 'revision', group: home.group, atLeast: 0 },
+    {
+      reply: (reply) =>
+        waiter.reply(reply.type === 'revision' ? { type: 'results', results, served: reply.served } : reply),
+    },
+  );
+}
