@@ -10,11 +10,13 @@ import type { ClientAccount } from '@kvorum/common/internal';
 import type { Step } from './execution/request.ts';
 import { isRequest } from './execution/request.ts';
 import { InputTurn } from './input-turn.ts';
+import { LargeInput } from './large-input.ts';
 import {
   ANONYMOUS_REQUEST_BYTES_MAX,
   BATCH_BYTES_MAX,
   BATCH_KEYS_MAX,
   INPUT_BYTES_MAX,
+  REQUEST_BYTES_MAX,
   STALL_MS_MAX,
 } from './limits.ts';
 import { Outbox } from './outbox.ts';
@@ -36,7 +38,8 @@ export class Connection implements Holder, Outlet {
   readonly #outbox: Outbox;
   readonly #turn: InputTurn;
   readonly #closed: Promise<unknown>;
-  readonly #parser = new RequestParser((received) => this.#receive(received));
+  readonly #parser: RequestParser;
+  readonly #large: LargeInput;
   #inbox: Received[] = [];
   #inboxBytes = 0;
   #steps: Step[] = [];
@@ -57,6 +60,16 @@ export class Connection implements Holder, Outlet {
     this.#outbox = new Outbox(socket);
     const isExecuting = (): boolean => this.#isWorking && this.#stepBytes > 0;
     this.#turn = new InputTurn(session.shared.inputGate, () => this.#advance(), isExecuting);
+    this.#parser = new RequestParser(
+      (received) => this.#receive(received),
+      session.shared.large.limits.requestBytesMax,
+    );
+    this.#large = new LargeInput(session.shared.largeInputGate, {
+      inputBytes: () => this.#inputBytes + session.multi.heldBytes,
+      isExecuting,
+      onStart: () => this.#advance(),
+      onStalled: () => this.evict('stalled'),
+    });
     this.#closed = new Promise((resolve) => socket.once('close', resolve));
     socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     socket.on('drain', () => {
@@ -122,7 +135,8 @@ export class Connection implements Holder, Outlet {
     clearTimeout(this.#stallTimer);
     this.#turn.end();
     this.#session.onSocketClosed();
-    if (this.#isWorking) this.#session.abandon(this.#stepBytes);
+    if (!this.#isWorking) this.#large.end();
+    else if (!this.#large.hasTurn) this.#session.abandon(this.#stepBytes);
     this.#dropCommands();
     this.#outbox.clear();
     this.#session.shared.remove(this);
@@ -194,11 +208,18 @@ export class Connection implements Holder, Outlet {
     const session = this.#session;
     const heldBytes = this.#inputBytes + session.heldBytes + this.#outbox.bytes;
     if (session.account !== undefined) session.account.heldBytes = heldBytes;
-    session.shared.hold(this, heldBytes);
+    session.shared.hold(this, heldBytes - (this.#large.hasTurn ? this.#inputBytes + session.multi.heldBytes : 0));
   }
 
   /** While the buffers are crowded, a connection with much input first executes what it has, and then reads on in its turn. */
   #isSlowed(inputBytes: number, isIdle: boolean): boolean {
+    const unfinishedBytes = this.#parser.bufferedBytes + this.#session.multi.heldBytes;
+    if ((this.#large.hasTurn ? inputBytes : unfinishedBytes) > REQUEST_BYTES_MAX) {
+      this.#turn.end();
+      // The next request waits until this one has run, and then for a turn of its own.
+      return !this.#large.request(this.account?.holder ?? ['']) || this.#stepBytes > 0;
+    }
+    this.#large.end();
     if (inputBytes > SMALL_INPUT_BYTES && this.#session.shared.isCrowded && !this.#isEnding)
       return !isIdle || !this.#turn.request(this.account?.holder ?? ['']);
     this.#turn.end();

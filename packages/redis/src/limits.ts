@@ -11,7 +11,7 @@ export const NAME_BYTES_MAX = 1000;
 
 /** About the memory of an argument, besides its bytes. */
 export const ARGUMENT_BYTES = 32;
-/** One command, or all commands of a MULTI, with `ARGUMENT_BYTES` for each argument. */
+/** One command, or all commands of a MULTI, with `ARGUMENT_BYTES` for each argument. Beyond this, the request is large. */
 export const REQUEST_BYTES_MAX = 2 * MIB;
 /** An unfinished command of a connection that is not authenticated. */
 export const ANONYMOUS_REQUEST_BYTES_MAX = 16 * KIB;
@@ -37,5 +37,37 @@ export const STALL_MS_MAX = 10_000;
 /** Subscribers and blocked clients are disconnected if their watch is not current for so long, so that they can try another node. */
 export const CUT_OFF_MS_MAX = 20_000;
 
-/** One script, or one MULTI. */
-export const RUN_MS_MAX = 2000;
+/** What one script or MULTI may take. */
+export interface RunLimits {
+  readonly isLarge: boolean;
+  /** Counted like `REQUEST_BYTES_MAX`. */
+  readonly requestBytesMax: number;
+  readonly keysMax: number;
+  /** What it reads, and what a script passes to commands. */
+  readonly resultBytesMax: number;
+  /** The CPU time of one run. */
+  readonly runMs: number;
+  /** The time for all its attempts. */
+  readonly retryMs: number;
+}
+
+const KEYS_MAX = 16_000;
+
+export function ordinaryLimits(resultBytesMax: number): RunLimits {
+  const sizes = { requestBytesMax: REQUEST_BYTES_MAX, keysMax: KEYS_MAX, resultBytesMax };
+  return { isLarge: false, ...sizes, runMs: 2000, retryMs: RETRY_MS_MAX };
+}
+
+/** The limits of the one large request that a gateway runs at a time. */
+export function largeLimits(resultBytesMax: number): RunLimits {
+  const share = resultBytesMax / RESULT_BYTES_MAX;
+  return {
+    isLarge: true,
+    requestBytesMax: Math.max(REQUEST_BYTES_MAX, Math.floor(48 * MIB * share)),
+    // Release 0.4 took as many blind writes as reads at any budget.
+    keysMax: Math.max(2 * KEYS_MAX, Math.floor(132_000 * share)),
+    resultBytesMax: Math.floor(resultBytesMax * (1 + 2 * share)),
+    runMs: 30_000,
+    retryMs: 120_000,
+  };
+}

@@ -13,10 +13,11 @@ import type { ClientAccount } from '@kvorum/common/internal';
 import { Shares, unlistedAccount } from '@kvorum/common/internal';
 import { createServerClock } from './data/server-clock.ts';
 import { Executor } from './execution/executor.ts';
+import { LargeRequests } from './execution/large-requests.ts';
 import { ReadBudget } from './execution/read-budget.ts';
 import { Runners } from './execution/runners.ts';
 import { Store } from './execution/store.ts';
-import { REQUEST_BYTES_MAX } from './limits.ts';
+import { largeLimits, ordinaryLimits, REQUEST_BYTES_MAX } from './limits.ts';
 import { RedisMetrics } from './redis-metrics.ts';
 import type { GatewayNode } from './services/own-cluster.ts';
 import { Services } from './services/services.ts';
@@ -64,6 +65,9 @@ export class Shared {
   readonly connections = new Map<Holder, number>();
   /** The turns to read a large command while the buffers are crowded. */
   readonly inputGate: Gate;
+  /** The turn to read and run a large request, whose bytes do not count among the buffers. */
+  readonly largeInputGate = new Gate(1, 'large commands');
+  readonly large: LargeRequests;
   readonly #pool: ClientPool;
   readonly #runners: Runners;
   readonly #executors = new WeakMap<Client, Executor>();
@@ -85,7 +89,8 @@ export class Shared {
     this.inputGate = new Gate(Math.max(1, Math.floor(this.crowdedBytes / REQUEST_BYTES_MAX)), 'large commands');
     this.onError = onError;
     this.#pool = new ClientPool(settings.limits.httpClientsMax, settings.timings.httpIdleMs);
-    this.#runners = new Runners(() => startThread(threadProgram), redisResultBytesMax);
+    this.#runners = new Runners(() => startThread(threadProgram), ordinaryLimits(redisResultBytesMax));
+    this.large = new LargeRequests(() => startThread(threadProgram), largeLimits(redisResultBytesMax));
   }
 
   get crowdedBytes(): number {
@@ -105,6 +110,7 @@ export class Shared {
       new Executor({
         store: new Store(client, caller.sharedAccount?.() ?? unlistedAccount([caller.id]), this.#budget, this.services),
         runners: this.#runners,
+        large: this.large,
         metrics: this.metrics,
         clock: this.#clock,
         onError: this.onError,
@@ -133,6 +139,6 @@ export class Shared {
 
   async close(): Promise<void> {
     clearInterval(this.#ticks);
-    await Promise.all([this.#pool.close(), this.#runners.close(), this.services.close()]);
+    await Promise.all([this.#pool.close(), this.#runners.close(), this.large.close(), this.services.close()]);
   }
 }

@@ -1,5 +1,6 @@
 /** What a draft gets from the transaction that runs it, and what it hands back. */
 import type { Layout, Version } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
 import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
 import { fail } from '../resp/reply.ts';
 import type { ServerClock } from './server-clock.ts';
@@ -37,6 +38,7 @@ export interface DraftHost {
   readonly clock: ServerClock;
   readonly layout: Shape;
   readonly resultBytesMax: number;
+  readonly keysMax: number;
   /** The latest text of some pages, by key. */
   readonly pageCache: { get(key: string): string | undefined; set(key: string, text: string): unknown };
   /** Returns once `reads` has these keys and queries. Otherwise it throws, and the draft is of no further use. */
@@ -48,4 +50,11 @@ export function requireFinalized({ clusterVersion }: Shape, feature: string): vo
   if (clusterVersion >= HIDDEN_KEYS_VERSION) return;
   const cause = `${feature} needs cluster version ${HIDDEN_KEYS_VERSION}, and the cluster has ${clusterVersion}`;
   fail(`ERR ${cause}; upgrade every member, then run "kvorum cluster finalize"`);
+}
+
+export const TOO_MANY_KEYS = 'the request touches more than';
+
+export function checkKeyCount(count: number, keysMax: number): void {
+  if (count > keysMax)
+    throw new KvorumError('too-large', `${TOO_MANY_KEYS} ${keysMax} keys, and wrote nothing; split it`);
 }

@@ -9,7 +9,7 @@ import { KEY_TTL_MS_MAX } from '@kvorum/common';
 import { fail } from '../resp/reply.ts';
 import { cursorOf } from './cursor.ts';
 import type { Change, DraftHost, Stored, Ttl } from './draft-host.ts';
-import { requireFinalized } from './draft-host.ts';
+import { checkKeyCount, requireFinalized } from './draft-host.ts';
 import { Glob } from './glob.ts';
 import { parseItems } from './items.ts';
 import { checkChannel, databasePrefix, isHiddenKey, keyOf, queryOf } from './names.ts';
@@ -32,6 +32,7 @@ export class Draft {
   readonly cursors = new Map<string, string>();
   /** If it is set, it gets each key and each query for receivers that the commands look at. */
   trace: Set<string> | undefined;
+  readonly #touched = new Set<string>();
   readonly #writes: Writes;
   /** The current values of the keys that were decoded or written. */
   readonly #values = new Map<string, Value | undefined>();
@@ -49,10 +50,12 @@ export class Draft {
     return [...this.#reportedTtls.keys()].some((key) => this.#storedTtl(key) === 0);
   }
 
-  /** Fails for an invalid name. */
+  /** Fails for an invalid name. Throws `too-large`. */
   keyOf(name: string): string {
     if (this.database > 0) requireFinalized(this.host.layout, 'a database other than 0');
-    return keyOf(this.database, name);
+    const key = keyOf(this.database, name);
+    checkKeyCount(this.#touched.add(key).size, this.host.keysMax);
+    return key;
   }
 
   /** Reads the keys in one round. */

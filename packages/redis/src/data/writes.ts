@@ -28,7 +28,7 @@ const MOVED_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 const CHANGES_BEFORE_MOVE_MAX = 2000;
 const FREED_PAGES_MAX = 2048;
 
-type Host = Omit<DraftHost, 'nowMs' | 'clock'>;
+type Host = Omit<DraftHost, 'nowMs' | 'clock' | 'keysMax'>;
 
 export class Writes implements PageHost {
   readonly changes: Change[] = [];
@@ -37,6 +37,8 @@ export class Writes implements PageHost {
   readonly #pages = new Map<Collection, Pages>();
   readonly #messages: Change[] = [];
   #stamp: string | undefined;
+  /** The messages' keys have it, with a counter of two bytes. */
+  #nonce = '';
   /** The size in pages of the collections that were one value and are due to move. */
   #movedBytes = 0;
 
@@ -82,7 +84,8 @@ export class Writes implements PageHost {
 
   addMessage(channel: string, value: string): void {
     const { length } = this.#messages;
-    const key = eventKeyOf(this.stamp + String.fromCharCode((length >> 8) & 255, length & 255), channel);
+    if (length % 2 ** 16 === 0) this.#nonce = randomText(STAMP_BYTES);
+    const key = eventKeyOf(this.#nonce + String.fromCharCode((length >> 8) & 255, length & 255), channel);
     this.#messages.push({ type: 'put', key, value, ttl: 'none' });
   }
 

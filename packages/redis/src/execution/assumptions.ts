@@ -6,14 +6,18 @@
  * State: the keys that were guessed or assumed in one run, and the number of its waits for other keys.
  */
 import { isReadAhead, parseQuery } from '../data/names.ts';
-import { BATCH_KEYS_MAX } from '../limits.ts';
 
 const WAITS_MAX = 8;
 
 export class Assumptions {
   readonly keys: string[] = [];
   readonly #guessed = new Set<string>();
+  readonly #keysMax: number;
   #waits = 0;
+
+  constructor(keysMax: number) {
+    this.#keysMax = keysMax;
+  }
 
   covers(needs: readonly string[]): boolean {
     return this.#waits >= WAITS_MAX && this.#areUnforeseen(needs);
@@ -22,7 +26,7 @@ export class Assumptions {
   /** Returns false if the run must end. A script that searches for a key that exists would otherwise go on without end. */
   add(needs: readonly string[]): boolean {
     for (const need of needs) this.keys.push(need);
-    return this.keys.length <= BATCH_KEYS_MAX;
+    return this.keys.length <= this.#keysMax;
   }
 
   onWait(needs: readonly string[], guesses: readonly string[]): void {

@@ -8,7 +8,6 @@ import type { Worker } from 'node:worker_threads';
 import { Gate } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { RUN_MS_MAX } from '../limits.ts';
 import type { Reader } from './reader.ts';
 import type { Batch, Outcome } from './run-batch.ts';
 import type { ReadAnswer, ReadRequest, ThreadOutcome, ThreadTask } from './thread-protocol.ts';
@@ -82,7 +81,7 @@ export class BatchThread {
         } else if (Atomics.load(shared, IS_WAITING) === 0) {
           const index = Atomics.load(shared, STEP);
           [watched, ticks] = [index, (index === watched ? ticks : 0) + share];
-          if (index >= 0 && ticks > RUN_MS_MAX / TICK_MS) stop(`it ran for more than ${RUN_MS_MAX / 1000} s`);
+          if (index >= 0 && ticks > batch.runMs / TICK_MS) stop(`it ran for more than ${batch.runMs / 1000} s`);
         }
       }, TICK_MS);
       const unlisten = (): void => {

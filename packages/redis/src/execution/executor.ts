@@ -11,13 +11,15 @@ import { toBytes } from '../resp/reply.ts';
 import { failureReply, isExpected } from './failures.ts';
 import type { Queued } from './key-queues.ts';
 import { KeyQueues } from './key-queues.ts';
+import type { LargeRequests } from './large-requests.ts';
 import { callNatively } from './native-calls.ts';
 import type { Request, Step } from './request.ts';
 import { isRequest } from './request.ts';
 import type { TransactionHost } from './transact.ts';
-import { transact } from './transact.ts';
+import { Oversized, transact } from './transact.ts';
 
 export interface ExecutorHost extends TransactionHost {
+  readonly large: LargeRequests;
   readonly onError: (error: unknown) => void;
 }
 
@@ -49,7 +51,7 @@ export class Executor {
     const [first] = steps as readonly [Step];
     if (steps.length > 1 || !isRequest(first) || this.#mustQueue(first)) return this.#submit(steps, extend);
     return (
-      callNatively(this.host.store, first)?.then(
+      callNatively(this.host, first)?.then(
         (reply) => (reply === undefined ? this.#submit(steps, extend) : [encodeReply(reply, first.protocol)]),
         (cause: unknown) => this.#failures(steps, cause),
       ) ?? this.#submit(steps, extend)
@@ -65,7 +67,8 @@ export class Executor {
   #submit(steps: readonly Step[], extend: Job['extend']): Promise<string[]> {
     const requests = steps.filter(isRequest);
     const written = new Set<string>();
-    for (const request of requests) if (request.writes) for (const key of request.keys) written.add(key);
+    for (const request of requests)
+      if (request.writes && !this.#isLarge(request)) for (const key of request.keys) written.add(key);
     const keys = [...written];
     const bytes = requests.reduce((sum, request) => sum + request.bytes, 0);
     return new Promise((resolve) => {
@@ -107,7 +110,7 @@ export class Executor {
       }
     };
     try {
-      const replies = await transact(this.host, steps, grow);
+      const replies = await this.#transact(steps, grow);
       for (const job of jobs) job.answer(replies.splice(0, job.steps.length));
     } catch (cause) {
       const isDefinite = cause instanceof KvorumError && cause.outcome === 'not-applied';
@@ -117,6 +120,21 @@ export class Executor {
         await Promise.all(jobs.map((job) => this.#run([job])));
       else for (const job of jobs) job.answer(this.#failures(job.steps, cause));
     }
+  }
+
+  async #transact(steps: readonly Step[], grow: () => void): Promise<string[]> {
+    const { large } = this.host;
+    try {
+      if (!steps.some((step) => this.#isLarge(step))) return await transact(this.host, steps, grow);
+    } catch (cause) {
+      if (!(cause instanceof Oversized)) throw cause;
+    }
+    return large.run(this.host, (host) => transact(host, steps));
+  }
+
+  #isLarge(step: Step): boolean {
+    const { keysMax, requestBytesMax } = this.host.runners.limits;
+    return isRequest(step) && (step.bytes > requestBytesMax || step.keys.length > keysMax);
   }
 
   async #runInHalves(jobs: readonly Job[]): Promise<void> {

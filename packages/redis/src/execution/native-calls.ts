@@ -1,24 +1,25 @@
 /** The commands that, when they come alone, are one call of the client and need no transaction. Stateless. */
 import type { Client } from '@kvorum/client';
+import type { KeyStep } from '@kvorum/client/internal';
+import { forEachInSlices } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
-import { linkOf } from '@kvorum/common/internal';
 import type { Arguments } from '../commands/command.ts';
 import { argumentsOf } from '../commands/command.ts';
 import { deltas } from '../commands/strings.ts';
+import { checkKeyCount } from '../data/draft-host.ts';
 import { WRONG_TYPE } from '../data/draft.ts';
 import { decodeLink, decodeValue, encodeValue } from '../data/value.ts';
-import { BATCH_KEYS_MAX } from '../limits.ts';
+import { BATCH_KEYS_MAX, REQUEST_BYTES_MAX } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
 import { error, fromBytes, OK, toBytes } from '../resp/reply.ts';
-import { ignoreOutage } from '../services/own-cluster.ts';
+import type { LargeRequests } from './large-requests.ts';
 import type { Request } from './request.ts';
-import type { Store } from './store.ts';
+import type { TransactionHost } from './transact.ts';
 
 /** Its arguments have stored keys instead of names. Resolves with undefined if it has changed nothing, and a transaction must give the reply. May throw a `ReplyError`. */
 type NativeCall = (client: Client, args: Arguments) => Promise<Reply | undefined>;
 
-/** Bounds the values that a DEL holds in memory. The pages of further keys wait for a sweep. */
-const READ_KEYS_MAX = 8;
+type Host = TransactionHost & { readonly large: LargeRequests };
 
 const calls = new Map<string, NativeCall>([
   ['get', get],
@@ -32,14 +33,16 @@ const calls = new Map<string, NativeCall>([
 ]);
 
 /** Undefined if the request has no native call. */
-export function callNatively(store: Store, request: Request): Promise<Reply | undefined> | undefined {
+export function callNatively(host: Host, request: Request): Promise<Reply | undefined> | undefined {
+  const { store } = host;
   const words = request.commands[0];
   if (words === undefined || request.watched !== undefined || request.keys.length === 0) return undefined;
   if (words[0] === 'set' && words.length > 3) return undefined;
   const call = calls.get(words[0] as string);
   // An invalid name has no key.
+  if (call === remove && request.keys.length !== words.length - 1) return undefined;
   if (call === remove)
-    return request.keys.length === words.length - 1 ? removeWithPages(store, request.keys) : undefined;
+    return request.keys.length > BATCH_KEYS_MAX ? removeMany(host, request) : remove(store.client, request.keys);
   return call?.(store.client, argumentsOf(words.with(1, request.keys[0] as string)));
 }
 
@@ -62,14 +65,21 @@ function add(client: Client, key: string, delta: bigint): Promise<Reply | undefi
   );
 }
 
-/** In a cluster with quotas, it first reads the keys, to tell the sweeper of their pages. */
-async function removeWithPages({ client, services }: Store, keys: readonly string[]): Promise<number> {
-  if (services.cluster.shape?.hasQuotas !== true) return remove(client, keys);
-  const idOf = (key: string) => client.get(toBytes(key)).then((found) => found && linkOf(found.value), ignoreOutage);
-  const ids = await Promise.all(keys.slice(0, READ_KEYS_MAX).map(idOf));
-  const removed = await remove(client, keys);
-  for (const id of ids) if (id !== undefined) services.sweeper.onUnlinked(id);
-  return removed;
+/** It reads nothing, so no writer can starve it. A DEL of ordinary size that no transaction can hold runs in several. */
+async function removeMany(host: Host, { keys, bytes }: Request): Promise<number> {
+  try {
+    return await host.large.run(host, async ({ store }) => {
+      const steps = new Map<string, KeyStep>();
+      await forEachInSlices(keys, (name) => {
+        const key = toBytes(name);
+        checkKeyCount(steps.set(name, { key, operation: { type: 'delete', key } }).size, host.large.limits.keysMax);
+      });
+      return (await store.parts.commitLarge(steps.values())).deleted;
+    });
+  } catch (cause) {
+    if (!hasCode(cause, 'too-large') || bytes > REQUEST_BYTES_MAX) throw cause;
+    return remove(host.store.client, keys);
+  }
 }
 
 async function remove(client: Client, keys: readonly string[]): Promise<number> {

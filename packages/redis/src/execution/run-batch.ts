@@ -7,13 +7,14 @@ import type { Script } from '../commands/scripts.ts';
 import { runCommand } from '../commands/table.ts';
 import { Draft } from '../data/draft.ts';
 import type { Change, DraftHost } from '../data/draft-host.ts';
+import type { RunLimits } from '../limits.ts';
 import { checkResultBytes, encodeReply } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { NO_ARRAY, replyOf } from '../resp/reply.ts';
 import type { Request, Step } from './request.ts';
 import { commandOf, isRequest, scriptIn } from './request.ts';
 
-export interface Batch extends Omit<DraftHost, 'fetch' | 'pageCache'> {
+export interface Batch extends Omit<DraftHost, 'fetch' | 'pageCache'>, RunLimits {
   readonly steps: readonly Step[];
 }
 
@@ -52,6 +53,7 @@ const UNREAD = new Error('the draft lacks a read');
 /** A runner that cannot wait goes on after a command that lacks a read, to find what the later commands lack. */
 export function runBatch(batch: Batch, runner: Runner): Outcome {
   const { steps, resultBytesMax } = batch;
+  const isJoined = steps.length > 1 && !batch.isLarge;
   const unread = new Set<string>();
   const fetch = (needs: readonly string[]): void => {
     if (runner.read?.(needs) === true) return;
@@ -65,7 +67,7 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
     for (const [index, step] of steps.entries()) {
       const reply = isRequest(step) ? runRequest(draft, step, runner, index) : step;
       if (reply === undefined) break;
-      checkResultBytes((bytes += reply.length), steps.length > 1 ? resultBytesMax * JOINED_SHARE : resultBytesMax);
+      checkResultBytes((bytes += reply.length), isJoined ? resultBytesMax * JOINED_SHARE : resultBytesMax);
       replies.push(reply);
     }
     if (unread.size > 0) throw UNREAD;

@@ -6,7 +6,7 @@ import type { Worker } from 'node:worker_threads';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import type { DraftHost } from '../data/draft-host.ts';
-import { RETRY_MS_MAX } from '../limits.ts';
+import type { RunLimits } from '../limits.ts';
 import { BatchThread } from './batch-thread.ts';
 import { createPageCache } from './page-cache.ts';
 import type { Reader } from './reader.ts';
@@ -21,26 +21,26 @@ const RUNS_ON_LOOP_MAX = 8;
 const PAGES_ON_LOOP_MAX = 256;
 
 export class Runners {
+  readonly limits: RunLimits;
   readonly #forScripts: BatchThread;
   readonly #forSlowBatches: BatchThread;
-  readonly #resultBytesMax: number;
   readonly #pageCache: DraftHost['pageCache'];
 
-  constructor(startThread: () => Worker, resultBytesMax: number) {
-    this.#resultBytesMax = resultBytesMax;
-    this.#pageCache = createPageCache(resultBytesMax);
+  constructor(startThread: () => Worker, limits: RunLimits) {
+    this.limits = limits;
+    this.#pageCache = createPageCache(limits.resultBytesMax);
     this.#forScripts = new BatchThread(startThread);
     this.#forSlowBatches = new BatchThread(startThread);
   }
 
   async run(
     account: ClientAccount,
-    given: Omit<Batch, 'reads' | 'resultBytesMax'>,
+    given: Omit<Batch, 'reads' | keyof RunLimits>,
     reader: Reader,
     deadlineMs: number,
   ): Promise<Ending> {
-    const batch = { ...given, reads: reader.values, resultBytesMax: this.#resultBytesMax };
-    let thread = hasScript(batch.steps) ? this.#forScripts : undefined;
+    const batch = { ...given, ...this.limits, reads: reader.values };
+    let thread = batch.isLarge || hasScript(batch.steps) ? this.#forScripts : undefined;
     for (let runs = 1; ; runs += 1) {
       const endMs = performance.now() + TURN_MS_MAX;
       const outcome =
@@ -51,7 +51,7 @@ export class Runners {
         throw new KvorumError('too-large', 'the commands take too long together');
       if (outcome.type !== 'unread' && outcome.type !== 'out-of-time') return outcome;
       if (performance.now() > deadlineMs)
-        throw new KvorumError('busy', `reading its keys took more than ${RETRY_MS_MAX / 1000} s`);
+        throw new KvorumError('busy', `reading its keys took more than ${batch.retryMs / 1000} s`);
       if (outcome.type === 'unread') await reader.load(outcome.needs);
       if (outcome.type !== 'unread' || runs === RUNS_ON_LOOP_MAX || outcome.needs.length > PAGES_ON_LOOP_MAX)
         thread ??= this.#forSlowBatches;

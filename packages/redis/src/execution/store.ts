@@ -1,20 +1,19 @@
 /** The cluster as the gateway's transactions use it, with one caller's rights. State: the keys that have had conflicts. */
 import type { Client } from '@kvorum/client';
-import type { RecordRead, Reservation, TransactionParts } from '@kvorum/client/internal';
-import { Gate, transactionPartsOf } from '@kvorum/client/internal';
+import type { KeyStep, RecordRead, Reservation, TransactionParts } from '@kvorum/client/internal';
+import { forEachInSlices, Gate, transactionPartsOf } from '@kvorum/client/internal';
 import type { Expiry, TransactionOperation, Version } from '@kvorum/common';
 import { KEEP_EXPIRY, KEY_TTL_MS_MIN, KvorumError, NO_EXPIRY } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
 import { LRUCache } from 'lru-cache';
-import type { Change, Shape, Ttl } from '../data/draft-host.ts';
+import type { Change, Reads, Shape, Ttl } from '../data/draft-host.ts';
 import { Glob, matches, TOO_SLOW } from '../data/glob.ts';
 import { encodeItems } from '../data/items.ts';
 import { databasePrefix, isHiddenKey } from '../data/names.ts';
 import { headKeyOf } from '../data/pages.ts';
 import { newIdBeside } from '../data/writes.ts';
 import { ARGUMENT_BYTES, BATCH_BYTES_MAX, BATCH_KEYS_MAX, KEY_BYTES_MAX, LISTING_BYTES } from '../limits.ts';
-import { checkResultBytes } from '../resp/encode-reply.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import type { Services } from '../services/services.ts';
 import { HotKeys } from './hot-keys.ts';
@@ -108,12 +107,34 @@ export class Store {
     }
   }
 
+  /** Like `commit`, for a transaction of any size. It may return only some of the keys that have changed. */
+  async commitLarge(used: readonly string[], reads: Reads, changes: readonly Change[]): Promise<string[]> {
+    const unwritten = new Set<string>();
+    const written: KeyStep[] = [];
+    const versionOf = (key: string): Version => reads.get(key)?.version ?? 0;
+    await forEachInSlices(used, (key) => void unwritten.add(key));
+    await forEachInSlices(changes, (change) => {
+      const operation = operationOf(change);
+      written.push({
+        key: operation.key,
+        version: unwritten.delete(change.key) ? versionOf(change.key) : undefined,
+        operation,
+      });
+    });
+    // A written key blocks its readers, and a message all later ones, so those are locked last.
+    function* steps(): Iterable<KeyStep> {
+      for (const key of unwritten) yield { key: toBytes(key), version: versionOf(key) };
+      yield* written;
+    }
+    const { changed } = await this.parts.commitLarge(steps());
+    return Array.from(changed.keys(), ({ key }) => fromBytes(key));
+  }
+
   async #read(keys: readonly Uint8Array[], withTtl: boolean, hold: Hold): Promise<RecordRead[]> {
     const reads: RecordRead[] = [];
     let bytes = 0;
     const count = (read: RecordRead): RecordRead => {
-      checkResultBytes((bytes += READ_BYTES + (read.found?.value.length ?? 0)));
-      hold(bytes);
+      hold((bytes += READ_BYTES + (read.found?.value.length ?? 0)));
       return read;
     };
     while (reads.length < keys.length) {

@@ -5,7 +5,6 @@
 import type { MessagePort } from 'node:worker_threads';
 import { parentPort, receiveMessageOnPort } from 'node:worker_threads';
 import type { DraftHost, Stored } from '../data/draft-host.ts';
-import { RUN_MS_MAX } from '../limits.ts';
 import { Assumptions } from './assumptions.ts';
 import { limitGarbage } from './garbage.ts';
 import { Lua } from './lua.ts';
@@ -34,8 +33,8 @@ async function run({ batch, mayAssume, shared }: ThreadTask): Promise<ThreadOutc
   if (hasScript(batch.steps)) lua ??= await Lua.start(batch.resultBytesMax);
   const reads = batch.reads as Map<string, Stored | undefined>;
   const guesser = readAhead.begin(batch.steps);
-  let endMs = performance.now() + RUN_MS_MAX / 2;
-  const assumptions = mayAssume ? new Assumptions() : undefined;
+  let endMs = performance.now() + batch.runMs / 2;
+  const assumptions = mayAssume ? new Assumptions(batch.keysMax) : undefined;
   const outcome = runBatch(batch, {
     pageCache: (pageCache ??= createPageCache(batch.resultBytesMax)),
     // Many slow steps end the batch between two of them, so that it is split.

@@ -10,16 +10,21 @@
  *    again on reads that are. If that keeps happening, the keys are reserved as in step 3.
  * 5. A read of an overdue key's TTL waits briefly for the key's removal. A client could otherwise write that TTL back without end.
  * 6. A lone request that is too large because it touches collections that are whole values moves those into pages, and starts again.
+ * 7. If it is still too large, it fails as `Oversized`, and runs again as a large request. That reserves its keys at once.
+ * 8. An attempt with many keys prolongs its reservation for as long as it takes.
  *
  * Invariant: the steps run again only after an attempt that certainly wrote nothing.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Reservation } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
-import { hiddenKinds, isSpaceRefusal } from '@kvorum/common/internal';
+import { definitionOf, hiddenKinds, isSpaceRefusal, RESERVATION_MS } from '@kvorum/common/internal';
 import type { Change, Reads } from '../data/draft-host.ts';
+import { TOO_MANY_KEYS } from '../data/draft-host.ts';
 import type { ServerClock } from '../data/server-clock.ts';
+import { parseQuery } from '../data/names.ts';
 import { decodeLink } from '../data/value.ts';
+import type { RunLimits } from '../limits.ts';
 import { BATCH_KEYS_MAX, RETRY_MS_MAX } from '../limits.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { error, toBytes } from '../resp/reply.ts';
@@ -42,13 +47,18 @@ export interface TransactionHost {
   readonly clock: ServerClock;
 }
 
+/** The request exceeds the ordinary limits, and has written nothing. */
+export class Oversized extends Error {}
+
 type Result = Ending | { readonly type: 'conflict'; readonly done: Done; readonly changed: string[] };
 
 /** The commands that look at no TTL, and that are common enough for the cheaper read to matter. */
 const WITHOUT_TTL = /^(?:m?get|exists|ping)$/;
+const SAMPLED_KEYS = 4096;
 const OVERDUE_WAIT_MS = 10;
 const OVERDUE_WAITS_MAX = 10;
 const UNSETTLED_MAX = 2;
+const LARGE_VERSION = definitionOf('part').clusterVersion;
 
 /**
  * Resolves with one encoded reply per step. Rejects with a `KvorumError`. `onWaited` is called while an attempt waits for its keys,
@@ -73,7 +83,9 @@ class Transaction {
   readonly #turn: Turn;
   readonly #onWaited: () => void;
   #steps: Step[];
-  #deadlineMs = performance.now() + RETRY_MS_MAX;
+  readonly #limits: RunLimits;
+  #deadlineMs = 0;
+  #prolonging: NodeJS.Timeout | undefined;
   /** What the last attempt has used. */
   #used: readonly string[] = [];
   /** The reads that the next attempt begins with. */
@@ -88,6 +100,7 @@ class Transaction {
 
   constructor(host: TransactionHost, steps: readonly Step[], hold: Hold, onWaited: () => void) {
     this.#host = host;
+    this.#limits = host.runners.limits;
     this.#given = steps;
     this.#steps = [...steps];
     this.#hold = hold;
@@ -98,9 +111,10 @@ class Transaction {
 
   async run(): Promise<string[]> {
     const steps = this.#steps;
+    this.#restartDeadline();
     // While it waited, a watched key would change.
     if (steps.some((step) => isRequest(step) && step.writes) && !isWatchedOnly(steps)) {
-      this.#reserve(this.#host.store.hotKeys.take(neededBy(steps)));
+      this.#reserve(this.#limits.isLarge ? sharedKeysOf(steps) : this.#host.store.hotKeys.take(neededBy(steps)));
       this.#mayReadNear = hasScript(steps);
     }
     do {
@@ -109,10 +123,19 @@ class Transaction {
       if (done.cursors.size > 0) await this.#host.store.services.cursors.save(done.cursors);
       return done.replies;
     } while (performance.now() < this.#deadlineMs);
-    throw new KvorumError('busy', `other clients kept changing the keys for ${RETRY_MS_MAX / 1000} s`);
+    throw new KvorumError('busy', `other clients kept changing the keys for ${this.#limits.retryMs / 1000} s`);
+  }
+
+  get #hasManyKeys(): boolean {
+    return this.#limits.isLarge || this.#reads.size + this.#changes.length > BATCH_KEYS_MAX;
+  }
+
+  #restartDeadline(): void {
+    this.#deadlineMs = performance.now() + this.#limits.retryMs;
   }
 
   end(): void {
+    clearInterval(this.#prolonging);
     this.#reservation.release();
     this.#turn.end();
   }
@@ -124,6 +147,7 @@ class Transaction {
       if (this.#turn.isDue) await this.#turn.take(this.#deadlineMs - performance.now(), this.#onWaited);
       if (this.#mustReserve)
         await store.parts.reserve(this.#reservation, this.#deadlineMs - performance.now(), this.#onWaited);
+      this.#prolonging ??= setInterval(() => this.#hasManyKeys && this.#reservation.prolong(), RESERVATION_MS / 4);
       this.#onWaited();
       this.#steps.push(...this.#given.slice(this.#steps.length));
       [this.#mustReserve, this.#reader] = [false, undefined];
@@ -144,16 +168,18 @@ class Transaction {
     if (result.type === 'done' && result.changes.length > 0) return result;
     if (result.type === 'done' && result.hasReportedOverdue && (this.#overdueWaits += 1) <= OVERDUE_WAITS_MAX)
       return delay(OVERDUE_WAIT_MS, undefined);
+    // To confirm such a refusal would take as long as the attempt.
+    if (result.type === 'failed' && result.message.startsWith(TOO_MANY_KEYS))
+      throw new KvorumError(result.code, result.message);
     // The holder of the turn may need the reserved keys.
     if (reader.hasStalePage && this.#turn.want()) return void this.#reservation.release();
     // A stopped script has used up much of the time. Only one that is stopped for reads that changed again and again gets no more.
-    if (result.type === 'stopped' && this.#unsettled <= UNSETTLED_MAX)
-      this.#deadlineMs = performance.now() + RETRY_MS_MAX;
+    if (result.type === 'stopped' && this.#unsettled <= UNSETTLED_MAX) this.#restartDeadline();
     if (!(await this.#isSettled(reader, result.used ?? reader.keys))) return undefined;
     if (result.type === 'done') return result;
     if (result.type === 'failed') throw new KvorumError(result.code, result.message);
     metrics.stopped.add(1);
-    this.#deadlineMs = performance.now() + RETRY_MS_MAX;
+    this.#restartDeadline();
     const text = `ERR the script or transaction was stopped, and wrote nothing: ${result.reason}`;
     this.#steps[result.index] = encodeReply(error(text), 2);
     return undefined;
@@ -170,9 +196,17 @@ class Transaction {
           : step,
       );
     };
-    if (!(await pageOut(this.#host.store, this.#reads, this.#changes, keepWatching).catch(ignoreOutage))) throw cause;
-    [this.#reader, this.#used, this.#deadlineMs] = [undefined, [], performance.now() + RETRY_MS_MAX];
+    if (!(await pageOut(this.#host.store, this.#reads, this.#changes, keepWatching).catch(ignoreOutage)))
+      throw this.#mayFitAsLarge(cause) ? new Oversized() : cause;
+    [this.#reader, this.#used] = [undefined, []];
+    this.#restartDeadline();
     return undefined;
+  }
+
+  /** Rule 7. A value or a reply that is too large stays so. */
+  #mayFitAsLarge({ detail }: KvorumError): boolean {
+    const writesMany = this.#hasManyKeys && this.#steps.some((step) => isRequest(step) && step.writes);
+    return !this.#limits.isLarge && (detail.startsWith(TOO_MANY_KEYS) || this.#changes.length > 0 || writesMany);
   }
 
   /** Returns undefined if a request was withdrawn. */
@@ -185,8 +219,10 @@ class Transaction {
     if (this.#steps.some(isWithdrawn))
       return void (this.#steps = this.#steps.map((step) => (isWithdrawn(step) ? '' : step)));
     this.#changes = done.changes;
-    const versions = done.used.map((key) => [key, reader.values.get(key)?.version ?? 0] as const);
-    const changed = await store.commit(versions, done.changes, this.#reservation, layout);
+    const versionOf = (key: string) => [key, reader.values.get(key)?.version ?? 0] as const;
+    const changed = await (this.#limits.isLarge && layout.clusterVersion >= LARGE_VERSION
+      ? store.commitLarge(done.used, reader.values, done.changes)
+      : store.commit(done.used.map(versionOf), done.changes, this.#reservation, layout));
     metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
     if (changed.length === 0 && layout.hasQuotas === true) this.#reportUnlinked();
     return changed.length === 0 ? done : { type: 'conflict', done, changed };
@@ -205,7 +241,8 @@ class Transaction {
     this.#reservation.release();
     this.#used = used;
     if (isWatchedOnly(this.#steps, changed)) return;
-    if (changed.length >= TURN_KEYS_MIN && this.#turn.want()) return;
+    if (!this.#limits.isLarge && changed.length >= TURN_KEYS_MIN && this.#turn.want()) return;
+    if (this.#hasManyKeys) return void this.#reserve([...sharedKeysOf(this.#steps), ...changed]);
     // With a turn, the conflict came from a writer that has yet to learn of the turns. One key is enough to make that writer lose.
     const isOvertaken = changed.length >= TURN_KEYS_MIN && this.#turn.isTaken;
     if (isOvertaken && !this.#reservation.isWanted) return void this.#reserve(changed.slice(0, 1));
@@ -253,6 +290,15 @@ function isWatchedOnly(steps: readonly Step[], changed?: readonly string[]): boo
   return steps
     .filter(isRequest)
     .every(({ watched }) => changed?.some((key) => watched?.has(key)) ?? Boolean(watched?.size));
+}
+
+/** The keys that others are likely to write: all that the steps name if those are few, and otherwise those named again and again. */
+function sharedKeysOf(steps: readonly Step[]): string[] {
+  const named = steps.flatMap((step) => (isRequest(step) ? step.needed.slice(0, SAMPLED_KEYS) : []));
+  const distinct = new Set<string>();
+  const repeated = named.filter((key) => distinct.has(key) || !distinct.add(key));
+  const keys = [...(distinct.size <= BATCH_KEYS_MAX / 2 ? distinct : new Set(repeated))];
+  return keys.filter((key) => parseQuery(key) === undefined).slice(0, BATCH_KEYS_MAX / 2);
 }
 
 function neededBy(steps: readonly Step[], more: readonly string[] = []): Set<string> {

@@ -31,6 +31,7 @@ export function bytesOf(received: Received): number {
 
 export class RequestParser {
   readonly #emit: (received: Received) => void;
+  readonly #bytesMax: number;
   /** The first `#keptBytes` are the unparsed input. */
   #kept: Buffer = NO_BYTES;
   #keptBytes = 0;
@@ -41,14 +42,17 @@ export class RequestParser {
   /** What is left of the current word with its line end. Zero between words. */
   #bulkBytes = 0;
 
-  constructor(emit: (received: Received) => void) {
+  constructor(emit: (received: Received) => void, bytesMax = REQUEST_BYTES_MAX) {
     this.#emit = emit;
+    this.#bytesMax = bytesMax;
   }
 
   /** The memory in use. A word counts as it arrives, not when it is announced. */
   get bufferedBytes(): number {
     const isPartlyRead = this.#wordsLeft > 0 && this.#words !== undefined;
-    return this.#kept.length + (isPartlyRead ? this.#requestBytes - this.#bulkBytes : 0);
+    return (
+      this.#kept.length + (isPartlyRead ? this.#requestBytes - this.#bulkBytes - ARGUMENT_BYTES * this.#wordsLeft : 0)
+    );
   }
 
   /** Throws a `ReplyError` for malformed input, after which the connection must be closed. */
@@ -109,8 +113,7 @@ export class RequestParser {
 
   #count(bytes: number): void {
     this.#requestBytes += bytes;
-    if (this.#requestBytes > REQUEST_BYTES_MAX)
-      this.#refuse(`the command exceeds ${REQUEST_BYTES_MAX} bytes; split it`);
+    if (this.#requestBytes > this.#bytesMax) this.#refuse(`the command exceeds ${this.#bytesMax} bytes; split it`);
   }
 
   #refuse(reason: string): void {

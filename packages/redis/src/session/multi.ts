@@ -10,7 +10,7 @@ import { keyOf } from '../data/names.ts';
 import type { Step } from '../execution/request.ts';
 import { requestOf } from '../execution/request.ts';
 import type { Store } from '../execution/store.ts';
-import { BATCH_KEYS_MAX, REQUEST_BYTES_MAX, RETRY_MS_MAX } from '../limits.ts';
+import { BATCH_KEYS_MAX, RETRY_MS_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { fail, NO_ARRAY } from '../resp/reply.ts';
@@ -18,6 +18,7 @@ import type { Words } from '../resp/request-parser.ts';
 import { bytesOf } from '../resp/request-parser.ts';
 
 export class Multi {
+  readonly #bytesMax: number;
   /** Of the queued commands. */
   #bytes = 0;
   #watchedBytes = 0;
@@ -27,6 +28,10 @@ export class Multi {
   #isRefused = false;
   #watched = new Map<string, Version>();
   #isWatchBroken = false;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
 
   get heldBytes(): number {
     return this.#bytes + this.#watchedBytes;
@@ -47,8 +52,7 @@ export class Multi {
       this.#scripts.push(script);
       this.#bytes += script.source.length;
     }
-    if (this.#bytes > REQUEST_BYTES_MAX)
-      fail(`ERR the MULTI exceeds ${REQUEST_BYTES_MAX} bytes; DISCARD it, and split it`);
+    if (this.#bytes > this.#bytesMax) fail(`ERR the MULTI exceeds ${this.#bytesMax} bytes; DISCARD it, and split it`);
     this.#queued?.push(words);
   }
 

@@ -52,7 +52,7 @@ export class Session {
   readonly id: number;
   readonly shared: Shared;
   readonly peer: Peer;
-  readonly multi = new Multi();
+  readonly multi: Multi;
   readonly subscriptions: Subscriptions;
   /** The connection sets it before the first command. */
   outlet!: Outlet;
@@ -78,6 +78,7 @@ export class Session {
     this.id = id;
     this.shared = shared;
     this.peer = peer;
+    this.multi = new Multi(shared.large.limits.requestBytesMax);
     this.subscriptions = new Subscriptions(shared.services, this);
     this.#blocking = new Blocking(shared.services.blocked, async (request) => (await this.execute([request])).join(''));
     this.#scripts = new SessionScripts(shared.services.scripts);

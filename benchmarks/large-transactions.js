@@ -1,0 +1,113 @@
+/**
+ * Large requests on the Redis port of three nodes: their time, the latency of a client of other keys, the elections, and the peak RSS.
+ */
+import Bull from 'bull';
+import { FlowProducer, Queue, Worker } from 'bullmq';
+import { Argument } from 'commander';
+import { Redis } from 'ioredis';
+import { setTimeout as delay } from 'node:timers/promises';
+import { Cluster, ELECTIONS } from './lib/cluster.js';
+import { benchmark, positiveInteger } from './lib/flags.js';
+import { millisecondsOf } from './lib/load.js';
+import { HOST, untilQuiet, watchMemory } from './lib/processes.js';
+import { table } from './lib/table.js';
+
+const loads = { multi, script, del, drain, flow, bulk, four };
+const command = benchmark('large-transactions', 'Measures large requests on the Redis port.')
+  .addArgument(new Argument('[loads...]', 'default: all').choices(Object.keys(loads)))
+  .option('--keys <n>', 'of a request; the queues get jobs in proportion', positiveInteger, 128_000)
+  .option('--tagged', 'all keys of a request share a tag')
+  .option('--worker', 'a worker at another node uses the queue meanwhile')
+  .option('--memory <size>', 'budget of each server', '1GiB')
+  .parse();
+const flags = command.opts();
+/** With its name, a key then has 131 bytes, and 128,000 keys have 16 MiB. */
+const VALUE = 'v'.repeat(120);
+const INCREMENT = "for i = 1, ARGV[2] do redis.call('incr', ARGV[1] .. i) end";
+
+const cluster = await Cluster.start({ flags: ['--redis-port', 0, '--memory', flags.memory] });
+const nodes = await Promise.all(
+  cluster.founders.map(async (at) => ({ host: HOST, port: (await cluster.status(at)).redisPort })),
+);
+const [redis, bystander] = [new Redis(nodes[0]), new Redis(nodes[0])];
+const times = (count, make) => Array.from({ length: Math.round(count) }, (_, at) => make(at));
+const named = (name) => (flags.tagged ? `{${name}}` : name);
+const row = table(['Request', 'Seconds', "Bystander's p99 ms", 'Its errors', 'Elections', 'Peak RSS MiB']);
+for (const [name, load] of Object.entries(loads)) if (!command.args.length || command.args.includes(name)) await load();
+redis.disconnect();
+bystander.disconnect();
+await cluster.stop();
+
+async function measure(name, request) {
+  await untilQuiet(cluster.pids);
+  const elections = async () => (await cluster.metrics())(ELECTIONS);
+  const [before, peaks, latencies] = [await elections(), cluster.pids.map((pid) => watchMemory([pid])), []];
+  let [errors, isDone] = [0, false];
+  const use = () => bystander.eval(INCREMENT, 0, `other${latencies.length % 50}`, 1).catch(() => (errors += 1));
+  const using = (async () => {
+    for (; !isDone; await delay(5)) latencies.push(await millisecondsOf(use));
+  })();
+  const ms = await millisecondsOf(request);
+  // It waits for the last finish.
+  await redis.dbsize();
+  isDone = true;
+  await using;
+  const p99 = latencies.sort((a, b) => a - b)[Math.floor(0.99 * latencies.length)];
+  row(name, ms / 1000, p99, errors, (await elections()) - before, Math.max(...peaks.map((peak) => peak())) / 2 ** 20);
+}
+
+function setAll(client, name, count = flags.keys) {
+  return client.mset(times(count, (at) => [named(name) + at, VALUE]).flat());
+}
+
+async function multi() {
+  const commands = redis.multi(times(flags.keys, (at) => ['set', named('multi') + at, VALUE]));
+  await measure(`MULTI of ${flags.keys} SETs`, () => commands.exec());
+}
+
+async function script() {
+  for (const count of [flags.keys / 10, flags.keys])
+    await measure(`Script with ${count} INCRs`, () => redis.eval(INCREMENT, 0, named(`s${count}-`), count));
+}
+
+async function del() {
+  await setAll(redis, 'del');
+  await measure(`DEL of ${flags.keys} keys`, () => redis.del(times(flags.keys, (at) => named('del') + at)));
+}
+
+async function four() {
+  const clients = times(4, (at) => new Redis(nodes[at % 3]));
+  await measure(`Four MSETs of ${flags.keys} keys`, () =>
+    Promise.all(clients.map((client, at) => setAll(client, `f${at}-`))),
+  );
+  for (const client of clients) client.disconnect();
+}
+
+async function besideWorker(name, request) {
+  const worker = flags.worker && new Worker(name, () => delay(5), { connection: nodes[1] });
+  if (worker) await worker.on('error', ({ message }) => console.error(`worker: ${message}`)).waitUntilReady();
+  await request();
+  if (worker) await worker.close();
+}
+
+async function drain() {
+  const [queue, jobs] = [new Queue(named('drain'), { connection: nodes[0] }), Math.round(flags.keys / 6.4)];
+  await queue.addBulk(times(jobs, (at) => ({ name: 'mail', data: { at } })));
+  await measure(`BullMQ: drain() of ${jobs} jobs`, () => besideWorker(queue.name, () => queue.drain()));
+  await queue.close();
+}
+
+async function flow() {
+  const [producer, queueName] = [new FlowProducer({ connection: nodes[0] }), named('flow')];
+  const children = times(flags.keys / 12.8, (at) => ({ name: 'child', queueName, data: { at } }));
+  const add = () => producer.add({ name: 'parent', queueName, children });
+  await measure(`BullMQ: flow of ${children.length} children`, () => besideWorker(queueName, add));
+  await producer.close();
+}
+
+async function bulk() {
+  const queue = new Bull(named('bulk'), { redis: nodes[0] });
+  const jobs = times(flags.keys / 12.8, (at) => ({ data: { at } }));
+  await measure(`Bull: addBulk of ${jobs.length} jobs`, () => queue.addBulk(jobs));
+  await queue.close();
+}

@@ -1,0 +1,59 @@
+/**
+ * A connection's turn to send a large request. A gateway buffers one at a time, outside its other buffers, and pauses the other senders.
+ *
+ * State: the turn, and the size of the input at the last check. Invariant: a sender that stalls while others wait loses its connection.
+ */
+import type { Gate, Turn } from '@kvorum/client/internal';
+import type { Holder } from '@kvorum/common/internal';
+import { STALL_MS_MAX } from './limits.ts';
+
+/** A sender stalls if its request grows by less than this in `STALL_MS_MAX`. */
+const PROGRESS_BYTES_MIN = 256 * 1024;
+
+interface Sender {
+  inputBytes(): number;
+  isExecuting(): boolean;
+  onStart(): void;
+  onStalled(): void;
+}
+
+export class LargeInput {
+  readonly #gate: Gate;
+  readonly #sender: Sender;
+  #turn: Turn | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #checkedBytes = 0;
+
+  constructor(gate: Gate, sender: Sender) {
+    this.#gate = gate;
+    this.#sender = sender;
+  }
+
+  get hasTurn(): boolean {
+    return this.#turn?.startMs !== undefined;
+  }
+
+  /** Returns whether the turn has started. */
+  request(holder: Holder): boolean {
+    this.#turn ??= this.#gate.enter(holder, () => {
+      this.#checkedBytes = this.#sender.inputBytes();
+      this.#timer = setInterval(() => this.#check(), STALL_MS_MAX);
+      queueMicrotask(() => this.#sender.onStart());
+    });
+    return this.hasTurn;
+  }
+
+  end(): void {
+    if (this.#turn === undefined) return;
+    clearInterval(this.#timer);
+    this.#gate.leave(this.#turn);
+    this.#turn = undefined;
+  }
+
+  #check(): void {
+    const bytes = this.#sender.inputBytes();
+    const isStalled = bytes - this.#checkedBytes < PROGRESS_BYTES_MIN && !this.#sender.isExecuting();
+    this.#checkedBytes = bytes;
+    if (isStalled && this.#gate.isAwaited) this.#sender.onStalled();
+  }
+}
