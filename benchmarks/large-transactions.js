@@ -8,7 +8,7 @@ import { Redis } from 'ioredis';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Cluster, ELECTIONS } from './lib/cluster.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
-import { millisecondsOf } from './lib/load.js';
+import { millisecondsOf, until } from './lib/load.js';
 import { HOST, untilQuiet, watchMemory } from './lib/processes.js';
 import { table } from './lib/table.js';
 
@@ -32,28 +32,51 @@ const nodes = await Promise.all(
 const [redis, bystander] = [new Redis(nodes[0]), new Redis(nodes[0])];
 const times = (count, make) => Array.from({ length: Math.round(count) }, (_, at) => make(at));
 const named = (name) => (flags.tagged ? `{${name}}` : name);
-const row = table(['Request', 'Seconds', "Bystander's p99 ms", 'Its errors', 'Elections', 'Peak RSS MiB']);
+const row = table([
+  'Request',
+  'Seconds',
+  'Until unlocked',
+  "Bystander's p99 ms",
+  'Its errors',
+  'Elections',
+  'Peak RSS MiB',
+]);
 for (const [name, load] of Object.entries(loads)) if (!command.args.length || command.args.includes(name)) await load();
 redis.disconnect();
 bystander.disconnect();
-await cluster.stop();
+await cluster.stop('SIGTERM');
 
 async function measure(name, request) {
   await untilQuiet(cluster.pids);
   const elections = async () => (await cluster.metrics())(ELECTIONS);
   const [before, peaks, latencies] = [await elections(), cluster.pids.map((pid) => watchMemory([pid])), []];
   let [errors, isDone] = [0, false];
-  const use = () => bystander.eval(INCREMENT, 0, `other${latencies.length % 50}`, 1).catch(() => (errors += 1));
+  const use = () =>
+    bystander
+      .eval(INCREMENT, 0, `other${latencies.length % 50}`, 1)
+      .catch(({ message }) => console.error(`bystander's error ${(errors += 1)}: ${message}`));
   const using = (async () => {
     for (; !isDone; await delay(5)) latencies.push(await millisecondsOf(use));
   })();
   const ms = await millisecondsOf(request);
-  // It waits for the last finish.
-  await redis.dbsize();
+  const finishMs = await millisecondsOf(() => until('the last finish', isFinished, 100));
   isDone = true;
   await using;
   const p99 = latencies.sort((a, b) => a - b)[Math.floor(0.99 * latencies.length)];
-  row(name, ms / 1000, p99, errors, (await elections()) - before, Math.max(...peaks.map((peak) => peak())) / 2 ** 20);
+  row(
+    name,
+    ms / 1000,
+    finishMs / 1000,
+    p99,
+    errors,
+    (await elections()) - before,
+    Math.max(...peaks.map((peak) => peak())) / 2 ** 20,
+  );
+}
+
+async function isFinished() {
+  const { groups } = await cluster.status(0);
+  return !groups.some(({ intents }) => intents > 0);
 }
 
 function setAll(client, name, count = flags.keys) {

@@ -276,7 +276,7 @@ export class Connection implements Holder, Outlet {
     const keys = new Set<string>();
     let bytes = 0;
     const end = this.#steps.findIndex((step, index) => {
-      for (const key of isRequest(step) ? step.keys : []) keys.add(key);
+      for (const key of isRequest(step) ? step.keys : []) if (keys.add(key).size > BATCH_KEYS_MAX) break;
       bytes += isRequest(step) ? step.bytes : 0;
       return index > 0 && (index >= this.#window || keys.size > BATCH_KEYS_MAX || bytes > BATCH_BYTES_MAX);
     });

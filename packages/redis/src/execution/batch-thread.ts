@@ -8,7 +8,9 @@ import type { Worker } from 'node:worker_threads';
 import { Gate } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
+import { pack, unpack } from './pieces.ts';
 import type { Reader } from './reader.ts';
+import { isRequest } from './request.ts';
 import type { Batch, Outcome } from './run-batch.ts';
 import type { ReadAnswer, ReadRequest, ThreadOutcome, ThreadTask } from './thread-protocol.ts';
 import { HAS_ASSUMED, IS_WAITING, STEP } from './thread-protocol.ts';
@@ -43,7 +45,7 @@ export class BatchThread {
   #runInTurn(account: ClientAccount, batch: Batch, deadlineMs: number, reader: Reader): Promise<ThreadOutcome> {
     this.#batches += 1;
     return this.#gate
-      .run(account, deadlineMs - performance.now(), () => this.#runNow(batch, deadlineMs, reader))
+      .run(account, deadlineMs - performance.now(), () => this.#runCopy(batch, deadlineMs, reader))
       .finally(() => (this.#batches -= 1));
   }
 
@@ -52,7 +54,16 @@ export class BatchThread {
     await this.#worker?.terminate();
   }
 
-  #runNow(batch: Batch, deadlineMs: number, reader: Reader): Promise<ThreadOutcome> {
+  async #runCopy(whole: Batch, deadlineMs: number, reader: Reader): Promise<ThreadOutcome> {
+    const unsent = new Unsent(reader);
+    const steps = whole.steps.map((step) => (isRequest(step) ? { ...step, keys: [], needed: [] } : step));
+    const batch = { ...whole, steps };
+    if (!batch.isLarge) return this.#runNow(batch, deadlineMs, reader, unsent);
+    const outcome = await this.#runNow((await pack(batch)) as Batch, deadlineMs, reader, unsent);
+    return (await unpack(outcome)) as ThreadOutcome;
+  }
+
+  #runNow(batch: Batch, deadlineMs: number, reader: Reader, unsent: Unsent): Promise<ThreadOutcome> {
     if (this.#isClosed) throw new KvorumError('busy', 'the node is shutting down');
     const shared = this.#shared;
     const worker = (this.#worker ??= this.#start().on('error', () => undefined));
@@ -62,7 +73,6 @@ export class BatchThread {
       let asked: ReadRequest | undefined;
       /** The read that it was refused. */
       let refused: ReadRequest | undefined;
-      const unsent = new Unsent(reader);
       const answer = (request: ReadRequest, isRead: boolean): void => {
         if (request !== asked) return;
         [asked, refused] = [undefined, isRead ? undefined : request];

@@ -54,6 +54,7 @@ export class ReadAhead {
 
   begin(steps: readonly Step[]): Guesser {
     const observed = new Map<string, number>();
+    const indexes = new WeakMap<readonly unknown[], ItemIndex>();
     const series = new Map<string, Series>();
     let hasGuessed = false;
     let running: Draft | undefined;
@@ -62,9 +63,10 @@ export class ReadAhead {
         const habitual = hasGuessed ? [] : this.#habitual(steps.slice(Math.max(0, index)));
         hasGuessed = true;
         const keys = needs.slice(0, GUESSED_NEEDS_MAX).filter((need) => isReadAhead(need) && !parseQuery(need));
-        const following = keys.flatMap(
-          (key) => withNextItems(key, running?.listed ?? []) ?? this.#following(key, steps, index, series),
-        );
+        const listed = running?.listed ?? [];
+        const items = indexes.get(listed) ?? new ItemIndex(listed);
+        indexes.set(listed, items);
+        const following = keys.flatMap((key) => items.withNext(key) ?? this.#following(key, steps, index, series));
         return [...habitual, ...following].filter(isReadAhead);
       },
       observe: (draft, { sha }, args, run) => {
@@ -117,12 +119,30 @@ export class ReadAhead {
   }
 }
 
-/** Rule 3. Undefined if the key contains no item. */
-function withNextItems(key: string, listed: readonly unknown[]): string[] | undefined {
-  const items = listed.filter((item) => typeof item === 'string');
-  const [head, at, ...tail] = templateOf(key, items, 1);
-  if (typeof at !== 'number') return undefined;
-  return items.slice(at + 1, at + 1 + WINDOW_MAX).map((item) => `${head}${item}${tail.join('')}`);
+/** Rule 3. A guess takes the same time however long the reply is. */
+class ItemIndex {
+  readonly #items: string[];
+  readonly #places: Map<string, number>;
+  /** The lengths of the items, the longest first. */
+  readonly #lengths: number[];
+
+  constructor(listed: readonly unknown[]) {
+    this.#items = listed.filter((item) => typeof item === 'string');
+    this.#places = new Map(this.#items.map((item, at) => [item, at] as const).reverse());
+    this.#lengths = [...new Set(this.#items.map(({ length }) => length))].filter(Boolean).sort((a, b) => b - a);
+  }
+
+  /** Undefined if the key contains no item. */
+  withNext(key: string): string[] | undefined {
+    for (const length of this.#lengths)
+      for (let start = key.length - length; start >= 0; start -= 1) {
+        const at = this.#places.get(key.slice(start, start + length));
+        if (at === undefined) continue;
+        const [head, tail] = [key.slice(0, start), key.slice(start + length)];
+        return this.#items.slice(at + 1, at + 1 + WINDOW_MAX).map((item) => head + item + tail);
+      }
+    return undefined;
+  }
 }
 
 /** Replaces the longest argument in the key, and likewise in the text after it. */

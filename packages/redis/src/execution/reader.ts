@@ -19,8 +19,8 @@ import { READ_BYTES } from './store.ts';
 
 /** How much longer than its own reads a script waits for the guessed ones. */
 const GUESS_WAIT_MS = 20;
-/** Guesses are dropped beyond this share of the budget, so that they fail no request. */
-const GUESS_SHARE = 1 / 2;
+/** Guesses are dropped once half of the budget is left, and at most this much, so that they fail no request. */
+const UNGUESSED_BYTES_MAX = 16 * 1024 * 1024;
 
 export class Reader {
   readonly values = new Map<string, Stored | undefined>();
@@ -35,7 +35,7 @@ export class Reader {
   readonly #hold: Hold;
   readonly #reservation: Reservation;
   readonly #isNear: (key: string) => boolean;
-  /** The keys that a near member has returned, and whose TTLs nothing has asked for. */
+  /** The keys that were read without their TTLs, which nothing has asked for yet. */
   readonly #withoutTtl: string[] = [];
   #mayBeStale = false;
   readonly #records = new Map<string, RecordRead>();
@@ -126,7 +126,8 @@ export class Reader {
   }
 
   #isFull(bytes: number): boolean {
-    return this.#bytes + bytes > this.#store.budget.bytesMax * GUESS_SHARE;
+    const { bytesMax } = this.#store.budget;
+    return bytesMax - this.#bytes - bytes < Math.min(bytesMax / 2, UNGUESSED_BYTES_MAX);
   }
 
   /** The head of a large collection comes with its key. A guessed hash also brings its small pages. */
@@ -171,10 +172,11 @@ export class Reader {
 
   #add(key: string, record: RecordRead): Stored | undefined {
     const [{ found }, isNear] = [record, this.#isNear(key)];
-    const expiresInMs = isNear ? 'unread' : record.expiresInMs;
+    const lacksTtl = isNear || !this.#withTtl;
+    const expiresInMs = lacksTtl ? 'unread' : record.expiresInMs;
     const stored: Stored | undefined = found && { value: fromBytes(found.value), version: found.version, expiresInMs };
     this.#mayBeStale ||= isNear;
-    if (isNear && found !== undefined && isReadAhead(key)) this.#withoutTtl.push(key);
+    if (lacksTtl && found !== undefined && isReadAhead(key)) this.#withoutTtl.push(key);
     this.#set(key, stored);
     this.#records.set(key, record);
     return stored;

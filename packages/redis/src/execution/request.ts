@@ -47,28 +47,47 @@ export function commandOf([name]: Words): Command {
   return dataCommands.get(name as string) as Command;
 }
 
-export function requestOf(
-  commands: readonly Words[],
-  { protocol, database, scripts, watched }: RequestContext,
-): Request {
-  const keys = watched === undefined ? [] : [...watched.keys()];
-  const needed = [...keys];
-  let [writes, bytes, selected] = [false, 0, database];
-  for (const words of commands) {
+/** Collects a request command by command, so that the EXEC of a long MULTI takes no long turn. */
+export class RequestBuilder {
+  #bytes = 0;
+  readonly #commands: Words[] = [];
+  readonly #keys: string[];
+  readonly #needed: string[];
+  #writes = false;
+  #selected: number;
+
+  constructor(database: number, watched: Iterable<string> = []) {
+    this.#selected = database;
+    this.#keys = [...watched];
+    this.#needed = [...this.#keys];
+  }
+
+  add(words: Words): void {
     const [command, args] = [commandOf(words), argumentsOf(words)];
     const isBlind = command.isBlind?.(args) === true;
-    if (words[0] === 'select' && isDatabase(args[0])) selected = Number(args[0]);
+    if (words[0] === 'select' && isDatabase(args[0])) this.#selected = Number(args[0]);
     for (const name of command.keys(args)) {
-      if (!isValidName(selected, name)) continue;
-      const key = keyOf(selected, name);
-      keys.push(key);
-      if (!isBlind) needed.push(key);
+      if (!isValidName(this.#selected, name)) continue;
+      const key = keyOf(this.#selected, name);
+      this.#keys.push(key);
+      if (!isBlind) this.#needed.push(key);
     }
-    if (command.queries !== undefined) needed.push(...command.queries(args));
-    writes ||= command.writes;
-    bytes += bytesOf(words);
+    if (command.queries !== undefined) this.#needed.push(...command.queries(args));
+    this.#writes ||= command.writes;
+    this.#bytes += bytesOf(words);
+    this.#commands.push(words);
   }
-  return { commands, watched, protocol, database, scripts, keys, needed, writes, bytes };
+
+  build({ protocol, database, scripts, watched }: RequestContext): Request {
+    const [commands, keys, needed, writes] = [this.#commands, this.#keys, this.#needed, this.#writes];
+    return { commands, watched, protocol, database, scripts, keys, needed, writes, bytes: this.#bytes };
+  }
+}
+
+export function requestOf(commands: readonly Words[], context: RequestContext): Request {
+  const builder = new RequestBuilder(context.database, context.watched?.keys());
+  for (const words of commands) builder.add(words);
+  return builder.build(context);
 }
 
 export function hasCommand(steps: readonly Step[], test: (name: string) => boolean): boolean {

@@ -9,6 +9,7 @@ import { Assumptions } from './assumptions.ts';
 import { limitGarbage } from './garbage.ts';
 import { Lua } from './lua.ts';
 import { createPageCache } from './page-cache.ts';
+import { pack, unpack } from './pieces.ts';
 import { ReadAhead } from './read-ahead.ts';
 import { hasScript } from './request.ts';
 import { runBatch } from './run-batch.ts';
@@ -24,7 +25,7 @@ let pageCache: DraftHost['pageCache'] | undefined;
 Object.assign(console, { error: () => undefined });
 // An exception ends the thread, and with it an engine that may be broken.
 port.on('message', (task: ThreadTask) => {
-  void run(task)
+  void (task.batch.isLarge ? unpack(task).then((whole) => run(whole as ThreadTask).then(pack)) : run(task))
     .then((outcome) => port.postMessage(outcome))
     .then(() => limitGarbage(task.batch.resultBytesMax));
 });

@@ -10,6 +10,7 @@ export const IS_WAITING = 1;
 export const HAS_ASSUMED = 2;
 
 export interface ThreadTask {
+  /** A large batch and its outcome are packed; see pieces.ts. */
   readonly batch: Batch;
   readonly mayAssume: boolean;
   readonly shared: Int32Array;

@@ -17,6 +17,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Reservation } from '@kvorum/client/internal';
+import { forEachInSlices } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { definitionOf, hiddenKinds, isSpaceRefusal, RESERVATION_MS } from '@kvorum/common/internal';
 import type { Change, Reads } from '../data/draft-host.ts';
@@ -54,6 +55,8 @@ type Result = Ending | { readonly type: 'conflict'; readonly done: Done; readonl
 
 /** The commands that look at no TTL, and that are common enough for the cheaper read to matter. */
 const WITHOUT_TTL = /^(?:m?get|exists|ping)$/;
+/** A longer log entry would delay a replica's heartbeats. */
+const UNDIVIDED_STEPS_MAX = 8000;
 const SAMPLED_KEYS = 4096;
 const OVERDUE_WAIT_MS = 10;
 const OVERDUE_WAITS_MAX = 10;
@@ -114,7 +117,9 @@ class Transaction {
     this.#restartDeadline();
     // While it waited, a watched key would change.
     if (steps.some((step) => isRequest(step) && step.writes) && !isWatchedOnly(steps)) {
-      this.#reserve(this.#limits.isLarge ? sharedKeysOf(steps) : this.#host.store.hotKeys.take(neededBy(steps)));
+      this.#reserve(
+        this.#limits.isLarge ? sharedKeysOf(steps) : this.#host.store.hotKeys.take(new Set(neededBy(steps))),
+      );
       this.#mayReadNear = hasScript(steps);
     }
     do {
@@ -123,6 +128,7 @@ class Transaction {
       if (done.cursors.size > 0) await this.#host.store.services.cursors.save(done.cursors);
       return done.replies;
     } while (performance.now() < this.#deadlineMs);
+    if (this.#hasManyKeys && !this.#limits.isLarge) throw new Oversized();
     throw new KvorumError('busy', `other clients kept changing the keys for ${this.#limits.retryMs / 1000} s`);
   }
 
@@ -152,8 +158,9 @@ class Transaction {
       this.#steps.push(...this.#given.slice(this.#steps.length));
       [this.#mustReserve, this.#reader] = [false, undefined];
     }
-    const withTtl = hasCommand(this.#steps, (name) => !WITHOUT_TTL.test(name));
-    const [mayReadNear, needs] = [this.#mayReadNear, neededBy(this.#steps, this.#used)];
+    const withTtl = !this.#limits.isLarge && hasCommand(this.#steps, (name) => !WITHOUT_TTL.test(name));
+    const [mayReadNear, needs] = [this.#mayReadNear, new Set<string>()];
+    await forEachInSlices(neededBy(this.#steps, this.#used), (need) => void needs.add(need));
     // A near member often lacks the commit of the previous holder. The leaders' replies make it catch up in their groups.
     const isContended = this.#reservation.isWanted || this.#turn.isTaken;
     const isNear = (key: string): boolean => mayReadNear && !(isContended && needs.has(key));
@@ -220,7 +227,8 @@ class Transaction {
       return void (this.#steps = this.#steps.map((step) => (isWithdrawn(step) ? '' : step)));
     this.#changes = done.changes;
     const versionOf = (key: string) => [key, reader.values.get(key)?.version ?? 0] as const;
-    const changed = await (this.#limits.isLarge && layout.clusterVersion >= LARGE_VERSION
+    const needsParts = this.#limits.isLarge || done.used.length + done.changes.length > UNDIVIDED_STEPS_MAX;
+    const changed = await (needsParts && layout.clusterVersion >= LARGE_VERSION
       ? store.commitLarge(done.used, reader.values, done.changes)
       : store.commit(done.used.map(versionOf), done.changes, this.#reservation, layout));
     metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
@@ -301,8 +309,6 @@ function sharedKeysOf(steps: readonly Step[]): string[] {
   return keys.filter((key) => parseQuery(key) === undefined).slice(0, BATCH_KEYS_MAX / 2);
 }
 
-function neededBy(steps: readonly Step[], more: readonly string[] = []): Set<string> {
-  const needs = new Set(more);
-  for (const step of steps) if (isRequest(step)) for (const need of step.needed) needs.add(need);
-  return needs;
+function neededBy(steps: readonly Step[], more: readonly string[] = []): string[] {
+  return more.concat(...steps.filter(isRequest).map(({ needed }) => needed));
 }

@@ -8,7 +8,7 @@ import type { Version } from '@kvorum/common';
 import type { Script } from '../commands/scripts.ts';
 import { keyOf } from '../data/names.ts';
 import type { Step } from '../execution/request.ts';
-import { requestOf } from '../execution/request.ts';
+import { RequestBuilder } from '../execution/request.ts';
 import type { Store } from '../execution/store.ts';
 import { BATCH_KEYS_MAX, RETRY_MS_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
@@ -23,7 +23,7 @@ export class Multi {
   #bytes = 0;
   #watchedBytes = 0;
   /** Undefined outside a MULTI. */
-  #queued: Words[] | undefined;
+  #queued: RequestBuilder | undefined;
   #scripts: Script[] = [];
   #isRefused = false;
   #watched = new Map<string, Version>();
@@ -41,8 +41,8 @@ export class Multi {
     return this.#queued !== undefined;
   }
 
-  open(): void {
-    this.#queued = [];
+  open(database: number): void {
+    this.#queued = new RequestBuilder(database, this.#watched.keys());
   }
 
   queue(words: Words, script?: Script): void {
@@ -53,13 +53,13 @@ export class Multi {
       this.#bytes += script.source.length;
     }
     if (this.#bytes > this.#bytesMax) fail(`ERR the MULTI exceeds ${this.#bytesMax} bytes; DISCARD it, and split it`);
-    this.#queued?.push(words);
+    this.#queued?.add(words);
   }
 
   /** A command was refused. */
   onRefused(): void {
     if (!this.isOpen) return;
-    [this.#queued, this.#scripts, this.#isRefused, this.#bytes] = [[], [], true, 0];
+    [this.#queued, this.#scripts, this.#isRefused, this.#bytes] = [new RequestBuilder(0), [], true, 0];
   }
 
   async watch(store: Store, database: number, names: readonly string[]): Promise<void> {
@@ -77,7 +77,7 @@ export class Multi {
   /** Ends the MULTI, and returns what EXEC does. */
   close(protocol: Protocol, database: number): Step {
     const context = { protocol, database, scripts: this.#scripts, watched: this.#watched };
-    const request = requestOf(this.#queued ?? [], context);
+    const request = (this.#queued as RequestBuilder).build(context);
     const [isRefused, isWatchBroken] = [this.#isRefused, this.#isWatchBroken];
     this.clear();
     if (isRefused) fail('EXECABORT Transaction discarded because of previous errors.');

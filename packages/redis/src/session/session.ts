@@ -284,7 +284,7 @@ export class Session {
     const { multi } = this;
     if (name === 'multi') {
       if (multi.isOpen) return '-ERR MULTI calls can not be nested\r\n';
-      multi.open();
+      multi.open(this.database);
       this.#databaseBeforeMulti = this.#database;
       return OK;
     }

@@ -43,7 +43,7 @@ type Ports = Pick<ClientPorts, 'clock' | 'random'>;
 type Part = readonly KeyStep[];
 
 /** A replica applies such a part in a few milliseconds. */
-const PART_KEYS_MAX = 1000;
+const PART_KEYS_MAX = 400;
 const PART_BYTES_MAX = 256 * 1024;
 const POLL_MS = 50;
 /** A turn is lost when a leader fails. */

@@ -42,7 +42,12 @@ export const onKey: Footprint<BasicCommand> = {
 };
 
 export const onSteps: Footprint<Steps> = {
-  locks: locksOfSteps,
+  locks: (tables, steps, entry) => {
+    // A part seldom conflicts, and then need not evaluate its checks twice. Other commands count that as work.
+    const isPart = 'kind' in steps && steps.kind === 'part';
+    if (isPart && tables.intents.blockerOf(locksOfSteps(tables, steps, entry, false)) === Infinity) return undefined;
+    return locksOfSteps(tables, steps, entry);
+  },
   probe: ({ keys, overdue: { mayExist } }, { checks, operations }, probe) => {
     for (const { type, key } of checks) {
       if (type === 'lock') continue;

@@ -43,8 +43,8 @@ export function prepareShare(
       message: `group ${group} has too many open transactions; retry later`,
     };
   const prepared = prepare(keys, leases, command, revision, context);
-  const locks = locksOfSteps(tables, command);
   const isDraft = prepared.type === 'draft';
+  const locks = locksOfSteps(tables, command, undefined, !isDraft);
   const writes = isDraft ? prepared.writes.map((write) => withoutTouchedValue(write, revision)) : [];
   const shared = isDraft ? locks.shared : [...locks.shared, ...locks.exclusive];
   const exclusive = isDraft ? locks.exclusive : [];

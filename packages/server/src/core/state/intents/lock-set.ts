@@ -43,7 +43,8 @@ export function rangeLock({ start, end }: KeyRange, isExclusive: boolean): Range
   return { start: keyLock(start), end: end === undefined ? LEASE : keyLock(end), isExclusive };
 }
 
-type Holders = Map<string, number[]>;
+/** Most names have one owner, which needs no array. */
+type Holders = Map<string, number | number[]>;
 
 export class LockSet {
   readonly #shared: Holders = new Map();
@@ -106,24 +107,30 @@ function contains({ start, end }: RangeLock, name: string): boolean {
 
 function addHolder(holders: Holders, name: string, owner: number): void {
   const owners = holders.get(name);
-  if (owners === undefined) holders.set(name, [owner]);
-  else owners.push(owner);
+  if (typeof owners === 'object') owners.push(owner);
+  else holders.set(name, owners === undefined ? owner : [owners, owner]);
 }
 
 function removeHolder(holders: Holders, name: string, owner: number): void {
-  const owners = holders.get(name) as number[];
-  if (owners.length === 1) holders.delete(name);
+  const owners = holders.get(name);
+  if (typeof owners !== 'object' || owners.length === 1) holders.delete(name);
   else owners.splice(owners.indexOf(owner), 1);
+}
+
+function firstOf(owners: number | number[] = Infinity): number {
+  return typeof owners === 'number' ? owners : (owners[0] as number);
 }
 
 function oldestOf(holders: Holders, names: readonly string[]): number {
   let oldest = Infinity;
-  for (const name of names) oldest = Math.min(oldest, holders.get(name)?.[0] ?? Infinity);
+  for (const name of names) oldest = Math.min(oldest, firstOf(holders.get(name)));
   return oldest;
 }
 
 function oldestIn(holders: Holders, range: RangeLock): number {
   let oldest = Infinity;
-  for (const [name, owners] of holders) if (contains(range, name)) oldest = Math.min(oldest, owners[0] as number);
+  holders.forEach((owners, name) => {
+    if (firstOf(owners) < oldest && contains(range, name)) oldest = firstOf(owners);
+  });
   return oldest;
 }
