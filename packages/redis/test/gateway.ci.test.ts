@@ -175,7 +175,7 @@ describe('bad input', () => {
 
   it('aborts an endless MULTI', async () => {
     using redis = await gateway.open();
-    const sets = upTo(30).map((number) => ['set', `endless/${number}`, 'x'.repeat(100_000)]);
+    const sets = upTo(60).map((number) => ['set', `endless/${number}`, 'x'.repeat(1_000_000)]);
     const replies = await redis.pipeline([['multi'], ...sets, ['exec'], ['exists', 'endless/1']]);
     expect(replies.filter((reply) => reply.startsWith('-ERR the MULTI exceeds'))).toHaveLength(1);
     expect(replies.slice(-2).join('')).toMatch(/^-EXECABORT .*\r\n:0\r\n$/);

@@ -65,7 +65,7 @@ it('keeps no reply while the rest of its split batch runs', async () => {
     .mockResolvedValueOnce(['second', ''])
     .mockImplementation(() => new Promise((resolve) => (finish = resolve)));
   let finish: ((replies: string[]) => void) | undefined;
-  const executor = new Executor({ store: { budget: { run } } } as unknown as ExecutorHost);
+  const executor = new Executor({ store: { budget: { run } }, runners: { limits: {} } } as unknown as ExecutorHost);
   const execute = () => executor.execute([{ writes: true, keys: ['k'], bytes: 1 } as unknown as Step, '']);
   const [, second, third] = [execute(), execute().then((replies) => new WeakRef(replies)), execute()];
   const replies = await second;

@@ -216,8 +216,13 @@ function childIndex(node: Node, key: string): number {
   return countWhile(children.length - 1, (at) => (children[at + 1] as Node).separator <= key);
 }
 
+/** A call with many more arguments would overflow the stack. */
+const ARGUMENTS_MAX = 32_768;
+
 function splice({ path, entries, index }: Place, count: number, added: readonly Entry[]): void {
-  const removed = entries.splice(index, count, ...added);
+  const removed = entries.splice(index, count);
+  for (let at = 0; at < added.length; at += ARGUMENTS_MAX)
+    entries.splice(index + at, 0, ...added.slice(at, at + ARGUMENTS_MAX));
   let bytes = 0;
   for (const entry of added) bytes += bytesOfEntry(entry);
   for (const entry of removed) bytes -= bytesOfEntry(entry);

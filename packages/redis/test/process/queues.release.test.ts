@@ -7,9 +7,11 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { createAdapter } from '@socket.io/redis-adapter';
 import Bull from 'bull';
+import { FlowProducer } from 'bullmq';
+import { Redis } from 'ioredis';
 import { Server } from 'socket.io';
 import { io as connect } from 'socket.io-client';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { seedsUpTo } from '../../../../simulations/test/sample.ts';
 import { sharedBench, testBench } from '../../../server/test/process/support/bench.ts';
 import { WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
@@ -29,6 +31,47 @@ beforeAll(async () => {
   const { ports } = await formRedisCluster(shared, 3, { partitions: 4 });
   [producerPort, workerPort, listenerPort] = ports as [number, number, number];
 }, 2 * WAIT_MS_MAX);
+
+describe.each(['large', '{large}'])('a request of full size on %s', { timeout: 300_000 }, (name) => {
+  const jobs = (length: number, more = {}) =>
+    Array.from({ length }, (_, at) => ({ name: 'job', data: { at }, ...more }));
+
+  it('drains 20,000 jobs beside a worker', async () => {
+    const app = new BullMq(testBench(), `${name}-drain`);
+    const queue = app.queue(producerPort);
+    await queue.addBulk(jobs(20_000));
+    await once(
+      app.worker(workerPort, async () => undefined),
+      'completed',
+    );
+    await queue.drain();
+    expect(await queue.getWaitingCount()).toBe(0);
+    expect(await queue.getCompletedCount()).toBeLessThan(10_000);
+  });
+
+  it('adds a flow of 10,000 children', async () => {
+    const queueName = `${name}-flow`;
+    const producer = new FlowProducer({ connection: { host: HOST, port: producerPort } });
+    onTestFinished(() => producer.close());
+    const { job } = await producer.add({ name: 'parent', queueName, children: jobs(10_000, { queueName }) });
+    expect(await job.getDependenciesCount()).toMatchObject({ unprocessed: 10_000 });
+  });
+
+  it('adds 10,000 jobs in Bull', async () => {
+    const queue = new Bull(`${name}-bulk`, { redis: { host: HOST, port: producerPort } });
+    onTestFinished(() => queue.close());
+    await queue.addBulk(jobs(10_000));
+    expect(await queue.getWaitingCount()).toBe(10_000);
+  });
+
+  it('sets and deletes 100,000 keys', async () => {
+    const redis = new Redis(producerPort, HOST);
+    onTestFinished(() => redis.disconnect());
+    const keys = Array.from({ length: 100_000 }, (_, at) => name + at);
+    await redis.mset(keys.flatMap((key) => [key, 'v']));
+    expect(await redis.del(keys)).toBe(100_000);
+  });
+});
 
 describe('BullMQ', () => {
   function start(name: string) {

@@ -129,7 +129,9 @@ export class LargeCoordination {
         this.#owners.add(part);
         [this.#bytes, this.#timeMs] = [bytes, Math.max(this.#timeMs, vote.timeMs ?? 0)];
       } else finisher.abortAtOnce(vote.intent);
-      this.#answer(number, { type: 'verdict', outcome: vote.outcome, intents: [vote.intent] });
+      // A client takes the version of a result for a revision of home.
+      const outcome = vote.outcome.type === 'committed' ? { ...vote.outcome, version: base } : vote.outcome;
+      this.#answer(number, { type: 'verdict', outcome, intents: [vote.intent] });
     };
     host.sendToLeader(onBehalfOf(request, nodeRequest(group, command, request.after)), { reply });
   }

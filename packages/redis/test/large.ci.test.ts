@@ -1,0 +1,74 @@
+/** Requests beyond the ordinary limits. The release check has them at full size, through the queue libraries. */
+import { startTestCluster } from '@kvorum/testing';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { Store } from '../src/execution/store.ts';
+import { serveRedis } from './support/gateway.ts';
+
+const cluster = await startTestCluster({ nodes: 1, partitions: 3 });
+const [gateway, other] = [await serveRedis(cluster), await serveRedis(cluster, { redisResultBytesMax: 4 * 2 ** 20 })];
+const redis = await gateway.open();
+
+afterAll(async () => {
+  await Promise.all([gateway[Symbol.asyncDispose](), other[Symbol.asyncDispose]()]);
+  await cluster.close();
+});
+
+const KEYS = 17_000;
+const SET_ALL = "for i = 1, ARGV[2] do redis.call('set', ARGV[1] .. i, i) end";
+const times = (count, make) => Array.from({ length: count }, (_, at) => make(at));
+const count = (prefix) => cluster.client.count({ prefix });
+
+it.each(['a', '{b}'])('writes and deletes the keys of %s as a whole', async (name) => {
+  const keys = times(KEYS, (at) => name + at);
+  const counts = new Set();
+  let isDone = false;
+  const counting = (async () => {
+    while (!isDone)
+      counts.add(
+        (
+          await cluster.client.getMany([keys[0], keys[8000], keys.at(-1)], { snapshot: true, timeoutMs: 60_000 })
+        ).filter(Boolean).length,
+      );
+  })();
+  const replies = await redis.pipeline([['multi'], ...keys.map((key) => ['incr', key]), ['exec']]);
+  expect(replies.at(-1)).toBe(`*${KEYS}\r\n${':1\r\n'.repeat(KEYS)}`);
+  expect(await redis.call('del', ...keys, keys[0], 'absent')).toBe(`:${KEYS}\r\n`);
+  isDone = true;
+  await counting;
+  expect([...counts].filter((each) => each % 3 !== 0)).toEqual([]);
+  expect(await count(name)).toBe(0);
+});
+
+it('takes several requests that exceed the buffers together', async () => {
+  await using small = await serveRedis(cluster, { redisBufferedBytesMax: 12 * 2 ** 20 });
+  const set = async (at) =>
+    (await small.open()).call('mset', ...times(6, (n) => [`c${at}${n}`, 'v'.repeat(1e6)]).flat());
+  expect(await Promise.all(times(3, set))).toEqual(times(3, () => '+OK\r\n'));
+  expect(await count('c')).toBe(18);
+});
+
+it('commits a long script while another node keeps writing its key', async () => {
+  const commit = vi.spyOn(Store.prototype, 'commitLarge');
+  onTestFinished(() => commit.mockRestore());
+  const writer = await other.open();
+  let [added, isDone] = [0, false];
+  const writing = (async () => {
+    while (!isDone) if ((await writer.call('incr', 'hot')).startsWith(':')) added += 1;
+  })();
+  expect(await redis.call('eval', `${SET_ALL} redis.call('incr', KEYS[1]) return 1`, 1, 'hot', 'd', KEYS)).toBe(
+    ':1\r\n',
+  );
+  isDone = true;
+  await writing;
+  expect([(await cluster.client.get('hot'))?.text, await count('d')]).toEqual([`${added + 1}`, KEYS]);
+  expect(commit).toHaveBeenCalled();
+});
+
+it('refuses a request beyond the limits of its budget, and writes nothing', async () => {
+  const small = await other.open();
+  expect(await small.call('eval', SET_ALL, 0, 'e', 1e9)).toContain('more than 32000 keys');
+  expect(await small.call('mset', ...times(7, (n) => [`e${n}`, 'v'.repeat(1e6)]).flat())).toContain(
+    'exceeds 6291456 bytes',
+  );
+  expect(await count('e')).toBe(0);
+});
