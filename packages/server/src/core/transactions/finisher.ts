@@ -42,8 +42,8 @@ export class Finisher {
   }
 
   /** Drops the intent before whatever this node sends to its group next. */
-  abortAtOnce({ group, revision }: IntentId): void {
-    this.#finish(group, { commit: [], abort: [revision] }, 0);
+  abortAtOnce({ group, revision }: IntentId, done?: (reply: GroupReply) => void): void {
+    this.#finish(group, { commit: [], abort: [revision] }, 0, done);
   }
 
   /** Calls `done` when each group has finished its parts, or has failed to answer. */

@@ -95,15 +95,19 @@ export class LargeCoordination {
     return true;
   }
 
-  /** Rule 1. The base is above that of all earlier parts, so resolving those does not abort this transaction. */
-  #begin(): void {
-    const { group, applied } = this.#home;
+  /**
+   * Rule 1. The base is above that of all earlier parts, so resolving those does not abort this transaction. A new leader may not have applied
+   * the last base yet, so it asks for the latest revision first.
+   */
+  #begin(atLeast = 0): void {
     const reply = (answer: GroupReply): void => {
       if (answer.type !== 'revision') return this.#abort(answer);
+      if (!this.#isHosted) return this.#abort(notLeader(this.#home.group, 0));
+      if (atLeast === 0) return this.#begin(answer.served.revision + 1);
       this.#served = answer.served;
       this.#answer(0, { type: 'reserved', state: 'granted' });
     };
-    this.#home.submit({ type: 'revision', group, atLeast: (applied?.revision ?? 0) + 1 }, { reply });
+    this.#home.submit({ type: 'revision', group: this.#home.group, atLeast }, { reply });
   }
 
   /** Rule 2. */
@@ -124,14 +128,19 @@ export class LargeCoordination {
         const canRepeat = result.type === 'refused' && !['outcome-unknown', 'too-large'].includes(result.code);
         return canRepeat ? this.#reply(refusal('busy', vote.message)) : this.#fail(vote);
       }
+      const verdict = { type: 'verdict', outcome: vote.outcome, intents: [vote.intent] } as const;
       if (vote.outcome.type === 'committed') {
         this.#intents.push(vote.intent);
         this.#owners.add(part);
         [this.#bytes, this.#timeMs] = [bytes, Math.max(this.#timeMs, vote.timeMs ?? 0)];
-      } else finisher.abortAtOnce(vote.intent);
-      // A client takes the version of a result for a revision of home.
-      const outcome = vote.outcome.type === 'committed' ? { ...vote.outcome, version: base } : vote.outcome;
-      this.#answer(number, { type: 'verdict', outcome, intents: [vote.intent] });
+        // A client takes the version of a result for a revision of home.
+        return this.#answer(number, { ...verdict, outcome: { ...vote.outcome, version: base } });
+      }
+      // Nothing else would free these keys for the next part.
+      finisher.abortAtOnce(vote.intent, (dropped) => {
+        if (soleOutcome(dropped).type === 'settled') this.#answer(number, verdict);
+        else this.#fail({ code: 'unavailable', message: `group ${group} did not drop a part of the transaction` });
+      });
     };
     host.sendToLeader(onBehalfOf(request, nodeRequest(group, command, request.after)), { reply });
   }

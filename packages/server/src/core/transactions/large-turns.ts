@@ -5,7 +5,7 @@
  * its client keeps asking.
  */
 import type { ExecuteRequest, Version } from '@kvorum/common';
-import type { EndPartsCommand, PartCommand } from '@kvorum/common/internal';
+import type { EndPartsCommand, PartCommand, Reserved } from '@kvorum/common/internal';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { soleCommand } from '../replication/sole-command.ts';
 import { refusal } from '../replies.ts';
@@ -45,22 +45,24 @@ export class LargeTurns {
       if (this.#waiting.size >= WAITING_MAX && !this.#waiting.has(name))
         return waiter.reply(refusal('busy', 'too many large transactions are waiting; retry later'));
       const [first] = this.#waiting.set(name, PLACE_ROUNDS).keys();
-      if (this.#present !== undefined || first !== name) return replyWaiting(home, waiter);
+      if (this.#present !== undefined || first !== name) return replyState(home, 'waiting', waiter);
       this.#waiting.delete(name);
       this.#present = {
         name,
         coordination: new LargeCoordination(this.#parts, home, () => (this.#present = undefined)),
       };
     }
+    if (this.#present?.name === name && this.#present.coordination.take(request, command, waiter)) return;
+    this.#waiting.delete(name);
+    if (command.type === 'part') replyState(home, 'ended', waiter);
     // Rule 4: the log answers with `ended`, or with the stored verdict.
-    if (this.#present?.name !== name || !this.#present.coordination.take(request, command, waiter))
-      this.#parts.host.admit(home, request, waiter);
+    else this.#parts.host.admit(home, request, waiter);
   }
 }
 
 /** A quorum confirms the leader first, so that no client waits at one that is deposed. */
-function replyWaiting(home: GroupReplica, waiter: Waiter): void {
-  const results = [{ type: 'reserved', state: 'waiting' }] as const;
+function replyState(home: GroupReplica, state: Reserved['state'], waiter: Waiter): void {
+  const results = [{ type: 'reserved', state }] as const;
   home.submit(
     { type: 'revision', group: home.group, atLeast: 0 },
     {

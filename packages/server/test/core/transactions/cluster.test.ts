@@ -96,7 +96,8 @@ it('a client may send neither the commands of nodes, nor a transaction across pa
   const client = new Client(MemoryCluster.form(1));
   const intent = { group: 2, revision: 1 };
   const digests = { key: new Uint8Array(16), fingerprint: new Uint8Array(16) };
-  const forged = [prepare([]), decide([], []), withIdempotency(decide([], []), digests)];
+  const parts = { type: 'decide-parts', key: b(''), base: 0, timeMs: 0, intents: [intent] } as const;
+  const forged = [parts, prepare([]), decide([], []), withIdempotency(decide([], []), digests)];
   const outcomes = [...forged, commit(1), resolve(intent), forget(intent)].map((command) => client.write(command));
   expect(new Set(outcomes)).toEqual(new Set(['bad-request']));
   expect([client.write(put(keyIn(1), 'v'), increment(...TAGS)), client.leftovers]).toEqual(['bad-request', 0]);

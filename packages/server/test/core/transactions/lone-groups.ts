@@ -203,6 +203,7 @@ export class LoneGroups {
         clock: this.#clock,
         replicas: this.replicas,
         layout: () => this.layout,
+        partBytesMax: () => 64 * 1024,
         sendToLeader: (request, waiter) =>
           this.#intercept(request, waiter, (to) => {
             if (this.down.has(request.group)) to.reply(notLeader(request.group, 0));
@@ -210,7 +211,7 @@ export class LoneGroups {
           }),
         admit: (replica, request, waiter) => {
           const type = typeOf(request);
-          if (type !== 'decide' && type !== 'distributed') replica.submit(request, waiter);
+          if (type !== 'decide' && type !== 'decide-parts' && type !== 'distributed') replica.submit(request, waiter);
           else this.#intercept(request, waiter, (to) => replica.submit(request, to));
         },
       },

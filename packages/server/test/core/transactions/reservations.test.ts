@@ -237,3 +237,34 @@ it('answers every waiting request when the replica closes', () => {
   groups.replica(1).close();
   expect(waiting.map(stateOf)).toEqual(['ended', 'outcome-unknown']);
 });
+
+describe('a prolonged reservation', () => {
+  const prolonging = { ...reserving([]), prolongs: true } as Command;
+
+  it('refuses the writes that have waited too long, and ends 3 s after its last request', () => {
+    const groups = new Groups();
+    groups.reserve(1, A);
+    const early = groups.write(put(A, 'v'));
+    expect([1, 2].map((id) => stateOf(groups.within(id, prolonging)))).toEqual(['granted', 'ended']);
+    groups.rounds(29);
+    const late = groups.write(put(A, 'v'));
+    expect([early, late].map(stateOf)).toEqual(['busy', 'no answer']);
+    groups.rounds(1);
+    expect([late, groups.within(1, prolonging)].map(stateOf)).toEqual(['written', 'ended']);
+  });
+
+  it('ends after about two minutes, however often it is prolonged', () => {
+    const groups = new Groups();
+    groups.reserve(1, A);
+    let seconds = 0;
+    for (; seconds < 200 && stateOf(groups.within(1, prolonging)) === 'granted'; seconds += 1) groups.rounds(10);
+    expect(seconds).toBe(125);
+  });
+
+  it('holds back no part', () => {
+    const groups = new Groups();
+    groups.reserve(1, A);
+    groups.within(1, prolonging);
+    expect(groups.send(1, prepare([step.put(A, 'v')], [], { kind: 'part', ageMs: 0 })).state).toBe('committed');
+  });
+});
