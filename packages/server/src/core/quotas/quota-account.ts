@@ -98,6 +98,8 @@ export class QuotaAccount {
       if (room < others + unflushed[measure] + assumed[measure] + this.#all.spent[measure]) verdict = 'wait-for-exact';
       else if (verdict === 'admit' && (survey.ballots.get(group) !== ballot || this.#spentShare(group, measure) >= 1))
         verdict = 'wait';
+      // An earlier survey may have missed the parts of the last large transaction.
+      else if (verdict === 'admit' && prepared !== undefined && !isLater) verdict = 'wait';
     }
     return verdict;
   }

@@ -207,7 +207,7 @@ export class QuotaGuard {
     let verdict: Verdict = 'admit';
     for (const [account, use] of growth.byQuota) {
       const arePending = intentUses !== undefined && soleCommand(request)?.type !== 'decide-parts';
-      const prepared = arePending ? sumOf(intentUses, account, 'pending') : undefined;
+      const prepared = intentUses && sumOf(arePending ? intentUses : [], account, 'pending');
       const own = account.judge(request.group, replica.term.number, use, arrivedMs, prepared);
       if (typeof own === 'object' || own === 'blocked') return { verdict: own, growth };
       if (verdict === 'admit' || own === 'wait-for-exact') verdict = own;
