@@ -1,7 +1,8 @@
 /**
  * Exports all keys and values of a group for backups, as pages at one revision, while writes continue. The pages come from a view of the
  * storage, so this member first catches up with all acknowledged writes and then flushes. An intent may belong to an acknowledged
- * transaction, so the export also waits for the intents that exist at its start.
+ * transaction, so the export also waits for the intents that exist at its start. The parts of a large transaction finish one by one, so
+ * it waits for all parts, and flushes again if one has finished during the flush.
  *
  * State: the exports in flight. Invariant: a view is closed once its client has finished, disconnected or stopped reading, because an open
  * view keeps its disk space in use.
@@ -59,10 +60,13 @@ interface Blocked {
   readonly responder: Responder;
   readonly reader: ReaderId;
   roundsLeft: number;
+  partRoundsLeft: number;
 }
 
 /** Enough for the intents of a failed coordinator to be resolved. */
 const BLOCKED_ROUNDS_MAX = 10;
+/** The additional wait while a large transaction is open. */
+const PART_ROUNDS_MAX = 300;
 
 const NO_SPACE = 'the disk of this node has no space for the flush that a backup needs; free some disk space';
 const CLOSED = refusal('unavailable', 'this node closed its replicas during the export; retry later');
@@ -116,7 +120,14 @@ export class Exports {
     const reader = readerOfClient(account.holder);
     const reply = (answer: GroupReply): void => {
       if (answer.type !== 'page') return this.#refuse(responder, answer);
-      this.#blocked.add({ group, served: answer.served, responder, reader, roundsLeft: BLOCKED_ROUNDS_MAX });
+      this.#blocked.add({
+        group,
+        served: answer.served,
+        responder,
+        reader,
+        roundsLeft: BLOCKED_ROUNDS_MAX,
+        partRoundsLeft: PART_ROUNDS_MAX,
+      });
       this.onApplied(group);
     };
     // Any query will do: the read only ensures that this member has applied every acknowledged write.
@@ -133,7 +144,7 @@ export class Exports {
 
   /** Resumes the exports whose intents have finished. @internal */
   onApplied(group: GroupId): void {
-    if (this.#blocked.size === 0) return;
+    if (this.#blocked.size === 0 || this.#hasParts(group)) return;
     const intents = this.#host.logState(group)?.coordination?.intents.all ?? [];
     const oldest = [...intents].find(({ writes }) => writes.length > 0);
     for (const one of this.#blocked) {
@@ -143,11 +154,21 @@ export class Exports {
     }
   }
 
-  #flush({ group, served, responder, reader }: Blocked): void {
+  #hasParts(group: GroupId): boolean {
+    return [...(this.#host.logState(group)?.coordination?.intents.all ?? [])].some(({ isPart }) => isPart);
+  }
+
+  #flush(one: Blocked): void {
+    const { group, served, responder, reader } = one;
+    const lastPart = () => this.#host.logState(group)?.coordination?.intents.lastFinishedPart;
+    const before = lastPart();
     if (this.#host.isDiskFull()) return this.#refuse(responder, refusal('unavailable', NO_SPACE));
     this.#flushing.add(responder);
     this.#host.flush(() => {
-      if (this.#flushing.delete(responder)) this.#begin(group, served, responder, reader);
+      if (!this.#flushing.delete(responder)) return;
+      if (lastPart() === before) return this.#begin(group, served, responder, reader);
+      this.#blocked.add(one);
+      this.onApplied(group);
     });
   }
 
@@ -230,7 +251,8 @@ export class Exports {
 
   onHeartbeatRound(): void {
     for (const one of this.#blocked) {
-      one.roundsLeft -= 1;
+      if (one.partRoundsLeft > 0 && this.#hasParts(one.group) && !one.responder.isAbandoned()) one.partRoundsLeft -= 1;
+      else one.roundsLeft -= 1;
       if (one.roundsLeft > 0) continue;
       this.#blocked.delete(one);
       const message = `group ${one.group} waits for the outcome of a transaction across partitions; retry later`;

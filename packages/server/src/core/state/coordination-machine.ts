@@ -150,7 +150,7 @@ export class CoordinationMachine implements StateMachine {
     return this.#tables;
   }
 
-  get intents(): Pick<IntentTable, 'size' | 'all' | 'has' | 'blockerOf'> {
+  get intents(): Pick<IntentTable, 'size' | 'all' | 'has' | 'blockerOf' | 'lastFinishedPart'> {
     return this.#tables.intents;
   }
 

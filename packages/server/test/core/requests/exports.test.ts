@@ -4,7 +4,9 @@ import { describe, expect, it } from 'vitest';
 import { ReadScheduler } from '../../../src/core/replication/read-scheduler.ts';
 import { Exports } from '../../../src/core/requests/exports.ts';
 import { ColdStorage } from '../cold-storage.ts';
-import { execute, GROUP, Replica } from '../state/coordination/rig.ts';
+import { execute, GROUP, Replica, step } from '../state/coordination/rig.ts';
+import { commit, prepare } from '../transactions/commands.ts';
+import { LoneGroups } from '../transactions/lone-groups.ts';
 import { put, text } from '../values.ts';
 
 function coldExport() {
@@ -28,7 +30,7 @@ function coldExport() {
   const take = (body) => void replies.push(body.entries?.map(({ key }) => text(key)).join() ?? body.type);
   const responder = { reply: take, push: take, credit: 10, isAbandoned: () => false, onCredit: () => undefined };
   exports.start(GROUP, responder);
-  return { storage, exports, replies, responder };
+  return { storage, exports, replies, responder, host };
 }
 
 describe('an export from a slow disk', () => {
@@ -56,4 +58,27 @@ it('admits the export of a token below its share when another token has all plac
     exports.start(GROUP, { ...responder }, account);
   }
   expect(refused).toEqual(['a', 'a']);
+});
+
+it('waits 20 s for a large transaction, and takes no view between two of its parts', () => {
+  const { storage, exports, replies, responder, host } = coldExport();
+  storage.load();
+  const groups = new LoneGroups();
+  const flushes: (() => void)[] = [];
+  Object.assign(host, { logState: () => groups.replica(1).logState, flush: (done) => flushes.push(done) });
+  const plant = (key) => groups.plant(1, prepare([step.put(key, 'v')], [], { kind: 'part' }));
+  const finish = (part) => {
+    groups.send(1, commit(part));
+    exports.onApplied(GROUP);
+  };
+  replies.length = 0;
+  exports.start(GROUP, responder);
+  const [first, second] = ['x', 'y'].map(plant);
+  finish(first);
+  flushes.pop()?.();
+  for (let round = 0; round < 200; round += 1) exports.onHeartbeatRound();
+  expect([flushes, replies]).toEqual([[], []]);
+  finish(second);
+  flushes.pop()?.();
+  expect(replies).toEqual(['a,b', 'revision']);
 });

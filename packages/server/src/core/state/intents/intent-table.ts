@@ -23,6 +23,8 @@ const LOCK_BYTES = 128;
 const NO_FATES: Fates = { commit: [], abort: [] };
 
 export class IntentTable implements Table {
+  /** The revision of the part that has finished last. It is not stored. */
+  lastFinishedPart: Version = 0;
   readonly #records: SideRecords<Intent>;
   /** The intents, in the order of their revisions. */
   readonly #byRevision = new Map<Version, Intent>();
@@ -105,6 +107,7 @@ export class IntentTable implements Table {
     if (intent === undefined) return undefined;
     this.#records.remove(numberToName(revision));
     this.#byRevision.delete(revision);
+    if (intent.isPart) this.lastFinishedPart = revision;
     this.#locks.remove(revision, intent);
     this.#locks.remove(revision, { shared: [], exclusive: intent.overdue });
     this.#account(intent, -1);
