@@ -3,6 +3,7 @@
  */
 import type { GroupId } from '@kvorum/common';
 import type { TransactionAttempts } from '@kvorum/common/internal';
+import { PARTS_HOME } from '@kvorum/common/internal';
 import type { GroupView } from './group-views.ts';
 import type { NodeAnswer } from './survey.ts';
 
@@ -22,6 +23,8 @@ export interface OpenIntent {
 
 /** An intent older than this is stuck: an election followed by a `resolve` takes less time. */
 const STUCK_MS = 5000;
+/** A large transaction may last two minutes, and then has to finish. */
+const PART_STUCK_MS = 150_000;
 
 export function viewTransactions(answers: readonly NodeAnswer[], groups: readonly GroupView[]): TransactionView {
   // A member that lags may still have intents that are finished.
@@ -53,6 +56,7 @@ export function stuckIntentText({ oldestIntent }: TransactionView, groups: reado
   if (oldestIntent === null || oldestIntent.ageMs < STUCK_MS) return undefined;
   const { group, home, ageMs } = oldestIntent;
   const isDown = (id: GroupId): boolean => groups[id]?.state === 'no leader' || groups[id]?.state === 'no majority';
+  if (home === PARTS_HOME && ageMs < PART_STUCK_MS && !isDown(home) && !isDown(group)) return undefined;
   const cause = isDown(home)
     ? `its home, group ${home}, is unavailable`
     : isDown(group)
