@@ -1,8 +1,10 @@
+import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { sampleOf } from '../../../simulations/test/sample.ts';
 import type { Client, RevertPrefixOptions } from '../src/index.ts';
 import { RevertPlan } from '../src/api/history/revert-plan.ts';
+import { LargeTransaction } from '../src/core/procedures/large-transaction.ts';
 import { collect, refusal, sharedCluster } from './shared-cluster.ts';
 
 const { client } = await sharedCluster();
@@ -90,7 +92,52 @@ describe('revertPrefix', () => {
     expect(await leftMs()).toSatisfy(isOriginal);
   });
 
+  it.each(['parts/', '{parts}/'])(
+    'reverts thousands of keys of %s at once, without those that change',
+    async (prefix) => {
+      await putAll(client, prefix, 2500, 'old');
+      const to = await moment();
+      await client.deletePrefix(prefix);
+      const { plan, isAtomic } = await client.revertPrefix(prefix, { to, dryRun: true });
+      await client.put(`${prefix}0`, 'foreign');
+      const onKey = ({ keyText }: { keyText: string }) =>
+        keyText === `${prefix}0` && client.atomic().put(`${prefix}1`, 'foreign').put(`${prefix}2`, 'old').commit();
+      const result = await client.revertPrefix(prefix, { plan, onKey });
+      expect([isAtomic, result]).toMatchObject([true, { isAtomic: true, restored: 2497, skipped: 2 }]);
+      const written = await collect(client.history({ prefix, limit: 2497 }));
+      expect(new Set(written.map(({ transaction, time }) => `${transaction} ${time.getTime()}`)).size).toBe(1);
+      expect(Object.values(await stateOf(client, prefix)).filter((text) => text === 'old')).toHaveLength(2498);
+    },
+  );
+
+  it('takes several transactions if the nodes refuse a large one', async () => {
+    const to = await moment();
+    await putAll(client, 'tight/', 1500, 'new');
+    const commit = vi.spyOn(LargeTransaction.prototype, 'add').mockImplementation(() => {
+      throw new KvorumError('too-large', "the transaction exceeds the nodes' memory");
+    });
+    onTestFinished(() => commit.mockRestore());
+    expect(await client.revertPrefix('tight/', { to })).toMatchObject({ deleted: 1500, isAtomic: false });
+    expect(await client.count({ prefix: 'tight/' })).toBe(0);
+  });
+
+  it('is judged by the sum of its parts under a quota', async () => {
+    await using cluster = await startTestCluster({ nodes: 1, partitions: 3 });
+    const own = cluster.client;
+    await putAll(own, 'q/a', 1200, 'v');
+    const to = await moment();
+    await own.deletePrefix('q/');
+    await putAll(own, 'q/b', 1100, 'v');
+    await own.cluster.setQuota('q/', { keys: 1199 });
+    await expect(own.revertPrefix('q/', { to })).rejects.toMatchObject(refusal('too-large', /no room for 100 keys/));
+    expect(await own.count({ prefix: 'q/a' })).toBe(0);
+    await own.cluster.setQuota('q/', { keys: 1200 });
+    expect(await own.revertPrefix('q/', { to })).toMatchObject({ restored: 1200, deleted: 1100, isAtomic: true });
+  });
+
   it('continues after an interruption, although its writes exceed the size of the history', async () => {
+    const older = vi.spyOn(RevertPlan.prototype, 'mayBeLarge', 'get').mockReturnValue(false);
+    onTestFinished(() => older.mockRestore());
     await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
     const own = cluster.client;
     await putAll(own, 'big/', 3000, 'v'.repeat(250));

@@ -1,5 +1,5 @@
 /** The writes of a revert that one transaction can hold. Each checks that its key is still as the preview found it. */
-import type { GroupId, TransactionOperation } from '@kvorum/common';
+import type { FailedCheck, GroupId, TransactionOperation } from '@kvorum/common';
 import {
   equalBytes,
   TRANSACTION_BYTES_MAX,
@@ -11,25 +11,37 @@ import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
 import { unexpected } from '../results.ts';
 import { atomicCommand, commit } from '../writes/commit.ts';
+import { commitLarge } from '../writes/commit-large.ts';
 import type { Skip, Write } from './differences.ts';
 
 /** The history records every value that a transaction replaces, as long as the transaction's changes stay below this size. */
 const RECORDED_BYTES_MAX = 2 * 1024 * 1024;
 
+/** `keyCopies` is how often a key counts against `bytes`. In an ordinary transaction, the check and the operation each name it. */
+const LIMITS = {
+  ordinary: { keys: TRANSACTION_OPERATIONS_MAX, bytes: TRANSACTION_BYTES_MAX, keyCopies: 2 },
+  large: { keys: 128_000, bytes: 16 * 1024 * 1024, keyCopies: 1 },
+};
+
 export class RevertBatch {
   readonly writes: Write[] = [];
   readonly #groups = new Set<GroupId>();
+  readonly #limits: typeof LIMITS.ordinary;
   #bytes = 0;
   #readBytes = 0;
 
+  constructor(size: keyof typeof LIMITS) {
+    this.#limits = LIMITS[size];
+  }
+
   /** Returns false if the batch is full. An empty batch takes any write. */
   add(write: Write, group: GroupId): boolean {
-    // The check and the operation each name the key, and read its value.
-    const bytes = this.#bytes + 2 * write.key.length + (write.target.value?.length ?? 0);
+    const bytes = this.#bytes + this.#limits.keyCopies * write.key.length + (write.target.value?.length ?? 0);
+    // The check and the operation each read the value.
     const readBytes = this.#readBytes + 2 * (write.present?.length ?? 0);
     const isFull =
-      this.writes.length === TRANSACTION_OPERATIONS_MAX ||
-      bytes > TRANSACTION_BYTES_MAX ||
+      this.writes.length === this.#limits.keys ||
+      bytes > this.#limits.bytes ||
       readBytes > TRANSACTION_READ_BYTES_MAX ||
       (this.#groups.size === TRANSACTION_PARTITIONS_MAX && !this.#groups.has(group));
     if (isFull && this.writes.length > 0) return false;
@@ -63,17 +75,41 @@ export async function commitWrites(
     const verdict = await commit(context, atomicCommand(checks, operations, {}), options, (each) => each);
     if (verdict.type === 'committed') break;
     const failed = new Map(verdict.failed.map((check) => [check.index, check]));
-    const rest = writes.filter(({ key, target }, index) => {
+    const rest = writes.filter((write, index) => {
       const found = failed.get(index);
       if (found === undefined) return true;
-      const isDone = target.value ? found.value && equalBytes(found.value, target.value) : found.version === 0;
-      if (isDone !== true) skipped.push({ key, reason: 'changed' });
+      skipped.push(...skipsOf(write, found));
       return false;
     });
     if (rest.length === writes.length) throw unexpected(verdict);
     writes = rest;
   }
   return [...writes, ...skipped];
+}
+
+/** Like `commitWrites`, in a large transaction. */
+export async function commitInParts(
+  context: ClientContext,
+  planned: readonly Write[],
+  options: CallOptions,
+): Promise<(Write | Skip)[]> {
+  const steps = planned.map((write) => ({
+    key: write.key,
+    version: write.version,
+    operation: operationOf(write),
+    write,
+  }));
+  const { changed } = await commitLarge(context, steps, options, true);
+  return steps.flatMap<Write | Skip>((step) => {
+    const found = changed.get(step);
+    return found === undefined ? step.write : skipsOf(step.write, found);
+  });
+}
+
+/** Reports a changed key, unless it is in its target state. */
+function skipsOf({ key, target }: Write, found: FailedCheck): Skip[] {
+  const isDone = target.value ? found.value && equalBytes(found.value, target.value) : found.version === 0;
+  return isDone === true ? [] : [{ key, reason: 'changed' }];
 }
 
 function operationOf({ key, target: { value }, expiry }: Write): TransactionOperation {

@@ -7,6 +7,7 @@ import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, fnv1a, groupsOfPrefix, KvorumError } from '@kvorum/common';
 import type { HistoryAnswer, HistoryQuery, HistoryReach } from '@kvorum/common/internal';
 import { NEVER } from '@kvorum/common/internal';
+import { hasLargeTransactions } from '../../core/procedures/large-transaction.ts';
 import { badArgument, badRequest } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
@@ -34,6 +35,7 @@ export class RevertPlan {
   readonly excluded = new Set<string>();
   readonly #context: ClientContext;
   readonly #options: CallOptions;
+  readonly #layout: Layout;
   readonly #subject: string;
   /** The revision of each of `groups` at the preview. */
   #revisions: readonly Version[] | undefined;
@@ -44,6 +46,7 @@ export class RevertPlan {
     this.#options = options;
     this.#subject = `${layout.clusterId} ${range.start.join()}`;
     this.range = range;
+    this.#layout = layout;
     this.groups = groupsOfPrefix(layout, range.start);
     const { toMs, restoreTtl, revisions } = typeof goal === 'string' ? this.#parse(goal) : goal;
     this.toMs = toMs;
@@ -55,6 +58,10 @@ export class RevertPlan {
   get text(): string {
     const numbers = [this.toMs, Number(this.restoreTtl), ...(this.#revisions ?? [])];
     return withChecksum(this.#subject, numbers.map((number) => number.toString(36)).join('.'));
+  }
+
+  get mayBeLarge(): boolean {
+    return hasLargeTransactions(this.#layout);
   }
 
   revisionOf(group: GroupId): Version {

@@ -1,7 +1,7 @@
 /**
  * Implements `client.revertPrefix`. docs/internals/history.md describes the design.
  *
- * Invariants: a batch is committed only when the next write does not fit, so a revert that fits into one transaction is atomic; a revert
+ * Invariants: a revert that fits into one transaction, ordinary or large, is atomic; a revert
  * that may have written keys leaves its holds in place when it fails, unless it can never continue.
  */
 import { keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
@@ -19,7 +19,7 @@ import { differencesIn } from './differences.ts';
 import type { RevertedKey, RevertPrefixOptions, RevertPrefixResult, RevertProgress } from '../history-calls.ts';
 import { momentOf } from './moment.ts';
 import { UNDO_VERSION } from './read-history.ts';
-import { commitWrites, keepsPreviousValues, RevertBatch } from './revert-batch.ts';
+import { commitInParts, commitWrites, keepsPreviousValues, RevertBatch } from './revert-batch.ts';
 import type { Goal } from './revert-plan.ts';
 import { RevertPlan } from './revert-plan.ts';
 
@@ -115,42 +115,54 @@ class PrefixRevert {
     };
   }
 
+  /** Full batches wait as long as one large transaction could hold them all. */
   async #revertGroups(): Promise<void> {
-    let batch = new RevertBatch();
+    let whole = this.#plan.mayBeLarge ? new RevertBatch('large') : undefined;
+    let batch = new RevertBatch('ordinary');
+    const full: RevertBatch[] = [];
     for (const group of this.#plan.groups) {
       for await (const difference of differencesIn(this.#plan, group)) {
-        if ('reason' in difference) await this.#report(difference);
-        else if (!batch.add(difference, group)) {
-          await this.#commit(batch.writes);
-          batch = new RevertBatch();
-          batch.add(difference, group);
+        if ('reason' in difference) {
+          await this.#report(difference);
+          continue;
         }
+        while (!batch.add(difference, group)) {
+          full.push(batch);
+          batch = new RevertBatch('ordinary');
+        }
+        if (whole?.add(difference, group) === true) continue;
+        whole = undefined;
+        for (const { writes } of full.splice(0)) await this.#commit(writes);
       }
     }
+    if (whole !== undefined && full.length > 0 && (await this.#tryCommit(whole.writes, commitInParts))) return;
+    for (const { writes } of full) await this.#commit(writes);
     if (batch.writes.length > 0) await this.#commit(batch.writes, this.#batches === 0);
   }
 
   /** Splits a batch whose replaced values the history would not all record, unless it is the whole revert, which must stay atomic. */
   async #commit(writes: readonly Write[], isWhole = false): Promise<void> {
-    if (!isWhole && !keepsPreviousValues(writes)) return this.#commitHalves(writes);
-    await this.#hold();
-    const outcomes = this.#options.dryRun === true ? writes : await this.#write(writes);
-    if (outcomes === undefined) return this.#commitHalves(writes);
-    this.#batches += 1;
-    for (const outcome of outcomes) await this.#report(outcome);
-    await this.#options.onProgress?.(this.#progress);
-  }
-
-  async #commitHalves(writes: readonly Write[]): Promise<void> {
+    if ((isWhole || keepsPreviousValues(writes)) && (await this.#tryCommit(writes, commitWrites))) return;
     const half = Math.ceil(writes.length / 2);
     await this.#commit(writes.slice(0, half));
     await this.#commit(writes.slice(half));
   }
 
-  /** Returns undefined if the present values are too large for one transaction, because they have grown or a purge has hidden their size. */
-  async #write(writes: readonly Write[]): Promise<(Write | Skip)[] | undefined> {
+  /** Returns false if the writes are too large for one transaction. */
+  async #tryCommit(writes: readonly Write[], commit: typeof commitWrites): Promise<boolean> {
+    await this.#hold();
+    const outcomes = this.#options.dryRun === true ? writes : await this.#write(writes, commit);
+    if (outcomes === undefined) return false;
+    this.#batches += 1;
+    for (const outcome of outcomes) await this.#report(outcome);
+    await this.#options.onProgress?.(this.#progress);
+    return true;
+  }
+
+  /** Returns undefined if the writes exceed the nodes' memory, or if the present values have grown or a purge has hidden their size. */
+  async #write(writes: readonly Write[], commit: typeof commitWrites): Promise<(Write | Skip)[] | undefined> {
     try {
-      const outcomes = await commitWrites(this.#context, writes, this.#call);
+      const outcomes = await commit(this.#context, writes, this.#call);
       this.#mayHaveWritten = true;
       return outcomes;
     } catch (error) {
