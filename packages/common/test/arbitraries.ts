@@ -128,6 +128,7 @@ const verdict = tagged('verdict', {
 });
 const owners = fc.record({ checks: few(fc.nat(1)), operations: few(fc.nat(1)) });
 
+const shareKind = optional(fc.constantFrom('netted' as const, 'part' as const));
 const plainCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ type: fc.constant('put' as const), key: bytes, value: bytes }),
   fc.record({ type: fc.constant('cas' as const), key: bytes, expected, next: bytes }),
@@ -136,10 +137,23 @@ const plainCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ type: fc.constant('add' as const), key: bytes, delta: int64 }),
   { arbitrary: tagged('atomic', steps), weight: 3 },
   tagged('distributed', steps),
-  tagged('prepare', { ...steps, home: dataGroup, base: uint, ageMs: optional(fc.nat()) }),
+  tagged('prepare', { ...steps, home: dataGroup, base: uint, ageMs: optional(fc.nat()), kind: shareKind }),
+  tagged('part', { ...steps, number: uint }),
+  tagged('end-parts', { key: bytes, count: uint }),
+  tagged('decide-parts', {
+    key: bytes,
+    base: uint,
+    timeMs: fc.nat(),
+    intents: few(fc.record({ group: dataGroup, revision: uint })),
+  }),
   tagged('decide', { ...steps, base: uint, others: verdict, owners, otherKeys: optional(few(bytes)) }),
   tagged('finish', { key: bytes, ...fates }),
-  tagged('resolve', { key: bytes, group: dataGroup, intents: few(fc.record({ revision: uint, base: uint })) }),
+  tagged('resolve', {
+    key: bytes,
+    group: dataGroup,
+    kind: shareKind,
+    intents: few(fc.record({ revision: uint, base: uint })),
+  }),
   tagged('forget', { key: bytes, group: dataGroup, revisions: few(uint) }),
   tagged('delete-range', { key: bytes, end: expected }),
   tagged('lease-grant', { key: bytes, lease: uint, ttlMs: uint, remainingMs: uint }),
@@ -153,6 +167,12 @@ const plainCommand: fc.Arbitrary<Command> = fc.oneof(
     key: bytes,
     reads: fc.array(bytes, { maxLength: 3 }),
     writes: fc.array(bytes, { maxLength: 3 }),
+  }),
+  tagged('reserve', {
+    key: bytes,
+    reads: fc.constant([]),
+    writes: fc.constant([]),
+    prolongs: fc.constant(true as const),
   }),
   tagged('history-hold', { key: bytes, end: expected, id: uint, isHeld: fc.boolean() }),
   tagged('finish', {

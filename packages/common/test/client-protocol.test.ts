@@ -61,7 +61,7 @@ describe('requests', () => {
       'execute local-read open-session read revision get gets scan ttl lock-state lock-list removals history record usage quota-use',
       'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke lease-break',
       'version exists value touch expire none keep initial-ttl lease idempotent',
-      'distributed prepare decide finish resolve forget history-set history-hold purge reserve',
+      'distributed prepare decide finish resolve forget history-set history-hold purge reserve part end-parts decide-parts',
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });

@@ -223,6 +223,11 @@ it.concurrent('finishes the transactions that the fixture has left open', async 
   expect(await served(at('.'), { prepare })).toEqual(expected);
 });
 
+it.concurrent('finishes the parts that the fixture has left open', async ({ at }) => {
+  const expected = unpack('format-8-parts', at('.'));
+  expect(valuesOf(await served(at('.'), { prepare: (client) => client.count() }))).toEqual(valuesOf(expected));
+});
+
 describe.concurrent('the data of release bef07cfe', () => {
   const TTL_KEYS = ['ttl/1', 'ttl/2', '{t}/ttl'];
 

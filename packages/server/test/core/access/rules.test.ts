@@ -70,7 +70,8 @@ const allowedKey = b('app/a');
 const digest = new Uint8Array(16);
 const once = (command: WrappedCommand): Command => withIdempotency(command, { key: digest, fingerprint: digest });
 
-type GroupWide = 'delete-range' | 'fence' | LeaseCommand['type'] | Exclude<TwoPhaseCommand['type'], 'distributed'>;
+type GroupWide =
+  'delete-range' | 'fence' | 'decide-parts' | LeaseCommand['type'] | Exclude<TwoPhaseCommand['type'], 'distributed'>;
 
 const commands: Record<Exclude<Command['type'], GroupWide>, (key: string) => Command> = {
   put: (key) => put(key, '1'),
@@ -80,6 +81,14 @@ const commands: Record<Exclude<Command['type'], GroupWide>, (key: string) => Com
   add: (key) => add(key, 1n),
   atomic: (key) => ({ type: 'atomic', key: b(key), checks: [], operations: [] }),
   distributed: (key) => ({ type: 'distributed', key: b(key), checks: [], operations: [] }),
+  part: (key) => ({
+    type: 'part',
+    key: allowedKey,
+    number: 1,
+    checks: [],
+    operations: [{ type: 'delete', key: b(key) }],
+  }),
+  'end-parts': (key) => ({ type: 'end-parts', key: b(key), count: 1 }),
   lock: (key) => ({ type: 'lock', key: b(key), lease: LEASE, ttlMs: 1000, permits: 1, value, waits: true }),
   reserve: (key) => ({ type: 'reserve', key: b(INSIDE[0] as string), reads: [b(key)], writes: [] }),
   idempotent: (key) => once({ type: 'put', key: b(key), value }),
@@ -136,7 +145,8 @@ const share = { key: allowedKey, base: 0, checks: [], operations: [] };
 const others = { type: 'verdict', outcome: { type: 'committed', version: 0, results: [] }, intents: [] } as const;
 
 const groupWide: Record<GroupWide, (readonly [Command, readonly string[]])[]> = {
-  // Validation then refuses these five from every client.
+  // Validation then refuses these six from every client.
+  'decide-parts': [[{ type: 'decide-parts', key: NO_KEY, base: 0, timeMs: 0, intents: [] }, ALL_WRITERS]],
   prepare: [[{ type: 'prepare', ...share, home: 1, ageMs: 0 }, ALL_WRITERS]],
   decide: [[{ type: 'decide', ...share, others, owners: { checks: [], operations: [] } }, ALL_WRITERS]],
   finish: [[{ type: 'finish', key: NO_KEY, commit: [], abort: [] }, ALL_WRITERS]],
