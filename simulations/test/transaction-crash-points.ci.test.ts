@@ -1,7 +1,7 @@
-/** The power fails at every point of a transaction over three groups, and of two that conflict. */
+/** The power fails at every point of a transaction over three groups, of two that conflict, and of a large one. */
 import { describe, expect, it } from 'vitest';
 import { crashAt, crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';
-import { wholeTransactions } from '../src/scenarios/whole-transaction.ts';
+import { wholeLargeTransaction, wholeTransactions } from '../src/scenarios/whole-transaction.ts';
 import { failuresAt, inPortions } from './crash-portions.ts';
 import { sampleOf } from './sample.ts';
 
@@ -24,6 +24,20 @@ describe.each([
   });
 
   it.each(inPortions(chosen))('commits it once and leaves nothing: from point $first on', ({ portion }) => {
+    expect(failuresAt(SEED, portion, story)).toEqual([]);
+  });
+});
+
+describe.each([
+  { name: 'a node', story: wholeLargeTransaction('nodes'), stride: 1 },
+  { name: 'a node amid moves', story: wholeLargeTransaction('moves'), stride: 23 },
+  { name: 'the client', story: wholeLargeTransaction('client'), stride: 1 },
+])('a crash of $name during a large transaction', ({ story, stride }) => {
+  // The moves take thousands of points, over which the steps of the transaction repeat.
+  const points = distinctPoints(crashPointsOf(SEED, story)).filter((_, place) => place % stride === 0);
+  const chosen = sampleOf(points, 48);
+
+  it.each(inPortions(chosen))('applies all parts or none, and leaves nothing: from point $first on', ({ portion }) => {
     expect(failuresAt(SEED, portion, story)).toEqual([]);
   });
 });

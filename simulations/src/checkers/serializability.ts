@@ -56,7 +56,7 @@ function writersOf(
   for (const change of [...changesByKey.values()].flat()) {
     const { type, key, revision, at } = change;
     const name = `the ${type} of ${key} at revision ${revision}`;
-    writers.set(change, { name, invokedMs: at.proposedMs, returnedMs: at.decidedMs });
+    writers.set(change, { name, invokedMs: change.absentFromMs ?? at.proposedMs, returnedMs: at.decidedMs });
   }
   for (const transaction of history) {
     const { name, writes, outcome } = transaction;
@@ -81,7 +81,10 @@ function placesOf({ value, version }: TransactionRead, reader: Span, changes: re
   return [-1, ...changes.keys()].filter((place) => {
     const change = changes[place];
     if (value !== undefined) return change?.value === value && change.revision === version;
-    const [fromMs, toMs] = [change?.at.proposedMs ?? 0, changes[place + 1]?.at.decidedMs ?? Infinity];
+    const [fromMs, toMs] = [
+      change?.absentFromMs ?? change?.at.proposedMs ?? 0,
+      changes[place + 1]?.at.decidedMs ?? Infinity,
+    ];
     return change?.value === undefined && fromMs <= reader.returnedMs && reader.invokedMs <= toMs;
   });
 }

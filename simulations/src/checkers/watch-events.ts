@@ -20,6 +20,8 @@ export interface DecidedChange extends KeyChange {
   readonly at: LogMoment;
   /** If it removes an overdue key: the revision from which reads have not shown that key. */
   readonly absentFrom?: number | undefined;
+  /** When the entry of that revision was proposed. */
+  readonly absentFromMs?: number | undefined;
 }
 
 /** The keys that exist, each as the put that wrote it. */

@@ -181,6 +181,11 @@ export const COVERAGE_PLAN: readonly Stage[] = [
     missing: ({ marks, counts }) => [...uncounted(marks, TRANSACTION_MARKS), ...uncounted(counts, TRANSACTION_EVENTS)],
   },
   { scenarios: ['chaos-transactions'], seeds: 2, overrides: { protocol: 'raft' } },
+  {
+    scenarios: ['large-transactions'],
+    seeds: 2,
+    missing: ({ marks }) => uncounted(marks, ['parts-aborted', 'parts-committed']),
+  },
   { scenarios: ['contention'], seeds: 4, missing: ({ marks }) => uncounted(marks, RESERVATION_MARKS) },
   { scenarios: ['chaos-limits'], seeds: 2, overrides: { protocol: 'paxos-register' } },
   { scenarios: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'], seeds: 3 },

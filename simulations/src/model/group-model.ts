@@ -74,7 +74,7 @@ export class GroupModel {
   readonly #leaseTimers = new Map<LeaseId, Timer>();
   readonly #leaseOfKey = new Map<string, LeaseId>();
   /** The revision from which each overdue key counts as absent. */
-  readonly #absentFrom = new Map<string, Version>();
+  readonly #absentFrom = new Map<string, { revision: Version; ms: number }>();
   #expiriesLeft = 0;
   /** From the first entry of cluster version 4 on, what is overdue counts as absent. */
   #hidesOverdue = false;
@@ -122,8 +122,13 @@ export class GroupModel {
     }
     if (!this.#hidesOverdue || this.#expiriesLeft > 0) return;
     if (this.#revision === before) this.nextRevision();
+    this.#noteAbsent();
+  }
+
+  #noteAbsent(): void {
     for (const key of this.values.keys())
-      if (!this.#absentFrom.has(key) && this.isGone(key)) this.#absentFrom.set(key, this.#revision);
+      if (!this.#absentFrom.has(key) && this.isGone(key))
+        this.#absentFrom.set(key, { revision: this.#revision, ms: this.#at.proposedMs });
   }
 
   /** Whether the key or lease counts as absent, although it is not removed yet. */
@@ -213,6 +218,8 @@ export class GroupModel {
         this.#expireLeases();
       }
     }
+    // A TTL counts from the prepare, so it may have passed already.
+    this.#noteAbsent();
   }
 
   // ---- keys ----
@@ -250,9 +257,20 @@ export class GroupModel {
     const isChosen = !isSkipped || prefixes.some((prefix) => key.startsWith(prefix));
     const previous =
       isChosen && (keeps === 'all' || type === 'put' || !this.#leaseOfKey.has(key)) ? this.values.get(key) : undefined;
-    const absentFrom = this.#absentFrom.get(key);
+    const { revision: absentFrom, ms: absentFromMs } = this.#absentFrom.get(key) ?? {};
     this.#absentFrom.delete(key);
-    this.#changes.push({ type, key, value, revision, at: this.#at, wallMs, decidedMs, previous, absentFrom });
+    this.#changes.push({
+      type,
+      key,
+      value,
+      revision,
+      at: this.#at,
+      wallMs,
+      decidedMs,
+      previous,
+      absentFrom,
+      absentFromMs,
+    });
     if (this.#intentOrigin === undefined)
       this.retention.add(revision, key.length + (value?.length ?? 0), previous?.value.length ?? 0);
   }

@@ -26,7 +26,8 @@ export interface CrashPoint {
 
 /** A small run. Its crash points are those between `arm` and the healing. */
 export interface Story extends Pick<Scenario, 'summary' | 'nodes' | 'spares' | 'partitions' | 'timings'> {
-  run(run: Run, arm: () => void): void;
+  /** `instead` takes the place of the node's crash. */
+  run(run: Run, arm: (instead?: () => void) => void): void;
 }
 
 /** How long a node stays down. */
@@ -84,7 +85,7 @@ function scenarioOf(story: Story, strikes: Strike, keeps = true): Scenario {
     }),
     run(run) {
       for (const process of run.world.processes) run.world.disk(process).keepsUnderWay = keeps;
-      story.run(run, () => watch(run, strikes));
+      story.run(run, (instead) => watch(run, strikes, instead));
     },
   };
 }
@@ -112,7 +113,7 @@ const failover: Story = {
   },
 };
 
-function watch(run: Run, strikes: Strike): void {
+function watch(run: Run, strikes: Strike, instead?: () => void): void {
   const { world } = run;
   let number = -1;
   world.onPoint = (process, what, frame) => {
@@ -124,6 +125,7 @@ function watch(run: Run, strikes: Strike): void {
     if (!strikes(point)) return;
     world.note(`crash point ${number}: ${processName(process)}, ${point().kind}`);
     run.count('crash points reached');
+    if (instead !== undefined) return instead();
     world.schedule.after(DOWN_MS * 1000, () => world.start(process));
     throw new PowerOff();
   };

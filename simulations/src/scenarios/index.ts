@@ -5,6 +5,7 @@ import { chaos, chaosLearners } from './chaos.ts';
 import { chaosCoordination, chaosTransactions } from './chaos-coordination.ts';
 import { chaosElastic, chaosQuotas } from './chaos-elastic.ts';
 import { contention } from './contention.ts';
+import { largeTransactions } from './large-transactions.ts';
 import {
   followerCrash,
   leaderCrash,
@@ -93,6 +94,7 @@ export const scenarios: readonly Scenario[] = [
   chaosCoordination,
   chaosTransactions,
   contention,
+  largeTransactions,
   slowBarriers,
   massExpiry,
   ...elasticity,

@@ -1,10 +1,12 @@
 /**
  * Transactions on a few keys under two tags, mixed with plain gets and puts, and their history. One tag can live in another group than
  * the other, so the history also shows the real-time order between groups. Some transactions are single `atomic` commands, and the others
- * run the logic of `client.transaction()`. Across groups the keys have no tags, are also deleted or expire, and are read in snapshots.
+ * run the logic of `client.transaction()`. Across groups the keys have no tags, are also deleted or expire, are read in snapshots,
+ * and are written by large transactions.
  *
  * Invariant: a transaction enters the history with an unknown outcome when it is invoked, so a crash of its client needs no handling.
  */
+import { hasLargeTransactions, LargeTransaction } from '@kvorum/client/core/internal';
 import type { CommandResult, Committed, TransactionOperation } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, NO_EXPIRY } from '@kvorum/common';
 import type { Transaction, TransactionRead, TransactionWrite } from '../../checkers/index.ts';
@@ -37,7 +39,7 @@ export class TransactionLoad implements Program {
       const tag = random.pick(TAGS);
       const all = spansGroups ? UNTAGGED : Array.from({ length: KEYS_PER_TAG }, (_, place) => `txn/{${tag}}${place}`);
       const some = (min: number): string[] => random.shuffle(all).slice(0, random.int(min, spansGroups ? 3 : 2));
-      const dice = random.int(0, spansGroups ? 13 : 9);
+      const dice = random.int(0, spansGroups ? 15 : 9);
       if (dice === 0) this.put(app, random.pick(all), done);
       else if (dice === 1) this.commit(app, [], all, [], done);
       else if (dice <= 3) this.commit(app, [], some(0), some(1), done);
@@ -45,7 +47,8 @@ export class TransactionLoad implements Program {
       else if (dice <= 7) this.transact(app, some(2), some(2), done);
       else if (dice <= 9) this.transact(app, random.shuffle(all), dice === 9 ? 'throw' : [], done);
       else if (dice === 10) this.#readEach(app, random.shuffle(all), [], done);
-      else this.read(app, all, readTogether, done);
+      else if (dice <= 13) this.read(app, all, readTogether, done);
+      else this.commitSomeInParts(app, all, done);
     });
   }
 
@@ -72,6 +75,57 @@ export class TransactionLoad implements Program {
     };
     if (host.spansGroups && host.random.chance(0.3)) submitTwice(app, command, onReply);
     else app.submit(command, onReply);
+  }
+
+  /** A large transaction on some of the keys, which may check one that it has read before. */
+  commitSomeInParts(app: Application, keys: readonly string[], done: () => void): void {
+    const { random } = app.host;
+    const some = (min: number, max: number): string[] => random.shuffle(keys).slice(0, random.int(min, max));
+    this.#readEach(app, some(0, 1), [], (reads) =>
+      this.commitInParts(app, reads, some(2, keys.length), random.int(1, 2), done),
+    );
+  }
+
+  /** A large transaction. The history omits its checks until it is known which of them it has skipped. */
+  commitInParts(
+    app: Application,
+    checked: readonly TransactionRead[],
+    writtenKeys: readonly string[],
+    partKeysMax: number,
+    done: () => void,
+  ): void {
+    const { host, core, requests } = app;
+    if (core.layout === undefined || !hasLargeTransactions(core.layout)) return done();
+    const skipsChanged = host.random.chance(0.5);
+    const ports = { clock: requests.clock, random: host.random };
+    const transaction = new LargeTransaction(ports, core, { requestMs: host.timeoutMs, partKeysMax, skipsChanged });
+    const steps = [...new Set([...writtenKeys, ...checked.map(({ key }) => key)])].map((name) => {
+      const read = checked.find(({ key }) => key === name);
+      const isWritten = writtenKeys.includes(name) && !(skipsChanged && read !== undefined);
+      return {
+        key: encodeUtf8(name),
+        read,
+        version: read?.version,
+        operation: isWritten ? randomWrite(app, name) : undefined,
+      };
+    });
+    for (const step of steps) transaction.add(step);
+    const entry = this.#begin(
+      app,
+      'large transaction',
+      [],
+      writesOf(steps.flatMap(({ operation }) => operation ?? [])),
+    );
+    requests.run(transaction.commit(), Infinity, (outcome) => {
+      if (outcome instanceof Error) entry.end(failureOf(outcome));
+      else if (!outcome.isCommitted) entry.end(NOT_APPLIED);
+      else {
+        host.count('large transactions committed');
+        const kept = steps.filter((step) => !skipsChanged || !outcome.changed.has(step));
+        entry.end({ outcome: 'committed', reads: kept.flatMap(({ read }) => read ?? []) });
+      }
+      done();
+    });
   }
 
   /** The history has the reads and writes of the body's last run. A write of an earlier run would be a value that nobody committed. */

@@ -10,6 +10,8 @@ const commands = { module: 'commands/two-phase-commands' };
 const atLateMembers = { scenario: 'transactions-unheard', seconds: 4 };
 const leftBehind = { breaks: 'liveness', bound: 'left behind' };
 const contended = { scenario: 'contention', breaks: 'liveness' };
+const inParts = { scenario: 'large-transactions' };
+const stalled = { ...inParts, breaks: 'liveness' };
 
 export const transactionBugs = [
   // Reservations.
@@ -20,6 +22,74 @@ export const transactionBugs = [
     '!isBlocked.includes(true)',
     'true',
     contended,
+  ),
+  // Large transactions.
+  mutant(
+    'parts-share-the-turn',
+    'A large transaction takes the turn from the present one.',
+    'LargeTurns.take',
+    'this.#present !== undefined || first !== name',
+    'false',
+    stalled,
+  ),
+  mutant(
+    'parts-rejection-ignored',
+    'Home takes a rejected part for a prepared one.',
+    'LargeCoordination.#prepare',
+    "const verdict = { type: 'verdict', outcome: vote.outcome,",
+    "if (vote.outcome.type === 'rejected') vote.outcome = { type: 'committed', version: 0, results: [] }; const verdict = { type: 'verdict', outcome: vote.outcome,",
+    inParts,
+  ),
+  mutant(
+    'parts-lack-a-record',
+    'Home writes no commit record for the first part.',
+    'decideParts',
+    'of command.intents)',
+    'of command.intents.slice(1))',
+    inParts,
+  ),
+  mutant(
+    'parts-dropped-on-unknown-outcome',
+    'Home drops the parts although `decide-parts` may still be decided.',
+    'LargeCoordination.#onDecided',
+    "'unknown', []",
+    "'unknown', this.#intents",
+    {
+      ...inParts,
+      hard: "Home's leader must be deposed during `decide-parts`, and its drop must arrive before its successor's finish.",
+    },
+  ),
+  mutant(
+    'parts-ended-without-log',
+    'A new leader answers `end-parts` without looking for its stored verdict.',
+    'LargeTurns.take',
+    "if (command.type === 'part')",
+    'if (true)',
+    inParts,
+  ),
+  mutant(
+    'parts-of-the-turn-resolved',
+    'Home resolves the parts of the present turn.',
+    'Coordinator.resolve',
+    'base !== this.large.base',
+    'true',
+    stalled,
+  ),
+  mutant(
+    'parts-left-unfinished',
+    'A finish that leaves parts counts as complete.',
+    'Finisher.#finish',
+    'left.commit.length + left.abort.length > 0',
+    'false',
+    inParts,
+  ),
+  mutant(
+    'parts-of-a-dead-client-kept',
+    'A silent client keeps its turn.',
+    'LargeCoordination.onHeartbeatRound',
+    'this.#idleRounds > IDLE_ROUNDS_MAX',
+    'false',
+    stalled,
   ),
   // The decision.
   mutant(
@@ -34,7 +104,7 @@ export const transactionBugs = [
     'watermark-not-raised',
     'Home answers "abort" and does not keep the attempt from committing.',
     'DecisionTable.raiseWatermark',
-    'to > this.watermark',
+    'to > value[of]',
     'false',
   ),
   mutant(
