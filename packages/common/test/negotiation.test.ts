@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { computeLayout, decodeCommands, decodeReplies, dialectOf, encodeReplies, ProtocolRange } from '../src/index.ts';
 import { unwrapped } from '../src/key-value/operations.ts';
+import { KEY_TTL_MS_MIN } from '../src/limits.ts';
 import { fixed, groupRequest } from './arbitraries.ts';
 
 const ranges = fc
@@ -48,7 +49,9 @@ it('sends protocol 10 only the basic operations, wherever they are in a batch', 
         step.type === 'expire' ||
         ('expiry' in step &&
           'ttlMs' in step.expiry &&
-          (step.expiry.type !== 'ttl' || step.expiry.ttlMs > 365 * 86_400_000)),
+          (step.expiry.type !== 'ttl' ||
+            step.expiry.ttlMs > 365 * 86_400_000 ||
+            (step.expiry.ttlMs > 0 && step.expiry.ttlMs < KEY_TTL_MS_MIN))),
     );
     const newer = [
       'lock-list',
