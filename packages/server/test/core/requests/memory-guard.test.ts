@@ -4,6 +4,7 @@ import { expect, test, vi } from 'vitest';
 import type { LogState } from '../../../src/core/replication/applied-view.ts';
 import { HeldMessages } from '../../../src/core/replication/held-messages.ts';
 import { MemoryGuard } from '../../../src/core/requests/memory-guard.ts';
+import { execute, grant, revoke, Rig } from '../state/coordination/rig.ts';
 
 const key = Uint8Array.of(1);
 const put = (bytes: number): Command => ({ type: 'put', key, value: new Uint8Array(bytes) });
@@ -90,12 +91,23 @@ test('replicas take turns at applying while the disk is behind, unless it is ful
 
 test('full memory refuses only the commands that add to what is large', () => {
   const { host, admits } = rig();
-  const grant: Command = { type: 'lease-grant', key: new Uint8Array(), lease: 0, ttlMs: 1000, remainingMs: 1000 };
   const admitted = (held: Parameters<typeof admits>[1]): boolean[] =>
-    [grant, atomic(7), atomic(), put(10), remove].map((command) => admits(command, held));
+    [grant(0), atomic(7), atomic(), put(10), remove].map((command) => admits(command, held));
   expect(admitted({ leaseBytes: 2 ** 30, keptReplyBytes: 2 ** 30 })).toEqual([true, true, true, true, true]);
   host.memory.isFull = true;
   expect(admitted({ leaseBytes: 2 ** 16, keptReplyBytes: 2 ** 21 })).toEqual([true, true, true, true, true]);
   expect(admitted({ leaseBytes: 2 ** 21 })).toEqual([false, false, true, true, true]);
   expect(admitted({ keptReplyBytes: 2 ** 30 })).toEqual([true, true, false, true, true]);
+});
+
+test('full memory refuses the leases of a greedy token, and not those of a modest one', () => {
+  const [{ host, guard }, group] = [rig(), new Rig()];
+  host.memory.isFull = true;
+  for (let lease = 1; lease <= 64; lease += 1) group.run(grant(lease), 7);
+  const replica = { logState: { leaseBytes: 2 ** 30, coordination: group.state.coordination } };
+  const codeOf = (principal: number) =>
+    guard.refusalOf(replica, { ...execute([grant(99)]), group: 1, principal })?.code;
+  expect([0, 7, 8].map(codeOf)).toEqual(['busy', 'busy', undefined]);
+  group.run(revoke(1), 7);
+  expect(codeOf(7)).toBeUndefined();
 });

@@ -9,11 +9,10 @@ import type { ChangeRing } from '../../../../src/core/watch/change-ring.ts';
 import { HistoryReader } from '../../../../src/core/watch/history-reader.ts';
 import { b, casVersion, historyOf } from '../../values.ts';
 import { HubRig, report } from '../../watch/hub-rig.ts';
-import { deleteRange, execute, fence, Rig, VERSION_4 } from './rig.ts';
+import { deleteRange, execute, fence, Rig, VERSION_4, VERSION_3 } from './rig.ts';
 
 const NAMED = `${hiddenKinds.named}1key`;
 const EVENT = `${hiddenKinds.event}12345678news`;
-const VERSION_3 = { wallMs: 0, shares: 1, spareBytes: undefined };
 
 const put = (key: string): Command => ({ type: 'put', key: mapKeyToBytes(key), value: b('v') });
 const rangeOf = (prefix: string): KeyRange => keysWith(mapKeyToBytes(prefix));

@@ -41,8 +41,7 @@ const plant = (rig: Rig, ...share: Parameters<typeof prepare>): number => intent
 const isDue = ({ state }: Rig): boolean => (state.machine.dueInMs?.(state.applied) ?? Infinity) <= 0;
 
 function openSession(rig: Rig): (command: Command) => string | undefined {
-  const [opened] = rig.apply([{ type: 'open-session' }]);
-  const session = opened?.type === 'session' ? opened.session : 0;
+  const session = rig.openSession();
   return (command) => {
     const [reply] = rig.apply([{ ...execute([]), session, commands: encodeCommands([{ sequence: 1, command }]) }]);
     return reply?.type === 'results' ? gist(reply.results[0]) : undefined;

@@ -1,6 +1,5 @@
 /** What short commands can make a group hold. */
 import type { Command } from '@kvorum/common';
-import { defaultLimits } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { b, cas, put, setHistory } from '../../values.ts';
 import {
@@ -17,21 +16,17 @@ import {
   Rig,
   step,
   VERSION_4,
+  VERSION_3,
+  VERSION_5,
 } from './rig.ts';
-import { MemoryGuard } from '../../../../src/core/requests/memory-guard.ts';
 
 const MIB = 1024 * 1024;
-const VERSION_3 = { ...VERSION_4, clusterVersion: undefined };
-const VERSION_5 = { ...VERSION_4, clusterVersion: 5 };
 
 it.each([false, true])('evicts only sessions with large replies beyond the share (after a restart: %s)', (restarts) => {
   const rig = new Rig();
   rig.stamp = { ...VERSION_4, keptReplyBytesMax: 25_000 };
   rig.runAll([put('small', 'v'), put('large', 'v'.repeat(10_000)), put('huge', 'v'.repeat(30_000))]);
-  const sessions = ['small', 'large', 'large', 'large', 'huge'].map((key) => {
-    const [opened] = rig.apply([{ type: 'open-session' }]);
-    return { key, session: opened?.type === 'session' ? opened.session : 0 };
-  });
+  const sessions = ['small', 'large', 'large', 'large', 'huge'].map((key) => ({ key, session: rig.openSession() }));
   const keptAfter = (from: number, to: number): boolean[] => {
     for (const { key, session } of sessions.slice(from, to)) {
       rig.apply([{ ...execute([cas(key, undefined, 'x')]), session }]);
@@ -72,7 +67,7 @@ it('counts the memory of leases, claims and leased keys until they end', () => {
 it.each([false, true])('evicts idle sessions, then large ones, then old ones (after a restart: %s)', (restarts) => {
   const rig = new Rig();
   const open = (replies: number, elapsedMs = 0): number => {
-    const [{ session }] = rig.apply([{ type: 'open-session' }], elapsedMs) as [{ session: number }];
+    const session = rig.openSession(elapsedMs);
     rig.apply([{ ...execute(names(replies).map((key) => put(key, 'v'))), session }]);
     return session;
   };
@@ -106,22 +101,4 @@ it.each([
   expect(rig.apply([execute([namesOverdue])], 1000, 0, 0)).toMatchObject([{ results: [{ type: transaction }] }]);
   expect(rig.state.coordination?.tables.leases.size).toBe(stamp === VERSION_5 ? 1 : 0);
   expect(rig.run(namesOverdue)?.type).toBe('failed');
-});
-
-it('refuses the leases of a greedy token on a full node, and not those of a modest one', () => {
-  const rig = new Rig();
-  for (let lease = 1; lease <= 64; lease += 1) rig.run(grant(lease), 7);
-  const guard = new MemoryGuard({
-    limits: defaultLimits,
-    memory: { isFull: true },
-    budgets: { limitsOf: () => undefined },
-    replicas: { size: 1 },
-    flusher: { unwrittenBytes: 0 },
-    loop: { uncommittedBytes: 0 },
-  });
-  const replica = { logState: { leaseBytes: 2 ** 30, coordination: rig.state.coordination } };
-  const codeOf = (principal) => guard.refusalOf(replica, { ...execute([grant(99)]), group: 1, principal })?.code;
-  expect([0, 7, 8].map(codeOf)).toEqual(['busy', 'busy', undefined]);
-  rig.run(revoke(1), 7);
-  expect(codeOf(7)).toBeUndefined();
 });

@@ -27,7 +27,9 @@ export const GROUP = 1;
 /** A hidden key is no UTF-8. */
 const nameOf = (key: Uint8Array): string => Buffer.from(key).toString();
 
-export const VERSION_4: Stamp = { wallMs: 0, shares: 1, spareBytes: undefined, clusterVersion: 4 };
+export const VERSION_3: Stamp = { wallMs: 0, shares: 1, spareBytes: undefined };
+export const VERSION_4: Stamp = { ...VERSION_3, clusterVersion: 4 };
+export const VERSION_5: Stamp = { ...VERSION_3, clusterVersion: 5 };
 
 /** The id of a lease whose home is {@link GROUP}. */
 export const leaseId = (number: number): number => 1024 * number;
@@ -163,6 +165,11 @@ export class Replica<Storage extends AppliedStateStorage> {
       this.state.applied.index,
       encodeBatch({ elapsedMs, outageMs, commands, expiredKeysMax, stamp: this.stamp }),
     );
+  }
+
+  openSession(elapsedMs = 0): number {
+    const [opened] = this.apply([{ type: 'open-session' }], elapsedMs);
+    return opened?.type === 'session' ? opened.session : 0;
   }
 
   /** Applies an entry without commands, and returns its events. */

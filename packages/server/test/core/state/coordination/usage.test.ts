@@ -3,7 +3,7 @@ import { hiddenKinds } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { runsOf } from '../../../../../../simulations/test/sample.ts';
-import { atomic, Rig, ttl, VERSION_4 } from './rig.ts';
+import { atomic, Rig, ttl, VERSION_5 } from './rig.ts';
 
 const PREFIXES = ['a', 'a/', 'a/b', 'b'];
 const IDS = ['{aaaaaaaaaaaaaaaa}', '{bbbbbbbbbbbbbbbb}'];
@@ -37,7 +37,7 @@ function useIn(model, prefix) {
 it('tallies names, databases and pages as a model does, and bounds what is unflushed', () => {
   const property = fc.property(fc.array(action, { maxLength: 60, size: 'max' }), (actions) => {
     const rig = new Rig();
-    rig.stamp = { ...VERSION_4, clusterVersion: 5 };
+    rig.stamp = VERSION_5;
     rig.tick(1);
     for (const tally of rig.state.coordination.usage.track(PREFIXES)) tally.isCounted = true;
     const model = new Map();
