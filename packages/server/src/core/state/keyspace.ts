@@ -75,6 +75,11 @@ export class Keyspace implements Records {
     return this.#expiringVersionMax;
   }
 
+  /** Whether the keys of an ended lease may stay until later entries. It needs cluster version 5, which only the history stores. */
+  get canDropLater(): boolean {
+    return this.#history.defers;
+  }
+
   get(key: Uint8Array): KeyRecord | undefined {
     return this.table.get(key);
   }
@@ -165,6 +170,7 @@ export class Keyspace implements Records {
     found?: KeyRecord,
   ): void {
     this.#removedVersionMax = Math.max(this.#removedVersionMax, version ?? 0);
+    if (this.leased.isDropped(key)) cause = 'dropped';
     this.#change(cause, revision, key, 0, key.length, undefined, 0, 0, NO_LIFETIME, found);
   }
 
@@ -205,7 +211,8 @@ export class Keyspace implements Records {
 
     if (value === undefined) {
       this.table.remove(key, defers);
-      this.restore.onRemoved(key, cause === 'expired');
+      // The key of a dropped lease has been absent since before the restore.
+      if (!this.leased.isDropped(key)) this.restore.onRemoved(key, cause === 'expired');
     } else this.table.put(key, keyStart, keyEnd, version, value, valueStart, valueEnd, lifetime, defers);
 
     if ((lifetime?.deadlineMs ?? lifetime?.lease) !== undefined)

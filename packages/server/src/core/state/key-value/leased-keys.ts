@@ -27,6 +27,8 @@ export function leasedKeyBytes(keyBytes: number): number {
 }
 
 export class LeasedKeys implements Table {
+  /** The leases that a fence or a recovery has ended ahead of their keys. The lease table maintains it. */
+  readonly dropped = new Set<number>();
   readonly #records: SideRecords<number>;
   readonly #leaseByKey = new Map<string, number>();
   readonly #keysByLease = new Map<number, Set<string>>();
@@ -54,6 +56,10 @@ export class LeasedKeys implements Table {
 
   leaseOf(name: string): number | undefined {
     return this.#leaseByKey.get(name);
+  }
+
+  isDropped(key: Uint8Array): boolean {
+    return this.dropped.size > 0 && this.dropped.has(this.leaseOf(bytesToMapKey(key)) ?? -1);
   }
 
   countOf(lease: number): number {

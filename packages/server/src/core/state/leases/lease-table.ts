@@ -18,7 +18,7 @@ import type { Keyspace } from '../keyspace.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { numberToName, SideRecords, storedRecords } from '../side-records.ts';
 import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
-import { ENTRY_WORK_BYTES_MAX, KEY_WORK_BYTES } from '../state-machine.ts';
+import { ENTRY_WORK_BYTES_MAX, EXPIRED_KEYS_MAX, KEY_WORK_BYTES } from '../state-machine.ts';
 import { chargeLease, tombstoneBytes } from '../tombstone-limit.ts';
 import type { Claim, Lease } from './lease-record.ts';
 import { leaseRecords } from './lease-record.ts';
@@ -33,6 +33,8 @@ const PART_BYTES = 512;
 const NAME_COPIES = 4;
 /** From this cluster version on, those copies count as work, and the work of an entry also bounds expiry out of turn. */
 const BOUNDED_VERSION = 5;
+/** Marks a dropped part; see `endAll`. No grant has this TTL. */
+const DROPPED_TTL_MS = 0;
 
 export class LeaseTable implements Table {
   readonly #records: SideRecords<Lease>;
@@ -173,12 +175,21 @@ export class LeaseTable implements Table {
     return keys.length;
   }
 
-  /** Ends all leases without reporting changes: no waiter may be told that it holds a lock while the queue is being emptied. */
+  /**
+   * Ends all leases without reporting changes: no waiter may be told that it holds a lock while the queue is being emptied. Their keys may
+   * be too many for one entry. The remaining parts are _dropped_: they become overdue, and so count as absent until expiry removes them.
+   */
   endAll(revision: Version): void {
+    let keysLeft = this.#keys.canDropLater ? EXPIRED_KEYS_MAX : Infinity;
     // In the order of the ids, because an unfinished restore records deletes in the order in which they happen.
     for (const lease of this.inOrder()) {
-      for (const key of this.#keys.leased.keysOf(lease.id)) this.#keys.remove(key, 'dropped', revision);
+      const keyCount = this.keyCountOf(lease);
+      keysLeft -= keyCount;
+      // What an intent has locked cannot be overdue.
+      const endsNow = keyCount === 0 || keysLeft >= 0 || this.#intents.isLocked(leaseLock(lease.id));
+      if (endsNow) for (const key of this.#keys.leased.keysOf(lease.id)) this.#keys.remove(key, 'dropped', revision);
       this.#remove(lease);
+      if (!endsNow) this.set({ ...lease, ttlMs: DROPPED_TTL_MS, deadlineMs: 0, links: [], claim: undefined });
     }
   }
 
@@ -248,6 +259,7 @@ export class LeaseTable implements Table {
   #index(lease: Lease): void {
     const before = this.#byId.get(lease.id);
     this.#byId.set(lease.id, lease);
+    if (lease.ttlMs === DROPPED_TTL_MS) this.#keys.leased.dropped.add(lease.id);
     if (before === undefined && lease.principal !== 0)
       this.#byPrincipal.set(
         lease.principal,
@@ -263,6 +275,7 @@ export class LeaseTable implements Table {
   #remove({ id, links, claim, principal }: Lease): Claim | undefined {
     this.#records.remove(numberToName(id));
     this.#byId.delete(id);
+    this.#keys.leased.dropped.delete(id);
     const own = this.#byPrincipal.get(principal);
     if (own?.delete(id) === true && own.size === 0) this.#byPrincipal.delete(principal);
     this.#deadlines.delete(id);
