@@ -9,8 +9,9 @@ import { MemoryWatch } from './adapters/process/memory-watch.ts';
 import { systemClock } from './adapters/process/system-clock.ts';
 import type { Storages } from './adapters/storage/storages.ts';
 import type { MemoryBudget } from './config/memory-budget.ts';
-import { ceilingOf, leaseBytesWithin, limitsWithin } from './config/memory-shares.ts';
+import { ceilingOf, leaseBytesWithin, limitsWithin, sharesOf } from './config/memory-shares.ts';
 import type { ProcessMemory } from './core/requests/member-budgets.ts';
+import { limitSegmentPool } from './core/state/history/segment-memory.ts';
 
 interface MemoryParts {
   /** Changed in place while memory is short. The owners of client queues read them at each use. */
@@ -39,6 +40,7 @@ export function watchMemory(
   { limits, logger, metrics, storages, registry }: MemoryParts,
 ): NodeMemory {
   const gauge = metrics.gauge('memory_pressure');
+  limitSegmentPool(sharesOf(budget.bytes).segmentPool);
   const describe = (pressure: Pressure): string => {
     const effect =
       pressure === 'full'

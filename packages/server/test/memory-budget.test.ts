@@ -15,6 +15,7 @@ test.for(budgets)('the shares of %d bytes add up, and give limits that admit the
     const { limits } = settingsWith({ limits: limitsWithin(budget, isShort) });
     expect(limits.unfinishedFrameBytesMax).toBeGreaterThan(FRAME_BYTES_MAX);
     expect(limits.httpBufferedBytesMax).toBeGreaterThanOrEqual(limits.httpJsonBytesMax);
+    expect(1.5 * limits.flushBytes + limits.valueBytesMax).toBeLessThanOrEqual(sharesOf(budget).lookups);
   }
 });
 

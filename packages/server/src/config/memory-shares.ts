@@ -14,11 +14,15 @@ export const MEMORY_BYTES_DEFAULT = 1024 * MIB;
 /** Each share in MiB, at the smallest budget and at the default one. Other budgets are interpolated or extrapolated linearly. */
 const SHARES = {
   /** Node.js, the program, and the threads with their heaps. */
-  runtime: [120, 160],
+  runtime: [113, 153],
+  /** The storage thread's buffer for the records that a flush looks up: one and a half times `flushBytes`, and one more record. */
+  lookups: [7, 7],
   /** Freed memory that the allocator keeps, and what is allocated between two samples of the memory watch. */
   reserve: [50, 176],
   /** The main thread's objects, besides those below. */
-  heap: [14, 32],
+  heap: [13, 22],
+  /** The free buffers that are kept for the history's segments. */
+  segmentPool: [1, 10],
   /** Blocks, index pages and records, in the ratio 4 : 2 : 1. */
   caches: [7, 112],
   watchHistory: [4, 32],
@@ -44,8 +48,8 @@ export type Shares = Readonly<Record<keyof typeof SHARES, number>>;
 const OVERDRAFT = 2;
 /** Beyond this, memory serves better as the system's page cache. */
 const CACHE_BYTES_MAX = 1792 * MIB;
-/** What one entry of revocations and its flush take beyond the share of unwritten data. */
-const REVOCATION_BYTES = 20 * MIB;
+/** The least that the main thread holds besides leases when they have filled its memory. */
+const BESIDE_LEASES_BYTES = 36 * MIB;
 
 /** Returns 0 at the smallest budget, and 1 at the default. */
 function extraOf(budgetBytes: number): number {
@@ -61,14 +65,13 @@ export function sharesOf(budgetBytes: number): Shares {
 
 /** Returns how much the main thread may hold in its heap and buffers, garbage included. */
 export function ceilingOf(budgetBytes: number): number {
-  const { runtime, reserve } = sharesOf(budgetBytes);
-  return Math.max(budgetBytes, MEMORY_BYTES_MIN) - runtime - reserve;
+  const { runtime, lookups, reserve } = sharesOf(budgetBytes);
+  return Math.max(budgetBytes, MEMORY_BYTES_MIN) - runtime - lookups - reserve;
 }
 
-/** Leases have no share. They may displace caches and client queues, but not the memory that it takes to end them. */
+/** Leases have no share. They may displace all caches and queues. */
 export function leaseBytesWithin(budgetBytes: number): number {
-  const { heap, unwritten, logTails, watchHistory } = sharesOf(budgetBytes);
-  return ceilingOf(budgetBytes) - heap - unwritten - logTails - watchHistory - REVOCATION_BYTES;
+  return ceilingOf(budgetBytes) - BESIDE_LEASES_BYTES;
 }
 
 /** The limits that depend on the budget. Only the caches grow beyond their defaults. */

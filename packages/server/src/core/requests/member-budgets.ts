@@ -4,6 +4,7 @@
  * 1. A node divides its memory for them into equal _shares_, one per replica. From cluster version 5 it reports them to its groups' hosts.
  * 2. A share counts as exceeded once the mean of this node's replicas exceeds it, so a busy group can use what the others leave.
  * 3. A host's shares also hold while it is down, because it must catch up. Its report of full memory does not.
+ * 4. The size of leases is an estimate, so it is held only against a share below this node's. Otherwise the measured memory decides.
  *
  * State: the last report of each node, and the limits that followed from them in the last heartbeat round. Invariant: a limit reaches the
  * applied state only through a log entry.
@@ -69,7 +70,7 @@ export class MemberBudgets {
     const replicas = [...this.#host.replicas.values()].filter(({ group }) => group !== METADATA_GROUP);
     if (replicas.length === 0) return;
     const isSupported = supports(this.#host.layout(), 'memoryReports');
-    this.#report(replicas, isSupported);
+    const own = this.#report(replicas, isSupported);
     const meanOf = (figure: 'sessionBytes' | 'leaseBytes'): number =>
       replicas.reduce((sum, { logState }) => sum + (logState?.[figure] ?? 0), 0) / replicas.length;
     const [sessionBytes, leaseBytes] = [meanOf('sessionBytes'), meanOf('leaseBytes')];
@@ -80,7 +81,8 @@ export class MemberBudgets {
         const report = this.#reports.get(node);
         if (report === undefined) continue;
         shareBytes = Math.min(shareBytes, report.sessionBytes);
-        if (leaseBytes > report.leaseBytes || (report.isFull && this.#host.isAlive(node))) fullHost = node;
+        const isExceeded = report.leaseBytes < own.leaseBytes && leaseBytes > report.leaseBytes;
+        if (isExceeded || (report.isFull && this.#host.isAlive(node))) fullHost = node;
       }
       const keptReplyBytesMax = shareBytes < this.#host.settings.limits.sessionReplyBytesMax ? shareBytes : undefined;
       const sessionBytesMax = isSupported && sessionBytes > shareBytes ? shareBytes : undefined;
@@ -90,7 +92,7 @@ export class MemberBudgets {
   }
 
   /** Rule 1. */
-  #report(replicas: readonly GroupReplica[], isSupported: boolean): void {
+  #report(replicas: readonly GroupReplica[], isSupported: boolean): Report {
     const { self, settings } = this.#host;
     const { isFull = false, leaseBytesMax = Infinity } = this.#memory ?? {};
     const sessionBytes = Math.floor(settings.limits.keptReplyBytesPerNodeMax / replicas.length);
@@ -103,9 +105,10 @@ export class MemberBudgets {
     this.#rounds += 1;
     const isDue = this.#rounds % REPORT_ROUNDS === 0 || isFull !== this.#reports.get(self)?.isFull;
     this.#reports.set(self, report);
-    if (!isDue || !isSupported || this.#memory === undefined) return;
+    if (!isDue || !isSupported || this.#memory === undefined) return report;
     for (const node of new Set(replicas.flatMap(({ hosts }) => hosts)))
       if (node !== self) this.#host.send(node, report);
+    return report;
   }
 }
 

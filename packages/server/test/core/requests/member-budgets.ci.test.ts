@@ -80,3 +80,15 @@ it.each([4, 5])(
     expect(host.send).toHaveBeenCalledTimes(clusterVersion === 5 ? 1 : 0);
   },
 );
+
+it('refuses no lease by its estimated size while all budgets are equal', () => {
+  const replicas = new Map([[1, { group: 1, hosts: [1, 2], logState: { leaseBytes: 2 * MIB } }]]);
+  const host = { self: 1, settings: settingsWith({}), replicas, layout: () => ({ clusterVersion: 5 }), send: vi.fn() };
+  const budgets = new MemberBudgets(host as never, { isFull: false, leaseBytesMax: MIB });
+  const fullHostWith = (leaseBytes: number): number | undefined => {
+    budgets.onReport(2, { type: 'memory', sessionBytes: MIB, leaseBytes, isFull: false });
+    budgets.onHeartbeatRound();
+    return budgets.limitsOf(1)?.fullHost;
+  };
+  expect([MIB, MIB / 2].map(fullHostWith)).toEqual([undefined, 2]);
+});

@@ -13,6 +13,13 @@ const BUFFER_BYTES = 40 * 1024;
 const FREE_BUFFERS_MAX = 256;
 
 const free: Uint8Array[] = [];
+let freeMax = FREE_BUFFERS_MAX;
+
+/** Fits the free buffers of the process to their share of its memory budget. */
+export function limitSegmentPool(bytesMax: number): void {
+  freeMax = Math.min(FREE_BUFFERS_MAX, Math.floor(bytesMax / BUFFER_BYTES));
+  free.splice(freeMax);
+}
 
 export class SegmentMemory {
   #taken: Uint8Array[] = [];
@@ -30,6 +37,6 @@ export class SegmentMemory {
   startFlush(): () => void {
     const taken = this.#taken;
     this.#taken = [];
-    return () => void free.push(...taken.splice(0, FREE_BUFFERS_MAX - free.length));
+    return () => void free.push(...taken.splice(0, freeMax - free.length));
   }
 }
