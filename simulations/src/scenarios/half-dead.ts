@@ -41,12 +41,25 @@ export const halfDeadNode: Scenario = {
     world.runFor(LEFT_MS_MAX);
     const leftUs = world.nowMs * 1000;
     run.expect(!world.runUntil(() => leads(run, victim), run.durationMs, 10), `a node with a fault (${fault}) leads`);
-    for (const { kind, invokedAt, returnedAt } of run.load.calls) {
-      if (invokedAt < leftUs || kind !== 'put') continue;
-      const tookMs = (returnedAt - invokedAt) / 1000;
-      run.longest('put beside a half-dead node ms', tookMs);
-      run.expect(tookMs <= LATENCY_MS_MAX, `a put begun at ${invokedAt / 1e6} s took ${tookMs} ms`);
-    }
+    expectPromptPuts(run, leftUs);
+    end(run, victim);
+  },
+};
+
+export const lossyClientLinks: Scenario = {
+  ...cluster,
+  name: 'lossy-client-links',
+  summary:
+    'the links between the clients and one leader lose 35 % of their packets; the clients go through other nodes',
+  run(run) {
+    const { nemesis, world } = run;
+    const victim = begin(run);
+    nemesis.losePackets(world.clients.processes, [victim], LOSS);
+    nemesis.losePackets([victim], world.clients.processes, LOSS);
+    world.runFor(LEFT_MS_MAX);
+    const leftUs = world.nowMs * 1000;
+    world.runFor(run.durationMs);
+    expectPromptPuts(run, leftUs);
     end(run, victim);
   },
 };
@@ -71,6 +84,15 @@ export const flappingNode: Scenario = {
     end(run, victim);
   },
 };
+
+function expectPromptPuts(run: Run, fromUs: number): void {
+  for (const { kind, invokedAt, returnedAt } of run.load.calls) {
+    if (invokedAt < fromUs || kind !== 'put') continue;
+    const tookMs = (returnedAt - invokedAt) / 1000;
+    run.longest('put beside a half-dead node ms', tookMs);
+    run.expect(tookMs <= LATENCY_MS_MAX, `a put begun at ${invokedAt / 1e6} s took ${tookMs} ms`);
+  }
+}
 
 /** Returns the leader of a partition. */
 function begin(run: Run): ProcessId {

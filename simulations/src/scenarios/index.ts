@@ -21,7 +21,7 @@ import {
   stalledDisk,
 } from './crashes.ts';
 import { elasticity } from './elasticity.ts';
-import { flappingNode, halfDeadNode } from './half-dead.ts';
+import { flappingNode, halfDeadNode, lossyClientLinks } from './half-dead.ts';
 import { identity } from './identity.ts';
 import { leadersComeHome, shutdown, standstills } from './leaders.ts';
 import { readLevels } from './levels.ts';
@@ -69,6 +69,7 @@ export const scenarios: readonly Scenario[] = [
   shutdown,
   standstills,
   halfDeadNode,
+  lossyClientLinks,
   flappingNode,
   symmetricPartition,
   ...partialPartitions,

@@ -2,7 +2,7 @@
  * Tells a slow connection from a node that does not answer. A request on a connection that is still working through earlier bytes
  * is not lost, and sending it again would only lengthen the queue.
  *
- * State: the frame in transit, and the latest reply. Invariant: frames that cross the link quickly leave no trace, so traffic on a fast
+ * State: the frame in transit, the latest reply, and one timed request. Invariant: frames that cross the link quickly leave no trace, so traffic on a fast
  * link never delays the retry of a request that a later one has overtaken.
  */
 
@@ -15,6 +15,21 @@ export class LinkProgress {
   #slowMs = -Infinity;
   #highestAnswered = 0;
   #answeredMs = -Infinity;
+  /** A request that has been neither answered nor overtaken, or 0, and the shortest time that this has lasted for any. */
+  #timedId = 0;
+  #timedSinceMs = 0;
+  #shortestMs = Infinity;
+
+  onSent(id: number, nowMs: number): void {
+    if (this.#timedId !== 0) return;
+    this.#timedId = id;
+    this.#timedSinceMs = nowMs;
+  }
+
+  /** How long requests have queued on the connection, beyond twice its round trip. It grows even while earlier replies trickle in. */
+  lagMs(nowMs: number): number {
+    return this.#timedId === 0 ? 0 : Math.max(0, nowMs - this.#timedSinceMs - 2 * this.#shortestMs);
+  }
 
   /** `isDelayed`: the server is waiting for a slow link of its own. */
   onProgress(isDelayed: boolean, nowMs: number): void {
@@ -31,6 +46,9 @@ export class LinkProgress {
   onAnswered(id: number, nowMs: number): void {
     if (id > this.#highestAnswered) this.#highestAnswered = id;
     this.#answeredMs = nowMs;
+    if (this.#timedId === 0 || id < this.#timedId) return;
+    this.#shortestMs = Math.min(this.#shortestMs, nowMs - this.#timedSinceMs);
+    this.#timedId = 0;
   }
 
   /** Returns the last time at which a slow frame made progress or, while no request from `id` on has been answered, an earlier request was answered. */

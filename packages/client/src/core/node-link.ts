@@ -107,6 +107,9 @@ const NEEDS_TOKEN: ReadonlySet<RequestBody['type'] | undefined> = new Set([
   'watch',
 ] as const);
 
+/** A request that every release answers at once. */
+const PING: RequestBody = { type: 'layout' };
+
 /** Holds the outgoing frames. */
 const arena = new Arena();
 
@@ -178,6 +181,16 @@ export class NodeLink {
     return this.silentForMs > this.#overdueMs;
   }
 
+  /** See link-progress.ts. @internal */
+  get lagMs(): number {
+    return this.#progress.lagMs(this.#clock.monotonicMs());
+  }
+
+  /** Whether the node is overdue, or its connection lags. @internal */
+  get isLate(): boolean {
+    return this.isOverdue || this.lagMs > this.#timings.overdueMsMin;
+  }
+
   get #overdueMs(): number {
     return Math.max(this.#timings.overdueMsMin, this.#usual.longestMs);
   }
@@ -218,15 +231,29 @@ export class NodeLink {
   giveUpGroup(group: GroupId, successor: NodeId): void {
     const reason = `${formatAddress(this.address)}: timed out; ${nodeName(successor)} now leads group ${group}`;
     this.#trouble = reason;
-    for (const { id, done, sent } of this.#outstanding.values(({ body }) => groupLed(body) === group)) {
+    this.#giveUp(({ body }) => groupLed(body) === group, reason, successor);
+  }
+
+  /** Fails the requests that wait for this node as a leader, because another member reaches it sooner. @internal */
+  giveUpStalled(): void {
+    this.#giveUp(({ body }) => groupLed(body) !== undefined, `${formatAddress(this.address)}: the connection stalls`);
+  }
+
+  #giveUp(isLost: (request: Outstanding) => boolean, reason: string, successor?: NodeId): void {
+    for (const { id, done, sent } of this.#outstanding.values(isLost)) {
       this.#outstanding.delete(id);
-      done({ type: 'lost', sent, reason, successor });
+      done({ type: 'lost', sent, reason, ...(successor !== undefined && { successor }) });
     }
   }
 
   /** Sends a request in the same frame as the other requests of this turn. */
   request(body: RequestBody, done: (answer: Answer) => void): PendingRequest {
     return this.#ask(body, done);
+  }
+
+  /** Tests the connection alone: the reply does not end the node's silence towards earlier requests. @internal */
+  ping(done: (answer: Answer) => void): void {
+    this.#ask(PING, done);
   }
 
   #ask(body: RequestBody, done: (answer: Answer) => void, stream?: Stream): Outstanding {
@@ -348,6 +375,7 @@ export class NodeLink {
 
   #onFrame(frame: Uint8Array): void {
     const nowMs = this.#clock.monotonicMs();
+    let silentSinceMs = this.#unansweredSinceMs ?? nowMs;
     this.#progress.onFrame(nowMs);
     this.#trouble = undefined;
     this.#unansweredSinceMs = undefined;
@@ -361,18 +389,20 @@ export class NodeLink {
     }
     for (const { id, body, more, bytes = 0 } of replies) {
       const outstanding = this.#outstanding.get(id);
+      const isOvertakingPing = outstanding?.body === PING && outstanding !== this.#findOldest();
+      if (!isOvertakingPing) silentSinceMs = nowMs;
       if (id === this.#measured?.id) this.#measure(this.#measured.askedMs, outstanding !== undefined);
       if (more === true) {
         outstanding?.stream?.onPushed(body, bytes);
         continue;
       }
       this.#outstanding.delete(id);
-      this.#progress.onAnswered(id, nowMs);
+      if (!isOvertakingPing) this.#progress.onAnswered(id, nowMs);
       if (body.type === 'refused') this.#onRefused(body, outstanding?.body);
       outstanding?.done({ type: 'reply', body });
     }
     // Requests are sent in order, so if the oldest is unsent, all are.
-    if (this.#findOldest()?.sent === true) this.#unansweredSinceMs = nowMs;
+    if (this.#findOldest()?.sent === true) this.#unansweredSinceMs = silentSinceMs;
   }
 
   #onRefused({ code, message, epoch }: Extract<ReplyBody, { type: 'refused' }>, request?: RequestBody): void {
@@ -442,6 +472,7 @@ export class NodeLink {
 
   #flush(): void {
     if (!this.#open) return;
+    const nowMs = this.#clock.monotonicMs();
     let requests: Request[] = [];
     let bytes = 0;
     for (const id of this.#queue) {
@@ -456,9 +487,11 @@ export class NodeLink {
       requests.push(stream === undefined ? { id, body } : { id, body, credit: stream.credit });
       // `credit` and `cancel` have no reply, and a stream may be quiet for long, so none of them starts the silence timer.
       if (body.type === 'credit' || body.type === 'cancel') this.#outstanding.delete(id);
-      else if (stream === undefined) this.#unansweredSinceMs ??= this.#clock.monotonicMs();
-      if (this.#measured === undefined && groupLed(body) !== undefined)
-        this.#measured = { id, askedMs: this.#clock.monotonicMs() };
+      else if (stream === undefined) {
+        this.#unansweredSinceMs ??= nowMs;
+        this.#progress.onSent(id, nowMs);
+      }
+      if (this.#measured === undefined && groupLed(body) !== undefined) this.#measured = { id, askedMs: nowMs };
       bytes += requestBytes(outstanding.body);
       if (bytes < FRAME_BYTES_TARGET && requests.length < REQUESTS_PER_FRAME_MAX) continue;
       this.#connection?.send(encodeRequests(requests, arena));

@@ -8,6 +8,7 @@ import type { Address, Clock, Dialer, GroupId, Layout, NodeId, Random, ReplyBody
 import { formatAddress, hasLeader, isSameAddress, KvorumError } from '@kvorum/common';
 import type { Denial } from './denial.ts';
 import { denialOf } from './denial.ts';
+import { Detours } from './detours.ts';
 import type { GroupChannel } from './group-channel.ts';
 import { Latencies } from './latencies.ts';
 import { mark } from './marks.ts';
@@ -66,6 +67,8 @@ export class Routes {
   readonly #host: RoutesHost;
   /** The latencies of the reads that any member may serve. */
   readonly latencies: Latencies;
+  /** @internal */
+  readonly detours: Detours;
   readonly #dialer: NodeDialer;
   readonly #links = new Map<string, NodeLink>();
   /** Links that take no new requests, and are closed once they are idle. */
@@ -93,6 +96,7 @@ export class Routes {
   constructor(ports: ClientPorts, seeds: readonly Address[], host: RoutesHost) {
     this.#ports = ports;
     this.latencies = new Latencies(ports.timings);
+    this.detours = new Detours(ports);
     this.#seeds = seeds;
     this.#host = host;
     this.#dialer = new NodeDialer(ports, seeds, {
@@ -178,9 +182,9 @@ export class Routes {
     });
   }
 
-  /** Nodes that are silent for longer than usual. */
+  /** Nodes that are silent for longer than usual, or whose connections lag. */
   overdueNodes(): readonly Pick<Target, 'link' | 'node'>[] {
-    return [...this.#nodeLinks].filter(([, link]) => link.isOverdue).map(([node, link]) => ({ node, link }));
+    return [...this.#nodeLinks].filter(([, link]) => link.isLate).map(([node, link]) => ({ node, link }));
   }
 
   /** Closes the connections of nodes that have been silent for too long. All their requests are retried elsewhere, however recent they are. */
@@ -207,7 +211,7 @@ export class Routes {
 
   /** False after a failure, until a probe has found the node again. */
   isReachable(node: NodeId): boolean {
-    this.#nodeLink(node).probe();
+    this.#probe(node);
     return !this.#nodeUnreachable(node);
   }
 
@@ -235,7 +239,7 @@ export class Routes {
     }
     const others = layout?.nodes.map((node) => node.id).filter((id) => !members.includes(id)) ?? [];
     const candidates = [...rotate(members, aim.rotation), ...rotate(others, aim.rotation)];
-    for (const id of candidates) this.#nodeLink(id).probe();
+    for (const id of candidates) this.#probe(id);
     const node = candidates.find((id) => !this.#nodeUnreachable(id));
     if (node === undefined) {
       this.refresh();
@@ -253,7 +257,7 @@ export class Routes {
     const stays = members.includes(channel.reader) && !this.#nodeUnreachable(channel.reader);
     if (stays && nowMs < channel.readerEndsMs) return this.reader(channel.reader);
     // Unreachable members may be back.
-    for (const id of members) this.#nodeLink(id).probe();
+    for (const id of members) this.#probe(id);
     const inReach = members.filter((id) => !this.#nodeUnreachable(id));
     if (inReach.length === 0) return this.target(channel);
     const hasFailed = !stays && channel.readerEndsMs > 0;
@@ -279,7 +283,7 @@ export class Routes {
   otherReaderOf(channel: Pick<GroupChannel, 'group'>, asked: NodeLink | undefined): Target | undefined {
     const members = this.otherMembersOf(channel, asked);
     for (const { link } of members) link.probe();
-    const others = members.filter(({ link }) => link.trouble === undefined);
+    const others = members.filter(({ link, node }) => link.trouble === undefined && !this.detours.has(node));
     return others[this.#ports.random.nextUint32() % others.length];
   }
 
@@ -288,8 +292,14 @@ export class Routes {
     return { link: this.#nodeLink(node), node, forward: false };
   }
 
+  #probe(node: NodeId): void {
+    const link = this.#nodeLink(node);
+    link.probe();
+    this.detours.probe(node, link);
+  }
+
   #nodeUnreachable(node: NodeId): boolean {
-    if (this.#superseded.has(node)) return true;
+    if (this.#superseded.has(node) || this.detours.has(node)) return true;
     if (this.#nodeLinks.has(node) || this.#layout?.nodes.some(({ id }) => id === node) === true)
       return this.#nodeLink(node).trouble !== undefined;
     // A server has named a node that is newer than the cached layout.

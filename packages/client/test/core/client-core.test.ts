@@ -241,7 +241,7 @@ it('goes elsewhere once a node has been silent for a second, also with what it h
 });
 
 describe('a leader that falls silent', () => {
-  /** Node 1 takes `tookMs` for each put, and says nothing to the fourth; `leader` says who answers a question for the revision, 0 for nobody. */
+  /** Node 1 takes `tookMs` for each put, on either path, and says nothing to the fourth; `leader` says who answers a question for the revision, 0 for nobody. */
   function silentLeader(
     leader: (atMs: number) => number,
     { tookMs = 0, answered = 3, protocol = 'sequence-paxos' } = {},
@@ -261,7 +261,7 @@ describe('a leader that falls silent', () => {
       if (isUnanswered && node === 1) return undefined;
       return { type: 'results', results: [{ type: 'written', version: 1 }], served: by };
     };
-    const { core } = answering(clock, [1, 2], answer, { protocol, delayMs: (node) => (node === 1 ? tookMs : 0) });
+    const { core } = answering(clock, [1, 2], answer, { protocol, delayMs: () => tookMs });
     const put = (): number => {
       const startMs = clock.monotonicMs();
       let doneMs = Infinity;
@@ -308,6 +308,61 @@ describe('a leader that falls silent', () => {
     const { asked, put } = silentLeader(() => 2, { protocol: 'abd' });
     put();
     expect(questions(asked)).toBe(0);
+  });
+});
+
+describe('a leader whose connection stalls', () => {
+  /** Node 1 leads. A test sets the delay of each node's connection. */
+  function stalling() {
+    const clock = new ManualClock();
+    const delaysMs: Record<number, number> = { 1: 0, 2: 0 };
+    let lastAsked = 0;
+    const answer = (node: number, { type }: GroupRequest): ReplyBody => {
+      if (type === 'revision') return { type, served: { node: 1, ballot: 1, revision: 1 } };
+      lastAsked = node;
+      return served(1);
+    };
+    const { core, refuse } = answering(clock, [1, 2], answer, { delayMs: (node) => delaysMs[node] as number });
+    const get = (waitMs = 900) => {
+      const startMs = clock.monotonicMs();
+      let tookMs = Infinity;
+      core.submit({ type: 'get', key: encodeUtf8('k') }, 900, () => (tookMs = clock.monotonicMs() - startMs));
+      clock.advance(waitMs);
+      return { node: lastAsked, tookMs };
+    };
+    get();
+    delaysMs[1] = 600;
+    return { get, delaysMs, refuse };
+  }
+
+  it('is reached through another member, until the connection has long been prompt', () => {
+    const { get, delaysMs } = stalling();
+    expect(get().tookMs).toBeLessThan(200);
+    for (let n = 0; n <= 50; n += 1) {
+      delaysMs[1] = n % 10 === 0 ? 200 : 0;
+      expect(get()).toEqual({ node: 2, tookMs: 0 });
+    }
+    delaysMs[1] = 0;
+    expect(Array.from({ length: 21 }, () => get().node).indexOf(1)).toBe(20);
+  });
+
+  it('is left too if its replies trickle in ever later, without a silence', () => {
+    const { get, delaysMs } = stalling();
+    const nodes = Array.from({ length: 40 }, (_, n) => ((delaysMs[1] = 40 * n), get(20).node));
+    expect(new Set(nodes.slice(20))).toEqual(new Set([2]));
+  });
+
+  it('is kept if the other path is as slow', () => {
+    const { get, delaysMs } = stalling();
+    delaysMs[2] = 600;
+    expect([get().node, get().node]).toEqual([1, 1]);
+  });
+
+  it('is used again once the other member fails', () => {
+    const { get, refuse } = stalling();
+    expect(get().node).toBe(2);
+    refuse([2]);
+    expect(get()).toEqual({ node: 1, tookMs: 600 });
   });
 });
 

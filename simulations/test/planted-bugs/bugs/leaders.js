@@ -12,6 +12,13 @@ export const leaderBugs = [
   },
   {
     ...late,
+    scenario: 'lossy-client-links',
+    name: 'client-takes-no-detour',
+    wrong: 'A client keeps using a connection that stalls, although another member reaches the leader promptly.',
+    edits: [{ at: 'Successors.#ask', find: 'return onAnsweredThere();', replace: 'return;' }],
+  },
+  {
+    ...late,
     scenario: 'flapping-leader',
     name: 'probation-does-not-grow',
     wrong: 'A node gets its groups back equally soon after every failure.',
