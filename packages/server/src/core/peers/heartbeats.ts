@@ -34,6 +34,7 @@ export class Heartbeats {
   readonly #detector: FailureDetector;
   readonly #lateReplies: LateReplies;
   #erratic: readonly NodeId[] = [];
+  #doubtful: readonly NodeId[] = [];
   /** The latest reply of each peer. */
   readonly #answers = new Map<NodeId, HeartbeatReply>();
   readonly #incarnations = new Map<NodeId, number>();
@@ -74,6 +75,11 @@ export class Heartbeats {
   /** The peers that answer late far more often than the others, as of the last round. @internal */
   get erratic(): readonly NodeId[] {
     return this.#erratic;
+  }
+
+  /** The erratic peers, and those that may turn out to be. @internal */
+  get doubtful(): readonly NodeId[] {
+    return this.#doubtful;
   }
 
   /** Whether the peer's address has refused a connection, and the peer has not answered since. @internal */
@@ -249,6 +255,7 @@ export class Heartbeats {
   #findErratic(answers: ReadonlyMap<NodeId, HeartbeatReply>): void {
     const known = this.#erratic;
     this.#erratic = this.#lateReplies.erratic(answers, known);
+    this.#doubtful = this.#lateReplies.doubtful(answers, this.#erratic);
     for (const peer of this.#erratic) {
       if (known.includes(peer)) continue;
       const message = `node ${nodeName(peer)} often answers late and should not lead; check for packet loss and CPU load`;

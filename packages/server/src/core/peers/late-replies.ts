@@ -6,15 +6,20 @@
  * 2. Replies wait behind bulk data, and would at any leader. On such a link only a _stall_ is late: nothing at all arrives for that
  *    long, and for twice the gap before the last progress, since a slow link may deliver in regular bursts.
  * 3. A peer is _erratic_ if it was late `LATE_COUNT_MIN` times within `lateReplyRounds`, and `LATE_RATIO` times as often as the median peer.
- *    It stays so while it was late more than twice as often, since the worst links have few, long stalls.
+ *    It stays so while it was late more than twice as often, since the worst links have few, long stalls. For that reason a long stall
+ *    also counts twice.
+ * 4. That verdict takes seconds. A peer is _doubtful_, and is given no leadership, from its second stall, if it was late more than twice as
+ *    often as the median peer.
  *
- * State: the recent rounds, and when each peer was heard and was late. Invariant: the replies that one stall has held up count once, so a single pause
+ * State: the recent rounds, and when each peer was heard and was late. Invariant: the replies that one stall has held up count as one stall, so a single pause
  * or cut makes no peer erratic.
  */
 import type { NodeId, Timings } from '@kvorum/common';
 
 const LATE_COUNT_MIN = 5;
 const LATE_RATIO = 4;
+/** A stall is long if its reply is late by this many election timeouts, as after two retransmissions. */
+const LONG_STALL_TIMEOUTS = 3;
 
 interface Round {
   readonly startMs: number;
@@ -80,7 +85,16 @@ export class LateReplies {
   #countIfLate(from: NodeId, round: Round, nowMs: number): void {
     if (nowMs <= round.dueMs) return;
     const times = this.#lateMs.get(from) ?? [];
-    if (round.startMs >= (times.at(-1) ?? -Infinity)) this.#lateMs.set(from, [...times, nowMs]);
+    if (round.startMs < (times.at(-1) ?? -Infinity)) return;
+    times.push(nowMs);
+    if (nowMs - round.dueMs > LONG_STALL_TIMEOUTS * this.#timeoutMs) times.push(nowMs);
+    this.#lateMs.set(from, times);
+  }
+
+  /** Rule 4. The result includes `erratic`. */
+  doubtful(answers: ReadonlyMap<NodeId, unknown>, erratic: readonly NodeId[]): readonly NodeId[] {
+    const repeated = [...this.#lateMs].flatMap(([peer, times]) => (times[0] === times.at(-1) ? [] : peer));
+    return this.erratic(answers, [...erratic, ...repeated]);
   }
 
   /** Returns the erratic peers, judged against those that have answered the last round. `known` is the previous result. */

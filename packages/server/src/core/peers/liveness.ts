@@ -49,10 +49,10 @@ export class PeerLiveness {
     this.#host = host;
   }
 
-  /** The replies of the last round, without those of erratic peers. */
+  /** The replies of the last round, without those of doubtful peers. */
   get steadyReplies(): HeartbeatReplies {
-    const { erratic } = this;
-    return erratic.length === 0 ? this.#replies : new Map([...this.#replies].filter(([id]) => !erratic.includes(id)));
+    const { doubtful } = this.#host.heartbeats;
+    return doubtful.length === 0 ? this.#replies : new Map([...this.#replies].filter(([id]) => !doubtful.includes(id)));
   }
 
   get erratic(): readonly NodeId[] {

@@ -17,7 +17,7 @@ const lossy =
 const prompt = after(1);
 
 /** Runs 30 s of rounds with peers 1, 2 and so on. `hasProgress` says when bulk data moves over the link of peer 1. */
-function erraticOf(links: readonly Link[], hasProgress?: (nowMs: number) => boolean): readonly number[] {
+function verdictOf(links: readonly Link[], hasProgress?: (nowMs: number) => boolean) {
   const late = new LateReplies(defaultTimings);
   const nextRounds = new Map(links.map((_, place) => [place + 1, 0]));
   let erratic: readonly number[] = [];
@@ -32,7 +32,7 @@ function erraticOf(links: readonly Link[], hasProgress?: (nowMs: number) => bool
     }
     erratic = late.erratic(nextRounds, erratic);
   }
-  return erratic;
+  return { erratic, doubtful: late.doubtful(nextRounds, erratic) };
 }
 
 it.each<[string, Link[], number[]]>([
@@ -46,7 +46,7 @@ it.each<[string, Link[], number[]]>([
   ['few late replies are left', [(ms) => (ms < 12_000 ? lossy()(ms) : ms + 1), prompt], [1]],
   ['the loss has ended', [(ms) => (ms < 10_000 ? lossy()(ms) : ms + 1), prompt], []],
 ])('finds the erratic peers where %s', (_what, links, erratic) => {
-  expect(erraticOf(links)).toEqual(erratic);
+  expect(verdictOf(links).erratic).toEqual(erratic);
 });
 
 it.each<[string, (nowMs: number) => boolean, number[]]>([
@@ -55,5 +55,15 @@ it.each<[string, (nowMs: number) => boolean, number[]]>([
   ['keeps stalling', (ms) => ms % 1000 < 500, [1]],
 ])('judges a link by its bulk data, which %s', (_what, hasProgress, erratic) => {
   const behindBulk: Link = (ms) => ms - (ms % 1000) + 1000;
-  expect(erraticOf([behindBulk, prompt], hasProgress)).toEqual(erratic);
+  expect(verdictOf([behindBulk, prompt], hasProgress).erratic).toEqual(erratic);
+});
+
+it.each([
+  [1, 800, [], []],
+  [2, 800, [1], []],
+  [3, 200, [1], []],
+  [3, 800, [1], [1]],
+])('after %d stalls of %d ms, doubts %j and finds %j erratic', (stalls, stallMs, doubtful, erratic) => {
+  const link: Link = (ms) => ms + (ms < 30_000 - 1000 * stalls ? 1 : Math.max(1, stallMs - (ms % 1000)));
+  expect(verdictOf([link, prompt])).toEqual({ doubtful, erratic });
 });
