@@ -48,8 +48,8 @@ export type Shares = Readonly<Record<keyof typeof SHARES, number>>;
 const OVERDRAFT = 2;
 /** Beyond this, memory serves better as the system's page cache. */
 const CACHE_BYTES_MAX = 1792 * MIB;
-/** The least that the main thread holds besides leases when they have filled its memory. */
-const BESIDE_LEASES_BYTES = 36 * MIB;
+/** What a follower needs besides the leases themselves, to receive them in a replica snapshot and to end them. */
+const BESIDE_LEASES_BYTES = 54 * MIB;
 
 /** Returns 0 at the smallest budget, and 1 at the default. */
 function extraOf(budgetBytes: number): number {

@@ -4,7 +4,8 @@
  * 1. A node divides its memory for them into equal _shares_, one per replica. From cluster version 5 it reports them to its groups' hosts.
  * 2. A share counts as exceeded once the mean of this node's replicas exceeds it, so a busy group can use what the others leave.
  * 3. A host's shares also hold while it is down, because it must catch up. Its report of full memory does not.
- * 4. The size of leases is an estimate, so it is held only against a share below this node's. Otherwise the measured memory decides.
+ * 4. The size of leases is an estimate, so it is held only against a host that is down or has a smaller share than this node.
+ *    Otherwise the measured memory decides.
  *
  * State: the last report of each node, and the limits that followed from them in the last heartbeat round. Invariant: a limit reaches the
  * applied state only through a log entry.
@@ -81,7 +82,9 @@ export class MemberBudgets {
         const report = this.#reports.get(node);
         if (report === undefined) continue;
         shareBytes = Math.min(shareBytes, report.sessionBytes);
-        const isExceeded = report.leaseBytes < own.leaseBytes && leaseBytes > report.leaseBytes;
+        const isExceeded =
+          leaseBytes > report.leaseBytes &&
+          (report.leaseBytes < own.leaseBytes || (node !== this.#host.self && !this.#host.isAlive(node)));
         if (isExceeded || (report.isFull && this.#host.isAlive(node))) fullHost = node;
       }
       const keptReplyBytesMax = shareBytes < this.#host.settings.limits.sessionReplyBytesMax ? shareBytes : undefined;

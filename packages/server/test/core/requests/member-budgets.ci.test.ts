@@ -81,9 +81,17 @@ it.each([4, 5])(
   },
 );
 
-it('refuses no lease by its estimated size while all budgets are equal', () => {
+it('refuses no lease by its estimated size while all hosts are up and have equal budgets', () => {
   const replicas = new Map([[1, { group: 1, hosts: [1, 2], logState: { leaseBytes: 2 * MIB } }]]);
-  const host = { self: 1, settings: settingsWith({}), replicas, layout: () => ({ clusterVersion: 5 }), send: vi.fn() };
+  let isUp = true;
+  const host = {
+    self: 1,
+    isAlive: () => isUp,
+    settings: settingsWith({}),
+    replicas,
+    layout: () => ({ clusterVersion: 5 }),
+    send: vi.fn(),
+  };
   const budgets = new MemberBudgets(host as never, { isFull: false, leaseBytesMax: MIB });
   const fullHostWith = (leaseBytes: number): number | undefined => {
     budgets.onReport(2, { type: 'memory', sessionBytes: MIB, leaseBytes, isFull: false });
@@ -91,4 +99,6 @@ it('refuses no lease by its estimated size while all budgets are equal', () => {
     return budgets.limitsOf(1)?.fullHost;
   };
   expect([MIB, MIB / 2].map(fullHostWith)).toEqual([undefined, 2]);
+  isUp = false;
+  expect(fullHostWith(MIB)).toBe(2);
 });
