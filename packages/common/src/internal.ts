@@ -42,6 +42,7 @@ export {
   ATTACHMENT_ID_BYTES,
   attachmentIdOf,
   keyOfId,
+  UNLINKED_NOTES,
   nameStartOf,
   attachmentIdBeside,
   EVENT_NONCE_BYTES,

@@ -97,6 +97,25 @@ it.each(['del c:list', 'ltrim c:list 1 0', "eval redis.call('del','c:list') 0"])
   },
 );
 
+it.each(['stored', 'unflushed'])('makes room without a sweep, whatever drops a link that is %s', async (state) => {
+  await setQuota(state, 10_000_000);
+  await client.put(`${state}:text`, 'v');
+  await redis.call('rpush', `${state}:kept`, ...times(40, item));
+  const { bytes } = await useOf(state);
+  const drops: ((key: string) => Promise<unknown>)[] = [
+    (key) => redis.call('pexpire', key, 1),
+    (key) => redis.call('del', ...times(9, String), key),
+    (key) => client.delete(key),
+    (key) => client.deletePrefix(key),
+    (key) => client.put(key, 'v').then(() => client.delete(key)),
+    (key) => redis.call('rename', key, `${key}:new`).then(() => client.delete(`${key}:new`)),
+  ];
+  for (const at of drops.keys()) await redis.call('rpush', `${state}:${at}`, ...times(40, item));
+  if (state === 'stored') await useOf(state);
+  for (const [at, drop] of drops.entries()) await drop(`${state}:${at}`);
+  await expect.poll(() => useOf(state), { timeout: 30_000 }).toMatchObject({ bytes });
+});
+
 it('moves the whole size of a collection with a RENAME', async () => {
   await fill('outside', 12);
   await setQuota('d:', 11_000_000);

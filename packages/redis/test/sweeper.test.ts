@@ -3,10 +3,11 @@ import type { Client } from '@kvorum/client';
 import type { TransactionParts } from '@kvorum/client/internal';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import { mapKeyToBytes } from '@kvorum/common';
-import { hiddenKinds } from '@kvorum/common/internal';
+import { hiddenKinds, keyOfId, linkOf } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { OwnCluster } from '../src/services/own-cluster.ts';
+import { OwnerlessPages } from '../src/services/ownerless-pages.ts';
 import { Sweeper } from '../src/services/sweeper.ts';
 import { serveRedis } from './support/gateway.ts';
 
@@ -119,6 +120,37 @@ it('ignores a record whose id is too short', async () => {
   const pages = await stored();
   expect([await sweep(), await stored()]).toEqual([1, pages]);
   await client.delete(record);
+});
+
+it('gives ownerless pages their record if they are linked, and frees the others, at the second search', async () => {
+  await fill('linked', 600);
+  const kept = await stored();
+  await fill('unlinked', 600);
+  for (const key of ['linked', 'unlinked'])
+    await client.delete(keyOfId('owner', linkOf((await client.get(key)).value)));
+  await client.delete('unlinked');
+  for (const suffix of ['{0123456789abcdef}', '{without-any-head}1', 'an-id-without-tags1', 'an-id-without-tags2'])
+    await client.put(keyOfId('attachment', suffix), 'junk');
+  const before = await stored();
+  const pages = new OwnerlessPages(new OwnCluster({ layout: () => client.layout, connect: () => client }), vi.fn());
+  await pages.search();
+  expect(await stored()).toBe(before);
+  await pages.search();
+  expect([await sweep(), await stored()]).toEqual([1, kept]);
+});
+
+it('frees the pages of a record that names no key of a user', async () => {
+  const id = '{0123456789abcdef}';
+  const head = keyOfId('attachment', id);
+  for (const owner of ['', 'k'.repeat(100_000), head]) {
+    await client
+      .atomic()
+      .put(head, head)
+      .put(keyOfId('owner', id), owner)
+      .put(keyOfId('owner', `${id}1`), 'k')
+      .commit();
+    expect([await sweep(), await stored()]).toEqual([0, 0]);
+  }
 });
 
 it('spares the pages that a restore has written before their key', async () => {

@@ -26,6 +26,9 @@ export const hiddenKinds = {
   event: `${HIDDEN}v{e}`,
 } as const;
 
+/** The prefix of the temporary keys in which leaders list the ids of attachments whose link has gone. @internal */
+export const UNLINKED_NOTES = `${hiddenKinds.temporary}u`;
+
 /** The length of an attachment id with its braces. Only those who may read the linking value know the id. @internal */
 export const ATTACHMENT_ID_BYTES = 18;
 /** @internal */

@@ -6,9 +6,11 @@ import { KeptPrefixes } from './kept-prefixes.ts';
 import { MessageHub } from './message-hub.ts';
 import type { GatewayNode } from './own-cluster.ts';
 import { OwnCluster } from './own-cluster.ts';
+import { OwnerlessPages } from './ownerless-pages.ts';
 import { Scripts } from './scripts.ts';
 import { SubscriberCounts } from './subscriber-counts.ts';
 import { Sweeper } from './sweeper.ts';
+import { UnlinkedPages } from './unlinked-pages.ts';
 
 /** The cursors' share of `redisCacheBytes`. The scripts have the rest. */
 const CURSOR_SHARE = 1 / 5;
@@ -24,6 +26,8 @@ export class Services {
   readonly hub: MessageHub;
   readonly blocked: BlockedClients;
   readonly sweeper: Sweeper;
+  readonly #unlinked: UnlinkedPages;
+  readonly #ownerless: OwnerlessPages;
   readonly #onError: (error: unknown) => void;
 
   constructor(node: GatewayNode, { redisCacheBytes }: Limits, onError: (error: unknown) => void) {
@@ -37,6 +41,8 @@ export class Services {
     this.blocked = new BlockedClients(this.cluster);
     this.#onError = onError;
     this.sweeper = new Sweeper(this.cluster, onError);
+    this.#unlinked = new UnlinkedPages(this.cluster, onError);
+    this.#ownerless = new OwnerlessPages(this.cluster, onError);
   }
 
   /** To be called once a second. */
@@ -45,6 +51,8 @@ export class Services {
     this.hub.tick(nowMs);
     this.blocked.tick(nowMs);
     this.sweeper.tick();
+    this.#unlinked.tick();
+    this.#ownerless.tick();
     this.scripts.storeLate().catch(this.#onError);
   }
 

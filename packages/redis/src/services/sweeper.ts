@@ -7,32 +7,26 @@
  * 3. Each further transaction checks that no import or restore has brought the head back. The last one deletes the record, so the next
  *    sweep completes one that was interrupted.
  * 4. Nothing is freed during a restore, nor by the first sweep that sees its record.
- * 5. Pages count against their quota. So in a cluster with quotas, those that this gateway has unlinked wait for no sweep.
  *
  * A sweep also deletes stored messages. Their partition stores those that reach it before its leader has learned of the finalize.
  *
- * State: the time of the next sweep, the ids of rule 5, and the highest version of a record that the last sweep saw in each partition.
+ * State: the time of the next sweep, and the highest version of a record that the last sweep saw in each partition.
  */
-import type { Client, ScanResult } from '@kvorum/client';
+import type { ScanResult } from '@kvorum/client';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Version } from '@kvorum/common';
-import { ATTACHMENT_ID_BYTES, hiddenKinds, linkOf } from '@kvorum/common/internal';
-import { headKeyOf, ownerKeyOf, PAGE_BYTES } from '../data/pages.ts';
+import { ATTACHMENT_ID_BYTES, hiddenKinds } from '@kvorum/common/internal';
 import { fromBytes, toBytes } from '../resp/reply.ts';
+import { freePages, proveUnlinked } from './free-pages.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 
 const PAUSE_MS_MIN = 5000;
 /** The pause grows with the collections that are in use, so that checking them takes little of a node's time. */
 const PAUSE_MS_PER_COLLECTION = 2;
-/** Pages count against their quota until they are freed, so the pause passes this many times faster while one is nearly full. */
+/** A crash can lose a note of unlinked pages, so the pause passes this many times faster while a quota is nearly full. */
 const HURRY_FACTOR = 10;
 const RECORDS_AT_ONCE = 32;
-const UNLINKED_MAX = 10_000;
-/** One transaction frees pages up to this size. Each counts `PAGE_BYTES` more, which bounds their number. */
-const FREED_BYTES_MAX = 512 * PAGE_BYTES;
-
-type OwnerRecord = Pick<ScanResult, 'key' | 'value' | 'version'>;
 
 export class Sweeper {
   readonly #cluster: OwnCluster;
@@ -41,27 +35,18 @@ export class Sweeper {
   #endedMs = performance.now();
   #pauseMs = PAUSE_MS_MIN;
   #seen = new Map<GroupId, Version>();
-  readonly #unlinked: string[] = [];
-  #isFreeing = false;
 
   constructor(cluster: OwnCluster, onError: (error: unknown) => void) {
     this.#cluster = cluster;
     this.#onError = onError;
   }
 
-  /** Rule 5. The pages stay if their owner still links to them. */
+  /** Does nothing, since the leaders note every link that has gone. */
   onUnlinked(id: string): void {
-    if (this.#unlinked.length < UNLINKED_MAX) this.#unlinked.push(id);
+    void id;
   }
 
   tick(): void {
-    if (!this.#isFreeing && this.#unlinked.length > 0) {
-      this.#isFreeing = true;
-      void this.#freeUnlinked()
-        .catch(ignoreOutage)
-        .catch(this.#onError)
-        .then(() => (this.#isFreeing = false));
-    }
     const pausedMs = (performance.now() - this.#endedMs) * (this.#cluster.hasFullQuota ? HURRY_FACTOR : 1);
     if (pausedMs < this.#pauseMs || !this.#cluster.isFinalized) return;
     this.#endedMs = Infinity;
@@ -87,11 +72,12 @@ export class Sweeper {
       if (record.version > (this.#seen.get(group) ?? 0)) return;
       const id = fromBytes(record.key).slice(hiddenKinds.owner.length);
       // A shorter id would name the pages of other collections too.
-      if (id.length !== ATTACHMENT_ID_BYTES) return;
-      const owner = await client.get(record.value);
-      if (owner !== undefined && linkOf(owner.value) === id) kept += 1;
+      if (id.length < ATTACHMENT_ID_BYTES) return;
+      if (id.length > ATTACHMENT_ID_BYTES) return void (await client.delete(record.key));
+      const evidence = await proveUnlinked(client, id, record.value);
+      if (evidence === undefined) kept += 1;
       else if (!(await (isRestoring ??= transactionPartsOf(client).isRestoring())))
-        await free(client, id, record, owner?.version ?? 0);
+        await freePages(client, id, record.version, evidence);
     };
     const records: ScanResult[] = [];
     const visitAll = () => Promise.all(records.splice(0).map((record) => visit(record).catch(ignoreOutage)));
@@ -102,32 +88,4 @@ export class Sweeper {
     for await (const { key } of client.keys({ prefix: toBytes(hiddenKinds.event) })) await client.delete(key);
     return kept;
   }
-
-  async #freeUnlinked(): Promise<void> {
-    const { client } = this.#cluster;
-    const visit = async (id: string): Promise<void> => {
-      const key = toBytes(ownerKeyOf(id));
-      const record = await client.get(key);
-      if (record === undefined) return;
-      const owner = await client.get(record.value);
-      if (owner === undefined || linkOf(owner.value) !== id)
-        await free(client, id, { key, value: record.value, version: record.version }, owner?.version ?? 0);
-    };
-    while (this.#unlinked.length > 0 && !(await transactionPartsOf(client).isRestoring()))
-      await Promise.all(this.#unlinked.splice(0, RECORDS_AT_ONCE).map((id) => visit(id).catch(ignoreOutage)));
-  }
-}
-
-async function free(client: Client, id: string, record: OwnerRecord, ownerVersion: Version): Promise<void> {
-  const head = toBytes(headKeyOf(id));
-  const isUnchanged = () => client.atomic().check(record.key, { version: record.version });
-  if (!(await isUnchanged().check(record.value, { version: ownerVersion }).delete(head).commit()).applied) return;
-  let [atomic, bytes] = [isUnchanged().check(head, { version: 0 }), 0];
-  for await (const { key, value } of transactionPartsOf(client).scanGroup(head)) {
-    atomic.delete(key);
-    if ((bytes += PAGE_BYTES + (value?.length ?? 0)) < FREED_BYTES_MAX) continue;
-    if (!(await atomic.commit()).applied) return;
-    [atomic, bytes] = [isUnchanged().check(head, { version: 0 }), 0];
-  }
-  await atomic.delete(record.key).commit();
 }

@@ -383,6 +383,7 @@ export class HostedGroups implements Member {
     this.router.onHeartbeatRound();
     this.#parts.transactions.onHeartbeatRound();
     this.#parts.firstCounts.update();
+    this.#parts.unlinkedNotes.onHeartbeatRound();
     this.#parts.quotaGuard.onHeartbeatRound();
     if (this.#hasDelayedRequests) this.#options.onDelayed?.();
     this.#parts.sender.onHeartbeatRound();

@@ -17,6 +17,7 @@ import type { HeartbeatReplies } from './peers/liveness.ts';
 import { PeerLiveness } from './peers/liveness.ts';
 import { FirstCounts } from './quotas/first-counts.ts';
 import { QuotaGuard } from './quotas/quota-guard.ts';
+import { UnlinkedNotes } from './quotas/unlinked-notes.ts';
 import { Eraser } from './replication/eraser.ts';
 import type { FlusherHost } from './replication/flusher.ts';
 import { Flusher } from './replication/flusher.ts';
@@ -71,6 +72,7 @@ interface RequestParts {
   readonly memoryGuard: MemoryGuard;
   readonly quotaGuard: QuotaGuard;
   readonly firstCounts: FirstCounts;
+  readonly unlinkedNotes: UnlinkedNotes;
   readonly transactions: Coordinator;
   readonly readBudgets: PeerReadBudgets;
   readonly router: Router;
@@ -261,6 +263,7 @@ function wireRequests(
   const isAdmin = (author: string): boolean => options.access?.isAdmin?.(author) === true;
   const quotaHost = { ...shared, stateStorage: ports.stateStorage, flusher, isAdmin };
   const [quotaGuard, firstCounts] = [new QuotaGuard(quotaHost), new FirstCounts(quotaHost)];
+  const unlinkedNotes = new UnlinkedNotes(quotaHost);
   const stages = { transactions, memoryGuard, diskGuard, quotaGuard };
   const readBudgets = new PeerReadBudgets(ports.transport, limits);
   const router = new Router({
@@ -280,7 +283,7 @@ function wireRequests(
     onDelayed: host.onDelayed,
     onRedirect: (reason) => measures.redirects[reason].add(1),
   });
-  return { diskGuard, budgets, memoryGuard, quotaGuard, firstCounts, transactions, readBudgets, router };
+  return { diskGuard, budgets, memoryGuard, quotaGuard, firstCounts, unlinkedNotes, transactions, readBudgets, router };
 }
 
 function wireStreams(

@@ -166,7 +166,7 @@ export class CoordinationMachine implements StateMachine {
     return this.#tables.purges;
   }
 
-  get usage(): Pick<UsageTable, 'tallies' | 'track'> {
+  get usage(): Pick<UsageTable, 'tallies' | 'track' | 'unlinked'> {
     return this.#tables.usage;
   }
 

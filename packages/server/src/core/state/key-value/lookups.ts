@@ -1,10 +1,11 @@
 /** Reads a list of storage keys for a flush, in as few steps as the storage allows, and hands out their records in order. */
 import { Writer } from '@kvorum/common';
+import { isHidden } from '@kvorum/common/internal';
 import { FoundRecords } from '../../storage/look-up.ts';
 import type { FlushSteps } from '../../storage/record-span.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
 import { copyKeyRecordBody, valueStartOf } from './key-record.ts';
-import { ABSENT } from './replaced-values.ts';
+import { ABSENT, UNKNOWN } from './replaced-values.ts';
 
 export class Lookups {
   readonly #keys = new Writer(new Uint8Array(0));
@@ -44,7 +45,10 @@ export class Lookups {
     this.#found = new FoundRecords((yield { type: 'look-up', keys }) as Uint8Array);
   }
 
-  /** Takes a key's record, and writes its body; nothing if it is absent. Returns the size of its value, or `ABSENT`. */
+  /**
+   * Takes a key's record, and writes its body; nothing if it is absent. Returns the size of its value, or `ABSENT`. Returns `UNKNOWN` for
+   * a link, of which quotas need more than the size.
+   */
   takeBody(writer: Writer): number {
     const found = this.#found as FoundRecords;
     const place = this.#taken++ - this.#takenAtRefill;
@@ -52,7 +56,8 @@ export class Lookups {
     const end = found.endOf(place);
     if (start === end) return ABSENT;
     copyKeyRecordBody(writer, found.bytes, start, end);
-    return end - valueStartOf(found.bytes, start);
+    const valueStart = valueStartOf(found.bytes, start);
+    return isHidden(found.bytes, valueStart, end) ? UNKNOWN : end - valueStart;
   }
 
   takeValue(): Uint8Array | undefined {

@@ -8,7 +8,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, fnv1a, Writer } from '@kvorum/common';
-import { isHidden, isOfKind } from '@kvorum/common/internal';
+import { isHidden, isOfKind, linkOf } from '@kvorum/common/internal';
 import { BufferRuns } from '../../storage/buffer-runs.ts';
 import { compareKey, countBefore } from '../../storage/key-order.ts';
 import { RecordSpan } from '../../storage/record-span.ts';
@@ -44,6 +44,8 @@ const NO_VALUE = new Uint8Array();
 
 export class Overlay {
   hasOwnerRecord = false;
+  /** The key under which each link was last written, by its id. A later change may have replaced the link. */
+  readonly links = new Map<string, string>();
   readonly #keys = new Writer(new Uint8Array(KEY_BYTES_MIN));
   #pieces: Uint8Array[] = [];
   readonly #runs = new BufferRuns();
@@ -126,6 +128,8 @@ export class Overlay {
   ): void {
     const change = this.#count + this.#appended;
     if (isHidden(key, keyStart, keyEnd)) this.hasOwnerRecord ||= isOfKind(key.subarray(keyStart, keyEnd), 'owner');
+    const id = end > start && isHidden(piece, start, end) ? linkOf(piece.subarray(start, end)) : undefined;
+    if (id !== undefined) this.links.set(id, bytesToMapKey(key.subarray(keyStart, keyEnd)));
     const kept = lifetime && lifetimeIn(lifetime);
     if (kept !== undefined) this.#lifetimes.set(change, kept);
     if (change === this.#versions.length) this.#grow();

@@ -5,8 +5,9 @@
  * State: the changes by quota, and those of attachments by id until their owners are known.
  */
 import type { KeyRange } from '@kvorum/common';
+import { mapKeyToBytes } from '@kvorum/common';
 import type { Use } from '@kvorum/common/internal';
-import { addUse, attachmentIdOf, isHidden, keyOfId } from '@kvorum/common/internal';
+import { addUse, attachmentIdOf, isHidden, keyOfId, linkOf } from '@kvorum/common/internal';
 import type { FlushSteps } from '../../storage/record-span.ts';
 import type { KeyTable } from '../key-value/key-table.ts';
 import { Lookups } from '../key-value/lookups.ts';
@@ -24,6 +25,8 @@ interface Move<T> {
 
 export class UsageFlush<T extends { readonly prefix: string }> {
   readonly changes = new Map<T, Use>();
+  /** The ids of the links under a quota that the flush deletes or replaces. */
+  readonly unlinked = new Set<string>();
   readonly #index: PrefixIndex<T>;
   readonly #keys: KeyTable;
   readonly #attached = new Map<string, Use>();
@@ -38,13 +41,22 @@ export class UsageFlush<T extends { readonly prefix: string }> {
     const lookups = Lookups.of(others.map(({ key }) => key));
     for (const { key, valueBytes } of others) {
       if (lookups.isEmpty) yield* lookups.refill();
-      const change = addUse(useOf(key, valueBytes), useOf(key, lookups.takeValue()?.length), -1);
+      const stored = lookups.takeValue();
+      this.#checkLink(key, stored && linkOf(stored));
+      const change = addUse(useOf(key, valueBytes), useOf(key, stored?.length), -1);
       const id = attachmentIdOf(key);
       if (id === undefined) this.#add(this.#index.covering(key), change);
       else addUse(useIn(this.#attached, id), change);
     }
+    for (const [id, name] of this.#keys.flushing.overlay.links) this.#checkLink(mapKeyToBytes(name), id);
     const moves = yield* this.#addAttached();
     while (moves.length > 0) yield { type: 'read', read: () => this.#addMoves(moves) };
+  }
+
+  #checkLink(key: Uint8Array, formerId: string | undefined): void {
+    if (formerId === undefined || this.#index.covering(key).length === 0) return;
+    const value = this.#keys.flushing.overlay.get(key)?.found?.value;
+    if ((value && linkOf(value)) !== formerId) this.unlinked.add(formerId);
   }
 
   /** Adds the changes whose former size is known, without allocating. Returns the others that may count. */

@@ -48,6 +48,8 @@ const talliesRecord: RecordKind<readonly Tally[]> = {
 };
 
 export class UsageTable implements Table {
+  /** The ids of the links that flushes have dropped, until the node takes them. */
+  readonly unlinked: string[] = [];
   readonly #keys: KeyTable;
   readonly #intents: IntentTable;
   readonly #moves = new WeakMap<Intent, Map<string, MoveCount>>();
@@ -143,6 +145,7 @@ export class UsageTable implements Table {
       records: { [Symbol.iterator]: () => spansOf([record()])[Symbol.iterator]() },
       flushed: () => {
         this.#mayBeStored = counted.length > 0;
+        for (const id of flush.unlinked) this.unlinked.push(id);
         for (const [tally, change] of flush.changes) addUse(tally, change);
         for (const tally of index.all) tally.intended = intended?.byQuota.get(tally) ?? noUse();
       },
