@@ -125,6 +125,8 @@ export interface Task {
   place: { readonly channel: TaskChannel; readonly session: number } | undefined;
   /** True if an earlier attempt was sent to a node that did not refuse it. */
   maybeApplied: boolean;
+  /** The refusal that becomes final once an empty transaction has taken the command's sequence number. @internal */
+  quotaRefusal?: string;
   attempts: number;
   /** The number of immediate retries since the last back-off. */
   atOnce: number;

@@ -7,7 +7,7 @@
  */
 import type { Clock, CommandResult, GroupReply, NodeId, Problem, Served } from '@kvorum/common';
 import { failureText, nodeName, operationTypes } from '@kvorum/common';
-import { breachText } from '@kvorum/common/internal';
+import { breachText, QUOTA_REFUSAL } from '@kvorum/common/internal';
 import { BlockRequest } from './block-request.ts';
 import { travelsAlone } from './blocks.ts';
 import type { Channels } from './channels.ts';
@@ -127,7 +127,20 @@ export class WritePath {
     else if (refused !== undefined) this.#retries.onRefused(task, channel, node, refused);
     else if (answer.body.type !== 'refused') this.#tasks.failOnUnexpectedReply(task, node, answer.body);
     else if (calls.length > 1 && PER_OPERATION_CODES.has(answer.body.code)) this.#tasks.split(task);
+    else if (task.maybeApplied && answer.body.message.startsWith(QUOTA_REFUSAL))
+      this.#fence(task, calls[0] as Call, answer.body);
     else this.#retries.onRefused(task, channel, node, answer.body);
+  }
+
+  /**
+   * An earlier attempt may still be in flight, and find room later. So an empty transaction is sent with the same sequence number. The
+   * group executes only the first of the two, and answers with its result.
+   */
+  #fence(task: Task, call: Call, { message }: Refused): void {
+    task.quotaRefusal = message;
+    task.calls = [call];
+    call.operation = { type: 'atomic', key: call.operation.key, checks: [], operations: [] };
+    this.#host.attempt(task);
   }
 
   /** Completes the calls that have a result, and returns the refusals of the others. */
@@ -157,6 +170,8 @@ export class WritePath {
     const reply = { type: 'result', result, served } as const;
     // A failed command was executed too, and its error reveals the state at that revision.
     this.#channels.observe(channel, reply);
+    if (task.quotaRefusal !== undefined && result.type === 'committed' && result.results.length === 0)
+      return this.#tasks.end(call, failure('too-large', task.quotaRefusal, false));
     if (result.type !== 'failed') return this.#tasks.end(call, reply);
     // Only protocols with a log run the other commands, and there a retry gets the result of the first execution.
     const isUnknown = task.maybeApplied && operationTypes.has(call.operation.type);
