@@ -27,6 +27,9 @@ import { apiRoutes } from './routes/index.ts';
 import { reconnectReply } from './routes/watch.ts';
 import { hasBody, Uploads } from './uploads.ts';
 
+/** For a token, an address and a name that run no request of a kind. They decrease, so that one token cannot take them all. */
+const SPARE_PLACES = [3, 2, 1];
+
 /** @internal */
 export interface HttpApiOptions {
   readonly settings: Settings;
@@ -142,7 +145,9 @@ export class HttpApi {
   #handle(route: Route, call: RequestCall): ReturnType<Route['handle']> {
     if (route.concurrencyMax === undefined) return route.handle(call);
     const share = this.#options.settings.limits.httpListingsMax / defaultLimits.httpListingsMax;
-    const gate = this.#gates.get(route) ?? new Gate(Math.ceil(route.concurrencyMax * share), 'requests of this kind');
+    const gate =
+      this.#gates.get(route) ??
+      new Gate(Math.ceil(route.concurrencyMax * share), 'requests of this kind', SPARE_PLACES);
     this.#gates.set(route, gate);
     const waitMs = call.options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     return gate.run(call.account, waitMs, () => (call.response.destroyed ? undefined : route.handle(call)));

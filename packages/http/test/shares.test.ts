@@ -107,6 +107,34 @@ it('takes the next place for a listing', async () => {
   expect(served.slice(0, 2)).toContain(MODEST.authorization);
 });
 
+it('serves a count while those of another token hold every place', async () => {
+  await using cluster = await startTestCluster({ nodes: 1 });
+  const events = new EventEmitter();
+  let held = 0;
+  const count = route({
+    method: 'GET',
+    path: '/count',
+    id: 'count',
+    summary: '',
+    responses: {},
+    concurrencyMax: 4,
+    async handle({ request }) {
+      if (request.headers.authorization === GREEDY.authorization) {
+        events.emit(`${(held += 1)}`);
+        if (held <= 4) await once(events, 'finish');
+      }
+      return { status: 204, headers: {} };
+    },
+  });
+  const api = await serveApi(cluster, { credentials: [GREEDY.authorization, MODEST.authorization], routes: [count] });
+  const greedy = Array.from({ length: 6 }, () => api.send('GET', '/count', { headers: GREEDY }));
+  await once(events, '4');
+  expect([(await api.send('GET', '/count', { headers: MODEST })).status, held]).toEqual([204, 4]);
+  events.emit('finish');
+  await Promise.all(greedy);
+  await api.close();
+});
+
 it.each([
   ['exceeds the budget of unsent events', 110, []],
   ['takes the memory of unsent events beyond its overdraft', 200, ['greedy']],

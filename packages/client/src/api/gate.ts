@@ -2,7 +2,7 @@
  * Limits how many requests of one kind a gateway runs at once. A free slot goes to the holder that has recently used the least time, so a
  * client with one request does not wait behind hundreds from another. A `Turn` is one request's use of a slot.
  *
- * State: the free slots, the waiting turns in order of arrival, and the durations of the last turns that made others wait. Invariant: no
+ * State: the running turns, the waiting ones in order of arrival, and the durations of the last turns that made others wait. Invariant: no
  * turn waits while a slot is free.
  */
 import { KvorumError } from '@kvorum/common';
@@ -26,11 +26,17 @@ export class Gate {
   /** The durations of the recent turns, keyed by turn number and summed by holder. */
   readonly #usedMs = new Shares<number>();
   #turns = 0;
-  #free: number;
+  readonly #running = new Set<Turn>();
+  readonly #places: number;
+  readonly #spares: readonly number[];
 
-  /** `subject` names the requests in a refusal. */
-  constructor(places: number, subject: string) {
-    this.#free = places;
+  /**
+   * `subject` names the requests in a refusal. A turn is not interrupted, so a holder that runs none may exceed the places: by `spares[0]`
+   * if its token runs none, and so on for each level.
+   */
+  constructor(places: number, subject: string, spares: readonly number[] = []) {
+    this.#places = places;
+    this.#spares = spares;
     this.#subject = subject;
   }
 
@@ -62,29 +68,42 @@ export class Gate {
   /** Calls `onStart` when the turn gets a slot, which may be at once. The caller must call `leave` exactly once. */
   enter(holder: Holder, onStart: () => void): Turn {
     const turn = { holder, onStart };
-    this.#waiting.add(turn);
-    this.#startNext();
+    if (this.#hasPlaceFor(turn)) this.#start(turn);
+    else this.#waiting.add(turn);
     return turn;
   }
 
   /** Frees the turn's slot, or stops waiting for one. */
   leave(turn: Turn): void {
     if (turn.startMs === undefined) return void this.#waiting.delete(turn);
-    this.#free += 1;
+    this.#running.delete(turn);
     if (this.#waiting.size === 0) return;
     this.#usedMs.set((this.#turns += 1), turn.holder, 1 + Math.floor(performance.now() - turn.startMs));
     this.#usedMs.delete(this.#turns - REMEMBERED_TURNS);
     this.#startNext();
   }
 
+  #hasPlaceFor({ holder }: Turn): boolean {
+    const excess = this.#running.size - this.#places;
+    const runsNone = (level: number): boolean =>
+      [...this.#running].every((turn) => holder.some((key, at) => at <= level && key !== turn.holder[at]));
+    return excess < 0 || this.#spares.some((spares, level) => excess < spares && runsNone(level));
+  }
+
   #startNext(): void {
-    if (this.#free === 0) return;
-    let [next] = this.#waiting as Iterable<Turn> as [Turn];
-    for (const turn of this.#waiting)
-      if (turn.holder !== next.holder && this.#usedMs.holdsMore(next.holder, turn.holder)) next = turn;
-    this.#waiting.delete(next);
-    this.#free -= 1;
-    next.startMs = performance.now();
-    next.onStart();
+    let next: Turn | undefined;
+    for (const turn of this.#waiting) {
+      const isBefore =
+        next === undefined || (turn.holder !== next.holder && this.#usedMs.holdsMore(next.holder, turn.holder));
+      if (isBefore && this.#hasPlaceFor(turn)) next = turn;
+    }
+    if (next !== undefined) this.#start(next);
+  }
+
+  #start(turn: Turn): void {
+    this.#waiting.delete(turn);
+    this.#running.add(turn);
+    turn.startMs = performance.now();
+    turn.onStart();
   }
 }

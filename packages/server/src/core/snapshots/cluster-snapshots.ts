@@ -1,12 +1,13 @@
 /**
  * The cluster snapshots of this node's clients. A snapshot is a stream that stays open while the client reads, and this node forwards
- * each read to the pin of its group.
+ * each read to the pin of its group. At a limit, the largest holder yields its newest snapshot, which has the least work to lose.
  *
  * State: the requests that wait, the barrier in flight, and the open snapshots. Invariants: a request gets a barrier that began after
  * it arrived, and shares it with all that waited; the pins of a barrier are dropped when its last client has gone, is idle, or has read for too long.
  */
 import type { CancelTimer, Metrics, NodeId } from '@kvorum/common';
 import { clusterVersionOf, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
+import { Shares } from '@kvorum/common/internal';
 import type { Waiter } from '../replication/group-replica.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
@@ -18,7 +19,7 @@ import type { PinMessage } from '../pin-protocol.ts';
 import { beginsBackup, withHiddenKeys } from './old-backups.ts';
 import { Pins } from './pins.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
-import { expired, RENEWAL_ROUNDS, REST_FACTOR } from './snapshot-host.ts';
+import { expired, OPEN_SNAPSHOTS, RENEWAL_ROUNDS, REST_FACTOR } from './snapshot-host.ts';
 
 interface Client {
   readonly link: ClientLink;
@@ -46,6 +47,7 @@ export class ClusterSnapshots {
   readonly #open = new Map<number, Snapshot>();
   /** The number of open snapshots that read the pins of each barrier. */
   readonly #readers = new Map<Barrier, number>();
+  readonly #streams = new Shares<Snapshot>();
   #rounds = 0;
   #isStopped = false;
 
@@ -69,7 +71,7 @@ export class ClusterSnapshots {
     // Any number of snapshots can share the pins of one barrier, but each is a stream like a watch.
     const { watchesPerNodeMax } = this.#host.settings.limits;
     const streams = this.#open.size + this.#waiting.length + (this.#running?.clients.length ?? 0);
-    if (streams >= watchesPerNodeMax)
+    if (streams >= watchesPerNodeMax && !this.#evict([...this.#streams.yielding(link.usage.holder)].slice(-1)))
       return responder.reply(refusal('busy', `this node has ${streams} open snapshots; close some, or retry later`));
     this.#waiting.push({ responder, link });
     this.#startBarrier();
@@ -143,6 +145,8 @@ export class ClusterSnapshots {
       this.#cancelRest = undefined;
       this.#startBarrier();
     });
+    if (refused?.message.includes(OPEN_SNAPSHOTS) === true && this.#evict(this.#yieldingPinsTo(clients)))
+      return void (this.#waiting = [...clients, ...this.#waiting]);
     if (refused !== undefined) return clients.forEach(({ responder }) => responder.reply(refused));
     this.#readers.set(barrier, clients.length);
     const endsAtMs = this.#host.clock.monotonicMs() + this.#host.settings.timings.snapshotLifetimeMsMax;
@@ -153,14 +157,39 @@ export class ClusterSnapshots {
         if (responder.isAbandoned()) this.#close(snapshot, 'the client has released it');
       };
       this.#open.set(snapshot.id, snapshot);
+      this.#streams.set(snapshot, client.link.usage.holder);
       responder.push({ type: 'snapshot', id: snapshot.id });
       responder.onCredit(closeIfAbandoned);
       closeIfAbandoned();
     }
   }
 
-  #close({ id, barrier, responder }: Snapshot, why: string): void {
+  /** Returns the snapshots of one barrier whose readers all hold more barriers than one of the clients. */
+  #yieldingPinsTo(clients: readonly Client[]): Snapshot[] {
+    const open = [...this.#open.values()];
+    const holdings = new Map(open.map((each) => [[each.barrier.id, ...each.link.usage.holder].join(), each]));
+    const shares = Shares.of(holdings.values(), ({ link }) => [link.usage.holder, 1]);
+    for (const holder of new Set(clients.map(({ link }) => link.usage.holder)))
+      for (const { barrier } of [...shares.yielding(holder)].reverse()) {
+        const readers = open.filter((each) => each.barrier === barrier);
+        if (readers.every(({ link }) => shares.holdsMore(link.usage.holder, holder))) return readers;
+      }
+    return [];
+  }
+
+  /** Returns whether there was any. */
+  #evict(snapshots: readonly Snapshot[]): boolean {
+    for (const snapshot of snapshots) {
+      snapshot.link.usage.onRefused('reads');
+      this.#close(snapshot, 'this client held more than its share of the open snapshots');
+    }
+    return snapshots.length > 0;
+  }
+
+  #close(snapshot: Snapshot, why: string): void {
+    const { id, barrier, responder } = snapshot;
     if (!this.#open.delete(id)) return;
+    this.#streams.delete(snapshot);
     responder.reply(expired(why));
     const readers = (this.#readers.get(barrier) ?? 0) - 1;
     if (readers > 0) return void this.#readers.set(barrier, readers);

@@ -19,7 +19,7 @@ import type { PinnedCommit, PinRequest } from '../pin-protocol.ts';
 import { PinReads } from './pin-reads.ts';
 import { PinnedGroup } from './pinned-group.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
-import { expired, RENEWAL_ROUNDS } from './snapshot-host.ts';
+import { expired, OPEN_SNAPSHOTS, RENEWAL_ROUNDS } from './snapshot-host.ts';
 import { WritePause } from './write-pause.ts';
 
 interface Part {
@@ -113,7 +113,11 @@ export class Pins {
     const { clusterSnapshotsMax } = this.#host.settings.limits;
     if (this.#storage.pin === undefined) return this.#refuse(pin, 'unsupported', 'has a storage without snapshots');
     if (this.#pins.size >= clusterSnapshotsMax)
-      return this.#refuse(pin, 'busy', `has reached its limit of ${clusterSnapshotsMax} open snapshots; retry later`);
+      return this.#refuse(
+        pin,
+        'busy',
+        `has reached its limit of ${clusterSnapshotsMax} ${OPEN_SNAPSHOTS}; retry later`,
+      );
     for (const group of groups) {
       const replica = this.#host.replicas.get(group);
       if (replica?.serves !== true) return this.#refuse(pin, 'unavailable', `no longer leads group ${group}`);
@@ -141,7 +145,7 @@ export class Pins {
       return this.#refuse(
         pin,
         'busy',
-        'keeps too much memory for open snapshots; finish or close them, or retry later',
+        `keeps too much memory for ${OPEN_SNAPSHOTS}; finish or close them, or retry later`,
       );
     pin.phase = 'pinned';
     this.#draining.delete(pin);

@@ -35,6 +35,9 @@ export const REST_FACTOR = 4;
 /** A coordinator renews its pins at this interval, and a pin lasts for several intervals. */
 export const RENEWAL_ROUNDS = 10;
 
+/** Part of each refusal that closing another snapshot would avoid. Peers recognize it, so do not reword it. */
+export const OPEN_SNAPSHOTS = 'open snapshots';
+
 export function expired(why: string): Refused {
   return refusal('snapshot-expired', `the snapshot has expired because ${why}; start the read again`);
 }

@@ -86,3 +86,15 @@ it('flushes for large entries that change nothing, so that the log can be trimme
   rig.cluster.run(50);
   expect(state?.hasUnflushed).toBe(false);
 });
+
+it.each(['clusterSnapshotsMax', 'watchesPerNodeMax'])(
+  'takes the newest snapshot of the largest holder at %s',
+  (limit) => {
+    const rig = new SnapshotRig(3, { settings: settingsWith({ limits: { [limit]: 3 } }) });
+    const [oldest, , newest] = Array.from({ length: 3 }, () => rig.open().wait());
+    const modest = rig.open(rig.connect('modest')).wait();
+    expect(() => rig.values(newest)).toThrow('more than its share');
+    errorOf(rig.open(rig.core, 500));
+    expect([rig.values(oldest), rig.values(modest)]).toEqual(['- -', '- -']);
+  },
+);

@@ -5,6 +5,7 @@ import type { Action, ClusterSnapshot } from '@kvorum/client/core/internal';
 import { openSnapshot, Requests } from '@kvorum/client/core/internal';
 import type { Connection, Dialer, GroupId, NodeId, TransactionOperation } from '@kvorum/common';
 import { ANY_PAGE, groupOfKey, KvorumError, Writer } from '@kvorum/common';
+import { unlistedAccount } from '@kvorum/common/internal';
 import { countingRandom } from '@kvorum/testing';
 import type { NodeOptions, PeerMessage } from '../../../src/core/index.ts';
 import { decodePeerFrame, writePeerMessage } from '../../../src/core/index.ts';
@@ -38,7 +39,7 @@ export class SnapshotRig {
     this.core = this.connect();
   }
 
-  connect(): ClientCore {
+  connect(token = ''): ClientCore {
     const { cluster } = this;
     const { clock } = cluster;
     const dialer: Dialer = {
@@ -46,6 +47,7 @@ export class SnapshotRig {
         const node = cluster.server(port).running;
         const end = (send: Connection['send'], close: Connection['close']): Connection => ({
           remote: 'h',
+          account: unlistedAccount([token]),
           send,
           close,
           backlogBytes: () => 0,
