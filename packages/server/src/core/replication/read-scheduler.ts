@@ -6,7 +6,8 @@
  * 2. Parked reads run in slices between turns. The next is the oldest read of the holder that has lately used the least time. A program's
  *    ranges and its single keys are separate holders, so its gets do not wait for its own scans.
  * 3. A cold read is parked again once its data is loaded. It then goes first within its holder, because it holds memory.
- * 4. The disk serves loads in order of arrival, so a range does not start while many others are cold.
+ * 4. The disk serves loads in order of arrival, so a range does not start while many others are cold. While many keys are
+ *    cold, a holder below its share loads a few ahead of them.
  * 5. A read that is parked for `readWaitMsMax` is refused, because its client is about to send it again.
  *
  * State: the parked reads, the recent time of each holder, and what this turn has spent. Invariant: a slice runs at least one read.
@@ -41,6 +42,7 @@ interface Parked extends Omit<ReadClaim, 'reader'> {
   readonly holder: Holder;
   /** Holds the data of a cold read. */
   prefetcher?: Prefetcher;
+  isAhead?: boolean;
 }
 
 /** A slice lasts as long as the work since the previous one, between this and `turnSliceMs`. */
@@ -49,6 +51,8 @@ const SLICE_MS_MIN = 2;
 const HALF_LIFE_US = 200_000;
 /** Enough to keep the reader threads busy. */
 const COLD_RANGES_MAX = 32;
+/** The cold keys that a read may have to wait for, and the most that a token loads ahead of others. */
+const FEW_COLD_KEYS = 64;
 /** A refusal is work too, and thousands would hold up the replies to other clients. */
 const REFUSALS_AT_ONCE_MAX = 128;
 const KEY_QUERIES: readonly (Query | GetBlock)['type'][] = [
@@ -80,6 +84,10 @@ export class ReadScheduler {
   readonly #deadlines = new Map<Parked, number>();
   readonly #loading = new Map<Prefetcher, Parked>();
   readonly #coldRanges = new Set<Parked>();
+  /** The reads of single keys that are loading, weighed by their operations. */
+  readonly #coldKeys = new Shares<Parked>();
+  /** Those among them that load ahead. */
+  readonly #ahead = new Set<Parked>();
   readonly #usedUs = new Shares<string>();
   /** Shared by all reads. A cold read takes it over, and a new one replaces it. */
   #prefetcher: Prefetcher;
@@ -104,6 +112,7 @@ export class ReadScheduler {
     const mustWait = this.#readyKeys.size > 0 || this.#isSpent(this.#settings.timings.turnSliceMs);
     const rangesWait = this.#ready.total > 0 || this.#isDiskBusy;
     if (mustWait || (rangesWait && source.claimOf(read).isRange)) return this.park(source, read);
+    if (this.#coldKeys.total > FEW_COLD_KEYS) return this.#runParked(parkedOf(source, read));
     this.#attempt(source, read, this.#prefetcher);
     if (!this.#prefetcher.isLoading) return;
     const parked = parkedOf(source, read);
@@ -118,7 +127,8 @@ export class ReadScheduler {
 
   /** The factor by which a read may exceed a limit on pending reads. */
   overdraft(claim: ReadClaim): number {
-    return this.#ready.overdraft(holderOf(claim), claim.operations);
+    const pending = this.#coldKeys.total > this.#ready.total ? this.#coldKeys : this.#ready;
+    return pending.overdraft(holderOf(claim), claim.operations);
   }
 
   endTurn(): void {
@@ -194,7 +204,17 @@ export class ReadScheduler {
     }
   }
 
+  /** Rule 4. */
+  #mayLoadAhead({ holder, isRange, operations }: Parked): boolean {
+    if (isRange || this.#coldKeys.yielding(holder, FEW_COLD_KEYS).size === 0) return false;
+    let keys = operations;
+    for (const other of this.#ahead) if (other.holder[0] === holder[0]) keys += other.operations;
+    return keys <= FEW_COLD_KEYS;
+  }
+
   #runParked(parked: Parked): void {
+    if (parked.prefetcher === undefined && this.#mayLoadAhead(parked))
+      [parked.prefetcher, parked.isAhead] = [this.#newPrefetcher(true), true];
     const { source, read, holder, prefetcher = this.#prefetcher } = parked;
     const beforeMs = this.#spentMs;
     this.#deadlines.delete(parked);
@@ -224,14 +244,20 @@ export class ReadScheduler {
     }
     this.#loading.set(parked.prefetcher, parked);
     if (parked.isRange) this.#coldRanges.add(parked);
+    else this.#coldKeys.set(parked, parked.holder, parked.operations);
+    if (parked.isAhead === true) this.#ahead.add(parked);
   }
 
-  #newPrefetcher(): Prefetcher {
-    const prefetcher = new Prefetcher(this.#storage, () => {
+  #newPrefetcher(isUrgent = false): Prefetcher {
+    const onLoaded = (): void => {
       const parked = this.#loading.get(prefetcher);
+      if (parked === undefined) return;
       this.#loading.delete(prefetcher);
-      if (parked !== undefined) this.#enqueue(parked);
-    });
+      this.#coldKeys.delete(parked);
+      this.#ahead.delete(parked);
+      this.#enqueue(parked);
+    };
+    const prefetcher = new Prefetcher(this.#storage, onLoaded, isUrgent);
     return prefetcher;
   }
 }

@@ -1,5 +1,5 @@
 import { defaultSettings } from '@kvorum/common';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { readerOfClient } from '../../../src/core/reader-id.ts';
 import { ReadScheduler } from '../../../src/core/replication/read-scheduler.ts';
 import { ColdStorage } from '../cold-storage.ts';
@@ -116,6 +116,23 @@ it('lets ranges take turns at a slow disk, and gets pass them', () => {
   rig.storage.load('a0');
   expect([rig.slices(5), rig.storage.loading.slice(31)]).toEqual([['a'], ['c0', 'b0']]);
   expect([1, 2, 3, 4].flatMap(() => (rig.storage.load(), rig.slices(5)))).toHaveLength(101);
+});
+
+it('admits the cold gets of a modest token, and loads a few of them first', () => {
+  const rig = new Rig();
+  rig.storage.evictAll();
+  const prefetch = vi.spyOn(rig.storage, 'prefetch');
+  const urgentOf = (who: string, count: number): number => {
+    prefetch.mockClear();
+    rig.read(who, count, { ms: 0, isRange: false });
+    return prefetch.mock.calls.filter(([, isUrgent]) => isUrgent).length;
+  };
+  expect([urgentOf('a', 500), urgentOf('b', 300), urgentOf('c', 1)]).toEqual([0, 64, 1]);
+  const overdraftOf = (who: string) =>
+    rig.scheduler.overdraft({ reader: readerOfClient([who], who), isRange: false, operations: 1 });
+  expect(['a', 'c'].map(overdraftOf)).toEqual([1, 1.25]);
+  rig.storage.load();
+  expect(rig.slices()).toHaveLength(801);
 });
 
 it('runs no parked read after it has stopped', () => {
