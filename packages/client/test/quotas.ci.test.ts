@@ -39,6 +39,15 @@ describe('a quota', () => {
     await eventually(() => client.put('a/new', ''));
   });
 
+  it('shares a change of the layout with concurrent ones, of which only the invalid fail', async () => {
+    const { client: own } = await ownCluster({ nodes: 1, partitions: 1 });
+    const set = (at) => own.cluster.setQuota(at === 9 ? '' : `${at}/`, { keys: 1 }, { timeoutMs: 60_000 });
+    const results = await Promise.allSettled(times(258, set));
+    expect(results.filter(({ status }) => status === 'rejected')).toHaveLength(2);
+    expect(await own.cluster.quotas()).toHaveLength(256);
+    expect(own.layout.epoch).toBeLessThan(64);
+  });
+
   it('counts the keys that are older, and keeps them above its limit', async () => {
     await Promise.all(times(5000, (at) => client.put(`b/${10_000 + at}`, 'abc')));
     const quota = { prefix: 'b/', keys: 5000, bytes: 50_000, bytesMax: 100, isEstimate: false };

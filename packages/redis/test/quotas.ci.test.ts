@@ -116,6 +116,12 @@ it.each(['stored', 'unflushed'])('makes room without a sweep, whatever drops a l
   await expect.poll(() => useOf(state), { timeout: 30_000 }).toMatchObject({ bytes });
 });
 
+it('counts the pages that are older than the quota', async () => {
+  for (const key of ['older:1', 'older:2', 'other']) await fill(key, 3);
+  const { keys, bytes } = await client.du({ prefix: 'older:' });
+  expect(await client.cluster.setQuota('older:', { keys: 9 })).toMatchObject({ keys, bytes });
+});
+
 it('moves the whole size of a collection with a RENAME', async () => {
   await fill('outside', 12);
   await setQuota('d:', 11_000_000);

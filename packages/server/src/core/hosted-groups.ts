@@ -251,6 +251,7 @@ export class HostedGroups implements Member {
     this.#parts.set.adopt(layout);
     this.#parts.learning.onLayout(former, layout);
     this.#parts.balancer.onLayout(former, layout);
+    if (layout.quotas !== undefined) this.#parts.firstCounts.update();
     this.#connect(layout);
     this.#ports.logger.info(`the layout has epoch ${layout.epoch} now`);
     this.#options.onLayout(layout, () => this.#parts.set.onDurable(layout), former);

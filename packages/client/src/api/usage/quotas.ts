@@ -14,7 +14,7 @@ import { textDecoder, unexpected } from '../results.ts';
 import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import type { QuotaAdministration, QuotaLimits, QuotaUsage } from './usage.ts';
 
-const POLL_MS = 50;
+const POLL_MS_MAX = 50;
 const LIMIT_MAX = 2 ** 48;
 
 export function quotaAdministration(
@@ -43,9 +43,11 @@ export function quotaAdministration(
       };
       const quotas = [{ prefix, bytesMax: bytes ?? undefined, keysMax: keys ?? undefined }];
       const layout = await submitChange(cluster, before, { type: 'quotas', quotas }, false);
-      const isComplete = await awaitCounts(context, layout, options);
+      const counts = await awaitCounts(context, layout, quotas, options);
       const quota = quotaIn(layout);
-      return quota && usageOf(quota, isComplete ? await askGroups(context, layout, true, options) : [undefined]);
+      // A first count begins with a flush, so it needs no other.
+      const isCurrent = quotaIn(before.layout) === undefined || counts.includes(undefined);
+      return quota && usageOf(quota, isCurrent ? counts : await askGroups(context, layout, true, options));
     },
   };
 }
@@ -62,7 +64,7 @@ export async function prepareQuotaRestore(
     submitChange(cluster, await survey(cluster), { type: 'quotas', quotas }, dryRun);
   try {
     await submit(true);
-    return async () => void (await awaitCounts(context, await submit(false), options));
+    return async () => void (await awaitCounts(context, await submit(false), quotas, options));
   } catch (error) {
     if (!(error instanceof KvorumError) || error.code !== 'forbidden') throw error;
     const warning =
@@ -87,13 +89,19 @@ function checkLimits(limits: QuotaLimits): void {
 /** Undefined stands for a group that does not answer. */
 type Answer = readonly GroupUse[] | undefined;
 
-/** Waits until every leader has the layout and has counted. Returns false if a group does not answer. */
-async function awaitCounts(context: ClientContext, layout: Layout, options: ClusterOptions): Promise<boolean> {
-  for (;;) {
+/** Waits until every leader has the layout and has counted these quotas, or a group does not answer. Returns the stored use. */
+async function awaitCounts(
+  context: ClientContext,
+  layout: Layout,
+  changed: readonly Quota[],
+  options: ClusterOptions,
+): Promise<Answer[]> {
+  for (let pauseMs = 4; ; pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX)) {
     const answers = await askGroups(context, layout, false, options);
-    if (answers.includes(undefined)) return false;
-    if (layout.quotas?.some((quota) => usageOf(quota, answers).isEstimate) !== true) return true;
-    await new Promise<void>((resolve) => context.clock.setTimer(POLL_MS, resolve));
+    const awaited = changed.filter(({ prefix }) => layout.quotas?.some((quota) => quota.prefix === prefix));
+    if (answers.includes(undefined) || !awaited.some((quota) => usageOf(quota, answers).isEstimate))
+      return answers.map((uses) => uses?.map((use) => ({ ...use, pending: noUse() })));
+    await new Promise<void>((resolve) => context.clock.setTimer(pauseMs, resolve));
     // Another admin may have removed a quota meanwhile.
     const latest = await layoutWithQuotas(context, options);
     if (latest.epoch > layout.epoch) layout = latest;

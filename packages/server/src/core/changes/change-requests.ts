@@ -20,6 +20,7 @@ import type { Arrivals } from './arrivals.ts';
 import { examineSpare } from './examine-spare.ts';
 import type { Planning } from './planning.ts';
 import { proposeLayout } from './propose-layout.ts';
+import { QuotaChanges } from './quota-changes.ts';
 
 type Reply = (body: ReplyBody) => void;
 
@@ -51,6 +52,10 @@ export class ChangeRequests {
   readonly #host: ChangeHost;
   readonly #planning: Planning;
   readonly #timers = new Set<CancelTimer>();
+  readonly #quotas = new QuotaChanges(
+    (next) => this.#setTimer(0, next),
+    (quotas, reply) => this.#start({ type: 'quotas', quotas }, false, reply),
+  );
 
   constructor(clock: Clock, timings: Timings, planning: Planning, host: ChangeHost) {
     this.#planning = planning;
@@ -66,6 +71,7 @@ export class ChangeRequests {
         refused === undefined ? this.#start({ type: 'add', spares }, dryRun, reply) : reply(refused),
       );
     }
+    if (change.type === 'quotas' && !dryRun) return this.#quotas.add(change.quotas, reply);
     if (change.type !== 'recover') return this.#start(change, dryRun, reply);
     // Join requests are no reliable sign of life now: a spare may be waiting for the lost nodes to answer, or have been lost with them.
     const layout = this.#host.local.groups?.layout;

@@ -5,13 +5,13 @@
  * State: the counts in progress, which take turns. Invariant: a pin is closed once its count has ended or has become useless.
  */
 import type { CancelTimer, KeyRange } from '@kvorum/common';
-import { encodeUtf8, keysWith, METADATA_GROUP } from '@kvorum/common';
+import { encodeUtf8, keysWith, mapKeyToBytes, METADATA_GROUP } from '@kvorum/common';
 import type { Use } from '@kvorum/common/internal';
-import { addUse, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import { addUse, ATTACHMENT_ID_BYTES, attachmentIdOf, hiddenKinds, isOfKind } from '@kvorum/common/internal';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import type { LiveKeys } from '../state/key-value/key-table.ts';
 import { useIn } from '../state/usage/growth.ts';
-import { countedKeyOf, PageReader, useOf } from '../state/usage/key-use.ts';
+import { attachmentsOf, countedKeyOf, PageReader, useOf } from '../state/usage/key-use.ts';
 import { PrefixIndex } from '../state/usage/prefix-index.ts';
 import type { Tally } from '../state/usage/usage-table.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
@@ -26,6 +26,10 @@ interface Count {
   /** The ranges that remain to be read. */
   readonly ranges: KeyRange[];
 }
+
+/** The attachments are read only for the owner records that count. */
+const HIDDEN_PREFIXES = [hiddenKinds.owner, hiddenKinds.named].map((kind) => mapKeyToBytes(kind));
+const RECORD_KEY_BYTES = hiddenKinds.owner.length + ATTACHMENT_ID_BYTES;
 
 export class FirstCounts {
   readonly #host: QuotaHost;
@@ -71,7 +75,7 @@ export class FirstCounts {
     if (tables === undefined || pin === undefined) return;
     const index = new PrefixIndex(tallies);
     const outermost = tallies.map(({ prefix }) => encodeUtf8(prefix)).filter((key) => index.covering(key).length === 1);
-    const ranges = [SAVED_HIDDEN_KEYS, ...outermost.map(keysWith)];
+    const ranges = [...HIDDEN_PREFIXES, ...outermost].map(keysWith);
     this.#counts.push({ replica, index, pin, keys: tables.keys.storedKeys(pin), ranges });
     this.#schedule(0);
   }
@@ -96,8 +100,7 @@ export class FirstCounts {
       const page = this.#prefetcher.read(() => nextPageOf(count));
       if (page === undefined) return;
       for (const [tally, use] of page.uses) addUse(tally, use);
-      ranges.pop();
-      if (page.rest !== undefined) ranges.push(page.rest);
+      ranges.splice(0, Infinity, ...page.left);
       for (const tally of index.all) tally.isCounted = ranges.length === 0;
     }
     this.#counts.shift();
@@ -108,12 +111,19 @@ export class FirstCounts {
   }
 }
 
-function nextPageOf({ keys, index, ranges }: Count): { uses: Map<Tally, Use>; rest: KeyRange | undefined } {
-  const uses = new Map<Tally, Use>();
+function nextPageOf({ keys, index, ranges }: Count): { uses: Map<Tally, Use>; left: KeyRange[] } {
+  const [uses, left] = [new Map<Tally, Use>(), [...ranges]];
   const valueOf = (key: Uint8Array) => keys.get(key)?.value;
-  const rest = new PageReader(keys).read(ranges.at(-1) as KeyRange, (key, value) => {
-    for (const tally of index.covering(countedKeyOf(key, valueOf)))
-      addUse(useIn(uses, tally), useOf(key, value.length));
-  });
-  return { uses, rest };
+  for (const page = new PageReader(keys); left.length > 0 && !page.isSpent;) {
+    const attached: KeyRange[] = [];
+    const rest = page.read(left.pop() as KeyRange, (key, value) => {
+      const isRecord = key.length === RECORD_KEY_BYTES && isOfKind(key, 'owner');
+      const tallies = index.covering(isRecord ? value : countedKeyOf(key, valueOf));
+      for (const tally of tallies) addUse(useIn(uses, tally), useOf(key, value.length));
+      if (isRecord && tallies.length > 0) attached.push(attachmentsOf(attachmentIdOf(key) as string));
+    });
+    if (rest !== undefined) left.push(rest);
+    left.push(...attached);
+  }
+  return { uses, left };
 }

@@ -1,7 +1,8 @@
 /**
  * Asks the leaders of all groups for the use of the quotas: when a write needs that, and at an interval for the status.
  *
- * State: an account for each quota of the layout, and the survey in flight. Invariant: surveys do not overlap.
+ * State: an account for each quota of the layout, the survey in flight, and the clients' queries that wait for a flush.
+ * Invariant: surveys do not overlap.
  */
 import type { GroupId, GroupReply, GroupRequest } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
@@ -17,6 +18,8 @@ import type { QuotaHost } from './quota-host.ts';
 /** In heartbeat rounds. With more partitions than that, an idle node asks one partition per round on average. */
 const INTERVAL_ROUNDS_MIN = 10;
 const TIMEOUT_ROUNDS = 20;
+/** The least time between two flushes of a group for the queries of clients. Their attempts time out after twice that. */
+const CLIENT_FLUSH_REST_MS = 500;
 
 export class Surveyor {
   readonly #host: QuotaHost;
@@ -26,6 +29,8 @@ export class Surveyor {
   #inFlight: Survey | undefined;
   /** The heartbeat rounds since the last survey began. */
   #rounds = Infinity;
+  /** The groups that rest from a flush for a client, each with the reads that share the next one. */
+  readonly #resting = new Map<GroupId, (() => void)[]>();
 
   constructor(host: QuotaHost, onSurvey: (survey: Survey) => void) {
     this.#host = host;
@@ -49,6 +54,7 @@ export class Surveyor {
   }
 
   stop(): void {
+    this.#resting.clear();
     this.#inFlight = undefined;
   }
 
@@ -80,9 +86,23 @@ export class Surveyor {
     const { group } = replica;
     const read = (): void =>
       this.#host.replicas.get(group) === replica ? replica.submit(request, waiter) : waiter.reply(notLeader(group, 0));
-    const reply = (answer: GroupReply): void =>
-      answer.type === 'refused' ? waiter.reply(answer) : this.#host.flusher.flushAll(read, group);
+    const reply = (answer: GroupReply): void => {
+      if (answer.type === 'refused') waiter.reply(answer);
+      // A survey has no budget.
+      else if (waiter.budget === undefined || replica.applied?.hasUnflushed !== true)
+        this.#host.flusher.flushAll(read, group);
+      else if (this.#resting.get(group)?.push(read) === undefined) this.#flushForClients(group, [read]);
+    };
     replica.submit({ type: 'revision', group, atLeast: 0 }, { reply });
+  }
+
+  #flushForClients(group: GroupId, reads: readonly (() => void)[]): void {
+    const next: (() => void)[] = [];
+    this.#resting.set(group, next);
+    this.#host.clock.setTimer(CLIENT_FLUSH_REST_MS, () => {
+      if (this.#resting.delete(group) && next.length > 0) this.#flushForClients(group, next);
+    });
+    this.#host.flusher.flushAll(() => reads.forEach((read) => read()), group);
   }
 
   #ask(survey: Survey, group: GroupId, isExact: boolean, done?: () => unknown): void {

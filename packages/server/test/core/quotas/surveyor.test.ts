@@ -20,3 +20,20 @@ it.each([
   const verdicts = surveyor.accounts.all.map((account) => account.judge(1, 1, { keys: 1, bytes: 0 }, nowMs));
   expect(verdicts).toMatchObject([{ code: 'too-large' }, nearLimit, 'admit']);
 });
+
+it('lets the exact queries of clients share a flush after a rest, and a survey pass them', () => {
+  const timers: (() => void)[] = [];
+  let [flushes, replies] = [0, 0];
+  const replica = { group: 1, applied: { hasUnflushed: true }, submit: (request, waiter) => waiter.reply(request) };
+  const host = {
+    clock: { setTimer: (_, callback) => timers.push(callback) },
+    replicas: new Map([[1, replica]]),
+    flusher: { flushAll: (done) => ((flushes += 1), done()) },
+  };
+  const surveyor = new Surveyor(host, () => undefined);
+  for (const budget of [{}, {}, {}, {}, undefined])
+    surveyor.serveExact(replica, {}, { budget, reply: () => (replies += 1) });
+  expect([flushes, replies]).toEqual([2, 2]);
+  for (const timer of timers) timer();
+  expect([flushes, replies]).toEqual([3, 5]);
+});
