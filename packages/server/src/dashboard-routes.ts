@@ -6,11 +6,17 @@ import type { ObservingNode } from '@kvorum/dashboard';
 import { busiestClients, ClusterObserver, dashboardPage } from '@kvorum/dashboard';
 import type { Route } from '@kvorum/http';
 import { route } from '@kvorum/http';
+import { withVisibleQuotas } from './core/access/visible-quotas.ts';
+
+export interface Viewer {
+  readonly isReadOnly: boolean;
+  readonly prefixes: readonly Uint8Array[];
+}
 
 /** Reads its files as the server starts. */
 const page = dashboardPage();
 
-export function dashboardRoutes(node: ObservingNode, isReadOnly: (request: IncomingMessage) => boolean): Route[] {
+export function dashboardRoutes(node: ObservingNode, viewerOf: (request: IncomingMessage) => Viewer): Route[] {
   const observer = new ClusterObserver();
   const pageAt = (path: string, id: string): Route =>
     route({
@@ -35,12 +41,16 @@ export function dashboardRoutes(node: ObservingNode, isReadOnly: (request: Incom
       id: 'clusterView',
       summary: 'Describe the cluster as this node sees it',
       responses: { 200: { description: 'A `ClusterView`.', contentType: 'application/json' } },
-      handle: async ({ client, request }) => ({
-        status: 200,
-        // In a header, because all viewers share the body.
-        headers: { 'content-type': 'application/json', 'kvorum-read-only': String(isReadOnly(request)) },
-        body: await observer.view(node, client),
-      }),
+      handle: async ({ client, request }) => {
+        const { isReadOnly, prefixes } = viewerOf(request);
+        const view = await observer.view(node, client);
+        return {
+          status: 200,
+          // In a header, because viewers share the body.
+          headers: { 'content-type': 'application/json', 'kvorum-read-only': String(isReadOnly) },
+          body: prefixes.length === 0 ? view : JSON.stringify(withVisibleQuotas(prefixes, JSON.parse(view) as object)),
+        };
+      },
     }),
     route({
       method: 'GET',

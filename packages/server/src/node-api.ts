@@ -3,16 +3,19 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { ObservingNode } from '@kvorum/dashboard';
-import type { Counter, Credential, Logger, Metrics, Settings } from '@kvorum/common';
+import type { Counter, Logger, Metrics, Settings } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
 import type { Route } from '@kvorum/http';
 import { HttpApi } from '@kvorum/http';
 import type { DialingNode } from './adapters/http/caller-dialer.ts';
 import type { Admit } from './adapters/http/api-mount.ts';
 import { callerOf } from './callers.ts';
+import type { Node } from './core/index.ts';
+import type { Viewer } from './dashboard-routes.ts';
 import { dashboardRoutes } from './dashboard-routes.ts';
 
 export interface NodeApiParts extends DialingNode {
-  readonly node: DialingNode['node'] & ObservingNode & { isReadOnly(credential: Credential): boolean };
+  readonly node: DialingNode['node'] & ObservingNode & Pick<Node, 'isReadOnly' | 'tokenOf'>;
   readonly settings: Settings;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -20,13 +23,15 @@ export interface NodeApiParts extends DialingNode {
 
 export function createNodeApi(parts: NodeApiParts, admit: Admit): HttpApi {
   const { settings, logger } = parts;
-  const isReadOnly = (request: IncomingMessage): boolean => {
+  const viewerOf = (request: IncomingMessage): Viewer => {
     const admitted = admit(request);
-    return !('status' in admitted) && parts.node.isReadOnly(admitted.claim.credential);
+    if ('status' in admitted) throw new KvorumError('unauthenticated', admitted.reason);
+    const { credential } = admitted.claim;
+    return { isReadOnly: parts.node.isReadOnly(credential), prefixes: parts.node.tokenOf(credential)?.prefixes ?? [] };
   };
   return new HttpApi({
     settings,
-    routes: dashboardRoutes(parts.node, isReadOnly),
+    routes: dashboardRoutes(parts.node, viewerOf),
     authenticate: (request) => {
       const admitted = admit(request);
       return 'status' in admitted

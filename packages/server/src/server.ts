@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { crc32 } from 'node:zlib';
-import type { Address } from '@kvorum/common';
+import type { Address, Credential } from '@kvorum/common';
 import {
   defaultTimings,
   formatAddress,
@@ -49,6 +49,7 @@ import { createWsDialer } from './adapters/websocket/ws-dialer.ts';
 import { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
 import { limitsWithin, MEMORY_BYTES_DEFAULT } from './config/memory-shares.ts';
 import { checkMayRunOpen } from './core/access/access-control.ts';
+import { seesQuota, withVisibleQuotas } from './core/access/visible-quotas.ts';
 import { counted } from './core/counted.ts';
 import { Node, protocols } from './core/index.ts';
 import { warnUnlessLinearizable } from './core/lab/consistency-warning.ts';
@@ -378,17 +379,18 @@ function socketBudget({ connectionsMax }: ServerFlags): SocketBudget {
 }
 
 function pageSources(processMetrics: ProcessMetrics, collect: () => void): PageSources {
+  const prefixesOf = (caller: Credential) => running.node?.tokenOf(caller)?.prefixes ?? [];
   return {
     ...nodeProbes(running, processMetrics, settings.timings, () => shutdown.hasBegun),
-    status: () => ({
-      ...running.node?.report(),
+    status: (caller) => ({
+      ...withVisibleQuotas(prefixesOf(caller), running.node?.report() ?? {}),
       pid: process.pid,
       droppedPeerFrames: running.transport?.dropped,
       redisPort: running.redis?.address.port,
     }),
-    metrics: () => {
+    metrics: (caller) => {
       collect();
-      return metricsText(metrics);
+      return metricsText(metrics, (prefix) => seesQuota(prefixesOf(caller), prefix));
     },
   };
 }

@@ -1,6 +1,8 @@
 /** The Redis port of real servers: TLS, tokens, and the start and end of the process. */
 import { once } from 'node:events';
+import { get } from 'node:https';
 import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
 import type { Client } from '@kvorum/client';
 import { keyOfId } from '@kvorum/common/internal';
@@ -18,11 +20,13 @@ describe('a secured server', () => {
   let port: number;
   let ca: string;
   let admin: Client;
+  let endpoint: string;
   let connectWith: (token: string) => Promise<Client>;
 
   beforeAll(async () => {
     const { cluster, ports } = await formRedisCluster(shared, 1, { mode: 'secured', partitions: 2 });
     [port, ca] = [ports[0] as number, cluster.security.read('ca.crt')];
+    endpoint = cluster.endpoints[0];
     connectWith = (token) => cluster.connectWith(token);
     admin = await connectWith(cluster.security.adminToken);
   }, 2 * WAIT_MS_MAX);
@@ -180,6 +184,23 @@ describe('a secured server', () => {
     expect(await client.du()).toMatchObject({ keys: 2, bytes });
     const page = keyOfId('attachment', '{0123456789abcdef}');
     await expect(client.put(page, 'v')).rejects.toThrow('need an owner');
+  });
+
+  it('shows a token with prefixes only the quotas that overlap them', async () => {
+    const visible = ['se', 'seen"/', 'seen"/below/'];
+    for (const prefix of [...visible, 'secret/']) await admin.cluster.setQuota(prefix, { keys: 9 });
+    const { token } = await admin.tokens.create({ name: 'seer', role: 'reader', prefixes: ['seen"/'] });
+    const client = await connectWith(token);
+    expect((await client.cluster.quotas()).map(({ prefix }) => prefix)).toEqual(visible);
+    const options = { ca, headers: { authorization: `Bearer ${token}` } };
+    const pages = ['status', 'metrics', 'ui/api/cluster'].map(async (path) =>
+      text((await once(get(`https://${endpoint}/${path}`, options), 'response'))[0]),
+    );
+    for (const page of [
+      JSON.stringify(await client.inspect(client.layout.nodes[0].address)),
+      ...(await Promise.all(pages)),
+    ])
+      expect([page.includes('/below/'), page.includes('secret/')]).toEqual([true, false]);
   });
 });
 

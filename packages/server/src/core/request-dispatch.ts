@@ -4,16 +4,18 @@
  * State: the status report of the current turn. Invariants: no request is served or forwarded before it is authorized; the report is
  * built at most once per turn, however many requests ask for it.
  */
-import type { GroupRequest, Layout, PeerTransport, ReplyBody, RequestBody } from '@kvorum/common';
+import type { GroupReply, GroupRequest, Layout, PeerTransport, ReplyBody, RequestBody } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
 import type { AccessControl } from './access/access-control.ts';
 import { keepsPagesOwned, UNOWNED } from './access/owned-pages.ts';
 import { hasOperation } from './access/prefixes.ts';
+import { seesQuota, withVisibleQuotas } from './access/visible-quotas.ts';
 import { extended } from './extended.ts';
 import type { AdmissionHost } from './lifecycle/admission.ts';
 import { admit } from './lifecycle/admission.ts';
 import type { ClientDirectory } from './node-options.ts';
+import type { Waiter } from './replication/group-replica.ts';
 import { refusal, wrongGroup } from './replies.ts';
 import type { ClientLink, Responder } from './requests/gateway.ts';
 import { SINCE } from './versions/features.ts';
@@ -34,7 +36,8 @@ const CLIENT_LISTS_PER_TURN_MAX = 4;
 
 export class RequestDispatcher {
   readonly #handlers: RequestHandlers;
-  #statusJson: string | undefined;
+  /** The report, and its JSON by principal. */
+  #status: { readonly report: NodeStatus; readonly texts: Map<number, string> } | undefined;
   /** The number of client listings in this turn, by principal. */
   #clientLists: Map<number, number> | undefined;
 
@@ -49,11 +52,13 @@ export class RequestDispatcher {
     const { groups } = local;
     switch (body.type) {
       case 'layout':
-        responder.reply({ type: 'layout', layout: local.knownLayout });
+        responder.reply({
+          type: 'layout',
+          layout: local.knownLayout && withVisibleQuotas(this.#prefixesOf(link), local.knownLayout),
+        });
         return;
       case 'status':
-        this.#statusJson ??= JSON.stringify(this.#handlers.status());
-        responder.reply({ type: 'status', json: this.#statusJson });
+        responder.reply({ type: 'status', json: this.#statusFor(link) });
         return;
       case 'clients':
         responder.reply(this.#serveClients(body, link));
@@ -63,9 +68,15 @@ export class RequestDispatcher {
         else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
         else if (body.request.type === 'read' && body.request.snapshot !== undefined) {
           const invalid = groups.router.check(body.request);
-          if (invalid === undefined) groups.snapshots.read(body.request, responder, link);
+          if (invalid === undefined)
+            groups.snapshots.read(body.request, this.#waiterOf(body.request, responder, link), link);
           else responder.reply(invalid);
-        } else groups.router.submit(this.#withSender(body.request, link, groups.layout), body.forward, responder);
+        } else
+          groups.router.submit(
+            this.#withSender(body.request, link, groups.layout),
+            body.forward,
+            this.#waiterOf(body.request, responder, link),
+          );
         return;
       case 'export':
       case 'snapshot':
@@ -98,8 +109,32 @@ export class RequestDispatcher {
   }
 
   endTurn(): void {
-    this.#statusJson = undefined;
+    this.#status = undefined;
     this.#clientLists = undefined;
+  }
+
+  #prefixesOf({ credential }: ClientLink): readonly Uint8Array[] {
+    return this.#handlers.access.tokenOf(credential)?.prefixes ?? [];
+  }
+
+  #statusFor(link: ClientLink): string {
+    const { report, texts } = (this.#status ??= { report: this.#handlers.status(), texts: new Map<number, string>() });
+    const json = texts.get(link.principal) ?? JSON.stringify(withVisibleQuotas(this.#prefixesOf(link), report));
+    texts.set(link.principal, json);
+    return json;
+  }
+
+  /** Leaves the quotas that the sender may not see out of the reply. */
+  #waiterOf(request: GroupRequest, waiter: Waiter, link: ClientLink): Waiter {
+    if (!('query' in request) || request.query.type !== 'quota-use') return waiter;
+    const prefixes = this.#prefixesOf(link);
+    const reply = (answer: GroupReply): void =>
+      waiter.reply(
+        answer.type === 'quota-use'
+          ? { ...answer, uses: answer.uses.filter(({ prefix }) => seesQuota(prefixes, prefix)) }
+          : answer,
+      );
+    return waiter.budget === undefined ? { reply } : { reply, budget: waiter.budget };
   }
 
   /** Returns the reply to a request that its sender may not make. */

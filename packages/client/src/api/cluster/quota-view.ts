@@ -12,7 +12,13 @@ export function viewQuotas(answers: readonly Pick<NodeAnswer, 'status'>[]): Quot
     const estimates = quotas.filter(({ isEstimate }) => isEstimate).length;
     return { quotas, epoch: status?.epoch ?? -1, estimates, bytes: quotas.reduce((sum, { bytes }) => sum + bytes, 0) };
   });
-  return reports.sort((a, b) => b.epoch - a.epoch || a.estimates - b.estimates || b.bytes - a.bytes)[0]?.quotas ?? [];
+  // A status that was fetched with a token with prefixes lacks some quotas.
+  return (
+    reports.sort(
+      (a, b) =>
+        b.epoch - a.epoch || b.quotas.length - a.quotas.length || a.estimates - b.estimates || b.bytes - a.bytes,
+    )[0]?.quotas ?? []
+  );
 }
 
 function isQuota(value: unknown): value is QuotaStatus {

@@ -6,8 +6,19 @@ import { exposedBounds } from '@kvorum/common';
 
 const PREFIX = 'kvorum_';
 
-export function metricsText(registry: MetricsRegistry): string {
-  return registry.families().map(familyText).join('');
+/** `showsQuota` selects the series of quotas by their prefix. */
+export function metricsText(registry: MetricsRegistry, showsQuota: (prefix: string) => boolean = () => true): string {
+  const shown = (view: FamilyView): FamilyView =>
+    'prefix' in view.family.labels
+      ? { ...view, series: view.series.filter((each) => showsQuota(prefixOf(each))) }
+      : view;
+  return registry.families().map(shown).map(familyText).join('');
+}
+
+function prefixOf({ labels }: SeriesView): string {
+  return labels
+    .slice('prefix="'.length, -1)
+    .replace(/\\(.)/g, (_, escaped: string) => (escaped === 'n' ? '\n' : escaped));
 }
 
 function familyText({ name, family, series }: FamilyView): string {

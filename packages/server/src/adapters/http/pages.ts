@@ -1,13 +1,14 @@
 /** The read-only HTTP pages for operators and monitoring: the probes, /status and /metrics. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Credential } from '@kvorum/common';
 import type { Refusal } from './origin-check.ts';
 import type { Check, ProbeSources } from './probes.ts';
 import { answerProbe } from './probes.ts';
 
 export interface PageSources extends ProbeSources {
-  status(): Record<string, unknown>;
+  status(caller: Credential): Record<string, unknown>;
   /** Returns the metrics in the text format of Prometheus. */
-  metrics(): string;
+  metrics(caller: Credential): string;
 }
 
 const JSON_TYPE = 'application/json';
@@ -22,12 +23,12 @@ interface Page {
   readonly body: string;
 }
 
-/** `checkMonitor` returns a refusal if the caller may not monitor this node. */
+/** `checkMonitor` returns the caller, or a refusal if it may not monitor this node. */
 export function answerHttp(
   request: IncomingMessage,
   response: ServerResponse,
   sources: PageSources,
-  checkMonitor: () => Refusal | undefined,
+  checkMonitor: () => Refusal | Credential,
 ): void {
   const [asked = '/', query = ''] = (request.url ?? '/').split('?');
   // HAProxy's health check is `OPTIONS /` unless it is given a path.
@@ -38,10 +39,13 @@ export function answerHttp(
   } else if (request.method !== 'GET' && request.method !== 'HEAD' && request.method !== 'OPTIONS') {
     response.setHeader('allow', 'GET, HEAD');
     send(response, errorPage(405, `${path} answers GET only`));
+  } else if (probes.includes(path)) {
+    send(response, probeAt(path, new URLSearchParams(query).has('verbose'), sources));
   } else {
-    const refusal = probes.includes(path) ? undefined : checkMonitor();
-    if (refusal !== undefined) return sendError(response, refusal.status, refusal.reason);
-    send(response, pageAt(path, new URLSearchParams(query).has('verbose'), sources));
+    const caller = checkMonitor();
+    if ('status' in caller) sendError(response, caller.status, caller.reason);
+    else if (path === '/status') send(response, jsonPage(200, sources.status(caller)));
+    else send(response, { status: 200, type: METRICS_TYPE, body: sources.metrics(caller) });
   }
 }
 
@@ -53,7 +57,7 @@ export function sendError(response: ServerResponse, status: number, reason: stri
   send(response, errorPage(status, reason));
 }
 
-function pageAt(path: string, verbose: boolean, sources: PageSources): Page {
+function probeAt(path: string, verbose: boolean, sources: PageSources): Page {
   switch (path) {
     case '/livez':
       return probePage('live', sources.liveness(), verbose);
@@ -61,12 +65,8 @@ function pageAt(path: string, verbose: boolean, sources: PageSources): Page {
       return probePage('ready', sources.readiness(), verbose);
     case '/servingz':
       return probePage('serving', sources.serving(), verbose);
-    case '/healthz':
-      return probePage('healthy', sources.health(), verbose);
-    case '/metrics':
-      return { status: 200, type: METRICS_TYPE, body: sources.metrics() };
     default:
-      return jsonPage(200, sources.status());
+      return probePage('healthy', sources.health(), verbose);
   }
 }
 

@@ -149,10 +149,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     if ([CLIENT_PATH, PEER_PATH].includes(pathOf(request))) return refuseInText(response, refusal ?? NO_UPGRADE);
     if (refusal !== undefined) return sendError(response, refusal.status, refusal.reason);
     if (isApiRequest(request)) return sendError(response, 404, API_IS_OFF);
-    answerHttp(request, response, handlers.pages, () => {
-      const caller = guard?.admit(request, 'monitor') ?? ANONYMOUS;
-      return 'status' in caller ? caller : undefined;
-    });
+    answerHttp(request, response, handlers.pages, () => guard?.admit(request, 'monitor') ?? ANONYMOUS);
   };
   // The API asks for a body only once it has accepted the head of the request.
   const server = createServer(options, onRequest).on('checkContinue', onRequest);
