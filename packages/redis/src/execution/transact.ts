@@ -24,7 +24,6 @@ import type { Change, Reads } from '../data/draft-host.ts';
 import { TOO_MANY_KEYS } from '../data/draft-host.ts';
 import type { ServerClock } from '../data/server-clock.ts';
 import { parseQuery } from '../data/names.ts';
-import { decodeLink } from '../data/value.ts';
 import type { RunLimits } from '../limits.ts';
 import { BATCH_KEYS_MAX, RETRY_MS_MAX } from '../limits.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
@@ -232,17 +231,7 @@ class Transaction {
       ? store.commitLarge(done.used, reader.values, done.changes)
       : store.commit(done.used.map(versionOf), done.changes, this.#reservation, layout));
     metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
-    if (changed.length === 0 && layout.hasQuotas === true) this.#reportUnlinked();
     return changed.length === 0 ? done : { type: 'conflict', done, changed };
-  }
-
-  #reportUnlinked(): void {
-    for (const change of this.#changes) {
-      const former = this.#reads.get(change.key)?.value ?? '';
-      const link = decodeLink(former);
-      if (link !== undefined && (change.type === 'delete' || (change.type === 'put' && change.value !== former)))
-        this.#host.store.services.sweeper.onUnlinked(link.id);
-    }
   }
 
   #onConflict({ used, changes }: Done, changed: string[]): undefined {

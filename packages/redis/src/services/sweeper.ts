@@ -41,11 +41,6 @@ export class Sweeper {
     this.#onError = onError;
   }
 
-  /** Does nothing, since the leaders note every link that has gone. */
-  onUnlinked(id: string): void {
-    void id;
-  }
-
   tick(): void {
     const pausedMs = (performance.now() - this.#endedMs) * (this.#cluster.hasFullQuota ? HURRY_FACTOR : 1);
     if (pausedMs < this.#pauseMs || !this.#cluster.isFinalized) return;

@@ -257,7 +257,7 @@ function wireRequests(
   const admit: RouterHost['admit'] = (replica, request, waiter, type) =>
     admitRequest(stages, replica, request, waiter, type);
   const transactions = new Coordinator(
-    { ...shared, admit, partBytesMax: () => limits.unwrittenBytesPerNodeMax },
+    { ...shared, admit, partBytesMax: () => budgets.partBytesMax },
     measures.metrics,
   );
   const isAdmin = (author: string): boolean => options.access?.isAdmin?.(author) === true;

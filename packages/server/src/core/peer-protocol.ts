@@ -79,8 +79,14 @@ export type PeerMessage =
   /** Asks for the receiver's wall clock; the reply repeats `probe`. Both need cluster version 4. See clock-watch.ts. */
   | { readonly type: 'clock-request'; readonly probe: number }
   | { readonly type: 'clock-reply'; readonly probe: number; readonly wallMs: number }
-  /** The sender's memory for the sessions and the leases of each replica. It needs cluster version 5. See member-budgets.ts. */
-  | { readonly type: 'memory'; readonly sessionBytes: number; readonly leaseBytes: number; readonly isFull: boolean }
+  /** The sender's memory for the sessions and the leases of each replica, and for a large transaction. It needs cluster version 5. See member-budgets.ts. */
+  | {
+      readonly type: 'memory';
+      readonly sessionBytes: number;
+      readonly leaseBytes: number;
+      readonly partBytes: number;
+      readonly isFull: boolean;
+    }
   /** Sent to every peer in every round. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
@@ -252,7 +258,7 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       writer.bool(message.isLow).bool(message.isBacklogged).uint(message.spareBytes);
       return;
     case 'memory':
-      writer.uint(message.sessionBytes).uint(message.leaseBytes).bool(message.isFull);
+      writer.uint(message.sessionBytes).uint(message.leaseBytes).uint(message.partBytes).bool(message.isFull);
       return;
     case 'pin':
       writePinMessage(writer, message.body);
@@ -366,7 +372,13 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
     case 'disk-space':
       return { type, isLow: reader.bool(), isBacklogged: reader.bool(), spareBytes: reader.uint() };
     case 'memory':
-      return { type, sessionBytes: reader.uint(), leaseBytes: reader.uint(), isFull: reader.bool() };
+      return {
+        type,
+        sessionBytes: reader.uint(),
+        leaseBytes: reader.uint(),
+        partBytes: reader.uint(),
+        isFull: reader.bool(),
+      };
     case 'clock-request':
       return { type, probe: reader.uint() };
     case 'clock-reply':

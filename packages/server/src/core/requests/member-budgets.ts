@@ -12,6 +12,7 @@
  */
 import type { GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
+import { PARTS_HOME } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../peer-protocol.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import { supports } from '../versions/features.ts';
@@ -63,6 +64,12 @@ export class MemberBudgets {
     return this.#limits[group];
   }
 
+  /** The memory for the parts of a large transaction on the smallest node. All nodes report to the members of its home. */
+  get partBytesMax(): number {
+    const reported = this.#host.layout().nodes.flatMap(({ id }) => this.#reports.get(id)?.partBytes ?? []);
+    return Math.min(this.#host.settings.limits.unwrittenBytesPerNodeMax, ...reported);
+  }
+
   onReport(from: NodeId, report: Report): void {
     this.#reports.set(from, report);
   }
@@ -103,13 +110,15 @@ export class MemberBudgets {
       type: 'memory',
       sessionBytes,
       leaseBytes: Math.floor(leaseBytesMax / replicas.length),
+      partBytes: settings.limits.unwrittenBytesPerNodeMax,
       isFull,
     };
     this.#rounds += 1;
     const isDue = this.#rounds % REPORT_ROUNDS === 0 || isFull !== this.#reports.get(self)?.isFull;
     this.#reports.set(self, report);
     if (!isDue || !isSupported || this.#memory === undefined) return report;
-    for (const node of new Set(replicas.flatMap(({ hosts }) => hosts)))
+    const partsHome = this.#host.layout().groups[PARTS_HOME]?.members ?? [];
+    for (const node of new Set([...partsHome, ...replicas.flatMap(({ hosts }) => hosts)]))
       if (node !== self) this.#host.send(node, report);
     return report;
   }

@@ -89,16 +89,17 @@ it('refuses no lease by its estimated size while all hosts are up and have equal
     isAlive: () => isUp,
     settings: settingsWith({}),
     replicas,
-    layout: () => ({ clusterVersion: 5 }),
+    layout: () => ({ clusterVersion: 5, groups: [], nodes: [{ id: 1 }, { id: 2 }] }),
     send: vi.fn(),
   };
   const budgets = new MemberBudgets(host as never, { isFull: false, leaseBytesMax: MIB });
   const fullHostWith = (leaseBytes: number): number | undefined => {
-    budgets.onReport(2, { type: 'memory', sessionBytes: MIB, leaseBytes, isFull: false });
+    budgets.onReport(2, { type: 'memory', sessionBytes: MIB, leaseBytes, partBytes: MIB, isFull: false });
     budgets.onHeartbeatRound();
     return budgets.limitsOf(1)?.fullHost;
   };
   expect([MIB, MIB / 2].map(fullHostWith)).toEqual([undefined, 2]);
   isUp = false;
   expect(fullHostWith(MIB)).toBe(2);
+  expect(budgets.partBytesMax).toBe(MIB);
 });
