@@ -18,9 +18,9 @@ const SHARES = {
   /** The storage thread's buffer for the records that a flush looks up: one and a half times `flushBytes`, and one more record. */
   lookups: [7, 7],
   /** Freed memory that the allocator keeps, and what is allocated between two samples of the memory watch. */
-  reserve: [50, 176],
+  reserve: [46, 172],
   /** The main thread's objects, besides those below. */
-  heap: [13, 22],
+  heap: [17, 26],
   /** The free buffers that are kept for the history's segments. */
   segmentPool: [1, 10],
   /** Blocks, index pages and records, in the ratio 4 : 2 : 1. */
@@ -49,7 +49,7 @@ const OVERDRAFT = 2;
 /** Beyond this, memory serves better as the system's page cache. */
 const CACHE_BYTES_MAX = 1792 * MIB;
 /** What a follower needs besides the leases themselves, to receive them in a replica snapshot and to end them. */
-const BESIDE_LEASES_BYTES = 54 * MIB;
+const BESIDE_LEASES_BYTES = 58 * MIB;
 
 /** Returns 0 at the smallest budget, and 1 at the default. */
 function extraOf(budgetBytes: number): number {
