@@ -17,6 +17,7 @@ import type { ClientTimings } from './timings.ts';
 const PROMPT_PINGS = 20;
 const SLOWER = 4;
 
+/** @internal */
 interface Path {
   readonly node: NodeId;
   readonly link: NodeLink;
@@ -30,6 +31,7 @@ interface Detour {
   nextPingMs: number;
 }
 
+/** @internal */
 export class Detours {
   readonly #clock: Clock;
   readonly #timings: ClientTimings;
