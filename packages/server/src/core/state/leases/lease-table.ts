@@ -29,8 +29,8 @@ import { LockTable, stateIn } from './lock-table.ts';
 export const LINK_BYTES = 64;
 /** The approximate memory of a part, without its links, keys and claim. */
 const PART_BYTES = 512;
-/** The name of a removed key is copied into its two tombstones, the history and the change ring. */
-const NAME_COPIES = 4;
+/** The name of a removed key is copied into its two tombstones, the history and the change ring, and as often again by the flush. */
+const NAME_COPIES = 8;
 /** From this cluster version on, those copies count as work, and the work of an entry also bounds expiry out of turn. */
 const BOUNDED_VERSION = 5;
 /** Marks a dropped part; see `endAll`. No grant has this TTL. */
