@@ -263,7 +263,7 @@ function wireRequests(
   const isAdmin = (author: string): boolean => options.access?.isAdmin?.(author) === true;
   const quotaHost = { ...shared, stateStorage: ports.stateStorage, flusher, isAdmin };
   const [quotaGuard, firstCounts] = [new QuotaGuard(quotaHost), new FirstCounts(quotaHost)];
-  const unlinkedNotes = new UnlinkedNotes(quotaHost);
+  const unlinkedNotes = new UnlinkedNotes(quotaHost, quotaGuard);
   const stages = { transactions, memoryGuard, diskGuard, quotaGuard };
   const readBudgets = new PeerReadBudgets(ports.transport, limits);
   const router = new Router({

@@ -80,7 +80,7 @@ export class QuotaGuard {
     if (tables === undefined || request.group === METADATA_GROUP) return replica.submit(request, waiter);
     if (request.type === 'read' && request.query.type === 'quota-use' && request.query.isExact)
       return this.#surveyor.serveExact(replica, request, waiter);
-    if (request.type !== 'execute') return replica.submit(request, waiter);
+    if (request.type !== 'execute' || isCleanup(request)) return replica.submit(request, waiter);
     const arrivedMs = this.#host.clock.monotonicMs();
     const write = { replica, tables, request, waiter, arrivedMs, roundsLeft: WAIT_ROUNDS_MAX, prefetcher: undefined };
     if (this.#waiting.size > 0 && this.#waiting.get(queueOf(write))?.push(write) !== undefined) return;
@@ -262,6 +262,11 @@ function expectsPastVersion(outer: Command, tables: CoordinationView, revision: 
   return (
     'checks' in command && command.checks.some((check) => check.type === 'version' && isPast(check.key, check.version))
   );
+}
+
+/** A node's own commands, other than a prepare, add nothing. */
+function isCleanup(request: ExecuteRequest): boolean {
+  return request.session === 0 && soleCommand(request)?.type !== 'prepare';
 }
 
 function sumOf(uses: readonly GroupUse[], { prefix }: QuotaAccount, part: 'stored' | 'pending'): Use {

@@ -9,6 +9,7 @@ import type { GroupId, GroupReply, Layout } from '@kvorum/common';
 import { groupOfKey, mapKeyToBytes, METADATA_GROUP } from '@kvorum/common';
 import { UNLINKED_NOTES } from '@kvorum/common/internal';
 import { nodeRequest, soleOutcome } from '../replication/sole-command.ts';
+import type { QuotaGuard } from './quota-guard.ts';
 import type { QuotaHost } from './quota-host.ts';
 
 interface Note {
@@ -17,7 +18,7 @@ interface Note {
   readonly lastRound: number;
 }
 
-/** A leader flushes at least this often, which leaves the gateways most of the ten seconds in which a delete must make room. */
+/** While a quota is half full, a leader flushes at least this often, which leaves the gateways most of the ten seconds in which a delete must make room. */
 const FLUSH_ROUNDS = 40;
 const KEPT_ROUNDS = 300;
 const IDS_PER_NOTE = 8;
@@ -28,11 +29,13 @@ const EXPIRY = { type: 'ttl', ttlMs: 300_000 } as const;
 
 export class UnlinkedNotes {
   readonly #host: QuotaHost;
+  readonly #guard: Pick<QuotaGuard, 'status'>;
   readonly #notes: Note[] = [];
   #inFlight = 0;
   #round = 0;
 
-  constructor(host: QuotaHost) {
+  constructor(host: QuotaHost, guard: Pick<QuotaGuard, 'status'>) {
+    this.#guard = guard;
     this.#host = host;
   }
 
@@ -45,7 +48,8 @@ export class UnlinkedNotes {
       const ids = logState?.coordination?.usage.unlinked.splice(0) ?? [];
       while (ids.length > 0 && this.#notes.length < NOTES_MAX)
         this.#notes.push({ group, ids: ids.splice(-IDS_PER_NOTE).join(''), lastRound: this.#round + KEPT_ROUNDS });
-      if (serves && (this.#round + group) % FLUSH_ROUNDS === 0) flusher.flushAll(() => undefined, group);
+      if (serves && (this.#round + group) % FLUSH_ROUNDS === 0 && this.#guard.status.some(isHalfFull))
+        flusher.flushAll(() => undefined, group);
     }
     for (const note of this.#notes.splice(0)) {
       if (replicas.get(note.group)?.serves === true && this.#inFlight < NOTES_IN_FLIGHT_MAX) this.#store(note);
@@ -75,4 +79,8 @@ function keyOf({ group, ids }: Note, layout: Layout): Uint8Array {
     const start = `${UNLINKED_NOTES}{${tag}}`;
     if (groupOfKey(layout, mapKeyToBytes(start)) === group) return mapKeyToBytes(start + ids);
   }
+}
+
+function isHalfFull({ bytes, bytesMax = Infinity }: QuotaGuard['status'][number]): boolean {
+  return 2 * bytes >= bytesMax;
 }

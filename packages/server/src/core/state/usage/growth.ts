@@ -45,7 +45,7 @@ export class Growth<T extends { readonly prefix: string }> {
   /** The keys whose shrinking has offset the growth of others, as map keys. Later transactions count them as new. */
   readonly offsetting = new Set<string>();
   /** The owner records that other parts of the transaction write, by map key. */
-  readonly owners = new Map<string, Pick<KeyWrite, 'value'> | undefined>();
+  owners: Map<string, Pick<KeyWrite, 'value'> | undefined> | undefined;
   /** Whether the writes move more attachments under a quota than are counted so far. */
   isPartial = false;
   readonly #index: PrefixIndex<T>;
@@ -76,7 +76,7 @@ export class Growth<T extends { readonly prefix: string }> {
     const page = new PageReader(keys);
     const latest = new Map(writes.map((write) => [bytesToMapKey(write.key), write]));
     const valueOf = (key: Uint8Array) =>
-      (latest.get(bytesToMapKey(key)) ?? this.owners.get(bytesToMapKey(key)) ?? keys.get(key))?.value;
+      (latest.get(bytesToMapKey(key)) ?? this.owners?.get(bytesToMapKey(key)) ?? keys.get(key))?.value;
     const shrinking: string[] = [];
     let hasGrowth = net.size > 0;
     overlap(latest, ([name, { key, value, delta }]) => {

@@ -106,7 +106,7 @@ export class UsageTable implements Table {
     if (intent.isPart && intent.writes.some(({ key }) => isOfKind(key, 'attachment')))
       for (const { isPart, writes } of this.#intents.all)
         for (const { key, record } of isPart ? writes : [])
-          if (isOfKind(key, 'owner')) growth.owners.set(bytesToMapKey(key), record);
+          if (isOfKind(key, 'owner')) (growth.owners ??= new Map()).set(bytesToMapKey(key), record);
     return Array.from(growth.addWrites(writesOf(intent), true), ([{ prefix }, net]) => ({
       prefix,
       isCounted: !growth.isPartial,
