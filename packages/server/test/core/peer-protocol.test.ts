@@ -63,7 +63,7 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
   fc.record({ type: type('disk-full') }),
   fc.record({ type: type('disk-space'), isLow: fc.boolean(), isBacklogged: fc.boolean(), spareBytes: fc.nat() }),
   fc.record({ type: type('clock-request'), probe: uint }),
-  fc.record({ type: type('memory'), sessionBytes: uint, leaseBytes: uint, isFull: fc.boolean() }),
+  fc.record({ type: type('memory'), sessionBytes: uint, leaseBytes: uint, partBytes: uint, isFull: fc.boolean() }),
   fc.record({ type: type('clock-reply'), probe: uint, wallMs: uint }),
   fc.record({ type: type('size-request'), shortage: uint }),
   fc.record({
