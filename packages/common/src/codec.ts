@@ -61,11 +61,29 @@ const SCRATCH_BYTES_MIN = 4096;
 /** A larger buffer is not reused. */
 const SCRATCH_BYTES_KEPT = 1024 * 1024;
 const SCRATCHES_KEPT = 32;
+/** The size of all spares in one thread. */
+const SPARE_BYTES_MAX = 4 * SCRATCH_BYTES_KEPT;
 
 const SHORT_PART = 40;
 
 /** The buffers of finished writers, for reuse. Several are needed, because a frame for each peer may be written at the same time. */
 const spares: Uint8Array[] = [];
+let spareBytes = 0;
+
+function takeScratch(): Uint8Array {
+  const spare = spares.pop();
+  if (spare === undefined) return new Uint8Array(SCRATCH_BYTES_MIN);
+  spareBytes -= spare.length;
+  return spare;
+}
+
+/** The spares that have been unused the longest make room. */
+function keepScratch(bytes: Uint8Array): void {
+  if (bytes.length > SCRATCH_BYTES_KEPT || spares.length === SCRATCHES_KEPT) return;
+  spares.push(bytes);
+  spareBytes += bytes.length;
+  while (spareBytes > SPARE_BYTES_MAX) spareBytes -= spares.shift()?.length ?? spareBytes;
+}
 
 const nothing = new Uint8Array(0);
 
@@ -81,7 +99,7 @@ export class Writer {
   #length = 0;
 
   /** `memory` is the initial buffer. */
-  constructor(memory = spares.pop() ?? new Uint8Array(SCRATCH_BYTES_MIN)) {
+  constructor(memory = takeScratch()) {
     this.#bytes = memory;
   }
 
@@ -109,7 +127,7 @@ export class Writer {
 
   /** Frees the buffer for reuse. Call it instead of `finish` once `written` is no longer needed. The writer must not be used afterwards. */
   release(): void {
-    if (this.#bytes.length <= SCRATCH_BYTES_KEPT && spares.length < SCRATCHES_KEPT) spares.push(this.#bytes);
+    keepScratch(this.#bytes);
     // Another writer may own the buffer now.
     this.#bytes = nothing;
   }

@@ -275,3 +275,12 @@ describe('bytes', () => {
     expect(decodeUtf8(encodeUtf8('\uFEFFa'))).toBe('\uFEFFa');
   });
 });
+
+it('keeps 4 MiB of the buffers of finished writers', () => {
+  const takeAll = () => Array.from({ length: 32 }, () => new Writer().memory);
+  takeAll();
+  const buffers = Array.from({ length: 8 }, () => new Uint8Array(2 ** 20));
+  for (const buffer of buffers) new Writer(buffer).release();
+  const reused = new Set(takeAll());
+  expect(buffers.flatMap((buffer, at) => (reused.has(buffer) ? at : []))).toEqual([4, 5, 6, 7]);
+});
