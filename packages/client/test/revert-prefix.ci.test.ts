@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { sampleOf } from '../../../simulations/test/sample.ts';
 import type { Client, RevertPrefixOptions } from '../src/index.ts';
 import { RevertPlan } from '../src/api/history/revert-plan.ts';
+import { transactionPartsOf } from '../src/internal.ts';
 import { LargeTransaction } from '../src/core/procedures/large-transaction.ts';
 import { collect, refusal, sharedCluster } from './shared-cluster.ts';
 
@@ -109,6 +110,22 @@ describe('revertPrefix', () => {
       expect(Object.values(await stateOf(client, prefix)).filter((text) => text === 'old')).toHaveLength(2498);
     },
   );
+
+  it('reports the decision of a large transaction to onServed', async () => {
+    const to = await moment();
+    await putAll(client, 'served/', 1100, 'new');
+    const onServed = vi.fn();
+    const commit = vi.spyOn(LargeTransaction.prototype, 'commit');
+    onTestFinished(() => commit.mockRestore());
+    let lastCall;
+    const onKey = () => void (lastCall ??= onServed.mock.invocationCallOrder.at(-1) ?? 0);
+    await client.revertPrefix('served/', { to, onServed, onKey });
+    expect(lastCall).toBeGreaterThan(commit.mock.invocationCallOrder[0]);
+  });
+
+  it('commits a large transaction without steps', async () => {
+    expect(await transactionPartsOf(client).commitLarge([])).toMatchObject({ isCommitted: true, deleted: 0 });
+  });
 
   it('takes several transactions if the nodes refuse a large one', async () => {
     const to = await moment();

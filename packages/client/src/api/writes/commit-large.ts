@@ -3,6 +3,7 @@ import { KvorumError } from '@kvorum/common';
 import { definitionOf } from '@kvorum/common/internal';
 import type { KeyStep, LargeOutcome } from '../../core/procedures/large-transaction.ts';
 import { hasLargeTransactions, LargeTransaction } from '../../core/procedures/large-transaction.ts';
+import type { Submitted } from '../../core/procedures/requests.ts';
 import type { Action } from '../../core/procedures/steps.ts';
 import { run } from '../../core/procedures/steps.ts';
 import { toPromise } from '../bridge.ts';
@@ -23,12 +24,17 @@ export async function commitLarge(
     const remedy = 'upgrade every member, then run "kvorum cluster finalize"';
     throw new KvorumError('too-large', `a transaction of this size needs cluster version ${clusterVersion}; ${remedy}`);
   }
+  const replies: Submitted[] = [];
   const transaction = new LargeTransaction(context, context.core, {
     requestMs: context.timeoutOf(options),
     skipsChanged,
+    onReply: (submitted) => void (options.onServed && replies.push(submitted)),
   });
   await forEachInSlices(steps, (step) => transaction.add(step));
   const commit: Action<LargeOutcome> = (leftMs, done) =>
     run(transaction.commit(), () => context.clock.monotonicMs(), leftMs, done);
-  return toPromise(commit, options.signal, undefined, Infinity);
+  const outcome = await toPromise(commit, options.signal, undefined, Infinity);
+  // The application's callback must not run inside the core.
+  for (const { reply, group } of replies) context.servedBy(reply, group, options);
+  return outcome;
 }

@@ -37,6 +37,8 @@ export interface LargeOptions {
   /** Whether the transaction commits without the steps whose keys have changed. */
   readonly skipsChanged?: boolean;
   readonly partKeysMax?: number;
+  /** Called with each vote and with the decision. */
+  readonly onReply?: (submitted: Submitted) => void;
 }
 
 type Ports = Pick<ClientPorts, 'clock' | 'random'>;
@@ -88,6 +90,7 @@ export class LargeTransaction {
   }
 
   *commit(): Steps<LargeOutcome> {
+    if (this.#parts.size === 0) return { isCommitted: true, changed: new Map(), deleted: 0 };
     for (let turn = 0; turn < TURNS_MAX; turn += 1) {
       const outcome = yield* new Turn(this.#ports, this.#core, this.#options, [...this.#parts]).run();
       if (outcome !== undefined) return outcome;
@@ -181,8 +184,9 @@ class Turn {
   }
 
   *#send(command: PartCommand | EndPartsCommand): Steps<CommandResult> {
-    const { reply } = yield* perform(this.#submitting(command));
+    const { reply, group } = yield* perform(this.#submitting(command));
     if (reply.type !== 'result') throw unexpectedReply(command.type, reply);
+    if (reply.result.type !== 'reserved') this.#options.onReply?.({ reply, group });
     return reply.result;
   }
 
