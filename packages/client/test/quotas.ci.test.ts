@@ -119,6 +119,22 @@ describe('a quota', () => {
       await expect(client.cas('h/1', { expectedVersion }, 'long')).rejects.toMatchObject(FULL);
   });
 
+  it('reports any failed condition as such, and refuses a write whose conditions hold', async () => {
+    const { version } = await client.put('k/1', 'v');
+    await client.cluster.setQuota('k/', { bytes: 1 });
+    const creates = (key) => [
+      client.cas(key, { expectedVersion: 0 }, 'long'),
+      client.cas(key, { expectedVersion: 0 }, 'long', { ttlMs: 60_000 }),
+      client.atomic().check(key, { version: 0 }).put(key, 'long').put('k-1', '').put('k-2', '').commit(),
+    ];
+    const results = await Promise.all([...creates('k/1'), client.cas('k/1', { expected: 'other' }, 'long')]);
+    expect(results).toMatchObject(times(4, () => ({ applied: false })));
+    expect(results[0]).toMatchObject({ version, text: 'v' });
+    const refused = await Promise.allSettled([...creates('k/2'), client.cas('k/1', { expected: 'v' }, 'long')]);
+    expect(refused).toMatchObject(times(4, () => ({ reason: FULL })));
+    expect(await client.count({ prefix: 'k' })).toBe(1);
+  });
+
   it('refuses a revert until an expiry has made room', async () => {
     const { version } = await client.put('i/1', 'old');
     await Promise.all([client.delete('i/1'), client.put('i/2', '')]);

@@ -125,8 +125,8 @@ export interface Task {
   place: { readonly channel: TaskChannel; readonly session: number } | undefined;
   /** True if an earlier attempt was sent to a node that did not refuse it. */
   maybeApplied: boolean;
-  /** The refusal that becomes final once an empty transaction has taken the command's sequence number. @internal */
-  quotaRefusal?: string;
+  /** The write that a quota has refused, while its stand-in is in flight; see stand-in.ts. @internal */
+  overQuota?: { readonly write: Operation; readonly message: string };
   attempts: number;
   /** The number of immediate retries since the last back-off. */
   atOnce: number;

@@ -19,6 +19,7 @@ import { PER_OPERATION_CODES } from './path-context.ts';
 import type { Refused, Retries, RetriesHost } from './retries.ts';
 import type { Routes } from './routes.ts';
 import { SessionOpener } from './session-opener.ts';
+import { resultFor, standInFor } from './stand-in.ts';
 import type { Call, Task } from './task.ts';
 import { isOpen, isUnderWay } from './task.ts';
 import type { Tasks } from './tasks.ts';
@@ -127,20 +128,19 @@ export class WritePath {
     else if (refused !== undefined) this.#retries.onRefused(task, channel, node, refused);
     else if (answer.body.type !== 'refused') this.#tasks.failOnUnexpectedReply(task, node, answer.body);
     else if (calls.length > 1 && PER_OPERATION_CODES.has(answer.body.code)) this.#tasks.split(task);
-    else if (task.maybeApplied && answer.body.message.startsWith(QUOTA_REFUSAL))
-      this.#fence(task, calls[0] as Call, answer.body);
-    else this.#retries.onRefused(task, channel, node, answer.body);
+    else if (!this.#sendStandIn(task, calls[0] as Call, answer.body))
+      this.#retries.onRefused(task, channel, node, answer.body);
   }
 
-  /**
-   * An earlier attempt may still be in flight, and find room later. So an empty transaction is sent with the same sequence number. The
-   * group executes only the first of the two, and answers with its result.
-   */
-  #fence(task: Task, call: Call, { message }: Refused): void {
-    task.quotaRefusal = message;
+  /** Returns false if the refusal needs no stand-in. */
+  #sendStandIn(task: Task, call: Call, { message }: Refused): boolean {
+    const standIn = message.startsWith(QUOTA_REFUSAL) ? standInFor(call.operation, task.maybeApplied) : undefined;
+    if (standIn === undefined) return false;
+    task.overQuota ??= { write: call.operation, message };
     task.calls = [call];
-    call.operation = { type: 'atomic', key: call.operation.key, checks: [], operations: [] };
+    call.operation = standIn;
     this.#host.attempt(task);
+    return true;
   }
 
   /** Completes the calls that have a result, and returns the refusals of the others. */
@@ -170,8 +170,13 @@ export class WritePath {
     const reply = { type: 'result', result, served } as const;
     // A failed command was executed too, and its error reveals the state at that revision.
     this.#channels.observe(channel, reply);
-    if (task.quotaRefusal !== undefined && result.type === 'committed' && result.results.length === 0)
-      return this.#tasks.end(call, failure('too-large', task.quotaRefusal, false));
+    if (task.overQuota !== undefined && result.type !== 'failed') {
+      const own = resultFor(task.overQuota.write, result);
+      return this.#tasks.end(
+        call,
+        own ? { ...reply, result: own } : failure('too-large', task.overQuota.message, false),
+      );
+    }
     if (result.type !== 'failed') return this.#tasks.end(call, reply);
     // Only protocols with a log run the other commands, and there a retry gets the result of the first execution.
     const isUnknown = task.maybeApplied && operationTypes.has(call.operation.type);

@@ -2,9 +2,10 @@
  * Writes of a single key, and the read of its TTL. A write with an expiry or a guard is sent as a transaction of one operation.
  * Any other write is a basic command, which every server and every protocol understands.
  */
-import type { BasicCommand, StepResult, TransactionCheck, TransactionOperation } from '@kvorum/common';
+import type { BasicCommand, StepResult, TransactionOperation } from '@kvorum/common';
 import { formatLeaseId, KEEP_EXPIRY, NO_EXPIRY, withIdempotency } from '@kvorum/common';
 import type { OperationResult } from '../../core/index.ts';
+import { checksOf } from '../../core/stand-in.ts';
 import { badRequest, checkOptions, checkVersion, counterDelta, keyBytes, valueBytes } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes, CallOptions, Expectation, GuardOptions, ServedBy, WriteOptions } from '../key-value.ts';
@@ -105,17 +106,6 @@ export async function writeWithOptions<Result>(
         : { ...basic, expiry };
   const command = atomicCommand(checksOf(basic), [operation], options);
   return commit(context, command, options, (verdict, served) => convert(basicReply(verdict, served), served));
-}
-
-function checksOf(command: BasicCommand): TransactionCheck[] {
-  const { key } = command;
-  if (command.type === 'cas-version') return [{ type: 'version', key, version: command.expectedVersion }];
-  if (command.type !== 'cas') return [];
-  return [
-    command.expected === undefined
-      ? { type: 'version', key, version: 0 }
-      : { type: 'value', key, value: command.expected },
-  ];
 }
 
 function basicReply(verdict: Verdict, served: ServedBy): OperationResult {
