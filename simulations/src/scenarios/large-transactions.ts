@@ -1,9 +1,10 @@
 /**
  * Large transactions compete for their turns and for a few keys, beside small ones and snapshots. After the faults, a client dies during its
- * turn, and the transactions that wait for it must all commit.
+ * turn, and the transactions that wait for it must all commit. Then home's leader is deposed during a decision.
  */
 import { defaultClientTimings } from '@kvorum/client/core';
 import { METADATA_PROTOCOL } from '@kvorum/common';
+import { PARTS_HOME } from '@kvorum/common/internal';
 import { hasOpenTransactions, modelsOf, transactionComplaints } from '../run/judge-coordination.ts';
 import { LogRecorder } from '../run/log-recorder.ts';
 import type { Run, Scenario } from '../run/run.ts';
@@ -59,6 +60,7 @@ export const largeTransactions: Scenario = {
     awaitThat(run, () => applications.areIdle && !hasOpenTransactions(world), 'the applications');
     run.awaitLeadersAtHome();
     outlastDeadClient(run, applications, load);
+    deposeDuringDecision(run, applications, load);
     for (const complaint of transactionComplaints(load.history, modelsOf(run, logs))) run.expect(false, complaint);
     run.finish({ okShareMin: 0.2, okRateMin: 0.35 });
   },
@@ -83,6 +85,31 @@ function outlastDeadClient(run: Run, applications: Applications, load: Transacti
     run.nemesis.pauseClient(slow, SLOW_MS);
   run.require(isCommitted(), 'no progress of a slow transaction');
   awaitThat(run, () => !hasOpenTransactions(world), 'the last finish');
+}
+
+/** Home's leader hears no peer after the last part. So its `decide-parts` is accepted, and it does not learn that. */
+function deposeDuringDecision(run: Run, applications: Applications, load: TransactionLoad): void {
+  const { world } = run;
+  const home = run.leaderOf(PARTS_HOME);
+  const peers = world.processes.filter((process) => process !== home);
+  const app = applications.running(applications.processes[1] as number) as Application;
+  // One reply grants the turn.
+  let repliesLeft = 1 + KEYS.length;
+  world.onPoint = (process, what) => {
+    if (process !== home || what !== 'reply: sent' || (repliesLeft -= 1) !== 0) return;
+    for (const peer of peers) run.nemesis.cutOneWay(peer, home);
+  };
+  let isDone = false;
+  load.commitInParts(app, [], KEYS, 1, () => (isDone = true));
+  world.runUntil(() => repliesLeft <= 0, FINISH_MS_MAX, 1);
+  world.onPoint = undefined;
+  world.runFor(run.random.int(1, 10));
+  // Otherwise it would suspect the participants, and send them nothing.
+  world.pause(home);
+  world.runUntil(() => peers.some((peer) => world.node(peer)?.group(PARTS_HOME)?.serves), FINISH_MS_MAX, 1);
+  world.resume(home);
+  run.heal();
+  awaitThat(run, () => isDone && !hasOpenTransactions(world), 'the transaction of a deposed leader');
 }
 
 function awaitThat(run: Run, isDone: () => boolean, what: string, everyMs = 50): void {

@@ -54,9 +54,17 @@ export const transactionBugs = [
     'LargeCoordination.#onDecided',
     "'unknown', []",
     "'unknown', this.#intents",
+    inParts,
+  ),
+  mutant(
+    'parts-watermark-ignored',
+    'Home commits parts that it has already resolved as aborted.',
+    'decideParts',
+    'command.base < decisions.partsWatermark',
+    'false',
     {
       ...inParts,
-      hard: "Home's leader must be deposed during `decide-parts`, and its drop must arrive before its successor's finish.",
+      hard: "While one request of the turn runs, home's leadership must move to a node that resolves a part, and return.",
     },
   ),
   mutant(
