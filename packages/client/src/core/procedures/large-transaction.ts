@@ -48,6 +48,8 @@ type Part = readonly KeyStep[];
 const PART_KEYS_MAX = 400;
 const PART_BYTES_MAX = 256 * 1024;
 const POLL_MS = 50;
+/** Longer than two turns can take. */
+const WAIT_MS_MAX = 300_000;
 /** A turn is lost when a leader fails. */
 const TURNS_MAX = 8;
 
@@ -136,11 +138,19 @@ class Turn {
     }
   }
 
+  *#awaitTurn(): Steps<void> {
+    const { clock } = this.#ports;
+    for (const endMs = clock.monotonicMs() + WAIT_MS_MAX; clock.monotonicMs() < endMs;) {
+      const turn = yield* this.#sendPart(0, []);
+      if (turn.type !== 'reserved' || turn.state !== 'waiting') return;
+      yield* perform(pause(clock, POLL_MS));
+    }
+    throw new KvorumError('busy', `other large transactions have run for ${WAIT_MS_MAX / 1000} s; retry later`);
+  }
+
   *#prepareAll(): Steps<'prepared' | 'rejected' | 'lost'> {
     try {
-      let turn;
-      while ((turn = yield* this.#sendPart(0, [])).type === 'reserved' && turn.state === 'waiting')
-        yield* perform(pause(this.#ports.clock, POLL_MS));
+      yield* this.#awaitTurn();
       for (let number = 1; this.#unsent.length > 0; number += 1) {
         const result = yield* this.#prepare(number, this.#unsent.shift() as Part);
         if (result?.type === 'reserved') return 'lost';
