@@ -54,7 +54,7 @@ async function measure(name, request) {
   const use = () =>
     bystander
       .eval(INCREMENT, 0, `other${latencies.length % 50}`, 1)
-      .catch(({ message }) => console.error(`bystander's error ${(errors += 1)}: ${message}`));
+      .catch(({ message }) => process.stderr.write(`bystander's error ${(errors += 1)}: ${message}\n`));
   const using = (async () => {
     for (; !isDone; await delay(5)) latencies.push(await millisecondsOf(use));
   })();
@@ -108,7 +108,7 @@ async function four() {
 
 async function besideWorker(name, request) {
   const worker = flags.worker && new Worker(name, () => delay(5), { connection: nodes[1] });
-  if (worker) await worker.on('error', ({ message }) => console.error(`worker: ${message}`)).waitUntilReady();
+  if (worker) await worker.on('error', ({ message }) => process.stderr.write(`worker: ${message}\n`)).waitUntilReady();
   await request();
   if (worker) await worker.close();
 }
