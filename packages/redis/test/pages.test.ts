@@ -228,3 +228,20 @@ describe('a trim of more pages than a transaction can delete', () => {
     expect(store.call('xlen', 'key')).toBeLessThan(700);
   });
 });
+
+it('keeps the leaves short while one transaction adds many entries', () => {
+  const stored = new StoredTree();
+  const keys = Array.from({ length: 6000 }, (_, at) => `${(at * 7919) % 6000}`);
+  const longestLeaf = ({ height, count, items = [] }: Node): number =>
+    height === 0 ? count : Math.max(...(items as Node[]).map(longestLeaf));
+  for (const prefix of ['b', 'a']) {
+    stored.change((tree) => {
+      for (const key of keys) tree.put(prefix + key, key);
+      expect(longestLeaf(tree.top)).toBeLessThanOrEqual(2048);
+      tree.deleteRanks(100, 5000);
+    });
+    stored.verify();
+    const [{ tree }, left] = [stored, keys.toSorted().toSpliced(100, 4900)];
+    expect(keys.filter((key) => tree.get(prefix + key) === key).sort()).toEqual(left);
+  }
+});

@@ -13,7 +13,7 @@ import { encodeItems, parseItems } from './items.ts';
 import { queryOf } from './names.ts';
 import { SortedSet } from './sorted-set.ts';
 import type { Entry, Node, NodeSource } from './tree.ts';
-import { bytesOfEntry, nodeOf, Tree } from './tree.ts';
+import { bytesOfEntry, nodeOf, shortestBetween, Tree } from './tree.ts';
 import type { Collection, Link } from './value.ts';
 
 export const PAGE_BYTES = 2048;
@@ -129,7 +129,7 @@ export class Pages implements NodeSource {
   }
 
   free({ page }: Node): void {
-    this.#freed.push(page);
+    if (page > 0) this.#freed.push(page);
   }
 
   #read(nodes: readonly Node[]): (Entry[] | Node[])[] {
@@ -174,13 +174,6 @@ function split(node: Node): Node[] {
   const between = 'count' in first ? first.separator : shortestBetween(last[0], first[0]);
   const part = (start: number, end?: number) => items.slice(start, end) as Entry[] | Node[];
   return [nodeOf(height, part(0, cut), separator, page), nodeOf(height, part(cut), between)].flatMap(split);
-}
-
-/** The shortest prefix of `high` that is above `low`. */
-function shortestBetween(low: string, high: string): string {
-  let same = 0;
-  while (same < low.length && low[same] === high[same]) same += 1;
-  return high.slice(0, same + 1);
 }
 
 function encode({ height, items }: Node): string {

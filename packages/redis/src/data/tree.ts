@@ -1,7 +1,7 @@
 /**
  * A B+ tree with counts, which finds an entry by its key or by its rank. A list gives all entries the empty key, and uses only ranks.
  *
- * Nodes are loaded on demand. They grow without bound here, and pages.ts splits them when it stores them.
+ * Nodes are loaded on demand. They grow far beyond a page here, and pages.ts splits them when it stores them.
  * Invariants: only the top can be empty; the ancestors of a changed node are changed too; no key of a child is below its separator,
  * except in the first child.
  */
@@ -48,6 +48,8 @@ interface Place {
 
 /** About the stored size of an entry, besides its key and value. */
 const ENTRY_BYTES = 4;
+/** An insertion moves the later entries of its leaf, so many insertions into one leaf would take quadratic time. */
+const LEAF_ENTRIES_MAX = 2048;
 
 export function bytesOfEntry([key, value]: Entry): number {
   return ENTRY_BYTES + key.length + value.length;
@@ -60,6 +62,13 @@ export function nodeOf(height: number, items: Entry[] | Node[], separator = '', 
     node.bytes += 'count' in item ? item.bytes : bytesOfEntry(item);
   }
   return node;
+}
+
+/** The shortest prefix of `high` that is above `low`. */
+export function shortestBetween(low: string, high: string): string {
+  let same = 0;
+  while (same < low.length && low[same] === high[same]) same += 1;
+  return high.slice(0, same + 1);
 }
 
 export class Tree {
@@ -88,6 +97,7 @@ export class Tree {
   put(key: string, value: string): void {
     const place = this.#placeOf(key);
     splice(place, Number(place.entries[place.index]?.[0] === key), [[key, value]]);
+    this.#divideLeaf(place.path);
   }
 
   delete(key: string): boolean {
@@ -119,6 +129,7 @@ export class Tree {
       this.#load([node]);
     }
     splice({ path, entries: entriesOf(path.at(-1) as Node), index, rank }, Number(replaces), added);
+    this.#divideLeaf(path);
   }
 
   /** The entries from rank `start` up to `end`. */
@@ -147,6 +158,14 @@ export class Tree {
     this.#load(cutLeaves.map(({ node }) => node));
     this.#cut(this.top, start, end);
     if (this.size === 0) this.top = nodeOf(0, []);
+  }
+
+  /** The path must be changed. */
+  #divideLeaf(path: readonly Node[]): void {
+    const [leaf, parent] = [path.at(-1) as Node, path.at(-2)];
+    if (leaf.count <= LEAF_ENTRIES_MAX) return;
+    if (parent === undefined) this.top = nodeOf(1, divided(leaf));
+    else childrenOf(parent).splice(childrenOf(parent).indexOf(leaf), 1, ...divided(leaf));
   }
 
   #load(nodes: readonly Node[]): void {
@@ -210,6 +229,13 @@ export class Tree {
 
 const childrenOf = ({ items }: Node): Node[] => items as Node[];
 const entriesOf = ({ items }: Node): Entry[] => items as Entry[];
+
+function divided(leaf: Node): Node[] {
+  if (leaf.count <= LEAF_ENTRIES_MAX) return [leaf];
+  const [low, high] = [entriesOf(leaf).slice(0, leaf.count >> 1), entriesOf(leaf).slice(leaf.count >> 1)];
+  const between = shortestBetween((low.at(-1) as Entry)[0], (high[0] as Entry)[0]);
+  return [nodeOf(0, low, leaf.separator, leaf.page), nodeOf(0, high, between)].flatMap(divided);
+}
 
 function childIndex(node: Node, key: string): number {
   const children = childrenOf(node);
