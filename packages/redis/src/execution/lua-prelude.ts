@@ -5,6 +5,8 @@ import { NUMBERS } from './lua-numbers.ts';
 export const INSTALL = "loadstring(ARGV[1], '=prelude')(ARGV[2])";
 /** Takes three more arguments than the script: its source, whether that is given, and its SHA-1. Returns an array with its result. */
 export const RUN = "return getmetatable('').run()";
+/** Keeps its keys and arguments for the next `RUN`, which must have the source and none of its own. */
+export const FEED = "getmetatable('').feed()";
 /** What `RUN` returns instead if it needs the source. */
 export const NOT_COMPILED = 0;
 /** The error of a call that ends the script, even inside a `pcall`. */
@@ -12,6 +14,9 @@ export const STOP = 'STOP the script is being stopped';
 
 /** The size of the sources whose compiled form is kept. */
 const COMPILED_BYTES_MAX = 1024 * 1024;
+
+/** By default, Lua collects garbage when its heap has doubled. Long arguments leave no space for that. */
+const FED_PAUSE_PERCENT = 120;
 
 /** Lua unpacks just under 8,000 values, and a script may pass a few more before those that it has unpacked. */
 const UNPACKED_MAX = 7990;
@@ -133,9 +138,18 @@ local function located(cause)
   return {'!', type(text) == 'string' and text or 'ERR ' .. worded(tostring(cause)), line}
 end
 local compiled, compiledBytes = {}, 0
+local fed
+local function append(list, items) local count = #list for at = 1, #items do list[count + at] = items[at] end end
+getmetatable('').feed = function()
+  if isRunning then error('a script cannot run another') end
+  collectgarbage('setpause', ${FED_PAUSE_PERCENT})
+  fed = fed or {{}, {}}
+  append(fed[1], KEYS) append(fed[2], ARGV)
+end
 getmetatable('').run = function()
   if isRunning then error('a script cannot run another') end
   local sha, isGiven, source = table.remove(ARGV), table.remove(ARGV) ~= '', table.remove(ARGV)
+  if fed then append(KEYS, fed[1]) append(ARGV, fed[2]) fed = nil end
   local main, problem = compiled[sha]
   if not main and not isGiven then return ${NOT_COMPILED} end
   if not main then

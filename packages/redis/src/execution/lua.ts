@@ -11,11 +11,12 @@ import type { Arguments } from '../commands/command.ts';
 import type { Script } from '../commands/scripts.ts';
 import { splitScriptArguments } from '../commands/scripts.ts';
 import type { Draft } from '../data/draft.ts';
-import { ARGUMENT_BYTES, RESULT_BYTES_MAX } from '../limits.ts';
+import { ARGUMENT_BYTES, BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESULT_BYTES_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail, fromBytes, replyOf, toBytes } from '../resp/reply.ts';
-import { INSTALL, NOT_COMPILED, PRELUDE, RUN, STOP } from './lua-prelude.ts';
+import { bytesOf } from '../resp/request-parser.ts';
+import { FEED, INSTALL, NOT_COMPILED, PRELUDE, RUN, STOP } from './lua-prelude.ts';
 import type { EngineMemory } from './lua-stack.ts';
 import { LuaStack } from './lua-stack.ts';
 import { fromLua, toLua } from './lua-values.ts';
@@ -88,13 +89,15 @@ export class Lua {
   }
 
   evaluate(draft: Draft, script: Script, args: Arguments): Reply {
-    const [keys, values] = splitScriptArguments(args);
+    const isFed = bytesOf(args) > REQUEST_BYTES_MAX;
+    if (isFed) this.#feed(args);
+    const [keys, values] = isFed ? [[], []] : splitScriptArguments(args);
     const { database } = draft;
     const running: Running = { draft, protocol: 2, database: String(database), argumentBytes: 0 };
     const run = (...source: string[]): ReplyValue =>
       this.#engine.evalWithArgs(RUN, keys.map(toBytes), [...values, ...source, script.sha].map(toBytes));
     this.#running = running;
-    let result = run('', '');
+    let result = isFed ? NOT_COMPILED : run('', '');
     if (result === NOT_COMPILED) result = run(script.source, 'new');
     draft.database = database;
     if (this.#stack.hasOverflowed) throw new RangeError('it is nested too deeply');
@@ -103,6 +106,16 @@ export class Lua {
     if (typeof result === 'object' && result !== null && 'err' in result)
       throw new RangeError('its result is nested too deeply');
     return fromLua((result as ReplyValue[])[0] ?? null, script);
+  }
+
+  /** The engine holds the arguments of a call twice until it returns, so long ones enter it in pieces. */
+  #feed(args: Arguments): void {
+    const [keys, values] = splitScriptArguments(args);
+    const feed = (...piece: [Buffer[], Buffer[]]): void => {
+      if (this.#engine.evalWithArgs(FEED, ...piece) !== null) throw new RangeError('it ran out of memory');
+    };
+    for (const piece of piecesOf(keys)) feed(piece, []);
+    for (const piece of piecesOf(values)) feed([], piece);
   }
 
   get #memory(): EngineMemory {
@@ -149,4 +162,16 @@ export class Lua {
         : toBytes(text),
     );
   }
+}
+
+function* piecesOf(words: readonly string[]): Iterable<Buffer[]> {
+  const piece: Buffer[] = [];
+  let bytes = 0;
+  for (const word of words) {
+    piece.push(toBytes(word));
+    if ((bytes += ARGUMENT_BYTES + word.length) < BATCH_BYTES_MAX) continue;
+    yield piece.splice(0);
+    bytes = 0;
+  }
+  yield piece;
 }
