@@ -135,8 +135,9 @@ export class Connection implements Holder, Outlet {
     clearTimeout(this.#stallTimer);
     this.#turn.end();
     this.#session.onSocketClosed();
-    if (!this.#isWorking) this.#large.end();
-    else if (!this.#large.hasTurn) this.#session.abandon(this.#stepBytes);
+    if (this.#isWorking && !this.#large.hasTurn) this.#session.abandon(this.#stepBytes);
+    // Only a running job keeps the turn. One that is still awaited would start, and hold up the other senders.
+    if (!this.#isWorking || !this.#large.hasTurn) this.#large.end();
     this.#dropCommands();
     this.#outbox.clear();
     this.#session.shared.remove(this);

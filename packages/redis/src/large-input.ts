@@ -23,6 +23,8 @@ export class LargeInput {
   #turn: Turn | undefined;
   #timer: NodeJS.Timeout | undefined;
   #checkedBytes = 0;
+  /** Whether the gateway has paused the sender since the last check, to execute its commands. */
+  #hasExecuted = false;
 
   constructor(gate: Gate, sender: Sender) {
     this.#gate = gate;
@@ -36,10 +38,11 @@ export class LargeInput {
   /** Returns whether the turn has started. */
   request(holder: Holder): boolean {
     this.#turn ??= this.#gate.enter(holder, () => {
-      this.#checkedBytes = this.#sender.inputBytes();
+      [this.#checkedBytes, this.#hasExecuted] = [this.#sender.inputBytes(), false];
       this.#timer = setInterval(() => this.#check(), STALL_MS_MAX);
       queueMicrotask(() => this.#sender.onStart());
     });
+    this.#hasExecuted ||= this.hasTurn && this.#sender.isExecuting();
     return this.hasTurn;
   }
 
@@ -52,8 +55,8 @@ export class LargeInput {
 
   #check(): void {
     const bytes = this.#sender.inputBytes();
-    const isStalled = bytes - this.#checkedBytes < PROGRESS_BYTES_MIN && !this.#sender.isExecuting();
-    this.#checkedBytes = bytes;
+    const isStalled = bytes - this.#checkedBytes < PROGRESS_BYTES_MIN && !this.#hasExecuted;
+    [this.#checkedBytes, this.#hasExecuted] = [bytes, this.#sender.isExecuting()];
     if (isStalled && this.#gate.isAwaited) this.#sender.onStalled();
   }
 }

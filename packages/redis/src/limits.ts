@@ -28,6 +28,8 @@ export const BATCH_KEYS_MAX = 1000;
 export const BATCH_BYTES_MAX = MIB;
 /** A transaction is retried for so long. */
 export const RETRY_MS_MAX = 10_000;
+/** A large request is retried for so long, and a command waits as long for its keys. */
+export const LARGE_RETRY_MS_MAX = 120_000;
 
 /** A connection is not read while so much of its input waits. */
 export const INPUT_BYTES_MAX = MIB;
@@ -68,6 +70,6 @@ export function largeLimits(resultBytesMax: number): RunLimits {
     keysMax: Math.max(2 * KEYS_MAX, Math.floor(132_000 * share)),
     resultBytesMax: Math.floor(resultBytesMax * (1 + 2 * share)),
     runMs: 30_000,
-    retryMs: 120_000,
+    retryMs: LARGE_RETRY_MS_MAX,
   };
 }

@@ -1,7 +1,10 @@
 /** Requests beyond the ordinary limits. The release check has them at full size, through the queue libraries. */
+import { transactionPartsOf } from '@kvorum/client/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { Reader } from '../src/execution/reader.ts';
 import { Store } from '../src/execution/store.ts';
+import { LockWaits } from '../src/services/lock-waits.ts';
 import { serveRedis } from './support/gateway.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 3 });
@@ -71,4 +74,58 @@ it('refuses a request beyond the limits of its budget, and writes nothing', asyn
     'exceeds 6291456 bytes',
   );
   expect(await count('e')).toBe(0);
+});
+
+it('refuses a request that names too many keys before it reads one', async () => {
+  const load = vi.spyOn(Reader.prototype, 'load');
+  onTestFinished(() => load.mockRestore());
+  const small = await other.open();
+  expect(await small.call('mget', ...times(32_001, (at) => `f${at}`))).toContain('more than 32000 keys');
+  expect(load).not.toHaveBeenCalled();
+});
+
+it('gives the larger limits to a script with many keys that is stopped', async () => {
+  const script = "for _, key in ipairs(KEYS) do redis.call('set', key, string.rep('v', 3000)) end return 1";
+  const small = await other.open();
+  expect(await small.call('eval', script, 1500, ...times(1500, (at) => `g${at}`))).toBe(':1\r\n');
+  expect(await count('g')).toBe(1500);
+});
+
+it('lets commands wait for held keys beyond the timeout of a call', async () => {
+  await using hasty = await serveRedis(cluster, {}, undefined, 2000);
+  const retry = vi.spyOn(LockWaits.prototype, 'retry');
+  const parts = transactionPartsOf(cluster.client);
+  const reservation = parts.newReservation();
+  reservation.want([], [Buffer.from('held:1'), Buffer.from('held:2')]);
+  await parts.reserve(reservation, 10_000, () => undefined);
+  reservation.prolong();
+  const prolonging = setInterval(() => reservation.prolong(), 200);
+  onTestFinished(() => {
+    clearInterval(prolonging);
+    retry.mockRestore();
+  });
+  const replies = [(await hasty.open()).call('incr', 'held:1'), (await hasty.open()).call('rpush', 'held:2', 'a')];
+  await expect.poll(() => retry.mock.calls.length, { timeout: 30_000 }).toBe(2);
+  reservation.release();
+  expect(await Promise.all(replies)).toEqual([':1\r\n', ':1\r\n']);
+});
+
+it('passes arguments that fill half of the memory of Lua', async () => {
+  const values = times(36, (at) => `${at}`.padEnd(1e6));
+  const script = 'return {#KEYS, KEYS[2], #ARGV, tonumber(ARGV[1]), tonumber(ARGV[36])}';
+  expect(await redis.call('eval', script, 2, 'h', 'i', ...values)).toBe('*5\r\n:2\r\n$1\r\ni\r\n:36\r\n:0\r\n:35\r\n');
+});
+
+it('reads only what a large script still needs after a conflict', async () => {
+  await redis.call('set', 'guard', 1);
+  const load = vi.spyOn(Reader.prototype, 'load');
+  const commit = vi.spyOn(Store.prototype, 'commitLarge').mockImplementationOnce(async () => {
+    await cluster.client.delete('guard');
+    load.mockClear();
+    return ['guard'];
+  });
+  onTestFinished(() => [load, commit].forEach((spy) => spy.mockRestore()));
+  const script = "return redis.call('get', 'guard') and redis.call('incr', 'guarded')";
+  expect(await redis.call('eval', script, 0, ...times(3, () => 'v'.repeat(1e6)))).toBe('$-1\r\n');
+  expect(load.mock.calls.flat(2)).not.toContain('guarded');
 });

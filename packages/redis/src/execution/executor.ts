@@ -7,6 +7,7 @@
 import { groupOfHash, keyHash, KvorumError } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { encodeReply } from '../resp/encode-reply.ts';
+import type { Reply } from '../resp/reply.ts';
 import { toBytes } from '../resp/reply.ts';
 import { failureReply, isExpected } from './failures.ts';
 import type { Queued } from './key-queues.ts';
@@ -50,10 +51,13 @@ export class Executor {
   execute(steps: readonly Step[], extend?: () => void): Promise<string[]> {
     const [first] = steps as readonly [Step];
     if (steps.length > 1 || !isRequest(first) || this.#mustQueue(first)) return this.#submit(steps, extend);
+    const onReply = (reply: Reply | undefined): Promise<string[]> | string[] =>
+      reply === undefined ? this.#submit(steps, extend) : [encodeReply(reply, first.protocol)];
     return (
-      callNatively(this.host, first)?.then(
-        (reply) => (reply === undefined ? this.#submit(steps, extend) : [encodeReply(reply, first.protocol)]),
-        (cause: unknown) => this.#failures(steps, cause),
+      callNatively(this.host, first)?.then(onReply, (cause: unknown) =>
+        this.host.store.services.lockWaits
+          .retry(cause, async () => callNatively(this.host, first))
+          .then(onReply, (last: unknown) => this.#failures(steps, last)),
       ) ?? this.#submit(steps, extend)
     );
   }
@@ -110,19 +114,21 @@ export class Executor {
       }
     };
     try {
-      const replies = await this.#transact(steps, grow);
+      const replies = await this.#transact(steps, grow).catch((cause: unknown) => {
+        if (differInKeys(jobs)) throw cause;
+        return this.host.store.services.lockWaits.retry(cause, () => this.#transact(steps));
+      });
       for (const job of jobs) job.answer(replies.splice(0, job.steps.length));
     } catch (cause) {
       const isDefinite = cause instanceof KvorumError && cause.outcome === 'not-applied';
       if (isDefinite && isCausedByOne(cause) && steps.length > 1) await this.#runInHalves(jobs);
       // Perhaps only some of the partitions are unavailable.
-      else if (isDefinite && jobs.length > 1 && new Set(jobs.map(keysText)).size > 1)
-        await Promise.all(jobs.map((job) => this.#run([job])));
+      else if (isDefinite && differInKeys(jobs)) await Promise.all(jobs.map((job) => this.#run([job])));
       else for (const job of jobs) job.answer(this.#failures(job.steps, cause));
     }
   }
 
-  async #transact(steps: readonly Step[], grow: () => void): Promise<string[]> {
+  async #transact(steps: readonly Step[], grow?: () => void): Promise<string[]> {
     const { large } = this.host;
     try {
       if (!steps.some((step) => this.#isLarge(step))) return await transact(this.host, steps, grow);
@@ -157,6 +163,10 @@ function isBlind({ needed, commands }: Request): boolean {
 
 function isCausedByOne({ code, retryable }: KvorumError): boolean {
   return code === 'conflict' || (!retryable && code !== 'unauthenticated' && code !== 'closed');
+}
+
+function differInKeys(jobs: readonly Job[]): boolean {
+  return jobs.length > 1 && new Set(jobs.map(keysText)).size > 1;
 }
 
 function keysText({ steps }: Job): string {

@@ -11,7 +11,7 @@
  * 5. A read of an overdue key's TTL waits briefly for the key's removal. A client could otherwise write that TTL back without end.
  * 6. A lone request that is too large because it touches collections that are whole values moves those into pages, and starts again.
  * 7. If it is still too large, it fails as `Oversized`, and runs again as a large request. That reserves its keys at once.
- * 8. An attempt with many keys prolongs its reservation for as long as it takes.
+ * 8. An attempt with many keys prolongs its reservation for as long as it takes. If it runs out of time or memory, it is `Oversized` too.
  *
  * Invariant: the steps run again only after an attempt that certainly wrote nothing.
  */
@@ -21,11 +21,11 @@ import { forEachInSlices } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { definitionOf, hiddenKinds, isSpaceRefusal, RESERVATION_MS } from '@kvorum/common/internal';
 import type { Change, Reads } from '../data/draft-host.ts';
-import { TOO_MANY_KEYS } from '../data/draft-host.ts';
+import { checkKeyCount, TOO_MANY_KEYS } from '../data/draft-host.ts';
 import type { ServerClock } from '../data/server-clock.ts';
 import { parseQuery } from '../data/names.ts';
 import type { RunLimits } from '../limits.ts';
-import { BATCH_KEYS_MAX, RETRY_MS_MAX } from '../limits.ts';
+import { BATCH_KEYS_MAX, LARGE_RETRY_MS_MAX, RETRY_MS_MAX } from '../limits.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { error, toBytes } from '../resp/reply.ts';
 import type { RedisMetrics } from '../redis-metrics.ts';
@@ -86,6 +86,7 @@ class Transaction {
   readonly #onWaited: () => void;
   #steps: Step[];
   readonly #limits: RunLimits;
+  readonly #startMs = performance.now();
   #deadlineMs = 0;
   #prolonging: NodeJS.Timeout | undefined;
   /** What the last attempt has used. */
@@ -113,6 +114,7 @@ class Transaction {
 
   async run(): Promise<string[]> {
     const steps = this.#steps;
+    if (this.#limits.isLarge) await checkNamedKeys(steps, this.#limits.keysMax);
     this.#restartDeadline();
     // While it waited, a watched key would change.
     if (steps.some((step) => isRequest(step) && step.writes) && !isWatchedOnly(steps)) {
@@ -127,12 +129,17 @@ class Transaction {
       if (done.cursors.size > 0) await this.#host.store.services.cursors.save(done.cursors);
       return done.replies;
     } while (performance.now() < this.#deadlineMs);
-    if (this.#hasManyKeys && !this.#limits.isLarge) throw new Oversized();
+    this.#leaveIfManyKeys();
     throw new KvorumError('busy', `other clients kept changing the keys for ${this.#limits.retryMs / 1000} s`);
   }
 
   get #hasManyKeys(): boolean {
     return this.#limits.isLarge || this.#reads.size + this.#changes.length > BATCH_KEYS_MAX;
+  }
+
+  /** Rule 8. */
+  #leaveIfManyKeys(): void {
+    if (this.#hasManyKeys && !this.#limits.isLarge) throw new Oversized();
   }
 
   #restartDeadline(): void {
@@ -149,9 +156,11 @@ class Transaction {
   async #attempt(): Promise<Done | undefined> {
     const { store, metrics } = this.#host;
     if (this.#mustReserve || this.#turn.isDue) {
-      if (this.#turn.isDue) await this.#turn.take(this.#deadlineMs - performance.now(), this.#onWaited);
-      if (this.#mustReserve)
-        await store.parts.reserve(this.#reservation, this.#deadlineMs - performance.now(), this.#onWaited);
+      const leftMs = this.#deadlineMs - performance.now();
+      if (this.#turn.isDue) await this.#turn.take(leftMs, this.#onWaited);
+      if (this.#mustReserve) await store.parts.reserve(this.#reservation, leftMs, this.#onWaited);
+      // The wait does not count, because a large request may have held the keys.
+      this.#deadlineMs = Math.min(performance.now() + leftMs, this.#startMs + 2 * LARGE_RETRY_MS_MAX);
       this.#prolonging ??= setInterval(() => this.#hasManyKeys && this.#reservation.prolong(), RESERVATION_MS / 4);
       this.#onWaited();
       this.#steps.push(...this.#given.slice(this.#steps.length));
@@ -179,6 +188,7 @@ class Transaction {
       throw new KvorumError(result.code, result.message);
     // The holder of the turn may need the reserved keys.
     if (reader.hasStalePage && this.#turn.want()) return void this.#reservation.release();
+    if (result.type === 'stopped') this.#leaveIfManyKeys();
     // A stopped script has used up much of the time. Only one that is stopped for reads that changed again and again gets no more.
     if (result.type === 'stopped' && this.#unsettled <= UNSETTLED_MAX) this.#restartDeadline();
     if (!(await this.#isSettled(reader, result.used ?? reader.keys))) return undefined;
@@ -220,7 +230,11 @@ class Transaction {
     const { store, runners, metrics, clock } = this.#host;
     const layout = store.services.cluster.shape ?? (await store.services.cluster.ready());
     const batch = { steps: this.#steps, nowMs: Date.now(), clock, layout };
-    const done = await runners.run(store.account, batch, reader, this.#deadlineMs);
+    const done = await runners.run(store.account, batch, reader, this.#deadlineMs).catch((cause: unknown) => {
+      if (cause instanceof KvorumError && cause.code === 'busy' && performance.now() > this.#deadlineMs)
+        this.#leaveIfManyKeys();
+      throw cause;
+    });
     if (done.type !== 'done' || done.changes.length === 0) return done;
     if (this.#steps.some(isWithdrawn))
       return void (this.#steps = this.#steps.map((step) => (isWithdrawn(step) ? '' : step)));
@@ -236,7 +250,8 @@ class Transaction {
 
   #onConflict({ used, changes }: Done, changed: string[]): undefined {
     this.#reservation.release();
-    this.#used = used;
+    // The next run may end early, so a large request would read for seconds in vain.
+    this.#used = this.#limits.isLarge ? [] : used;
     if (isWatchedOnly(this.#steps, changed)) return;
     if (!this.#limits.isLarge && changed.length >= TURN_KEYS_MIN && this.#turn.want()) return;
     if (this.#hasManyKeys) return void this.#reserve([...sharedKeysOf(this.#steps), ...changed]);
@@ -272,6 +287,14 @@ function asFailure(cause: unknown): Ending {
   if (!(cause instanceof KvorumError) || cause.outcome !== 'not-applied') throw cause;
   if (!['too-large', 'forbidden', 'bad-request'].includes(cause.code)) throw cause;
   return { type: 'failed', code: cause.code, message: cause.detail };
+}
+
+/** Throws `too-large`, so that such a request reads nothing before its refusal. */
+async function checkNamedKeys(steps: readonly Step[], keysMax: number): Promise<void> {
+  for (const { keys } of steps.filter(isRequest)) {
+    const distinct = new Set<string>();
+    if (keys.length > keysMax) await forEachInSlices(keys, (key) => checkKeyCount(distinct.add(key).size, keysMax));
+  }
 }
 
 function isWithdrawn(step: Step): boolean {

@@ -3,6 +3,7 @@ import type { Limits } from '@kvorum/common';
 import { BlockedClients } from './blocked-clients.ts';
 import { Cursors } from './cursors.ts';
 import { KeptPrefixes } from './kept-prefixes.ts';
+import { LockWaits } from './lock-waits.ts';
 import { MessageHub } from './message-hub.ts';
 import type { GatewayNode } from './own-cluster.ts';
 import { OwnCluster } from './own-cluster.ts';
@@ -21,6 +22,7 @@ export class Services {
   readonly cluster: OwnCluster;
   readonly cursors: Cursors;
   readonly keptPrefixes: KeptPrefixes;
+  readonly lockWaits: LockWaits;
   readonly scripts: Scripts;
   readonly subscribers: SubscriberCounts;
   readonly hub: MessageHub;
@@ -35,6 +37,7 @@ export class Services {
     this.cluster = new OwnCluster(node);
     this.cursors = new Cursors(this.cluster, cursorBytes);
     this.keptPrefixes = new KeptPrefixes(this.cluster);
+    this.lockWaits = new LockWaits(this.cluster);
     this.scripts = new Scripts(this.cluster, redisCacheBytes - cursorBytes);
     this.subscribers = new SubscriberCounts(this.cluster);
     this.hub = new MessageHub(this.cluster, this.subscribers, onError);

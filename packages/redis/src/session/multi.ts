@@ -67,8 +67,9 @@ export class Multi {
     this.#isWatchBroken = true;
     const keys = [...new Set(names)].map((name) => keyOf(database, name)).filter((key) => !this.#watched.has(key));
     if (this.#watched.size + keys.length > BATCH_KEYS_MAX) fail(`ERR a connection can watch ${BATCH_KEYS_MAX} keys`);
-    const deadlineMs = performance.now() + RETRY_MS_MAX;
-    const reads = await store.budget.run(store.account, deadlineMs, (hold) => store.read(keys, hold));
+    const reads = await store.services.lockWaits.run(() =>
+      store.budget.run(store.account, performance.now() + RETRY_MS_MAX, (hold) => store.read(keys, hold)),
+    );
     this.#watchedBytes += bytesOf(keys);
     keys.forEach((key, index) => this.#watched.set(key, reads[index]?.found?.version ?? 0));
     this.#isWatchBroken = wasBroken;

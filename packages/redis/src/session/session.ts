@@ -188,7 +188,8 @@ export class Session {
 
   /** Runs a command that reads many keys, in this connection's turn. Rejects with `busy` if that does not come. */
   list<Result>(command: keyof Store['listings'], work: () => Result | Promise<Result>): Promise<Result> {
-    return this.store.listings[command].run(this.account ?? this.store.account, RETRY_MS_MAX, work);
+    const { listings, account, services } = this.store;
+    return services.lockWaits.run(() => listings[command].run(this.account ?? account, RETRY_MS_MAX, work));
   }
 
   /** Returns a task without a reply that must run before the command is accepted. */

@@ -11,8 +11,13 @@ import { RedisGateway } from '../../src/index.ts';
 import { RespClient } from './resp-client.ts';
 
 /** Each call stands for another node, which may see an earlier cluster version. Closing it throws the unexpected errors that it has had. */
-export async function serveRedis(cluster: TestCluster, limits: Partial<Limits> = {}, clusterVersion?: number) {
-  const client = await cluster.connect();
+export async function serveRedis(
+  cluster: TestCluster,
+  limits: Partial<Limits> = {},
+  clusterVersion?: number,
+  timeoutMs?: number,
+) {
+  const client = await cluster.connect({ timeoutMs });
   const own = await cluster.connect();
   const metrics = new MetricsRegistry();
   const errors: unknown[] = [];
