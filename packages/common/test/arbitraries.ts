@@ -171,7 +171,7 @@ const plainCommand: fc.Arbitrary<Command> = fc.oneof(
   tagged('reserve', {
     key: bytes,
     reads: fc.constant([]),
-    writes: fc.constant([]),
+    writes: fc.array(bytes, { maxLength: 3 }),
     prolongs: fc.constant(true as const),
   }),
   tagged('history-hold', { key: bytes, end: expected, id: uint, isHeld: fc.boolean() }),

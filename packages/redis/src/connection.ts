@@ -207,9 +207,10 @@ export class Connection implements Holder, Outlet {
 
   #account(): void {
     const session = this.#session;
-    const heldBytes = this.#inputBytes + session.heldBytes + this.#outbox.bytes;
+    const largeBytes = this.#large.hasTurn ? this.#inputBytes + session.multi.heldBytes : 0;
+    const heldBytes = this.#inputBytes + session.heldBytes + this.#outbox.bytes - largeBytes;
     if (session.account !== undefined) session.account.heldBytes = heldBytes;
-    session.shared.hold(this, heldBytes - (this.#large.hasTurn ? this.#inputBytes + session.multi.heldBytes : 0));
+    session.shared.hold(this, heldBytes);
   }
 
   /** While the buffers are crowded, a connection with much input first executes what it has, and then reads on in its turn. */

@@ -67,6 +67,21 @@ it('commits a long script while another node keeps writing its key', async () =>
   expect(commit).toHaveBeenCalled();
 });
 
+it('commits a MULTI while another node keeps writing any of its keys', async () => {
+  const writer = await other.open();
+  const commit = vi.spyOn(Store.prototype, 'commitLarge');
+  onTestFinished(() => commit.mockRestore());
+  let isDone = false;
+  const writing = (async () => {
+    for (let at = 0; !isDone; at += 7919) await writer.call('incr', `any${at % KEYS}`);
+  })();
+  const replies = await redis.pipeline([['multi'], ...times(KEYS, (at) => ['incr', `any${at}`]), ['exec']]);
+  isDone = true;
+  await writing;
+  expect(replies.at(-1)).toMatch(`*${KEYS}\r\n`);
+  expect(commit.mock.calls.length).toBeLessThan(6);
+});
+
 it('refuses a request beyond the limits of its budget, and writes nothing', async () => {
   const small = await other.open();
   expect(await small.call('eval', SET_ALL, 0, 'e', 1e9)).toContain('more than 32000 keys');

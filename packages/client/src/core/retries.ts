@@ -131,7 +131,8 @@ export class Retries {
     const tookMs = clock.monotonicMs() - task.attemptStartMs;
     const hasWaited = travelsAlone(task.calls[0] as Call)
       ? code === 'busy' || code === 'unavailable'
-      : code === 'busy' && tookMs >= timings.overdueMsMin;
+      : code === 'busy' &&
+        (tookMs >= timings.overdueMsMin || task.attemptStartMs - task.startMs > 2 * timings.attemptTimeoutMs);
     const marginMs = Math.min(timings.leaderlessMsMax, (task.deadlineMs - task.startMs) / 2);
     return hasWaited && task.deadlineMs - clock.monotonicMs() < Math.max(marginMs, 1.5 * tookMs);
   }

@@ -15,7 +15,7 @@ export interface ReserveCommand {
   /** Other reservations may read these keys too. */
   readonly reads: readonly Uint8Array[];
   readonly writes: readonly Uint8Array[];
-  /** Prolongs the granted reservation, and lets no write pass. It has no `reads` and `writes`. Needs cluster version 5. */
+  /** Prolongs the granted reservation, adds `writes` to it at once, and lets no write pass. It has no `reads`. Needs cluster version 5. */
   readonly prolongs?: true | undefined;
 }
 
@@ -49,12 +49,12 @@ export const reserveCommand: CommandDefinition<ReserveCommand> = {
   hasPriority: true,
   scope: keysOf,
   write: (writer, { reads, writes, prolongs }) =>
-    void (prolongs ? writer.uint(PROLONGS) : writer.list(reads, writeKey).list(writes, writeKey)),
+    void (prolongs ? writer.uint(PROLONGS) : writer.list(reads, writeKey)).list(writes, writeKey),
   read: (reader, key) => {
     const length = reader.uint(PROLONGS);
-    if (length === PROLONGS) return { type: 'reserve', key, reads: [], writes: [], prolongs: true };
-    const reads = Array.from({ length }, () => readKey(reader));
-    return { type: 'reserve', key, reads, writes: reader.list(RESERVED_KEYS_MAX, readKey) };
+    const reads = Array.from({ length: length % PROLONGS }, () => readKey(reader));
+    const command = { type: 'reserve', key, reads, writes: reader.list(RESERVED_KEYS_MAX, readKey) } as const;
+    return length === PROLONGS ? { ...command, prolongs: true } : command;
   },
   newerOption: ({ prolongs }) => prolongs && PROLONGING,
   payloadBytes: ({ reads, writes }) => [...reads, ...writes].reduce((sum, key) => sum + KEY_BYTES + key.length, 0),

@@ -9,7 +9,7 @@ import { deltas } from '../commands/strings.ts';
 import { checkKeyCount } from '../data/draft-host.ts';
 import { WRONG_TYPE } from '../data/draft.ts';
 import { decodeLink, decodeValue, encodeValue } from '../data/value.ts';
-import { BATCH_KEYS_MAX, REQUEST_BYTES_MAX } from '../limits.ts';
+import { BATCH_BYTES_MAX, BATCH_KEYS_MAX, REQUEST_BYTES_MAX, UNDIVIDED_STEPS_MAX } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
 import { error, fromBytes, OK, toBytes } from '../resp/reply.ts';
 import type { LargeRequests } from './large-requests.ts';
@@ -68,6 +68,7 @@ function add(client: Client, key: string, delta: bigint): Promise<Reply | undefi
 /** It reads nothing, so no writer can starve it. A DEL of ordinary size that no transaction can hold runs in several. */
 async function removeMany(host: Host, { keys, bytes }: Request): Promise<number> {
   try {
+    if (keys.length <= UNDIVIDED_STEPS_MAX && bytes <= BATCH_BYTES_MAX) return await removeAtOnce(host.store, keys);
     return await host.large.run(host, async ({ store }) => {
       const steps = new Map<string, KeyStep>();
       await forEachInSlices(keys, (name) => {
@@ -80,6 +81,15 @@ async function removeMany(host: Host, { keys, bytes }: Request): Promise<number>
     if (!hasCode(cause, 'too-large') || bytes > REQUEST_BYTES_MAX) throw cause;
     return remove(host.store.client, keys);
   }
+}
+
+async function removeAtOnce(store: Host['store'], keys: readonly string[]): Promise<number> {
+  const changes = keys.map((key) => ({ type: 'delete', key }) as const);
+  let removed = 0;
+  await store.commit([], changes, store.parts.newReservation(), await store.services.cluster.ready(), ({ results }) => {
+    removed = results.filter((step) => step.type === 'deleted' && step.existed).length;
+  });
+  return removed;
 }
 
 async function remove(client: Client, keys: readonly string[]): Promise<number> {

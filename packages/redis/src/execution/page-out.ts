@@ -34,10 +34,16 @@ export async function pageOut(
   for (const { key, value, version } of obstaclesIn(reads, changes, store.budget.bytesMax)) {
     const writes = new Writes({ ...host, pageCache: new Map() });
     writes.addAsPages(key, largeCollectionIn(value) as Collection, 'keep');
-    await store.commit([[key, version]], writes.finish(), store.parts.newReservation(), layout, (after) => {
-      hasMoved = true;
-      onMoved(key, version, after);
-    });
+    await store.commit(
+      [[key, version]],
+      writes.finish(),
+      store.parts.newReservation(),
+      layout,
+      ({ version: after }) => {
+        hasMoved = true;
+        onMoved(key, version, after);
+      },
+    );
   }
   return hasMoved;
 }

@@ -19,8 +19,9 @@ import { READ_BYTES } from './store.ts';
 
 /** How much longer than its own reads a script waits for the guessed ones. */
 const GUESS_WAIT_MS = 20;
-/** Guesses are dropped once half of the budget is left, and at most this much, so that they fail no request. */
-const UNGUESSED_BYTES_MAX = 16 * 1024 * 1024;
+/** Guesses are dropped beyond this share of the budget, so that they fail no request. One with many keys would be too slow without them. */
+const GUESS_SHARE = 1 / 2;
+const MANY_KEYS = 4096;
 
 export class Reader {
   readonly values = new Map<string, Stored | undefined>();
@@ -127,7 +128,7 @@ export class Reader {
 
   #isFull(bytes: number): boolean {
     const { bytesMax } = this.#store.budget;
-    return bytesMax - this.#bytes - bytes < Math.min(bytesMax / 2, UNGUESSED_BYTES_MAX);
+    return this.#bytes + bytes > bytesMax * (this.values.size > MANY_KEYS ? 1 : GUESS_SHARE);
   }
 
   /** The head of a large collection comes with its key. A guessed hash also brings its small pages. */

@@ -2,7 +2,7 @@
 import type { Client } from '@kvorum/client';
 import type { KeyStep, RecordRead, Reservation, TransactionParts } from '@kvorum/client/internal';
 import { forEachInSlices, Gate, transactionPartsOf } from '@kvorum/client/internal';
-import type { Expiry, TransactionOperation, Version } from '@kvorum/common';
+import type { Committed, Expiry, TransactionOperation, Version } from '@kvorum/common';
 import { KEEP_EXPIRY, KEY_TTL_MS_MIN, KvorumError, NO_EXPIRY } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
@@ -92,13 +92,13 @@ export class Store {
     changes: readonly Change[],
     reservation: Reservation,
     layout: Shape,
-    onCommitted?: (version: Version) => void,
+    onCommitted?: (committed: Committed) => void,
   ): Promise<string[]> {
     const checked = [...versions, ...largeMarker(versions.length, changes, layout)];
     const checks = checked.map(([key, version]) => ({ type: 'version', key: toBytes(key), version }) as const);
     try {
       const verdict = await this.parts.commit(checks, changes.map(operationOf), reservation);
-      if (verdict.type === 'committed') onCommitted?.(verdict.version);
+      if (verdict.type === 'committed') onCommitted?.(verdict);
       return verdict.type === 'committed' ? [] : verdict.failed.map(({ index }) => versions[index]?.[0] as string);
     } catch (cause) {
       if (!changes.some(hasShortTtl) || !mayRefuseShortTtl(cause)) throw cause;

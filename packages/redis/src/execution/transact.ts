@@ -10,7 +10,8 @@
  *    again on reads that are. If that keeps happening, the keys are reserved as in step 3.
  * 5. A read of an overdue key's TTL waits briefly for the key's removal. A client could otherwise write that TTL back without end.
  * 6. A lone request that is too large because it touches collections that are whole values moves those into pages, and starts again.
- * 7. If it is still too large, it fails as `Oversized`, and runs again as a large request. That reserves its keys at once.
+ * 7. If it is still too large, it fails as `Oversized`, and runs again as a large request. That reserves its shared keys
+ *    at once, and after a conflict all that it has used.
  * 8. An attempt with many keys prolongs its reservation for as long as it takes. If it runs out of time or memory, it is `Oversized` too.
  *
  * Invariant: the steps run again only after an attempt that certainly wrote nothing.
@@ -25,7 +26,7 @@ import { checkKeyCount, TOO_MANY_KEYS } from '../data/draft-host.ts';
 import type { ServerClock } from '../data/server-clock.ts';
 import { parseQuery } from '../data/names.ts';
 import type { RunLimits } from '../limits.ts';
-import { BATCH_KEYS_MAX, LARGE_RETRY_MS_MAX, RETRY_MS_MAX } from '../limits.ts';
+import { BATCH_KEYS_MAX, LARGE_RETRY_MS_MAX, RETRY_MS_MAX, UNDIVIDED_STEPS_MAX } from '../limits.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { error, toBytes } from '../resp/reply.ts';
 import type { RedisMetrics } from '../redis-metrics.ts';
@@ -54,12 +55,11 @@ type Result = Ending | { readonly type: 'conflict'; readonly done: Done; readonl
 
 /** The commands that look at no TTL, and that are common enough for the cheaper read to matter. */
 const WITHOUT_TTL = /^(?:m?get|exists|ping)$/;
-/** A longer log entry would delay a replica's heartbeats. */
-const UNDIVIDED_STEPS_MAX = 8000;
 const SAMPLED_KEYS = 4096;
 const OVERDUE_WAIT_MS = 10;
 const OVERDUE_WAITS_MAX = 10;
 const UNSETTLED_MAX = 2;
+const CONFLICTS_MAX = 3;
 const LARGE_VERSION = definitionOf('part').clusterVersion;
 
 /**
@@ -100,6 +100,7 @@ class Transaction {
   #mustReserve = false;
   #overdueWaits = 0;
   #unsettled = 0;
+  #conflicts = 0;
 
   constructor(host: TransactionHost, steps: readonly Step[], hold: Hold, onWaited: () => void) {
     this.#host = host;
@@ -162,6 +163,10 @@ class Transaction {
       // The wait does not count, because a large request may have held the keys.
       this.#deadlineMs = Math.min(performance.now() + leftMs, this.#startMs + 2 * LARGE_RETRY_MS_MAX);
       this.#prolonging ??= setInterval(() => this.#hasManyKeys && this.#reservation.prolong(), RESERVATION_MS / 4);
+      while (this.#limits.isLarge && this.#used.length > 0) {
+        await store.parts.widen(this.#reservation, this.#used.slice(-BATCH_KEYS_MAX).map(toBytes));
+        this.#used = this.#used.slice(0, -BATCH_KEYS_MAX);
+      }
       this.#onWaited();
       this.#steps.push(...this.#given.slice(this.#steps.length));
       [this.#mustReserve, this.#reader] = [false, undefined];
@@ -250,10 +255,10 @@ class Transaction {
 
   #onConflict({ used, changes }: Done, changed: string[]): undefined {
     this.#reservation.release();
-    // The next run may end early, so a large request would read for seconds in vain.
-    this.#used = this.#limits.isLarge ? [] : used;
+    this.#used = used;
     if (isWatchedOnly(this.#steps, changed)) return;
     if (!this.#limits.isLarge && changed.length >= TURN_KEYS_MIN && this.#turn.want()) return;
+    if ((this.#conflicts += 1) > CONFLICTS_MAX) this.#leaveIfManyKeys();
     if (this.#hasManyKeys) return void this.#reserve([...sharedKeysOf(this.#steps), ...changed]);
     // With a turn, the conflict came from a writer that has yet to learn of the turns. One key is enough to make that writer lose.
     const isOvertaken = changed.length >= TURN_KEYS_MIN && this.#turn.isTaken;

@@ -49,6 +49,7 @@ export class HostedGroups implements Member {
   readonly #options: HostOptions;
   readonly #loop: NodeLoop;
   readonly #eventLog: GroupNews;
+  readonly #keyHolds = { bytes: 0 };
   readonly #parts: MemberParts;
   #isDiskStalled = false;
   #walWaitsForSpace = false;
@@ -285,6 +286,7 @@ export class HostedGroups implements Member {
       isDiskBehind: () => this.#parts.memoryGuard.shouldWait(group),
       mayApply: () => this.#parts.memoryGuard.mayApply(group),
       hostedGroups: () => this.replicas.size,
+      keyHolds: this.#keyHolds,
       limitsExpiry: () => supports(this.layout, 'expiryLimits'),
       overdueGroups: () => [...this.replicas.values()].filter(({ logState }) => logState?.hasOverdue === true).length,
     };

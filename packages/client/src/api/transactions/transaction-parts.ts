@@ -122,6 +122,10 @@ export class TransactionParts {
     return reserve(this.#context, reservation, timeoutMs, onAnswer);
   }
 
+  widen(reservation: Reservation, keys: readonly Uint8Array[]): Promise<void> {
+    return runReads(this.#context, reservation.widen(keys), NO_OPTIONS);
+  }
+
   commitLarge(steps: Iterable<KeyStep>): Promise<LargeOutcome> {
     return commitLarge(this.#context, steps, NO_OPTIONS);
   }

@@ -69,7 +69,7 @@ export class Reservation {
     if (this.#skips >= 0 || layout === undefined || clusterVersionOf(layout) < definitionOf('reserve').clusterVersion)
       return;
     this.#id = (random.nextUint32() >>> 16) * 2 ** 32 + random.nextUint32();
-    const shares = (this.#shares = this.#divide(layout));
+    const shares = (this.#shares = divide(layout, this.#wanted.values()));
     for (let next = 0; ;) {
       const staleMs = clock.monotonicMs() - FRESH_MS;
       const isStale = ({ grantedMs }: Share): boolean => grantedMs < staleMs;
@@ -114,24 +114,31 @@ export class Reservation {
       );
   }
 
+  /** Adds up to `RESERVED_KEYS_MAX` keys to the acquired reservation, without waiting for their holders. `prolong` keeps them. */
+  *widen(keys: readonly Uint8Array[]): Steps<void> {
+    const layout = this.#core.layout as Layout;
+    if (this.#id === undefined || !hasLargeTransactions(layout)) return;
+    const added = divide(
+      layout,
+      keys.map((key) => ({ key, isWritten: true })),
+    );
+    this.#shares.push(...added.filter(({ group }) => this.#shares.every((share) => share.group !== group)));
+    for (const share of added) Object.assign(share.command, { prolongs: true });
+    this.#acquiredMs = this.#ports.clock.monotonicMs();
+    yield* performAll(added.map((share) => this.#ask(share)));
+  }
+
   release(): void {
     for (const { command, isOpen } of this.#shares.splice(0))
       if (isOpen)
-        this.#core.submit(this.within({ ...command, reads: [], writes: [] }), RESERVATION_MS, () => undefined);
+        this.#core.submit(
+          this.within({ type: 'reserve', key: command.key, reads: [], writes: [] }),
+          RESERVATION_MS,
+          () => undefined,
+        );
     if (this.#ports.clock.monotonicMs() - this.#acquiredMs > RESERVATION_MS - FRESH_MS)
       this.#skips = 2 ** (this.#overruns += 1) - 1;
     [this.#id, this.#acquiredMs] = [undefined, Infinity];
-  }
-
-  #divide(layout: Layout): Share[] {
-    const shares: Share[] = [];
-    for (const { key, isWritten } of this.#wanted.values()) {
-      const group = groupOfKey(layout, key);
-      const command: Share['command'] = { type: 'reserve', key, reads: [], writes: [] };
-      const share = (shares[group] ??= { group, command, grantedMs: -Infinity, isOpen: false });
-      share.command[isWritten ? 'writes' : 'reads'].push(key);
-    }
-    return shares.filter(Boolean);
   }
 
   /** The result is false if the share cannot be reserved. */
@@ -152,4 +159,16 @@ export class Reservation {
       });
     };
   }
+}
+
+/** Returns the shares in the order of their groups. */
+function divide(layout: Layout, keys: Iterable<{ readonly key: Uint8Array; readonly isWritten: boolean }>): Share[] {
+  const shares: Share[] = [];
+  for (const { key, isWritten } of keys) {
+    const group = groupOfKey(layout, key);
+    const command: Share['command'] = { type: 'reserve', key, reads: [], writes: [] };
+    const share = (shares[group] ??= { group, command, grantedMs: -Infinity, isOpen: false });
+    share.command[isWritten ? 'writes' : 'reads'].push(key);
+  }
+  return shares.filter(Boolean);
 }

@@ -35,6 +35,8 @@ export interface NodeServices {
   readonly mayApply: () => boolean;
   /** The number of replicas that share the node's memory. */
   readonly hostedGroups: () => number;
+  /** The memory of the keys that large transactions hold in all groups. @internal */
+  readonly keyHolds?: { bytes: number };
   /** Spreads costly entries of the node's groups over turns. */
   readonly workBudget: Pick<WorkBudget, 'postpones' | 'charge' | 'costMs' | 'onRequest' | 'isIdle'>;
 }

@@ -13,7 +13,7 @@
  * 6. Reads wait for intents, so a transaction that has intents in other groups never waits: its prepare names a reservation, and is
  *    refused. A transaction without intents waits `BRIEF_MS`. After a refusal, the coordinator asks for gaps (reservation-gaps.ts).
  * 7. The commands of a batch that need not wait proceed at once, and the client resends the others.
- * 8. A large transaction prolongs its granted reservation. A write that has waited too long is then refused, and its client retries.
+ * 8. A large transaction prolongs its reservation, and may add keys to it (key-holds.ts). Their writes are refused, and the clients retry.
  *
  * State: the reservations and the waiting writes in order of arrival, and the keys of both.
  */
@@ -26,6 +26,7 @@ import { CONFLICT } from '../state/commands/conflicts.ts';
 import type { CoordinationView } from '../state/coordination-machine.ts';
 import type { Locks, NamedLocks } from '../state/intents/lock-set.ts';
 import { keyLock, LockUnion } from '../state/intents/lock-set.ts';
+import { KeyHolds } from './key-holds.ts';
 import { refusePart } from './refuse-part.ts';
 import type { LogSeat } from './replication-protocol.ts';
 import { ReservationGaps } from './reservation-gaps.ts';
@@ -42,7 +43,7 @@ export interface ReservationHost {
   wake(): void;
 }
 
-type Seat = Pick<LogSeat, 'clock' | 'settings' | 'hostedGroups'>;
+type Seat = Pick<LogSeat, 'clock' | 'settings' | 'hostedGroups' | 'keyHolds'>;
 
 interface Reservation {
   readonly locks: NamedLocks;
@@ -53,7 +54,6 @@ interface Reservation {
   endsAtMs: number;
   /** After this time, a renewed reservation loses its place in the queue. */
   turnEndsAtMs: number;
-  isProlonged: boolean;
   poll: { readonly waiter: Waiter; readonly endsAtMs: number } | undefined;
 }
 
@@ -71,9 +71,6 @@ const POLL_MS = 200;
 /** A transaction that has lost its turn in one group must find its places in the others when it returns. */
 const PLACE_MS = 30_000;
 const TURN_MS_MAX = 5000;
-/** How long one request prolongs a reservation, and how long all may. */
-const PROLONGED_MS = 3000;
-const PROLONGED_MS_MAX = 120_000;
 /** The longest wait of a write. Only a reservation whose grant was slow lasts that long. */
 const WAIT_MS_MAX = 950;
 /** The longest wait of a prepare. Most reservations end sooner. */
@@ -84,6 +81,7 @@ const SESSION_SHARE = 1 / 4;
 
 const IN_CONFLICT = refusal(CONFLICT.code, CONFLICT.message);
 const WAITS = { code: 'busy', message: 'a transaction has reserved the key; retry later' } as const;
+const HELD = refusal(WAITS.code, WAITS.message);
 
 export class Reservations {
   readonly #state: CoordinationView;
@@ -92,6 +90,7 @@ export class Reservations {
   /** The reservations, keyed by principal and id. */
   readonly #reservations = new Map<string, Reservation>();
   readonly #gaps = new ReservationGaps(() => this.#memoryShare / this.#seat.settings.limits.keyBytesMax);
+  readonly #holds: KeyHolds;
   #writes: Write[] = [];
   #writeBytes = 0;
   /** The keys of the reservations that are not queued. */
@@ -103,10 +102,11 @@ export class Reservations {
     this.#state = state;
     this.#seat = seat;
     this.#host = host;
+    this.#holds = new KeyHolds(seat.keyHolds ?? { bytes: 0 });
   }
 
   get isEmpty(): boolean {
-    return this.#reservations.size + this.#writes.length + this.#gaps.size === 0;
+    return this.#reservations.size + this.#writes.length + this.#gaps.size + this.#holds.size === 0;
   }
 
   /** The group's share of the node's memory for commands. A reservation outlives its request, so the gateway does not count it. */
@@ -128,7 +128,7 @@ export class Reservations {
     const locks = { shared: command.reads.map(keyLock), exclusive: command.writes.map(keyLock) };
     // Only a coordinator has no session.
     if (request.session === 0) this.#gaps.open(name, locks, () => this.#reply(waiter, 'granted'));
-    else if (command.prolongs) this.#prolong(this.#reservations.get(name), waiter);
+    else if (command.prolongs) this.#prolong(name, locks.exclusive, waiter);
     else this.#reserve(name, locks, request, waiter);
     return true;
   }
@@ -143,11 +143,12 @@ export class Reservations {
       } else if (reservation.poll?.waiter.isAbandoned?.() === true || nowMs >= pollEndOf(reservation))
         this.#answer(reservation, 'waiting');
     }
+    const holdEndsMs = this.#holds.expire(nowMs);
     this.#passWrites(nowMs);
     const gaps = this.#gaps.advance(this.#reserved, nowMs);
     this.#activate(gaps.kept, nowMs);
     this.#grant(nowMs);
-    let { nextMs } = gaps;
+    let nextMs = Math.min(gaps.nextMs, holdEndsMs);
     for (const reservation of this.#reservations.values())
       nextMs = Math.min(nextMs, reservation.endsAtMs, pollEndOf(reservation));
     return this.#writes.reduce((first, { dueMs }) => Math.min(first, dueMs), nextMs);
@@ -156,6 +157,7 @@ export class Reservations {
   /** Ends all reservations and passes the waiting writes to the replica, which no longer leads and so refuses them. */
   clear(): void {
     for (const name of this.#reservations.keys()) this.#end(name);
+    this.#holds.expire(Infinity);
     this.#passWrites(-Infinity);
     this.#gaps.clear();
   }
@@ -175,7 +177,6 @@ export class Reservations {
         state: 'queued',
         endsAtMs: 0,
         turnEndsAtMs: Infinity,
-        isProlonged: false,
         poll: undefined,
       };
       this.#reservations.set(name, reservation);
@@ -191,12 +192,14 @@ export class Reservations {
   }
 
   /** Rule 8. */
-  #prolong(reservation: Reservation | undefined, waiter: Waiter): void {
-    if (reservation?.state !== 'granted') return this.#reply(waiter, 'ended');
-    const nowMs = this.#seat.clock.monotonicMs();
-    reservation.isProlonged = true;
-    reservation.endsAtMs = Math.min(nowMs + PROLONGED_MS, reservation.turnEndsAtMs + PROLONGED_MS_MAX);
-    this.#reply(waiter, 'granted');
+  #prolong(name: string, added: readonly string[], waiter: Waiter): void {
+    const { clock, settings } = this.#seat;
+    const reservation = this.#reservations.get(name);
+    const granted = reservation?.state === 'granted' ? reservation : undefined;
+    const keys = added.concat(granted?.locks.exclusive ?? []);
+    const endsAtMs = this.#holds.prolong(name, keys, clock.monotonicMs(), settings.limits.pendingBytesPerNodeMax / 2);
+    if (granted !== undefined) granted.endsAtMs = endsAtMs ?? granted.endsAtMs;
+    this.#reply(waiter, endsAtMs === undefined ? 'ended' : 'granted');
   }
 
   /** Returns whether another reservation fits. At a limit, it first drops the queued ones that have no request. */
@@ -221,8 +224,11 @@ export class Reservations {
     // A holder may be waiting for the end of this part's transaction.
     if (command.type === 'prepare' && command.kind === 'part') return false;
     const locks = commands.map(writtenByCommand);
+    const isHeld = locks.map((each) => this.#holds.blocks(each));
     // A commit goes before the writes that have waited for it.
-    const isBlocked = locks.map((each) => this.#isTaken(each, request.reservation === undefined));
+    const isBlocked = locks.map(
+      (each, place) => isHeld[place] === true || this.#isTaken(each, request.reservation === undefined),
+    );
     commands.forEach((command, place) => {
       if (isBlocked[place] !== true) this.#gaps.forgetLosses(request.session, conditionallyWrittenBy(command), nowMs);
     });
@@ -231,8 +237,12 @@ export class Reservations {
     if (command.type === 'decide' && this.#meetsIntent(exclusively([...command.checks, ...command.operations])))
       return false;
     const isPrepare = command.type === 'prepare';
+    if (isHeld.includes(true) && !isBlocked.includes(false)) waiter.reply(HELD);
     // Rule 6. A prepare without an age was sent together with the others.
-    if (command.type === 'decide' || (isPrepare && (command.ageMs === undefined || request.reservation !== undefined)))
+    else if (
+      command.type === 'decide' ||
+      (isPrepare && (command.ageMs === undefined || request.reservation !== undefined))
+    )
       waiter.reply(IN_CONFLICT);
     else if (isBlocked.includes(false)) this.#host.pass(...refusePart(request, waiter, isBlocked, WAITS));
     else if (this.#writeBytes >= this.#seat.settings.limits.pendingBytesPerGroupMax)
@@ -254,10 +264,9 @@ export class Reservations {
     for (const write of writes) {
       const { request, waiter, locks, isPrepare, dueMs } = write;
       const isBlocked = locks.some((each) => this.#isTaken(each));
-      if (isBlocked && nowMs < dueMs) this.#keepWaiting(write);
+      if (locks.some((each) => this.#holds.blocks(each))) waiter.reply(HELD);
+      else if (isBlocked && nowMs < dueMs) this.#keepWaiting(write);
       else if (isBlocked && isPrepare) waiter.reply(IN_CONFLICT);
-      else if (isBlocked && [...this.#reservations.values()].some(({ isProlonged }) => isProlonged))
-        waiter.reply(refusal(WAITS.code, WAITS.message));
       else this.#host.pass(request, waiter);
     }
   }
@@ -306,6 +315,7 @@ export class Reservations {
   }
 
   #end(name: string): void {
+    this.#holds.end(name);
     const reservation = this.#reservations.get(name);
     if (reservation === undefined) return;
     this.#reservations.delete(name);

@@ -8,6 +8,7 @@
  */
 import type { FloorReason, KeyRange, Version, WatchTarget, Writer } from '@kvorum/common';
 import { Arena, changeKinds } from '@kvorum/common';
+import { isEvent } from '@kvorum/common/internal';
 import { BufferRuns } from '../storage/buffer-runs.ts';
 import { compareKey, countBefore, isVisibleIn } from '../storage/key-order.ts';
 import type { ChangeSink, PreparedChange } from '../state/change-sink.ts';
@@ -60,6 +61,7 @@ export class ChangeRing implements ChangeSink {
   #pinnedBytes = 0;
   #runs = new BufferRuns();
   #copies = new Arena();
+  #preparedEvent: Version = 0;
   #floor: Version = 0;
   #floorReason: FloorReason = 'restarted';
 
@@ -73,6 +75,11 @@ export class ChangeRing implements ChangeSink {
 
   get floorReason(): FloorReason {
     return this.#floorReason;
+  }
+
+  /** Whether it has events of an intent. They wait for its finish, and the history has no copy of them. */
+  get hasPreparedEvents(): boolean {
+    return this.#preparedEvent > this.#floor;
   }
 
   get end(): number {
@@ -113,6 +120,7 @@ export class ChangeRing implements ChangeSink {
   }
 
   prepared(revision: Version, changes: readonly PreparedChange[]): void {
+    if (changes.some(({ key }) => isEvent(key, 0, key.length))) this.#preparedEvent = revision;
     for (const { key, value } of changes)
       this.#copy((value === undefined ? DELETE : PUT) | PENDING, revision, key, value ?? NOTHING, 0);
   }

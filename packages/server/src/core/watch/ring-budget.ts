@@ -9,6 +9,7 @@ import type { ChangeRing } from './change-ring.ts';
 
 /** Trimming to this share of the node's limit makes the pass over all rings rare. */
 const LOW_WATER_SHARE = 7 / 8;
+const EVENTS_SHARE = 7 / 8;
 
 export class RingBudget {
   readonly #limits: Limits;
@@ -35,12 +36,13 @@ export class RingBudget {
     this.#gauge.set(this.#bytes);
   }
 
-  /** Max-min fairness: what a small ring leaves of its share goes to the larger ones. */
+  /** Max-min fairness: what a small ring leaves of its share goes to the larger ones. A ring with prepared events goes first. */
   #share(bytes: number): void {
-    const rings = [...this.#charged.keys()].sort((a, b) => a.bytes - b.bytes);
+    const rankOf = (ring: ChangeRing): number => (ring.hasPreparedEvents ? -1 : ring.bytes);
+    const rings = [...this.#charged.keys()].sort((a, b) => rankOf(a) - rankOf(b));
     let left = bytes;
     for (const [place, ring] of rings.entries()) {
-      this.#trim(ring, left / (rings.length - place));
+      this.#trim(ring, left * Math.max(ring.hasPreparedEvents ? EVENTS_SHARE : 0, 1 / (rings.length - place)));
       left -= ring.bytes;
     }
   }

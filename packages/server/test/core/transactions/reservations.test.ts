@@ -241,16 +241,16 @@ it('answers every waiting request when the replica closes', () => {
 describe('a prolonged reservation', () => {
   const prolonging = { ...reserving([]), prolongs: true } as Command;
 
-  it('refuses the writes that have waited too long, and ends 3 s after its last request', () => {
+  it('refuses the writes of its keys, and ends 3 s after its last request', () => {
     const groups = new Groups();
     groups.reserve(1, A);
     const early = groups.write(put(A, 'v'));
     expect([1, 2].map((id) => stateOf(groups.within(id, prolonging)))).toEqual(['granted', 'ended']);
     groups.rounds(29);
     const late = groups.write(put(A, 'v'));
-    expect([early, late].map(stateOf)).toEqual(['busy', 'no answer']);
+    expect([early, late].map(stateOf)).toEqual(['busy', 'busy']);
     groups.rounds(1);
-    expect([late, groups.within(1, prolonging)].map(stateOf)).toEqual(['written', 'ended']);
+    expect([groups.write(put(A, 'v')), groups.within(1, prolonging)].map(stateOf)).toEqual(['written', 'ended']);
   });
 
   it('ends after about two minutes, however often it is prolonged', () => {
@@ -258,7 +258,15 @@ describe('a prolonged reservation', () => {
     groups.reserve(1, A);
     let seconds = 0;
     for (; seconds < 200 && stateOf(groups.within(1, prolonging)) === 'granted'; seconds += 1) groups.rounds(10);
-    expect(seconds).toBe(125);
+    expect(seconds).toBe(120);
+  });
+
+  it('takes further keys at once, tells a coordinator not to wait, and frees them with its end', () => {
+    const groups = new Groups();
+    groups.within(1, { ...reserving([A]), prolongs: true } as Command);
+    expect(groups.send(1, prepare([step.put(A, 'v')])).state).toBe('busy');
+    groups.within(1, reserving([]));
+    expect(stateOf(groups.write(put(A, 'v')))).toBe('written');
   });
 
   it('holds back no part', () => {
