@@ -199,6 +199,8 @@ export class Reservations {
     const keys = added.concat(granted?.locks.exclusive ?? []);
     const endsAtMs = this.#holds.prolong(name, keys, clock.monotonicMs(), settings.limits.pendingBytesPerNodeMax / 2);
     if (granted !== undefined) granted.endsAtMs = endsAtMs ?? granted.endsAtMs;
+    // A coordinator would wait for its gap until its client has timed out.
+    if (granted !== undefined) this.#gaps.clear();
     this.#reply(waiter, endsAtMs === undefined ? 'ended' : 'granted');
   }
 
