@@ -11,6 +11,7 @@ import { limitGarbage } from '../src/execution/garbage.ts';
 import { ReadBudget } from '../src/execution/read-budget.ts';
 import type { Step } from '../src/execution/request.ts';
 import { serveRedis } from './support/gateway.ts';
+import { LockWaits } from '../src/services/lock-waits.ts';
 
 const MIB = 1024 * 1024;
 
@@ -65,7 +66,10 @@ it('keeps no reply while the rest of its split batch runs', async () => {
     .mockResolvedValueOnce(['second', ''])
     .mockImplementation(() => new Promise((resolve) => (finish = resolve)));
   let finish: ((replies: string[]) => void) | undefined;
-  const executor = new Executor({ store: { budget: { run } }, runners: { limits: {} } } as unknown as ExecutorHost);
+  const executor = new Executor({
+    store: { budget: { run }, services: { lockWaits: new LockWaits(undefined) } },
+    runners: { limits: {} },
+  } as unknown as ExecutorHost);
   const execute = () => executor.execute([{ writes: true, keys: ['k'], bytes: 1 } as unknown as Step, '']);
   const [, second, third] = [execute(), execute().then((replies) => new WeakRef(replies)), execute()];
   const replies = await second;

@@ -67,7 +67,13 @@ it.each([4, 5])(
     const replicas = new Map(
       Array.from({ length: 13 }, (_, group) => [group, { group, hosts: [1, 2], logState: { sessionBytes: 512 } }]),
     );
-    const host = { self: 1, settings: { limits }, replicas, layout: () => ({ clusterVersion }), send: vi.fn() };
+    const host = {
+      self: 1,
+      settings: { limits },
+      replicas,
+      layout: () => ({ clusterVersion, groups: [] }),
+      send: vi.fn(),
+    };
     const budgets = new MemberBudgets(host as never, { isFull: false, leaseBytesMax: MIB });
     budgets.onHeartbeatRound();
     expect(budgets.limitsOf(1)).toEqual({});
