@@ -154,3 +154,33 @@ it('shares out the keys that clients can block on', async () => {
   enter('modest', 'own');
   await expect(oldest?.wait(Infinity)).rejects.toThrow('block on fewer keys');
 });
+
+it.each([
+  ['blpop', 'rpush K a b', 'lpop K'],
+  ['bzpopmin', 'zadd K 1 a 2 b', 'zrem K a b'],
+  ['blpop', 'multi, rpush other a b, rename other K, exec', 'del K'],
+  ['blpop', "eval redis.call('rpush',ARGV[1],'a','b') 0 K", 'lpop K'],
+])('serves the clients in %s after `%s` and before `%s`', async (pop, push, take) => {
+  const waiters = [await block(other, pop, 'K', 0), await block(other, pop, 'K', 0)];
+  const replies = await producer.pipeline(`${push}, ${take}`.split(', ').map((line) => line.split(' ')));
+  expect(replies.at(-1)).toMatch(/^(?:\$-1|:0)\r\n$/);
+  const popped = await Promise.all(waiters.map(({ reply }) => reply));
+  expect(popped.map((reply) => reply.split('\r\n')[4])).toEqual(['a', 'b']);
+});
+
+it('leaves the element to a pop in the same MULTI', async () => {
+  const { reply } = await block(other, 'blpop', 'own', 0);
+  const lines = [['multi'], ['rpush', 'own', 'first'], ['lpop', 'own'], ['exec'], ['rpush', 'own', 'second']];
+  expect((await producer.pipeline(lines))[3]).toContain('first');
+  expect(await reply).toContain('second');
+});
+
+it('serves clients that move an element in a circle', async () => {
+  const waiters = [
+    await block(other, 'brpoplpush', 'here', 'there', 0),
+    await block(other, 'brpoplpush', 'there', 'here', 0),
+  ];
+  await producer.call('rpush', 'here', 'x');
+  expect(await Promise.all(waiters.map(({ reply }) => reply))).toEqual(['$1\r\nx\r\n', '$1\r\nx\r\n']);
+  expect(await producer.call('llen', 'here')).toBe(':1\r\n');
+});

@@ -59,13 +59,14 @@ it('collects what a large batch has left in its thread', async () => {
 });
 
 it('keeps no reply while the rest of its split batch runs', async () => {
+  const doneWith = (reply: string) => ({ replies: [reply, ''], filled: new Map() });
   const run = vi
     .fn()
-    .mockResolvedValueOnce(['first', ''])
+    .mockResolvedValueOnce(doneWith('first'))
     .mockRejectedValueOnce(new KvorumError('too-large', 'split it'))
-    .mockResolvedValueOnce(['second', ''])
+    .mockResolvedValueOnce(doneWith('second'))
     .mockImplementation(() => new Promise((resolve) => (finish = resolve)));
-  let finish: ((replies: string[]) => void) | undefined;
+  let finish: ((done: object) => void) | undefined;
   const executor = new Executor({
     store: { budget: { run }, services: { lockWaits: new LockWaits(undefined) } },
     runners: { limits: {} },
@@ -76,7 +77,7 @@ it('keeps no reply while the rest of its split batch runs', async () => {
   await nextTurn();
   collectGarbage();
   expect(replies.deref()).toBeUndefined();
-  finish?.(['third', '']);
+  finish?.(doneWith('third'));
   expect(await third).toEqual(['third', '']);
 });
 

@@ -20,6 +20,8 @@ import { Writes } from './writes.ts';
 
 export const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong kind of value';
 
+const POPPED: readonly ValueType[] = ['list', 'zset'];
+
 export class Draft {
   database = 0;
   /** Whether this is a retry of a blocked command. As in Redis, a retry ignores a key whose type has changed. */
@@ -28,6 +30,10 @@ export class Draft {
   listed: readonly unknown[] = [];
   readonly host: DraftHost;
   readonly used = new Set<string>();
+  /** The index of the step that runs. */
+  step = 0;
+  /** The keys that have become a list or a sorted set, each with the first step that made it one. */
+  readonly filled = new Map<string, number>();
   /** The positions of the scans that have not ended, by cursor. */
   readonly cursors = new Map<string, string>();
   /** If it is set, it gets each key and each query for receivers that the commands look at. */
@@ -121,6 +127,8 @@ export class Draft {
   set(name: string, value: Value, ttl: Ttl): void {
     if (typeof ttl === 'number' && ttl <= 0) return this.delete(name);
     const key = this.keyOf(name);
+    if (this.#values.get(key) !== value && POPPED.includes(typeOf(value)) && !this.filled.has(key))
+      this.filled.set(key, this.step);
     this.#values.set(key, value);
     this.#changed.set(key, { isWritten: true, ttl: this.#nextTtl(key, ttl) });
   }

@@ -2,8 +2,10 @@
  * Executes the jobs of one caller's connections. A job is a run of one connection's steps, which take effect in order and together.
  *
  * A batch that fails because of one request is split until that request fails alone. Of a job that was split only the first part is
- * answered, and the connection submits the rest again when its client has read enough.
+ * answered, and the connection submits the rest again when its client has read enough. A batch that has filled the key of a
+ * blocked client is answered after that client's pop.
  */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { groupOfHash, keyHash, KvorumError } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { encodeReply } from '../resp/encode-reply.ts';
@@ -16,6 +18,7 @@ import type { LargeRequests } from './large-requests.ts';
 import { callNatively } from './native-calls.ts';
 import type { Request, Step } from './request.ts';
 import { isRequest } from './request.ts';
+import type { Done } from './run-batch.ts';
 import type { TransactionHost } from './transact.ts';
 import { Oversized, transact } from './transact.ts';
 
@@ -81,7 +84,7 @@ export class Executor {
         // A job lives as long as its batch, and would keep its replies through the promise.
         resolve = () => undefined;
       };
-      const job = { steps, keys, bytes, extend, answer };
+      const job = { steps, keys, bytes, extend, answer, isUrgent: requests[0]?.isWoken === true };
       if (requests.length === 0) answer(steps as string[]);
       else if (keys.length === 0) void this.#run([job]);
       // Such a pipeline cannot conflict, and its two-phase commit costs hardly more with the writes of other connections.
@@ -114,11 +117,16 @@ export class Executor {
       }
     };
     try {
-      const replies = await this.#transact(steps, grow).catch((cause: unknown) => {
+      const done = await this.#transact(steps, grow).catch((cause: unknown) => {
         if (differInKeys(jobs)) throw cause;
         return this.host.store.services.lockWaits.retry(cause, () => this.#transact(steps));
       });
-      for (const job of jobs) job.answer(replies.splice(0, job.steps.length));
+      const served =
+        done.filled.size === 0 ? undefined : this.host.store.services.blocked.serve(done.filled.keys(), steps);
+      if (served === undefined) return this.#answer(jobs, done.replies);
+      void served.then(() => this.#answer(jobs, done.replies));
+      // The pop must be queued before the batch releases its keys.
+      await nextTurn();
     } catch (cause) {
       const isDefinite = cause instanceof KvorumError && cause.outcome === 'not-applied';
       if (isDefinite && isCausedByOne(cause) && steps.length > 1) await this.#runInHalves(jobs);
@@ -128,7 +136,15 @@ export class Executor {
     }
   }
 
-  async #transact(steps: readonly Step[], grow?: () => void): Promise<string[]> {
+  /** The jobs beyond the replies have not run, and start again. */
+  #answer(jobs: readonly Job[], replies: string[]): void {
+    for (const { steps, extend, answer } of jobs) {
+      if (replies.length > 0) answer(replies.splice(0, steps.length));
+      else void this.#submit(steps, extend).then(answer);
+    }
+  }
+
+  async #transact(steps: readonly Step[], grow?: () => void): Promise<Done> {
     const { large } = this.host;
     try {
       if (!steps.some((step) => this.#isLarge(step))) return await transact(this.host, steps, grow);

@@ -3,7 +3,7 @@
  *
  * The queues only save retries: the commit still checks every read. So a batch that makes no progress releases its keys.
  *
- * State: the keys of the running batches, and the waiting jobs in order of arrival. Invariants: no job overtakes an earlier one that
+ * State: the keys of the running batches, and the waiting jobs in order of arrival. Invariants: only an urgent job overtakes an earlier one that
  * shares a key with it; a job waits only for a running batch, or behind a job that does.
  */
 import { BATCH_BYTES_MAX, BATCH_KEYS_MAX } from '../limits.ts';
@@ -11,6 +11,8 @@ import { BATCH_BYTES_MAX, BATCH_KEYS_MAX } from '../limits.ts';
 export interface Queued {
   readonly keys: readonly string[];
   readonly bytes: number;
+  /** It has waited elsewhere already. */
+  readonly isUrgent?: boolean;
 }
 
 /** Must not reject. Before another attempt it calls `takeMore`, which keeps its keys and returns the waiting jobs that join the batch. */
@@ -54,7 +56,7 @@ export class KeyQueues<Job extends Queued> {
       if (batch.length > 0 && (keys + job.keys.length > BATCH_KEYS_MAX || bytes + job.bytes > BATCH_BYTES_MAX))
         return jobs.slice(place);
       if (job.keys.some((key) => this.isTaken(key))) {
-        this.#waiting.push(job);
+        this.#waiting[job.isUrgent === true ? 'unshift' : 'push'](job);
         for (const key of job.keys) this.#wanted.add(key);
       } else {
         batch.push(job);

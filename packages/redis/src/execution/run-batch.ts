@@ -25,6 +25,8 @@ export interface Done {
   readonly used: string[];
   readonly changes: Change[];
   readonly cursors: ReadonlyMap<string, string>;
+  /** See `Draft.filled`. */
+  readonly filled: ReadonlyMap<string, number>;
   readonly hasReportedOverdue: boolean;
 }
 
@@ -65,6 +67,7 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
   let bytes = 0;
   try {
     for (const [index, step] of steps.entries()) {
+      draft.step = index;
       const reply = isRequest(step) ? runRequest(draft, step, runner, index) : step;
       if (reply === undefined) break;
       checkResultBytes((bytes += reply.length), isJoined ? resultBytesMax * JOINED_SHARE : resultBytesMax);
@@ -72,8 +75,16 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
     }
     if (unread.size > 0) throw UNREAD;
     if (replies.length < steps.length) return { type: 'out-of-time' };
-    const { hasReportedOverdue, cursors } = draft;
-    return { type: 'done', replies, changes: draft.changes(), used: [...draft.used], cursors, hasReportedOverdue };
+    const { hasReportedOverdue, cursors, filled } = draft;
+    return {
+      type: 'done',
+      replies,
+      changes: draft.changes(),
+      used: [...draft.used],
+      cursors,
+      filled,
+      hasReportedOverdue,
+    };
   } catch (error) {
     if (unread.size > 0) return { type: 'unread', needs: [...unread] };
     if (!(error instanceof KvorumError)) throw error;

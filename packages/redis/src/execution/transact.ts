@@ -13,6 +13,7 @@
  * 7. If it is still too large, it fails as `Oversized`, and runs again as a large request. That reserves its shared keys
  *    at once, and after a conflict all that it has used.
  * 8. An attempt with many keys prolongs its reservation for as long as it takes. If it runs out of time or memory, it is `Oversized` too.
+ * 9. The transaction ends with the first step that fills a key for which a client of this node waits.
  *
  * Invariant: the steps run again only after an attempt that certainly wrote nothing.
  */
@@ -63,14 +64,14 @@ const CONFLICTS_MAX = 3;
 const LARGE_VERSION = definitionOf('part').clusterVersion;
 
 /**
- * Resolves with one encoded reply per step. Rejects with a `KvorumError`. `onWaited` is called while an attempt waits for its keys,
+ * Resolves with one encoded reply per step that it has run. Rejects with a `KvorumError`. `onWaited` is called while an attempt waits for its keys,
  * and may append to `steps`.
  */
 export function transact(
   host: TransactionHost,
   steps: readonly Step[],
   onWaited = (): void => undefined,
-): Promise<string[]> {
+): Promise<Done> {
   return host.store.budget.run(host.store.account, performance.now() + RETRY_MS_MAX, (hold) => {
     const transaction = new Transaction(host, steps, hold, onWaited);
     return transaction.run().finally(() => transaction.end());
@@ -79,7 +80,7 @@ export function transact(
 
 class Transaction {
   readonly #host: TransactionHost;
-  readonly #given: readonly Step[];
+  #given: readonly Step[];
   readonly #hold: Hold;
   readonly #reservation: Reservation;
   readonly #turn: Turn;
@@ -113,7 +114,7 @@ class Transaction {
     this.#onWaited = onWaited;
   }
 
-  async run(): Promise<string[]> {
+  async run(): Promise<Done> {
     const steps = this.#steps;
     if (this.#limits.isLarge) await checkNamedKeys(steps, this.#limits.keysMax);
     this.#restartDeadline();
@@ -128,7 +129,7 @@ class Transaction {
       const done = await this.#attempt().catch((cause: unknown) => this.#makeSmaller(cause));
       if (done === undefined) continue;
       if (done.cursors.size > 0) await this.#host.store.services.cursors.save(done.cursors);
-      return done.replies;
+      return done;
     } while (performance.now() < this.#deadlineMs);
     this.#leaveIfManyKeys();
     throw new KvorumError('busy', `other clients kept changing the keys for ${this.#limits.retryMs / 1000} s`);
@@ -230,7 +231,7 @@ class Transaction {
     return !this.#limits.isLarge && (detail.startsWith(TOO_MANY_KEYS) || this.#changes.length > 0 || writesMany);
   }
 
-  /** Returns undefined if a request was withdrawn. */
+  /** Returns undefined if a request was withdrawn, or the steps were cut short. */
   async #runAndCommit(reader: Reader): Promise<Result | undefined> {
     const { store, runners, metrics, clock } = this.#host;
     const layout = store.services.cluster.shape ?? (await store.services.cluster.ready());
@@ -243,6 +244,9 @@ class Transaction {
     if (done.type !== 'done' || done.changes.length === 0) return done;
     if (this.#steps.some(isWithdrawn))
       return void (this.#steps = this.#steps.map((step) => (isWithdrawn(step) ? '' : step)));
+    const [, last = Infinity] = [...done.filled].find(([key]) => store.services.blocked.isAwaited(key)) ?? [];
+    if (this.#steps.findLastIndex(isRequest) > last)
+      return void (this.#given = this.#steps = this.#steps.slice(0, last + 1));
     this.#changes = done.changes;
     const versionOf = (key: string) => [key, reader.values.get(key)?.version ?? 0] as const;
     const needsParts = this.#limits.isLarge || done.used.length + done.changes.length > UNDIVIDED_STEPS_MAX;

@@ -2,7 +2,8 @@
  * The clients of this node that wait for a key, in order of arrival. A blocked command is a watch and a retry, so waiting writes nothing.
  *
  * A change of the key wakes the first client, and a client that was woken wakes the next when it leaves. Reading a stream takes nothing
- * from it, so there a change wakes all. A newcomer leaves an element to each client ahead of it.
+ * from it, so there a change wakes all. A newcomer leaves an element to each client ahead of it. A push at this node does not
+ * rely on the watch: it serves the clients before it is answered.
  *
  * State: a line of clients for each key and type, with its watch. Invariant: a watch opens before the attempt that its first wake causes,
  * so no change is missed.
@@ -32,6 +33,8 @@ const LINES_MAX = 9000;
 const FULL = `ERR clients are blocked on ${LINES_MAX} keys at this node; block on fewer keys, or use another node`;
 
 export class BlockedClients {
+  /** The place of each attempt of a blocked command. */
+  readonly attempts = new WeakMap<object, Place>();
   readonly #cluster: OwnCluster;
   readonly #lines = new Map<string, Line>();
 
@@ -68,6 +71,30 @@ export class BlockedClients {
       (line) => this.#follow(line),
       forget,
     );
+  }
+
+  isAwaited(key: string): boolean {
+    return this.#lines.size > 0 && this.#waitingAt(key).length > 0;
+  }
+
+  /**
+   * Lets the clients that wait for these keys pop, in order, until one finds nothing. `steps` have filled the keys. Returns undefined if
+   * nobody waits.
+   */
+  serve(keys: Iterable<string>, steps: readonly unknown[]): Promise<unknown> | undefined {
+    const awaited = [...keys].filter((key) => this.isAwaited(key));
+    if (awaited.length === 0) return undefined;
+    // A BLMOVE among the steps is about to wait for others, who must not wait for it in turn.
+    for (const step of steps) this.attempts.get(step as object)?.passOver();
+    const serveAll = async (key: string): Promise<void> => {
+      for (const place of this.#waitingAt(key)) if (!(await place.serve())) return;
+    };
+    return Promise.all(awaited.map(serveAll));
+  }
+
+  #waitingAt(key: string): Place[] {
+    const lines = [this.#lines.get(`list ${key}`), this.#lines.get(`zset ${key}`)];
+    return lines.flatMap((line) => [...(line?.places ?? [])].filter(({ isWaiting }) => isWaiting));
   }
 
   /** A watch outlasts its last client until the next tick, because most clients block again at once. */
@@ -143,7 +170,10 @@ export class Place {
   readonly #onLeft: () => void;
   /** The length of each line on arrival. */
   readonly #ahead: readonly number[];
+  /** The pushes that wait for its next attempt. */
+  readonly #pushes: ((hasPopped: boolean) => void)[] = [];
   #hasWaited = false;
+  #isPassedOver = false;
   #isDue = false;
   #wasWoken = false;
   #failure: Error | undefined;
@@ -156,6 +186,23 @@ export class Place {
     this.#onLeft = onLeft;
     this.#ahead = lines.map(({ places }) => places.size);
     for (const { places } of lines) places.add(this);
+  }
+
+  get isWaiting(): boolean {
+    return this.#hasWaited && !this.#isPassedOver;
+  }
+
+  /** Resolves after a new attempt, with false if that has found nothing. */
+  serve(): Promise<boolean> {
+    if (!this.isWaiting) return Promise.resolve(true);
+    this.wake();
+    return new Promise((resolve) => this.#pushes.push(resolve));
+  }
+
+  /** No push waits for this client, until it waits again. */
+  passOver(): void {
+    this.#isPassedOver = true;
+    for (const resume of this.#pushes.splice(0)) resume(true);
   }
 
   /** Whether its first attempt could take the element of a client that waits. */
@@ -174,12 +221,13 @@ export class Place {
 
   /** Resolves with true when another attempt is due, and with false at the deadline or after `cancel`. */
   async wait(deadlineMs: number): Promise<boolean> {
-    this.#hasWaited = true;
+    [this.#hasWaited, this.#isPassedOver] = [true, false];
     for (;;) {
       const leftMs = deadlineMs - performance.now();
       if (this.isCancelled || leftMs <= 0) return false;
       if (this.#failure !== undefined) throw this.#failure;
       if (this.#isDue) break;
+      for (const resume of this.#pushes.splice(0)) resume(false);
       for (const line of this.#lines) if (line.watch === undefined) this.#follow(line);
       let timer: NodeJS.Timeout | undefined;
       await new Promise<void>((resolve) => {
@@ -208,6 +256,7 @@ export class Place {
   }
 
   leave(): void {
+    this.passOver();
     for (const line of this.#lines) {
       line.places.delete(this);
       if (this.#wasWoken && !line.wakesAll) wake(line);

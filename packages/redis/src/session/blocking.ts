@@ -61,7 +61,8 @@ export class Blocking {
         const isDue = !this.#isInterrupted && (await place.wait(deadlineMs));
         if (this.#isInterrupted || place.isCancelled) return undefined;
         if (!isDue && hasSeenEmpty) return encodeReply(NO_ARRAY, protocol);
-        reply = await this.#execute((this.#attempt = { ...first, isWoken: true }));
+        this.#blocked.attempts.set((this.#attempt = { ...first, isWoken: true }), place);
+        reply = await this.#execute(this.#attempt);
         hasSeenEmpty = true;
       }
       return reply || undefined;
