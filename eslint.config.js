@@ -130,6 +130,10 @@ export default tseslint.config(
     rules: forbidImports('@kvorum/*', '!@kvorum/common', '!@kvorum/client'),
   },
   {
+    files: ['packages/cli/src/transfer/redis/*.ts'],
+    rules: forbidImports('@kvorum/*', '!@kvorum/common', '!@kvorum/client', '!@kvorum/redis'),
+  },
+  {
     files: ['packages/testing/src/**/*.ts'],
     ignores: ['packages/testing/src/cluster/**'],
     rules: {

@@ -5,6 +5,7 @@ import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import type { ParsedCommand } from './command.ts';
 import type { ShownError } from './report.ts';
+import { hideRedisPassword } from './transfer/redis/url.ts';
 import { UsageError } from './words.ts';
 
 type Advice = Pick<ShownError, 'hint' | 'repeat' | 'repeatUntil'>;
@@ -22,7 +23,7 @@ export class UnknownWrite extends KvorumError {
 /** Undefined for an error that nobody expected. */
 export function explainError(error: unknown, command: ParsedCommand | undefined, servers: readonly Address[]) {
   if (error instanceof UsageError) {
-    return { code: 'usage', message: error.message, outcome: 'not-applied' } satisfies ShownError;
+    return { code: 'usage', message: hideRedisPassword(error.message), outcome: 'not-applied' } satisfies ShownError;
   }
   if (!(error instanceof KvorumError)) return undefined;
   const { code, outcome } = error;

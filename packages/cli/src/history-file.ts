@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { hideTokens } from '@kvorum/client';
 import { expandHome } from './home-path.ts';
 import type { Environment } from './style.ts';
+import { hideRedisPassword } from './transfer/redis/url.ts';
 
 export const HISTORY_LINES_MAX = 1000;
 /** The file is shortened when it has grown to this many times the limit. */
@@ -43,7 +44,7 @@ export class HistoryFile {
     if (line.trim() === '' || line.length > LINE_CHARS_MAX || line === this.#lines.at(-1)) return;
     this.#lines.push(line);
     if (this.#lines.length > HISTORY_LINES_MAX) this.#lines.shift();
-    this.#attempt((path) => appendFileSync(path, `${hideTokens(line)}\n`, { mode: OWNER_ONLY }));
+    this.#attempt((path) => appendFileSync(path, `${hideRedisPassword(hideTokens(line))}\n`, { mode: OWNER_ONLY }));
   }
 
   #load(): void {

@@ -15,6 +15,7 @@ import { Session } from './session.ts';
 import { withSpinner } from './spinner.ts';
 import { guardStandardOutput } from './standard-streams.ts';
 import { isTerminal } from './style.ts';
+import { hideRedisPassword } from './transfer/redis/url.ts';
 import { ValueSource } from './value-source.ts';
 
 export { clusterMain } from './cluster-program.ts';
@@ -33,6 +34,9 @@ export async function main(argv: readonly string[]): Promise<number> {
     process.stderr.write(`error: ${altered}\n`);
     return exitStatus.usage;
   }
+  // The title replaces the arguments in process lists.
+  if (argv.some((word) => /\bimport\b/i.test(word)) && argv.some((word) => hideRedisPassword(word) !== word))
+    process.title = 'kvorum client import';
   let invocation: Invocation;
   try {
     invocation = parseInvocation(argv);

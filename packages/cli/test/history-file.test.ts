@@ -101,3 +101,9 @@ test('leaving a search', () => {
     rest: Buffer.from('\x1b[C'),
   });
 });
+
+test('the password of a Redis URL is not kept', () => {
+  const path = newPath();
+  new HistoryFile(path).add('import rediss://user:p@ss@host:1');
+  expect(new HistoryFile(path).lines).toEqual(['import rediss://user:***@host:1']);
+});

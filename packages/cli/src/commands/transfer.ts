@@ -7,6 +7,7 @@ import { prefixArgument, sections } from '../command-spec.ts';
 import { defineCommand } from '../command.ts';
 import { ownDetail } from '../explain-error.ts';
 import { fileNameOf } from '../file-name.ts';
+import { isRedisUrl } from '../transfer/redis/url.ts';
 import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
 
@@ -55,7 +56,7 @@ const exportCommand = defineCommand({
 const importCommand = defineCommand({
   name: 'import',
   section: sections.data,
-  summary: 'write the keys of a JSON, CSV, etcd or Consul file',
+  summary: 'copy a JSON, CSV, etcd or Consul file, or a Redis',
   arguments: [{ name: 'FILE', kind: 'text' }],
   flags: [
     { name: '--prefix', value: 'PREFIX', summary: 'put PREFIX before every key' },
@@ -73,15 +74,22 @@ const importCommand = defineCommand({
     'FILE it reads standard input. Nothing is written unless all of it is valid.',
     'Without --overwrite, a key that exists is kept; the exit status is 3 if its',
     'value differs. To complete an interrupted import, run it again.',
+    'With redis://[USER@]HOST[:PORT][/DATABASE] or rediss://... as FILE, it copies',
+    'a running Redis or Valkey key by key. Put the password in REDISCLI_AUTH.',
   ],
   ifUnknown: ownDetail,
   parse: parseImport,
-  run: async (args, context) => (await import('../transfer/import-keys.ts')).importKeys(args, context),
+  run: async (args, context) =>
+    isRedisUrl(args.file)
+      ? (await import('../transfer/redis/import-redis.ts')).importRedis(args, context)
+      : (await import('../transfer/import-keys.ts')).importKeys(args, context),
 });
 
 export const transferCommands = [exportCommand, importCommand];
 
 function parseImport({ flags }: Given, file: Word): ImportCommand {
+  for (const flag of ['--format', '--key-column', '--value-column', '--no-header'])
+    if (flags.has(flag) && isRedisUrl(fileNameOf(file))) throw new UsageError(`${flag} applies only to a file`);
   const named = flags.get('--format')?.text;
   const format = formats.find((each) => each === named?.toLowerCase());
   if (named !== undefined && format === undefined)

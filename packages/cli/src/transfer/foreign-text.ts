@@ -22,7 +22,7 @@ const certainTexts: Signatures = [
   ],
   [
     /^file \S+ seq \d+ type [bhi]\s/,
-    'is the manifest of a Redis AOF; load it in Redis, and import its strings as CSV or JSON',
+    'is the manifest of a Redis AOF; load it in Redis, and run: kvorum client import redis://HOST:PORT',
   ],
   [/^"(?:ClusterID|Key)" : /, `is the output of "etcdctl -w fields"; run: ${FROM_ETCD}`],
   [/^CreateIndex +\d+\r?\nFlags /, `is the output of "consul kv get -detailed"; run: ${FROM_CONSUL}`],

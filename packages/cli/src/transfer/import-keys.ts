@@ -2,6 +2,7 @@
  * The command `import`: checks the whole input, then writes it.
  */
 import { MissingPages, missingPagesText } from '@kvorum/client/internal';
+import type { Layout } from '@kvorum/common';
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
 import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
 import { counted } from '../cluster/change-text.ts';
@@ -43,13 +44,7 @@ export async function importKeys(command: ImportCommand, context: CommandContext
   try {
     const parsed = await check(command, spool, context);
     const layout = await layoutOf(context);
-    if (spool.hasHiddenKeys && clusterVersionOf(layout) < HIDDEN_KEYS_VERSION) {
-      const cause = `a Redis database or large collection needs cluster version ${HIDDEN_KEYS_VERSION}`;
-      throw new KvorumError(
-        'unsupported-version',
-        `${cause}; upgrade every member, then run "kvorum cluster finalize"`,
-      );
-    }
+    if (spool.hasHiddenKeys) requireHiddenKeys(layout, 'a Redis database or large collection');
     // A cluster without TTLs refuses this read, before any key is written.
     if (spool.keyWithTtl !== undefined)
       await client.ttl(spool.keyWithTtl, { timeoutMs, signal }).catch(unlessForbidden);
@@ -64,6 +59,12 @@ export async function importKeys(command: ImportCommand, context: CommandContext
   } finally {
     await spool.close();
   }
+}
+
+export function requireHiddenKeys(layout: Layout, what: string): void {
+  if (clusterVersionOf(layout) >= HIDDEN_KEYS_VERSION) return;
+  const cause = `${what} needs cluster version ${HIDDEN_KEYS_VERSION}`;
+  throw new KvorumError('unsupported-version', `${cause}; upgrade every member, then run "kvorum cluster finalize"`);
 }
 
 async function check(command: ImportCommand, spool: EntrySpool, context: CommandContext): Promise<Parsed> {
@@ -109,7 +110,7 @@ function explain(error: unknown, { file }: ImportCommand): unknown {
   return new UsageError(`cannot read ${name}: ${fileFault(error as NodeJS.ErrnoException)}${hint}`);
 }
 
-function explainPartial(error: unknown, { done, written }: Tally, total: number): unknown {
+export function explainPartial(error: unknown, { done, written }: Tally, total: number): unknown {
   if (!(error instanceof KvorumError)) return error;
   const { code } = error;
   const outcome = written > 0 || code === 'cancelled' ? 'unknown' : error.outcome;
@@ -121,23 +122,43 @@ function explainPartial(error: unknown, { done, written }: Tally, total: number)
   });
 }
 
-function report({ file, dryRun }: ImportCommand, { format, warnings }: Parsed, tally: Tally): Report {
-  const { done: keys, written, unchanged, kept, keptKeys, replaced, unusedTtls } = tally;
+export function report(
+  { file, dryRun }: ImportCommand,
+  { format, warnings }: { readonly format: string | undefined; readonly warnings: readonly string[] },
+  tally: Tally,
+  fromRedis?: Readonly<Record<'leftOut' | 'gone' | 'changed', number>>,
+): Report {
+  const { leftOut = 0, changed = 0 } = fromRedis ?? {};
+  const { done: keys, written, unchanged, kept, keptNames, replaced, unusedTtls } = tally;
   const skipped = kept + tally.omitted;
+  const isExact = kept + leftOut + changed === 0;
   const counts = [
     `${counted(written, 'key')} ${dryRun ? 'would be imported' : 'imported'}${format ? ` from ${format}` : ''}`,
     ...(replaced > 0 ? [`${replaced} of them overwritten`] : []),
     ...(unchanged > 0 ? [`${unchanged} unchanged`] : []),
     ...(kept > 0 ? [`${skipped} skipped`] : []),
+    ...(leftOut > 0 ? [`${leftOut} left out`] : []),
+    ...(changed > 0 ? [`${changed} changed at the source`] : []),
   ];
-  const names = `${keptKeys.map(quote).join(', ')}${kept > keptKeys.length ? ' and more' : ''}`;
+  const names = `${keptNames.join(', ')}${kept > keptNames.length ? ' and more' : ''}`;
   const conflict = `${kept === 1 ? '1 key exists' : `${kept} keys exist`} with another value: ${names}; --overwrite replaces existing keys`;
-  const ttls = `the TTL in the file was not applied to ${counted(unusedTtls, 'unchanged key')}; --overwrite applies it`;
+  const ttls = `the TTL in the ${fromRedis ? 'source' : 'file'} was not applied to ${counted(unusedTtls, 'unchanged key')}; --overwrite applies it`;
   const notices = [...warnings, ...(unusedTtls > 0 ? [ttls] : []), ...(kept > 0 ? [conflict] : [])];
   return {
-    json: { command: 'import', file, format, dryRun, keys, written, unchanged, skipped, warnings: notices },
-    lines: [`${dryRun ? 'dry run: ' : kept > 0 ? '' : 'OK '}${counts.join(', ')}`],
+    json: {
+      command: 'import',
+      file,
+      format,
+      dryRun,
+      keys,
+      written,
+      unchanged,
+      skipped,
+      ...fromRedis,
+      warnings: notices,
+    },
+    lines: [`${dryRun ? 'dry run: ' : isExact ? 'OK ' : ''}${counts.join(', ')}`],
     notices,
-    status: kept > 0 && !dryRun ? exitStatus.mismatch : exitStatus.done,
+    status: !isExact && !dryRun ? exitStatus.mismatch : exitStatus.done,
   };
 }

@@ -20,7 +20,7 @@ export class Tally {
   unusedTtls = 0;
   /** Keys that existed with another value, and the first few of them. */
   kept = 0;
-  readonly keptKeys: Uint8Array[] = [];
+  readonly keptNames: string[] = [];
   /** The ids of the links that were not written, and the number of their attachments, which would only fill a quota. */
   readonly unlinked = new Set<string>();
   omitted = 0;
@@ -29,6 +29,13 @@ export class Tally {
 
   get done(): number {
     return this.written + this.unchanged + this.kept + this.omitted;
+  }
+
+  count(outcome: 'written' | 'replaced' | 'unchanged' | 'kept', quoteKey: () => string, hasTtl: boolean): void {
+    this[outcome] += 1;
+    if (outcome === 'replaced') this.written += 1;
+    if (outcome === 'unchanged' && hasTtl) this.unusedTtls += 1;
+    if (outcome === 'kept' && this.kept <= NAMED_KEYS_MAX) this.keptNames.push(quoteKey());
   }
 }
 
@@ -57,17 +64,11 @@ export async function writeEntries(
   const changed = (): Promise<void> => new Promise((resolve) => (wake = resolve));
 
   function count({ key, value, ttlMs }: Entry<Buffer>, existing: Uint8Array | undefined): void {
-    if (existing === undefined || overwrite) {
-      tally.written += 1;
-      if (existing !== undefined) tally.replaced += 1;
-    } else if (value.equals(existing)) {
-      tally.unchanged += 1;
-      if (ttlMs !== undefined) tally.unusedTtls += 1;
-    } else {
-      if ((tally.kept += 1) <= NAMED_KEYS_MAX) tally.keptKeys.push(key);
-      const id = linkOf(value);
-      if (id !== undefined) tally.unlinked.add(id);
-    }
+    const outcome =
+      existing === undefined ? 'written' : overwrite ? 'replaced' : value.equals(existing) ? 'unchanged' : 'kept';
+    tally.count(outcome, () => quote(key), ttlMs !== undefined);
+    const id = outcome === 'kept' ? linkOf(value) : undefined;
+    if (id !== undefined) tally.unlinked.add(id);
   }
 
   // The requests get no signal, because thousands of listeners on one signal cost more than the writes.

@@ -32,7 +32,7 @@ const kinds: readonly (readonly [RegExp, name: string, remedy: string])[] = [
   [
     /^(?:524544495330|56414c4b455930)3.3./,
     'a Redis RDB file',
-    'load it in Redis, and import its strings as CSV or JSON',
+    'load it in Redis, and run: kvorum client import redis://HOST:PORT',
   ],
   [
     /^53514c69746520666f726d6174203300/,

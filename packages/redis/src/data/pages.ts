@@ -47,14 +47,14 @@ export function ownerKeyOf(id: string): string {
 /** The queries for the pages of a hash that has only a few, such as a job. It leaves out those with a large field. */
 export function smallPagesOf({ id, type }: Link, head: string): string[] {
   const [height, top = ''] = (type === 'hash' && parseItems(head)?.slice(3)) || [];
-  const leaves = height === '1' ? (decode(1, top, 0) as Node[]) : [];
+  const leaves = height === '1' ? (decodeNode(1, top, 0) as Node[]) : [];
   if (leaves.length > FEW_PAGES) return [];
   return leaves.flatMap(({ page, stamp, bytes }) =>
     bytes > PAGE_BYTES ? [] : queryOf('page', stamp + pageKeyOf(id, page)),
   );
 }
 
-function pageKeyOf(id: string, page: number): string {
+export function pageKeyOf(id: string, page: number): string {
   return headKeyOf(id) + page.toString(36);
 }
 
@@ -80,7 +80,7 @@ export class Pages implements NodeSource {
     const [storedOwner, lastPage, lastId = '', ...tops] = parseItems(head) ?? incomplete();
     if (storedOwner !== owner) return undefined;
     [this.#owner, this.#lastPage] = [owner, Number(lastPage)];
-    const trees = inPairs(tops).map(([height, text]) => new Tree(nodeOf(+height, decode(+height, text, 0)), this));
+    const trees = inPairs(tops).map(([height, text]) => new Tree(nodeOf(+height, decodeNode(+height, text, 0)), this));
     const [first = incomplete(), second] = trees;
     if (type === 'zset') return new SortedSet(new Dictionary(first), second ?? incomplete());
     if (type === 'hash' || type === 'set') return { type, fields: new Dictionary(first) };
@@ -94,7 +94,7 @@ export class Pages implements NodeSource {
       // A large entry gets a page of its own, so that the head stays small.
       while (nodes.length > 1 || (nodes[0]?.height === 0 && nodes[0].bytes > PAGE_BYTES))
         nodes = split(nodeOf((nodes[0] as Node).height + 1, nodes.map(this.#write)));
-      return [String(nodes[0]?.height), encode(nodes[0] as Node)];
+      return [String(nodes[0]?.height), encodeNode(nodes[0] as Node)];
     });
     for (const page of this.#freed) this.#host.writePage(pageKeyOf(this.id, page), undefined);
     const lastId = collection.type === 'stream' ? collection.lastId : '';
@@ -134,7 +134,7 @@ export class Pages implements NodeSource {
 
   #read(nodes: readonly Node[]): (Entry[] | Node[])[] {
     const texts = this.#host.readPages(nodes.map(({ page, stamp }) => [pageKeyOf(this.id, page), stamp]));
-    return nodes.map(({ height }, at) => decode(height, texts[at] ?? incomplete(), STAMP_BYTES));
+    return nodes.map(({ height }, at) => decodeNode(height, texts[at] ?? incomplete(), STAMP_BYTES));
   }
 
   /** Writes the changed nodes below this one, and returns the nodes that take its place. */
@@ -149,7 +149,7 @@ export class Pages implements NodeSource {
   readonly #write = (node: Node): Node => {
     const { stamp } = this.#host;
     const page = node.page || (this.#lastPage += 1);
-    this.#host.writePage(pageKeyOf(this.id, page), stamp + encode(node));
+    this.#host.writePage(pageKeyOf(this.id, page), stamp + encodeNode(node));
     return { ...node, page, stamp };
   };
 }
@@ -159,12 +159,16 @@ export function treesOf(collection: Collection): Tree[] {
   return ['fields' in collection ? collection.fields.tree : collection.entries];
 }
 
+export function bytesOfItem(item: Entry | Node): number {
+  return 'count' in item ? CHILD_BYTES + item.separator.length : bytesOfEntry(item);
+}
+
 /** Halves a node until each part fits into a page. An inner part keeps two children, so that long separators cannot stop the tree. */
 function split(node: Node): Node[] {
   const { height, separator, page } = node;
   const items = node.items as (Entry | Node)[];
   const least = height === 0 ? 1 : 2;
-  const sizes = items.map((item) => ('count' in item ? CHILD_BYTES + item.separator.length : bytesOfEntry(item)));
+  const sizes = items.map(bytesOfItem);
   const bytes = sizes.reduce((sum, size) => sum + size, 0);
   if (bytes <= PAGE_BYTES || items.length < 2 * least) return [node];
   let half = bytes / 2;
@@ -176,7 +180,7 @@ function split(node: Node): Node[] {
   return [nodeOf(height, part(0, cut), separator, page), nodeOf(height, part(cut), between)].flatMap(split);
 }
 
-function encode({ height, items }: Node): string {
+export function encodeNode({ height, items }: Node): string {
   let text = '';
   if (height === 0) for (const [key, value] of items as Entry[]) text += `${key.length}:${key}${value.length}:${value}`;
   else
@@ -185,7 +189,7 @@ function encode({ height, items }: Node): string {
   return text;
 }
 
-function decode(height: number, text: string, start: number): Entry[] | Node[] {
+export function decodeNode(height: number, text: string, start: number): Entry[] | Node[] {
   const pairs = inPairs(parseItems(text, start) ?? incomplete());
   if (height === 0) return pairs;
   return pairs.map(([separator, reference]) => {

@@ -9,11 +9,12 @@ import { RespClient } from './resp-client.ts';
 
 export const hasRedisServer = (): boolean => spawnSync('redis-server', ['--version']).status === 0;
 
-export async function startRedisServer() {
+/** `more` are further flags, which override the usual ones. */
+export async function startRedisServer(...more: string[]) {
   const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-redis-'));
   const address = path.join(directory, 'socket');
   const flags = ['--port', '0', '--unixsocket', address, '--dir', directory, '--save', '', '--hz', '500'];
-  const child = spawn('redis-server', flags, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn('redis-server', [...flags, ...more], { stdio: ['ignore', 'pipe', 'inherit'] });
   const closed = new Promise((resolve) => child.once('close', resolve)).then(() => rm(directory, { recursive: true }));
   let log = '';
   await new Promise<void>((resolve, reject) => {

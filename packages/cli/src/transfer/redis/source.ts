@@ -1,0 +1,113 @@
+/** Lists and reads all keys of a Redis server, many at a time. State: the warnings about the server as a whole. */
+import type { Content, Description, Entry, Sorter } from '@kvorum/redis/internal';
+import { describeKey, LeftOut, readKey, Refusal, scan, unlessRefused } from '@kvorum/redis/internal';
+import type { Connection } from './connection.ts';
+import { FileSorter } from './file-sorter.ts';
+
+const KEYS_AT_ONCE = 1000;
+const BYTES_AT_ONCE = 4 * 1024 * 1024;
+const PROBED_DATABASES_MAX = 256;
+
+const infoWarnings = [
+  [/^cluster_enabled:1/m, 'the source is one node of a Redis Cluster; import each of the other primaries too'],
+  [/^master_link_status:down/m, 'the source is a replica without a link to its primary, and may lack data'],
+  [/(?:subexpiry|keys_with_volatile_items)=[1-9]/, 'the TTLs of hash fields were left out; those fields never expire'],
+  [/^number_of_functions:[1-9]/m, 'the functions of the source were left out'],
+] as const;
+
+export interface Listed {
+  readonly database: number;
+  readonly name: string;
+  /** The key's entry in the list. */
+  readonly entry: Entry;
+}
+
+/** Undefined if the key is gone. */
+export type Found = (Description & { readonly content: Content }) | LeftOut | undefined;
+
+export class Source {
+  readonly warnings = new Set<string>();
+  readonly #connection: Connection;
+  readonly #onProgress: (detail: string, key?: Listed) => void;
+
+  constructor(connection: Connection, onProgress: (detail: string, key?: Listed) => void) {
+    this.#connection = connection;
+    this.#onProgress = onProgress;
+  }
+
+  /** Adds an entry with an empty value for each key, and returns their number. */
+  async list(keys: Sorter, onlyDatabase: number | undefined): Promise<number> {
+    const databases = await this.#databases();
+    const others = databases.filter((database) => database !== (onlyDatabase ?? database));
+    if (others.length > 0)
+      this.warnings.add(`the URL names one database, so these were left out: ${others.join(', ')}`);
+    let count = 0;
+    for (const database of onlyDatabase === undefined ? databases : [onlyDatabase])
+      for await (const names of scan(this.#connection.in(database), KEYS_AT_ONCE, 'scan')) {
+        await keys.add(names.map((name) => [`${database} ${name}`, '']));
+        this.#onProgress(`${(count += names.length)} listed`);
+      }
+    return count;
+  }
+
+  /** Yields the results of `visit` in batches. A failure is thrown once the visits in flight have ended. */
+  async *read<T>(keys: Sorter, visit: (key: Listed, found: Found) => T | Promise<T>): AsyncIterable<T[]> {
+    for await (const block of keys.read())
+      while (block.length > 0) {
+        const described = await Promise.all(block.splice(0, KEYS_AT_ONCE).map((entry) => this.#describe(entry)));
+        while (described.length > 0) {
+          let total = 0;
+          const end = described.findIndex(({ bytes }, at) => (total += bytes) > BYTES_AT_ONCE && at > 0);
+          const visits = described.splice(0, end < 0 ? Infinity : end).map(async ({ key, read }) => {
+            const sorter = new FileSorter();
+            return read(sorter)
+              .then((found) => visit(key, found))
+              .finally(() => sorter.close());
+          });
+          await Promise.allSettled(visits);
+          yield await Promise.all(visits);
+        }
+      }
+  }
+
+  async #describe(entry: Entry) {
+    const key = { database: parseInt(entry[0]), name: entry[0].slice(entry[0].indexOf(' ') + 1), entry };
+    const call = this.#connection.in(key.database);
+    const description = await describeKey(call, key.name).catch(asFound);
+    if (description === undefined || description instanceof LeftOut)
+      return { key, bytes: 0, read: () => Promise.resolve<Found>(description) };
+    const onProgress = (count: number) => this.#onProgress(`${count} of ${description.length} elements read`, key);
+    const read = (sorter: Sorter): Promise<Found> =>
+      readKey(call, description, sorter, onProgress).then((content) => content && { ...description, content }, asFound);
+    return { key, bytes: description.bytes, read };
+  }
+
+  /** A user with only the right to read may not call INFO. */
+  async #databases(): Promise<number[]> {
+    const info = (await this.#connection.in(0)<string>('info').catch(unlessRefused)) ?? '';
+    for (const [sign, warning] of infoWarnings) if (sign.test(info)) this.warnings.add(warning);
+    if (info === '')
+      this.warnings.add('the source refuses INFO, so other shards and the TTLs of hash fields go unnoticed');
+    const databases = Array.from(info.matchAll(/^db(\d+):/gm), ([, number]) => Number(number));
+    if (databases.length > 0) return databases;
+    for (let database = 0; database < PROBED_DATABASES_MAX; database += 1)
+      try {
+        const [cursor, names] = await this.#connection.in(database)<[string, string[]]>('scan', 0);
+        if (cursor !== '0' || names.length > 0) databases.push(database);
+      } catch (error) {
+        if (database === 0 || !(error instanceof Refusal)) throw error;
+        if (!error.message.includes('out of range'))
+          this.warnings.add(`any databases from ${database} on were left out: ${error.message}`);
+        break;
+      }
+    return databases;
+  }
+}
+
+function asFound(error: unknown): LeftOut | undefined {
+  if (error instanceof LeftOut) return error;
+  if (!(error instanceof Refusal)) throw error;
+  if (error.message.startsWith('NOPERM')) return new LeftOut('the source denies access');
+  if (!/^WRONGTYPE|^ERR no such key/.test(error.message)) throw error;
+  return undefined;
+}

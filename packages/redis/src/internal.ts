@@ -1,0 +1,9 @@
+/** What `kvorum client import` needs to copy a Redis server. Strings hold one byte per character. */
+export { encodeItems, parseItems } from './data/items.ts';
+export type { Entry } from './data/tree.ts';
+export { LeftOut } from './import/content.ts';
+export type { Content, Sorter } from './import/content.ts';
+export { describeKey, readKey, Refusal, scan, unlessRefused } from './import/read-key.ts';
+export type { Call, Description } from './import/read-key.ts';
+export { openTarget, writeKey } from './import/write-key.ts';
+export { fromBytes, toBytes } from './resp/reply.ts';

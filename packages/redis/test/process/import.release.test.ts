@@ -1,0 +1,23 @@
+/** An import from Redis takes a collection that exceeds its heap. */
+import { execFile } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { expect, it } from 'vitest';
+import { testBench } from '../../../server/test/process/support/bench.ts';
+import { startImportSource } from '../support/import-source.ts';
+import { formRedisCluster } from '../support/redis-cluster.ts';
+import { hasRedisServer } from '../support/redis-server.ts';
+import { RespClient } from '../support/resp-client.ts';
+
+const CLIENT = fileURLToPath(new URL('../../../cli/bin/client.js', import.meta.url));
+
+it.skipIf(!hasRedisServer())('copies a million members with a heap of 80 MB', { timeout: 200_000 }, async () => {
+  await using source = await startImportSource();
+  const { cluster, ports } = await formRedisCluster(testBench(), 1, { partitions: 2 });
+  await source.redis.call('eval', "for i = 1, 1e6 do redis.call('zadd', 'z', i % 9973, 'member:' .. i) end", 0);
+  const words = ['--max-old-space-size=80', CLIENT, '-s', cluster.endpoints[0], 'import', source.url];
+  expect((await promisify(execFile)(process.execPath, words)).stdout).toBe('OK 1 key imported from redis\n');
+  using target = await RespClient.open(ports[0] as number);
+  const reads = [['zcard', 'z'], ...Array.from({ length: 200 }, (_, at) => ['zrank', 'z', `member:${at * 5000}`])];
+  expect(await target.pipeline(reads)).toEqual(await source.redis.pipeline(reads));
+});

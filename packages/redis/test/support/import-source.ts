@@ -1,0 +1,14 @@
+/** A real Redis on a loopback port, as the source of an import. */
+import type { Client } from '@kvorum/client';
+import { start } from '../../../cli/test/cluster-session.ts';
+import { freePort } from '../../../server/test/process/support/bench.ts';
+import { startRedisServer } from './redis-server.ts';
+
+export async function startImportSource() {
+  const port = await freePort();
+  const server = await startRedisServer('--port', `${port}`, '--bind', '127.0.0.1', '--databases', '20');
+  const url = `redis://127.0.0.1:${port}`;
+  const importInto = (client: Client, flags: string[] = [], from = url) =>
+    start(['import', from, ...flags], { client });
+  return { ...server, url, importInto, redis: await server.open() };
+}
