@@ -2,11 +2,12 @@
  * The positions of scans, by cursor. They are stored in the cluster too, so that any node continues a scan. If that write fails, as it does
  * on a full disk, the cursor works at this node only.
  *
- * State: the positions that this node has lately saved or read.
+ * State: the positions that this node has lately saved, and the pages that SCAN has read ahead.
  */
 import { LRUCache } from 'lru-cache';
 import { ownKeys } from '../data/names.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
+import { bytesOf } from '../resp/request-parser.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 
@@ -15,14 +16,26 @@ const CURSOR_MS = 60 * 60 * 1000;
 /** Outlasts an election. */
 const WRITE_MS = 3000;
 const ENTRY_BYTES = 256;
+/** How long a page that was read ahead is served. */
+const PAGE_MS = 1000;
+
+export interface ScanPage {
+  readonly names: string[];
+  /** The last name that was read, whether it matches or not. The last page of a scan has none. */
+  readonly end?: string;
+}
 
 export class Cursors {
+  readonly pages: LRUCache<string, ScanPage>;
   readonly #cluster: OwnCluster;
   readonly #known: LRUCache<string, { readonly position: string; readonly storedMs: number }>;
 
   constructor(cluster: OwnCluster, bytesMax: number) {
     this.#cluster = cluster;
-    this.#known = new LRUCache({ maxSize: bytesMax, sizeCalculation: ({ position }) => ENTRY_BYTES + position.length });
+    const maxSize = Math.ceil(bytesMax / 2);
+    const sizeCalculation = ({ names, end = '' }: ScanPage, key: string) => ENTRY_BYTES + bytesOf([key, end, ...names]);
+    this.pages = new LRUCache({ maxSize, sizeCalculation, ttl: PAGE_MS });
+    this.#known = new LRUCache({ maxSize, sizeCalculation: ({ position }) => ENTRY_BYTES + position.length });
   }
 
   async save(positions: Iterable<readonly [cursor: string, position: string]>): Promise<void> {

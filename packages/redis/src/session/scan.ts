@@ -1,0 +1,127 @@
+/**
+ * SCAN. It reads a run of pages at once, and stores where each of them ends with one write. A cursor names a run and one of those ends.
+ *
+ * 1. The node keeps the pages for a moment, for the same caller and options.
+ * 2. Later, or at another node, a page is read again, and is cut at a stored end.
+ * 3. A page that reaches no stored end begins a new run.
+ *
+ * Invariant: a run's id is a digest of its pages, so a kept page equals one that was read during the scan that asks for it.
+ */
+import type { Arguments } from '../commands/command.ts';
+import type { ScanOptions } from '../commands/scan-options.ts';
+import { INVALID_CURSOR, parseCursor, parseScanOptions } from '../commands/scan-options.ts';
+import { cursorOf, placeInRun, RUN_PAGES_MAX, runIdOf, RUNS_VERSION } from '../data/cursor.ts';
+import { encodeItems, parseItems } from '../data/items.ts';
+import { storedTypeOf } from '../data/value.ts';
+import type { Hold } from '../execution/read-budget.ts';
+import { listedPrefix } from '../execution/store.ts';
+import { ARGUMENT_BYTES, KEY_BYTES_MAX, LISTING_BYTES } from '../limits.ts';
+import type { Reply } from '../resp/reply.ts';
+import { fail, fromBytes, toBytes } from '../resp/reply.ts';
+import type { Cursors, ScanPage } from '../services/cursors.ts';
+import type { Session } from './session.ts';
+
+const PAGE_KEYS_MAX = 10_000;
+/** A run ends with the page that reaches this number of keys. */
+const RUN_KEYS = 2000;
+
+interface Scan extends ScanOptions {
+  readonly session: Session;
+  /** The prefix of the database. */
+  readonly prefix: string;
+  readonly hold: Hold;
+  /** The caller and the options. */
+  readonly scope: string;
+}
+
+interface Run {
+  /** The cursor of the first end. Those of the others count up from it. */
+  readonly id: number;
+  readonly ends: readonly string[];
+  readonly stored: string;
+}
+
+export async function scanKeys(
+  session: Session,
+  prefix: string,
+  [given, ...words]: Arguments,
+  hold: Hold,
+): Promise<Reply> {
+  const { cursors } = session.shared.services;
+  const [cursor, options] = [parseCursor(given), parseScanOptions(words, true)];
+  const count = Math.min(options.count, PAGE_KEYS_MAX);
+  const scan = { ...options, count, session, prefix, hold, scope: encodeItems([session.callerId, prefix, ...words]) };
+  if (cursor === 0) return beginRun(scan, undefined);
+  const run = await findRun(cursors, prefix, cursor);
+  const after = run.ends[cursor - run.id] ?? fail(INVALID_CURSOR);
+  const page = cursors.pages.get(scan.scope + cursor) ?? (await readAgain(scan, run, after));
+  return page === undefined ? beginRun(scan, after) : replyWith(cursors, run, page);
+}
+
+async function findRun(cursors: Cursors, prefix: string, cursor: number): Promise<Run> {
+  const place = placeInRun(cursor);
+  const id = cursor - (place ?? 0);
+  const stored = (await cursors.find(String(id))) ?? fail(INVALID_CURSOR);
+  if (place === undefined)
+    return cursorOf(prefix, stored) === String(id) ? runOfOne(prefix, stored) : fail(INVALID_CURSOR);
+  const ends = parseItems(stored) ?? [];
+  return ends.shift() === prefix ? { id, ends, stored } : fail(INVALID_CURSOR);
+}
+
+/** The only form that release 0.4 knows. */
+function runOfOne(prefix: string, end: string): Run {
+  return { id: Number(cursorOf(prefix, end)), ends: [end], stored: end };
+}
+
+async function beginRun(scan: Scan, after: string | undefined): Promise<Reply> {
+  const { prefix, scope, count } = scan;
+  const { cursors, cluster } = scan.session.shared.services;
+  const pagesMax = (cluster.shape?.clusterVersion ?? 0) >= RUNS_VERSION ? RUN_PAGES_MAX : 1;
+  const pages = await readPages(scan, after, Math.min(pagesMax, Math.ceil(RUN_KEYS / count)));
+  const [first, ...later] = pages as [ScanPage, ...ScanPage[]];
+  if (first.end === undefined) return ['0', first.names];
+  if (later.length === 0) return replyWith(cursors, runOfOne(prefix, first.end), first);
+  const [id, ends] = [runIdOf(scope, JSON.stringify(pages)), pages.flatMap(({ end }) => end ?? [])];
+  later.forEach((page, place) => cursors.pages.set(scope + (id + place), page));
+  return replyWith(cursors, { id, ends, stored: encodeItems([prefix, ...ends]) }, first);
+}
+
+/** Rule 2. Returns undefined if the page reaches no stored end. */
+async function readAgain(scan: Scan, { ends }: Run, after: string): Promise<ScanPage | undefined> {
+  if (after === ends.at(-1)) return undefined;
+  const [{ names, end: reached }] = (await readPages(scan, after, 1)) as [ScanPage];
+  if (reached === undefined) return { names };
+  const end = ends.findLast((each) => each <= reached) as string;
+  return end === after ? undefined : { names: names.filter((name) => name <= end), end };
+}
+
+/** Saving the run again writes only if the new cursor might not last its hour. */
+async function replyWith(cursors: Cursors, { id, ends, stored }: Run, { names, end }: ScanPage): Promise<Reply> {
+  if (end === undefined) return ['0', names];
+  await cursors.save([[String(id), stored]]);
+  return [String(id + ends.indexOf(end)), names];
+}
+
+/** Returns at least one page. */
+async function readPages(scan: Scan, after: string | undefined, pagesMax: number): Promise<ScanPage[]> {
+  const { session, prefix, glob, type, count, hold } = scan;
+  const limit = count * pagesMax;
+  const options = { prefix: listedPrefix(session.database, glob), limit, cursor: after && toBytes(prefix + after) };
+  const pages: ScanPage[] = [];
+  const names: string[] = [];
+  let [seen, nameBytes, valueBytes] = [0, 0, 0];
+  hold(type === undefined ? Math.min(limit * KEY_BYTES_MAX, LISTING_BYTES) : LISTING_BYTES);
+  for await (const entry of type === undefined ? session.client.keys(options) : session.client.scan(options)) {
+    const name = fromBytes(entry.key).slice(prefix.length);
+    const value = 'value' in entry ? fromBytes(entry.value as Uint8Array) : '';
+    [seen, valueBytes] = [seen + 1, valueBytes + value.length];
+    if ((type === undefined || storedTypeOf(value) === type) && glob.matches(name)) {
+      names.push(name);
+      nameBytes += ARGUMENT_BYTES + name.length;
+    }
+    if (seen % count !== 0 && nameBytes < LISTING_BYTES) continue;
+    pages.push({ names: names.splice(0), end: name });
+    if (seen === limit || nameBytes + valueBytes >= LISTING_BYTES) return pages;
+  }
+  return [...pages, { names }];
+}

@@ -1,0 +1,76 @@
+/** SCAN stores one record for many pages. Another token has none of the pages that were read ahead, like another node. */
+import { startTestCluster } from '@kvorum/testing';
+import { afterAll, beforeEach, expect, it, vi } from 'vitest';
+import { RandomStream } from '../../../simulations/src/world/random-stream.ts';
+import { cursorOf } from '../src/data/cursor.ts';
+import { ownKeys } from '../src/data/names.ts';
+import { toBytes } from '../src/resp/reply.ts';
+import { serveRedis } from './support/gateway.ts';
+import type { RespClient, Word } from './support/resp-client.ts';
+
+const cluster = await startTestCluster({ nodes: 1, partitions: 2 });
+const gateways = await Promise.all([serveRedis(cluster), serveRedis(cluster), serveRedis(cluster, {}, 4)]);
+const [one, other, unfinalized] = await Promise.all([gateways[0].open(), gateways[1].open(), gateways[2].open()]);
+afterAll(async () => {
+  vi.restoreAllMocks();
+  for (const gateway of gateways) await gateway[Symbol.asyncDispose]();
+  await cluster.close();
+});
+
+const NAMES = Array.from({ length: 150 }, (_, at) => `n${100 + at}`);
+beforeEach(async () => {
+  vi.restoreAllMocks();
+  await one.pipeline([['flushall'], ['mset', ...NAMES.flatMap((name) => [name, 1])]]);
+});
+
+async function page(redis: RespClient, ...words: Word[]): Promise<[cursor: string, names: string[]]> {
+  const lines = (await redis.call('scan', ...words)).split('\r\n');
+  expect(Number.isSafeInteger(Number(lines[2])), lines[0]).toBe(true);
+  return [lines[2] as string, lines.filter((line) => line.startsWith('n'))];
+}
+
+async function follow(next: (cursor: string) => ReturnType<typeof page>, from = '0'): Promise<string[]> {
+  const [cursor, names] = await next(from);
+  return cursor === '0' ? names : [...names, ...(await follow(next, cursor))];
+}
+
+it('reads and writes once for 128 pages', async () => {
+  vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+  const [reads, writes] = [vi.spyOn(gateways[0].client, 'keys'), vi.spyOn(gateways[0].own, 'put')];
+  expect(await follow((cursor) => page(one, cursor, 'count', 1))).toEqual(NAMES);
+  expect([reads.mock.calls.length, writes.mock.calls.length]).toEqual([2, 2]);
+});
+
+it('renews the record once at another node', async () => {
+  const [from] = await page(one, 0);
+  const writes = vi.spyOn(gateways[1].own, 'put');
+  expect(await follow((cursor) => page(other, cursor), from)).toEqual(NAMES.slice(10));
+  expect(writes).toHaveBeenCalledOnce();
+});
+
+it('returns each lasting key once while keys, nodes and COUNT change', async () => {
+  const random = new RandomStream(1, 'scan');
+  const lasting = new Set(NAMES);
+  const names = await follow(async (cursor) => {
+    const [gone, added] = [random.pick(NAMES), `${random.pick(NAMES)}+`];
+    lasting.delete(gone);
+    await one.call('renamenx', gone, added);
+    return page(random.pick([one, other]), cursor, 'count', random.pick([10, 10, 10, 3, 25]));
+  });
+  expect(names.filter((name) => lasting.has(name))).toEqual([...lasting]);
+});
+
+it('serves no page that was read for an earlier scan, or for another token', async () => {
+  using stranger = await gateways[0].openAs('stranger');
+  const [earlier] = await page(one, 0);
+  await one.call('rename', 'n115', 'n115+');
+  expect((await page(stranger, earlier))[1]).toContain('n115+');
+  expect((await page(one, (await page(other, 0))[0]))[1]).toContain('n115+');
+});
+
+it('gives the cursors of release 0.4 until the finalize, and continues them after it', async () => {
+  const [from] = await page(unfinalized, 0);
+  expect(from).toBe(cursorOf('', 'n109'));
+  expect((await cluster.client.get(toBytes(ownKeys.cursors + from)))?.text).toBe('n109');
+  expect(await follow((cursor) => page(one, cursor), from)).toEqual(NAMES.slice(10));
+});
