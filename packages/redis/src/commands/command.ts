@@ -1,6 +1,7 @@
 /** The shape of a data command: a synchronous function over a draft, which runs alike alone, in a MULTI and in a script. */
 import type { Draft } from '../data/draft.ts';
 import type { Reply } from '../resp/reply.ts';
+import { fail } from '../resp/reply.ts';
 import type { Words } from '../resp/request-parser.ts';
 
 /** The words after the name. The arity guarantees those that a command reads without a check. */
@@ -18,6 +19,7 @@ export interface Command {
   readonly arity: number;
   readonly keys: (args: Arguments) => readonly string[];
   readonly writes: boolean;
+  readonly subcommands?: readonly string[];
   /** Whether it reads none of its keys. A wrong answer costs only time. */
   readonly isBlind?: (args: Arguments) => boolean;
   /** The queries that it will ask. */
@@ -48,4 +50,8 @@ export function argumentsOf(words: Words): Arguments {
 
 export function hasArity(words: Words, arity: number): boolean {
   return arity < 0 ? words.length >= -arity : words.length === arity;
+}
+
+export function unknownSubcommand(name: string): never {
+  return fail(`ERR unknown subcommand '${name.slice(0, 128)}': it is unsupported in Kvorum`);
 }

@@ -1,8 +1,15 @@
 /** The commands on keys of any type. */
-import { typeOf } from '../data/value.ts';
-import { fail, OK, status } from '../resp/reply.ts';
-import type { Commands } from './command.ts';
-import { allKeys, noKeys, reading, writing } from './command.ts';
+import type { Draft } from '../data/draft.ts';
+import { parseInteger } from '../data/numbers.ts';
+import type { Value } from '../data/value.ts';
+import { decodeValue, encodeValue, typeOf } from '../data/value.ts';
+import type { Reply } from '../resp/reply.ts';
+import { arityError, fail, OK, status, syntaxError } from '../resp/reply.ts';
+import type { Arguments, Commands } from './command.ts';
+import { allKeys, noKeys, reading, unknownSubcommand, writing } from './command.ts';
+import { parseDatabase } from './databases.ts';
+
+const exists = reading(-2, (draft, keys) => keys.filter((key) => draft.has(key)).length, allKeys);
 
 const remove = writing(
   -2,
@@ -17,22 +24,71 @@ const remove = writing(
 export const keyCommands: Commands = {
   del: remove,
   unlink: remove,
-  exists: reading(-2, (draft, keys) => keys.filter((key) => draft.has(key)).length, allKeys),
+  exists,
+  // Nothing is evicted, so a key has no time of last access.
+  touch: exists,
   keys: reading(2, (draft, [pattern]) => draft.names(pattern), noKeys),
   type: reading(2, (draft, [key]) => {
     const value = draft.value(key);
     return status(value === undefined ? 'none' : typeOf(value));
   }),
-  rename: writing(
-    3,
-    (draft, [from, to]) => {
-      const value = draft.value(from) ?? fail('ERR no such key');
-      if (from === to) return OK;
-      // The TTL of an overdue key is 0, so such a key ends here.
-      draft.set(to, value, draft.ttlOf(from));
-      draft.delete(from);
-      return OK;
-    },
-    allKeys,
-  ),
+  rename: writing(3, rename, allKeys),
+  renamenx: writing(3, renameIfAbsent, allKeys),
+  copy: writing(-3, copy, (args) => args.slice(0, 2)),
+  memory: { ...reading(-2, memoryUsage, (args) => args.slice(1, 2)), subcommands: ['usage'] },
 };
+
+function rename(draft: Draft, [from, to]: Arguments): Reply {
+  const value = draft.value(from) ?? fail('ERR no such key');
+  if (from === to) return OK;
+  // The TTL of an overdue key is 0, so such a key ends here.
+  draft.set(to, value, draft.ttlOf(from));
+  draft.delete(from);
+  return OK;
+}
+
+function renameIfAbsent(draft: Draft, args: Arguments): Reply {
+  if (args.every((key) => draft.has(key))) return 0;
+  rename(draft, args);
+  return 1;
+}
+
+function copy(draft: Draft, [from, to, ...words]: Arguments): Reply {
+  const selected = draft.database;
+  let [target, replaces] = [selected, false];
+  for (let at = 0; at < words.length; at += 1) {
+    const option = words[at]?.toLowerCase();
+    if (option === 'replace') replaces = true;
+    else target = option === 'db' ? parseDatabase(words[(at += 1)] ?? syntaxError()) : syntaxError();
+  }
+  if (from === to && target === selected) fail('ERR source and destination objects are the same');
+  const value = draft.value(from);
+  if (value === undefined) return 0;
+  const ttl = draft.ttlOf(from);
+  draft.database = target;
+  try {
+    if (!replaces && draft.has(to)) return 0;
+    // The copy must share neither entries nor pages with its source.
+    draft.set(to, decodeValue(encodeValue(value)), ttl);
+    return 1;
+  } finally {
+    draft.database = selected;
+  }
+}
+
+/** A tree knows its size, so no page is read and SAMPLES has no effect. */
+function memoryUsage(draft: Draft, args: Arguments): Reply {
+  const [subcommand, key, ...words] = args;
+  if (subcommand.toLowerCase() !== 'usage') unknownSubcommand(subcommand);
+  if (args.length < 2) arityError('memory|usage');
+  for (let at = 0; at < words.length; at += 2)
+    if (words[at]?.toLowerCase() !== 'samples' || parseInteger(words[at + 1] ?? syntaxError()) < 0) syntaxError();
+  const value = draft.value(key);
+  return value === undefined ? null : key.length + bytesOf(value);
+}
+
+function bytesOf(value: Value): number {
+  if (typeof value === 'string') return value.length;
+  if (value.type === 'zset') return value.scores.bytes + value.order.top.bytes;
+  return 'fields' in value ? value.fields.bytes : value.entries.top.bytes;
+}

@@ -1,10 +1,10 @@
-/** EVAL and EVALSHA, as far as they do not need the Lua engine. */
+/** EVAL, EVALSHA and their read-only forms, as far as they do not need the Lua engine. */
 import { createHash } from 'node:crypto';
 import { isValidName } from '../data/names.ts';
 import { parseInteger } from '../data/numbers.ts';
 import { fail } from '../resp/reply.ts';
 import type { Arguments, Command, Commands } from './command.ts';
-import { writing } from './command.ts';
+import { reading, writing } from './command.ts';
 
 /** Some libraries pass an empty key as a placeholder. */
 const declaredKeys: Command['keys'] = (args) =>
@@ -14,19 +14,24 @@ export const scriptCommands: Commands = {
   // A batch hands `eval` to its engine, so only a script reaches this function. In a request, the SHA-1 stands for the source.
   eval: writing(-3, notInScripts, declaredKeys),
   // The session turns an `evalsha` of a known script into an `eval`.
-  evalsha: writing(
-    -3,
-    (_, args) => {
-      if (args[0].length === 40) splitScriptArguments(args);
-      return fail('NOSCRIPT No matching script. Please use EVAL.');
-    },
-    declaredKeys,
-  ),
+  evalsha: writing(-3, unknownScript, declaredKeys),
+  eval_ro: reading(-3, notInScripts, declaredKeys),
+  evalsha_ro: reading(-3, unknownScript, declaredKeys),
 };
+
+export const isEval = (name?: string): boolean => name === 'eval' || name === 'eval_ro';
+export const isEvalSha = (name?: string): boolean => name === 'evalsha' || name === 'evalsha_ro';
+
+function unknownScript(_: unknown, args: Arguments): never {
+  if (args[0].length === 40) splitScriptArguments(args);
+  return fail('NOSCRIPT No matching script. Please use EVAL.');
+}
 
 export interface Script {
   readonly sha: string;
   readonly source: string;
+  /** Set for a call by EVAL_RO or EVALSHA_RO. */
+  readonly isReadOnly?: true;
 }
 
 export function shaOf(source: string): string {

@@ -48,7 +48,7 @@ export const stringCommands: Commands = {
   msetnx: writing(-3, (draft, args) => setAllIfAbsent(draft, pairsOf('msetnx', args)), everyOtherKey),
   append: writing(3, (draft, [key, suffix]) => {
     const value = (draft.get(key, 'string') ?? '') + suffix;
-    if (value.length > VALUE_BYTES_MAX) fail(`ERR string exceeds maximum allowed size (${VALUE_BYTES_MAX} bytes)`);
+    checkStringBytes(value.length);
     draft.save(key, value);
     return value.length;
   }),
@@ -63,6 +63,10 @@ export const stringCommands: Commands = {
     return sum;
   }),
 };
+
+export function checkStringBytes(bytes: number): void {
+  if (bytes > VALUE_BYTES_MAX) fail(`ERR string exceeds maximum allowed size (${VALUE_BYTES_MAX} bytes)`);
+}
 
 interface Options {
   condition?: string;

@@ -1,6 +1,7 @@
 /** All data commands, by their names in lower case. */
 import type { Draft } from '../data/draft.ts';
 import type { Reply } from '../resp/reply.ts';
+import { bitCommands } from './bits.ts';
 import type { Arguments, Command } from './command.ts';
 import { expiryCommands } from './expiry.ts';
 import { hashCommands } from './hashes.ts';
@@ -15,6 +16,7 @@ import { stringCommands } from './strings.ts';
 
 export const dataCommandGroups = {
   Strings: stringCommands,
+  Bits: bitCommands,
   Keys: keyCommands,
   TTLs: expiryCommands,
   Hashes: hashCommands,

@@ -4,7 +4,7 @@
  * State: a map while the collection is one value, so that it keeps the order of insertion; otherwise a tree.
  */
 import type { Entry } from './tree.ts';
-import { nodeOf, Tree } from './tree.ts';
+import { bytesOfEntry, nodeOf, Tree } from './tree.ts';
 
 export class Dictionary {
   #content: Map<string, string> | Tree;
@@ -15,6 +15,12 @@ export class Dictionary {
 
   get size(): number {
     return this.#content.size;
+  }
+
+  /** About the stored size. */
+  get bytes(): number {
+    if (this.#content instanceof Tree) return this.#content.top.bytes;
+    return this.slice().reduce((sum, entry) => sum + bytesOfEntry(entry), 0);
   }
 
   get isSorted(): boolean {

@@ -93,7 +93,7 @@ export class Lua {
     if (isFed) this.#feed(args);
     const [keys, values] = isFed ? [[], []] : splitScriptArguments(args);
     const { database } = draft;
-    const running: Running = { draft, protocol: 2, database: String(database), argumentBytes: 0 };
+    const running: Running = { draft, script, protocol: 2, database: String(database), argumentBytes: 0 };
     const run = (...source: string[]): ReplyValue =>
       this.#engine.evalWithArgs(RUN, keys.map(toBytes), [...values, ...source, script.sha].map(toBytes));
     this.#running = running;

@@ -4,7 +4,7 @@ import type { Command } from '../commands/command.ts';
 import { argumentsOf } from '../commands/command.ts';
 import { isDatabase } from '../commands/databases.ts';
 import type { Script } from '../commands/scripts.ts';
-import { shaOf } from '../commands/scripts.ts';
+import { isEval, isEvalSha, shaOf } from '../commands/scripts.ts';
 import { dataCommands } from '../commands/table.ts';
 import { isValidName, keyOf } from '../data/names.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
@@ -95,11 +95,13 @@ export function hasCommand(steps: readonly Step[], test: (name: string) => boole
 }
 
 export function hasScript(steps: readonly Step[]): boolean {
-  return hasCommand(steps, (name) => name === 'eval') || steps.some((step) => isRequest(step) && step.scripts?.[0]);
+  return hasCommand(steps, isEval) || steps.some((step) => isRequest(step) && step.scripts?.[0]);
 }
 
 /** Undefined unless the command is an EVAL, or an EVALSHA of a known script. */
-export function scriptIn({ scripts }: Request, [name, given = '']: Words): Script | undefined {
-  if (name === 'eval') return { sha: shaOf(given), source: given };
-  return name === 'evalsha' ? scripts?.find(({ sha }) => sha === given.toLowerCase()) : undefined;
+export function scriptIn({ scripts }: Request, words: Words): Script | undefined {
+  const [name, given = ''] = words;
+  const known = isEvalSha(name) ? scripts?.find(({ sha }) => sha === given.toLowerCase()) : undefined;
+  const script = isEval(name) ? { sha: shaOf(given), source: given } : known;
+  return script === undefined || commandOf(words).writes ? script : { ...script, isReadOnly: true };
 }

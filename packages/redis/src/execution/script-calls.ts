@@ -2,6 +2,7 @@
 import { argumentsOf, hasArity } from '../commands/command.ts';
 import { checkDatabase } from '../commands/databases.ts';
 import { parseCursor, parseScanOptions } from '../commands/scan-options.ts';
+import type { Script } from '../commands/scripts.ts';
 import { notInScripts } from '../commands/scripts.ts';
 import { dataCommands, runCommand, usesDatabase } from '../commands/table.ts';
 import type { Draft } from '../data/draft.ts';
@@ -11,6 +12,7 @@ import { fail } from '../resp/reply.ts';
 
 export interface Caller {
   readonly draft: Draft;
+  readonly script: Script;
   /** The argument of the script's latest SELECT, whose error the script can catch. */
   database: string;
 }
@@ -19,13 +21,15 @@ export interface Caller {
 const LISTED_MIN = 8;
 /** Redis refuses these too. */
 const NOT_IN_SCRIPTS =
-  /^(?:evalsha|script|multi|exec|discard|(?:un)?watch|auth|hello|quit|reset|client|config|p?(?:un)?subscribe)$/;
+  /^(?:script|multi|exec|discard|(?:un)?watch|auth|hello|quit|reset|client|config|p?(?:un)?subscribe)$/;
 
 export function callFromScript(caller: Caller, words: readonly string[]): Reply {
   const name = words[0]?.toLowerCase() ?? fail('ERR Please specify at least one argument for this redis lib call');
   if (NOT_IN_SCRIPTS.test(name)) notInScripts();
   const command = name === 'scan' ? undefined : (dataCommands.get(name) ?? unsupported(name));
   if (!hasArity(words, command?.arity ?? -2)) fail('ERR Wrong number of args calling Redis command from script');
+  if (name.startsWith('eval')) notInScripts();
+  if (caller.script.isReadOnly && command?.writes) fail('ERR Write commands are not allowed from read-only scripts.');
   if (name === 'select') caller.database = words[1] as string;
   if (usesDatabase(name)) checkDatabase(caller.database);
   const { draft } = caller;

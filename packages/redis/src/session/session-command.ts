@@ -1,6 +1,6 @@
 /** The shape of a command that is no function over a draft. It runs alone, after the connection's earlier commands. */
 import type { Arguments } from '../commands/command.ts';
-import { argumentsOf, hasArity } from '../commands/command.ts';
+import { argumentsOf, hasArity, unknownSubcommand } from '../commands/command.ts';
 import type { Reply } from '../resp/reply.ts';
 import { arityError, fail } from '../resp/reply.ts';
 import type { Session } from './session.ts';
@@ -31,8 +31,7 @@ export function withSubcommands(name: string, table: SessionCommands, bare?: Ses
       if (bare !== undefined && args.length === 0) return bare(session, args);
       const sub = args[0].toLowerCase();
       const command = Object.hasOwn(table, sub) ? table[sub] : undefined;
-      if (command === undefined)
-        return fail(`ERR unknown subcommand '${args[0].slice(0, 128)}': it is unsupported in Kvorum`);
+      if (command === undefined) return unknownSubcommand(args[0]);
       return hasArity([name, ...args], command.arity)
         ? command.run(session, argumentsOf(args))
         : arityError(`${name}|${sub}`);

@@ -5,6 +5,7 @@
  * Invariant: an EVAL waits for its write, so an EVALSHA at any node may follow.
  */
 import type { Script } from '../commands/scripts.ts';
+import { isEvalSha } from '../commands/scripts.ts';
 import type { Step } from '../execution/request.ts';
 import { isRequest, scriptIn } from '../execution/request.ts';
 import type { Words } from '../resp/request-parser.ts';
@@ -25,8 +26,7 @@ export class SessionScripts {
   /** Returns the lookup that must precede an EVALSHA whose script this node lacks. */
   lookUp(words: Words): (() => Promise<boolean | undefined>) | undefined {
     const [name = '', sha = ''] = words;
-    if (name.length !== 'evalsha'.length || name.toLowerCase() !== 'evalsha' || words === this.#lookedUp)
-      return undefined;
+    if (name.length < 'evalsha'.length || !isEvalSha(name.toLowerCase()) || words === this.#lookedUp) return undefined;
     if (this.#scripts.get(sha.toLowerCase()) !== undefined) return undefined;
     this.#lookedUp = words;
     return () => this.#scripts.fetch(sha.toLowerCase());
@@ -36,7 +36,7 @@ export class SessionScripts {
   resolve(words: Words, callerId: string): Script | undefined {
     const [name, script = '', count = ''] = words;
     this.#lookedUp = undefined;
-    if (name === 'evalsha') return this.#scripts.get(script.toLowerCase());
+    if (isEvalSha(name)) return this.#scripts.get(script.toLowerCase());
     const isValid = /^\d+$/.test(count) && Number(count) <= words.length - 3;
     const write = isValid ? this.#scripts.onEval(script, callerId) : undefined;
     if (write !== undefined) this.#writes.push(write);

@@ -77,5 +77,6 @@ function keyPositions(data: Command | undefined): number[] {
   const positions = ['1', '2', '3', '4'].slice(0, data && data.arity > 0 ? data.arity - 1 : undefined);
   const [first = 0, ...more] = data?.keys(positions as never).map(Number) ?? [];
   if (data === undefined || more[0] === undefined) return [first, first, Math.sign(first)];
-  return [first, data.arity < 0 ? -1 : data.arity - 1, more[0] - first];
+  const takesMore = data.arity < 0 && more.at(-1) !== 2;
+  return [first, takesMore ? -1 : Math.abs(data.arity) - 1, more[0] - first];
 }

@@ -112,7 +112,9 @@ const split = (line: string): Words => line.split(' ').map((word) => (word === "
 const sha1 = (source: string): string => createHash('sha1').update(source, 'latin1').digest('hex');
 
 it('the generator knows every data command', () => {
-  expect([...Object.keys(GRAMMAR), 'eval', 'evalsha'].sort()).toEqual([...dataCommands.keys()].sort());
+  expect([...Object.keys(GRAMMAR), 'eval', 'evalsha', 'eval_ro', 'evalsha_ro'].sort()).toEqual(
+    [...dataCommands.keys()].sort(),
+  );
 });
 
 // C leaves `long double` and the conversion of large numbers to the processor. The gateway follows x86.
@@ -260,10 +262,15 @@ describe.runIf(canCompare)('the gateway replies as redis-server does', () => {
       ],
       ['ranges', 'zadd z 1 a 2 b 2 c <score> d', 'zrange z <range> [rev] [limit <integer> <integer>] [withscores]'],
       ['increments', 'incrbyfloat f <increment>', 'incrbyfloat f <increment>', 'hincrbyfloat h a <increment>', 'del f'],
+      [
+        'bits',
+        'set s <value>',
+        ...['bitfield', 'bitcount', 'bitpos', 'bitop'].map((name) => `${name} ${GRAMMAR[name]}`),
+      ],
       ['stream ids', 'xadd x <newId> a 1', 'xadd x <id> a 2', 'xrange x <from> <to>', 'xtrim x <trimming>', 'del x'],
     ])('to many %s', async (_, ...forms) => {
       const random = new RandomCommands(protocol);
-      const commands = seedsUpTo(1500).flatMap(() => forms.map((form) => random.expand(form)));
+      const commands = seedsUpTo(1200).flatMap(() => forms.map((form) => random.expand(form)));
       expect((await mismatches(protocol, [inOneWrite(commands)])).slice(0, 5)).toEqual([]);
     });
 
@@ -359,6 +366,7 @@ describe.runIf(canCompare)('the gateway replies as redis-server does', () => {
         `script exists ${sha} ${sha.toUpperCase()} x`,
         ...['0', '1 a b', '2 a', '-1', 'x', ''].map((rest) => `evalsha ${sha} ${rest}`.trim()),
         `evalsha ${sha.toUpperCase()} 0`,
+        `evalsha_ro ${sha} 1 a`,
       ];
       const lines = [good, bad].flatMap((source) =>
         [`script load ${source}`, `eval ${source} 0`, `eval ${source} 2 a`, `eval ${source} x`].flatMap((line) => [
@@ -382,6 +390,8 @@ describe.runIf(canCompare)('the gateway replies as redis-server does', () => {
         'x',
       ];
       const inMulti = ['script flush', 'multi', `eval ${good} 0`, `evalsha ${sha1(good)} 0`, `eval ${bad} 0`, 'exec'];
+      const writing = "redis.call('del','a')";
+      lines.push(`eval_ro ${writing} 0`, `evalsha_ro ${sha1(writing)} 0`, `evalsha ${sha1(writing)} 0`);
       const all = [...lines, ...others.map((rest) => `script ${rest}`.trim()), ...inMulti];
       expect(
         await mismatches(

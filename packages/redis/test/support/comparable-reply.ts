@@ -31,16 +31,20 @@ const OPEN: Partial<Record<string, (reply: string) => string>> = {
   sscan: (reply) => withItems(reply, (items) => items.map(sorted)),
   spop: masked,
   time: masked,
+  memory: (reply) => reply.replace(/^:\d+/, ':?').replace(/^(-ERR unknown subcommand '\w*').*/, '$1'),
   ttl: inSteps(TTL_STEP_S),
   pttl: inSteps(1000 * TTL_STEP_S),
   hello: (reply) => reply.replace(/\$\d\r\n7\.0\.\d+/, '7.0').replace(/(\r\nid\r\n:)\d+/, '$1?'),
 };
 
+/** The fields of CLIENT INFO that depend on the socket or the server. */
+const OPEN_FIELDS = /\b(id|l?addr|fd|age|idle|flags|qbuf|free|mem|rb[sp]|obl|oll|omem)=\S+/g;
+
 /** A large hash has no order. */
 const OPEN_IF_LARGE: typeof OPEN = { ...OPEN, hgetall: sortedPairs, hkeys: sorted, hvals: sorted };
 
 function comparable([name = '', ...args]: Words, reply: string, open: typeof OPEN): string {
-  if (name === 'eval' && CALLING_SCRIPTS.includes(args[0] ?? '')) {
+  if (/^eval(?:_ro)?$/.test(name) && CALLING_SCRIPTS.includes(args[0] ?? '')) {
     const called = args.slice(2 + Number(args[1]));
     // A Lua table has no order.
     if (args[0]?.includes('setresp') && /^(?:hgetall|xread)$/i.test(called[0] ?? '')) return sortedPairs(reply);
@@ -50,6 +54,10 @@ function comparable([name = '', ...args]: Words, reply: string, open: typeof OPE
   return (
     open[name.toLowerCase()]?.(reply) ??
     reply
+      .replace(
+        /^([$=])\d+(\r\n(?:txt:)?id=.*)/,
+        (_, type: string, line: string) => type + line.replaceAll(OPEN_FIELDS, '$1'),
+      )
       .replace(/^(-ERR unknown (?:sub)?command '\w*').*/, '$1')
       .replace(/^(?:\*2\r\n.*\r\n\$\d+\r\n|-)(ERR Unknown Redis command called from script).*/, '$1')
   );

@@ -78,7 +78,7 @@ export class GrowingCollection extends RandomCommands {
         ['get', 'moved'],
         ['type', 'moved'],
       ],
-      [['rename', 'moved', KEY], ...this.#add(all.slice(0, 4)), ['pttl', KEY]],
+      [[this.random.pick(['rename', 'renamenx', 'copy']), 'moved', KEY], ...this.#add(all.slice(0, 4)), ['pttl', KEY]],
       ...reads(),
       ...inParts(this.random.shuffle(all), (part) => [...this.#remove(part), ...this.#some(REMOVALS[this.#type])]),
       ...reads(),

@@ -65,12 +65,23 @@ export const GRAMMAR: Readonly<Record<string, string>> = {
   incrby: '<string> <integer>',
   decrby: '<string> <integer>',
   incrbyfloat: '<string> <increment>',
+  getbit: '<string> <offset>',
+  setbit: '<string> <offset> <bit>',
+  bitcount: '<string> [<index> <index>|<index> <index> <unit>]',
+  bitpos: '<string> <bit> [<index>|<index> <index>|<index> <index> <unit>]',
+  bitop: '<operator> <string> <string> {<string>}',
+  bitfield: '<string> [overflow <overflow>] {<field>} {<field>|overflow <overflow>}',
+  bitfield_ro: '<string> {get <width> <offset>|get <width> <offset>|<field>}',
   keys: '<glob>',
   del: '<key> [<key>]',
   unlink: '<key> [<key>]',
   exists: '<key> {<key>}',
   type: '<key>',
   rename: '<key> <key>',
+  renamenx: '<key> <key>',
+  copy: '<key> <key> {replace|replace|db <database>|db <integer>}',
+  touch: '<key> {<key>}',
+  memory: 'usage <key> [samples <integer>|samples|x 1]',
   expire: '<key> <ex> {nx|xx|gt|lt}',
   pexpire: '<key> <px> {nx|xx|gt|lt}',
   expireat: '<key> <exat> [nx|xx|gt|lt]',
@@ -165,6 +176,7 @@ export const GRAMMAR: Readonly<Record<string, string>> = {
 
 /** The placeholders for several words, which may contain others. */
 const PHRASES: Readonly<Record<string, Words>> = {
+  field: ['get <width> <offset>', 'set <width> <offset> <amount>', 'incrby <width> <offset> <amount>'],
   range: ['<integer> <integer>', '<bound> <bound> byscore'],
   'some list': ['1 <list>', '1 <list>', '2 <list> <list>', '<integer> <list>'],
   'some zset': ['1 <zset>', '1 <zset>', '2 <zset> <zset>', '<integer> <zset>'],
@@ -284,7 +296,7 @@ export class RandomCommands {
     const keys = random.chance(0.7) ? words.filter((word) => KEYS.includes(word)) : [];
     const command =
       random.chance(0.15) && !mayBlock(words)
-        ? ['eval', random.pick(CALLING_SCRIPTS), `${keys.length}`, ...keys, ...words]
+        ? [random.pick(['eval', 'eval', 'eval_ro']), random.pick(CALLING_SCRIPTS), `${keys.length}`, ...keys, ...words]
         : words;
     // After SPOP the two sets have different members.
     const key = form.startsWith('spop') ? words[1] : undefined;
@@ -294,7 +306,8 @@ export class RandomCommands {
   /** Sometimes a word too few or too many. A timeout of 0 would never end. */
   #mangled(words: Words): Words {
     const { random } = this;
-    if (random.chance(0.93)) return words;
+    // Redis checks a subcommand when a MULTI queues it, and the gateway when it runs.
+    if (random.chance(0.93) || /^memory$/i.test(words[0] ?? '')) return words;
     return random.chance(0.5)
       ? [...words, mayBlock(words) ? 'x' : random.pick(['x', '0'])]
       : words.slice(0, random.int(1, words.length));
@@ -334,6 +347,17 @@ export class RandomCommands {
         random.chance(0.3)
           ? random.pick(['-', '+', '-', '+', '', 'a', '+a'])
           : random.pick(['[', '(']) + this.draw('member'),
+      bit: () => mostly(random.pick(['0', '1']), ['0', '1', '2', '-1', '01', '']),
+      offset: () => mostly(`${random.int(0, 70)}`, ['#0', '#1', '#3'], ['0', '8', '-1', '#-1', '#', 'x', '4294967296']),
+      index: () => (random.chance(0.5) ? `${random.int(-40, 40)}` : this.draw('integer')),
+      unit: () => random.pick(split('bit bit BIT byte Byte x')),
+      operator: () => random.pick(split('and AND or xor not Not x')),
+      overflow: () => random.pick(split('wrap sat sat SAT fail Fail x')),
+      width: () =>
+        mostly(random.pick(split('u1 i1 u4 i5 u8 i8 u16 i33 u63 i63')), ['i64'], split('i64 u64 i65 u0 I8 u08')),
+      // Near -2^63, Redis's own check for an overflow overflows.
+      amount: () =>
+        mostly(`${random.int(-140, 260)}`, [INT64_MAX, '-4611686018427387904', '4294967296', '1', '-1', 'x']),
       equal: () => 'lex',
       database: () => random.pick(DATABASES),
       increment: () => mostly(`${random.int(-30, 30) / 10}`, INCREMENTS, INCREMENTS, LARGE, NO_INTEGERS),
