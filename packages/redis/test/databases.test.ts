@@ -3,6 +3,8 @@ import { mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
+import { KeyCounts } from '../src/services/key-counts.ts';
+import { OwnCluster } from '../src/services/own-cluster.ts';
 import { serveRedis } from './support/gateway.ts';
 import type { RespClient } from './support/resp-client.ts';
 
@@ -33,6 +35,18 @@ it('keeps equal names apart, and shows native clients only database 0', async ()
   expect([await last(redis, 'scan 0 match o*'), await last(redis, 'dbsize')]).toEqual(['0 only', ':2']);
   expect([await last(redis, 'reset, keys *'), await last(redis, 'get key')]).toEqual(['key', 'zero']);
   expect(await client.count()).toBe(1);
+});
+
+it('counts the keys of each database for INFO, and then pauses', async () => {
+  using redis = await gateway.open();
+  const counts = new KeyCounts(new OwnCluster({ layout: () => client.layout, connect: () => client }));
+  await last(redis, `rpush paged ${'x'.repeat(5000)}, select 10, mset a 1 b 1, copy a a db 11, copy a a db 15`);
+  await counts.tick(0);
+  await last(redis, 'flushdb');
+  await counts.tick(1000);
+  expect(counts.latest.join('')).toBe('1000000000210001');
+  await counts.tick(performance.now() + 5000);
+  expect(counts.latest.join('')).toBe('1000000000010001');
 });
 
 it.each([

@@ -8,7 +8,7 @@ import { createServer } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Address, Credential, Layout, Logger, Metrics, Settings } from '@kvorum/common';
 import type { QuotaStatus } from '@kvorum/common/internal';
-import { KvorumError } from '@kvorum/common';
+import { formatAddress, KvorumError } from '@kvorum/common';
 import { toClientName } from '@kvorum/common/internal';
 import type { Peer } from '@kvorum/redis';
 import { RedisGateway } from '@kvorum/redis';
@@ -34,6 +34,7 @@ export interface RedisPortParts {
   readonly guard: RequestGuard | undefined;
   readonly layout: () => Layout | undefined;
   readonly quotas: () => readonly QuotaStatus[];
+  readonly tokenOf: (credential: Credential) => { readonly prefixes: readonly Uint8Array[] } | undefined;
   /** Undefined while the node is starting. */
   readonly dialingNode: () => DialingNode | undefined;
 }
@@ -77,7 +78,7 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
     const serve = (stream: Socket): void => {
       const node = parts.dialingNode();
       if (node === undefined || !server.listening) stream.destroy();
-      else gateway.serve(stream, peerOf(node, parts.registry, { accepted, stream }));
+      else gateway.serve(stream, peerOf(node, parts, { accepted, stream }));
     };
     budget.onAccepted(accepted);
     if (acceptor === undefined) serve(accepted);
@@ -96,10 +97,15 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
 }
 
 /** A connection counts as a client's from its first login on. Until then it has the deadline of a handshake. */
-function peerOf(node: DialingNode, registry: ClientRegistry, sockets: Sockets): Peer {
+function peerOf(node: DialingNode, { registry, tokenOf }: RedisPortParts, sockets: Sockets): Peer {
   let connection: ClientConnection | undefined;
+  const { remoteAddress = '', remotePort = 0, localAddress = '', localPort = 0 } = sockets.stream;
   return {
+    address: formatAddress({ host: remoteAddress, port: remotePort }),
+    localAddress: formatAddress({ host: localAddress, port: localPort }),
     takesTokens: node.tls !== undefined,
+    seesAllKeys: (token) =>
+      node.tls === undefined || token === undefined || tokenOf(tokenCredential(token))?.prefixes.length === 0,
     authenticate: (password) => {
       const credential = identify(node, sockets.stream, password);
       if (credential === undefined) return undefined;

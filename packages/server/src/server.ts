@@ -306,6 +306,7 @@ async function startRedis(
       guard,
       dialingNode,
       layout: () => dialingNode()?.node.knownLayout,
+      tokenOf: (credential) => dialingNode()?.node.tokenOf(credential),
       quotas: () => running.node?.quotas ?? [],
     },
   ));

@@ -3,6 +3,7 @@ import type { Limits } from '@kvorum/common';
 import { BlockedClients } from './blocked-clients.ts';
 import { Cursors } from './cursors.ts';
 import { KeptPrefixes } from './kept-prefixes.ts';
+import { KeyCounts } from './key-counts.ts';
 import { LockWaits } from './lock-waits.ts';
 import { MessageHub } from './message-hub.ts';
 import type { GatewayNode } from './own-cluster.ts';
@@ -22,6 +23,7 @@ export class Services {
   readonly cluster: OwnCluster;
   readonly cursors: Cursors;
   readonly keptPrefixes: KeptPrefixes;
+  readonly keyCounts: KeyCounts;
   readonly lockWaits: LockWaits;
   readonly scripts: Scripts;
   readonly subscribers: SubscriberCounts;
@@ -37,6 +39,7 @@ export class Services {
     this.cluster = new OwnCluster(node);
     this.cursors = new Cursors(this.cluster, cursorBytes);
     this.keptPrefixes = new KeptPrefixes(this.cluster);
+    this.keyCounts = new KeyCounts(this.cluster);
     this.lockWaits = new LockWaits(this.cluster);
     this.scripts = new Scripts(this.cluster, redisCacheBytes - cursorBytes);
     this.subscribers = new SubscriberCounts(this.cluster);
@@ -56,6 +59,7 @@ export class Services {
     this.sweeper.tick();
     this.#unlinked.tick();
     this.#ownerless.tick();
+    this.keyCounts.tick(nowMs).catch(this.#onError);
     this.scripts.storeLate().catch(this.#onError);
   }
 

@@ -3,7 +3,7 @@ import { clientsOf } from '@kvorum/client/internal';
 import { parseInteger } from '../data/numbers.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail, map, OK, status, syntaxError } from '../resp/reply.ts';
-import { REDIS_VERSION } from './server-commands.ts';
+import { clientInfo, REDIS_VERSION } from './server-commands.ts';
 import type { SessionCommands } from './session-command.ts';
 import { withSubcommands } from './session-command.ts';
 import type { Session } from './session.ts';
@@ -44,6 +44,7 @@ export const connectionCommands: SessionCommands = {
     setname: { arity: 3, run: (session, [name]) => setName(session, name) },
     getname: { arity: 2, run: ({ name }) => name || null },
     id: { arity: 2, run: ({ id }) => id },
+    info: { arity: 2, run: clientInfo },
     list: { arity: -2, run: listClients },
     setinfo: { arity: 4, run: (_, [what]) => (/^lib-(?:name|ver)$/i.test(what) ? OK : syntaxError()) },
   }),

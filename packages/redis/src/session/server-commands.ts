@@ -1,4 +1,4 @@
-/** INFO and CONFIG GET, with what libraries and tools look for. */
+/** INFO, CLIENT INFO and CONFIG GET, with what libraries and tools look for. */
 import { checkPattern, Glob } from '../data/glob.ts';
 import { DATABASES } from '../data/names.ts';
 import type { Reply } from '../resp/reply.ts';
@@ -37,7 +37,12 @@ export const serverCommands: SessionCommands = {
   }),
 };
 
-function info({ shared }: Session, names: readonly string[]): Reply {
+function info({ shared, seesAllKeys }: Session, names: readonly string[]): Reply {
+  const counts = seesAllKeys ? shared.services.keyCounts.latest : [];
+  // Keys with a TTL are not counted apart, but exporters skip a line without those fields.
+  const databases = counts.flatMap((keys, at) =>
+    keys > 0 ? [[`db${at}`, `keys=${keys},expires=0,avg_ttl=0`] as const] : [],
+  );
   const sections = {
     Server: {
       redis_version: REDIS_VERSION,
@@ -50,7 +55,7 @@ function info({ shared }: Session, names: readonly string[]): Reply {
     Persistence: { loading: 0, aof_enabled: 1 },
     Replication: { role: 'master', connected_slaves: 0 },
     Cluster: { cluster_enabled: 0 },
-    Keyspace: {},
+    Keyspace: Object.fromEntries(databases),
   };
   const wanted = names.map((name) => name.toLowerCase());
   const wantsAll = wanted.length === 0 || wanted.some((name) => ['all', 'default', 'everything'].includes(name));
@@ -58,4 +63,16 @@ function info({ shared }: Session, names: readonly string[]): Reply {
     .filter(([title]) => wantsAll || wanted.includes(title.toLowerCase()))
     .map(([title, fields]) => [`# ${title}`, ...Object.entries(fields).map((pair) => pair.join(':')), ''].join('\r\n'));
   return { type: 'verbatim', text: `txt:${texts.join('\r\n')}` };
+}
+
+/** Has every field of Redis 7.0, because libraries require them. Those about its buffers are 0. */
+export function clientInfo({ id, peer, name, openedMs, database, subscriptions, heldBytes, protocol }: Session): Reply {
+  const fields = [
+    `id=${id} addr=${peer.address} laddr=${peer.localAddress} fd=0 name=${name}`,
+    `age=${Math.floor((performance.now() - openedMs) / 1000)} idle=0 flags=${subscriptions.size > 0 ? 'P' : 'N'}`,
+    `db=${database} sub=${subscriptions.countOf('channel')} psub=${subscriptions.countOf('pattern')} ssub=0 multi=-1`,
+    `qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=${heldBytes}`,
+    `events=r cmd=client|info user=default redir=-1 resp=${protocol}`,
+  ];
+  return { type: 'verbatim', text: `txt:${fields.join(' ')}\n` };
 }

@@ -32,10 +32,15 @@ import { allCommands, sessionCommands, sessionUsesDatabase } from './table.ts';
 
 /** What the node knows about the other end of a connection. @internal */
 export interface Peer {
+  /** The two ends of the socket, as `HOST:PORT`. */
+  readonly address: string;
+  readonly localAddress: string;
   /** False on a node without security, which ignores passwords. */
   readonly takesTokens: boolean;
   /** Returns undefined for a wrong password, and for none where one is needed. Throws a `KvorumError` for other refusals. */
   authenticate(password: string | undefined): Caller | undefined;
+  /** Whether the caller with this password has no prefixes. */
+  seesAllKeys(password: string | undefined): boolean;
   /** The client has set its name, or cleared it. */
   onNamed?(name: string): void;
 }
@@ -50,6 +55,7 @@ const [OK, QUEUED] = ['+OK\r\n', '+QUEUED\r\n'];
 
 export class Session {
   readonly id: number;
+  readonly openedMs = performance.now();
   readonly shared: Shared;
   readonly peer: Peer;
   readonly multi: Multi;
@@ -114,6 +120,10 @@ export class Session {
     } catch (cause) {
       return !(cause instanceof KvorumError && cause.retryable);
     }
+  }
+
+  get seesAllKeys(): boolean {
+    return this.peer.seesAllKeys(this.#password);
   }
 
   /** Empty without a login. */

@@ -49,6 +49,10 @@ export class Subscriptions implements Subscriber, Claimant {
     return this.#session.outlet.backlogBytes;
   }
 
+  countOf(kind: SubscriptionKind): number {
+    return this.#active[kind].size;
+  }
+
   push(text: string): boolean {
     return this.#session.outlet.push(text);
   }

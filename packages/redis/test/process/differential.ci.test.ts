@@ -407,6 +407,7 @@ describe.runIf(canCompare)('the gateway replies as redis-server does', () => {
         ...[
           'hello',
           'hello 3 setname a',
+          'client info',
           'client getname',
           'get a',
           'reset',
@@ -428,6 +429,7 @@ describe.runIf(canCompare)('the gateway replies as redis-server does', () => {
         ],
         ...[
           'select 1',
+          'client info',
           'select -1',
           'select 2147483648',
           'select x',

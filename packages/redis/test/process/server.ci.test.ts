@@ -29,6 +29,8 @@ describe('a secured server', () => {
     endpoint = cluster.endpoints[0];
     connectWith = (token) => cluster.connectWith(token);
     admin = await connectWith(cluster.security.adminToken);
+    // Usually in time for the first count of keys.
+    await admin.put('counted', '');
   }, 2 * WAIT_MS_MAX);
 
   async function open(): Promise<RespClient> {
@@ -148,6 +150,9 @@ describe('a secured server', () => {
       ['-NOPERM', 'rename', 'foreign', 'app/taken'],
       ['-NOPERM', 'rename', 'app/renamed', 'other'],
       ['-NOPERM', 'eval', "return redis.call('lindex', 'for' .. 'eign', 100)", 0],
+      ['-NOPERM', 'copy', 'foreign', 'app/taken'],
+      ['-NOPERM', 'copy', 'app/renamed', 'other', 'db', 2],
+      ['-NOPERM', 'memory', 'usage', 'foreign'],
       ['-NOPERM', 'keys', '*'],
       ['-NOPERM', 'scan', 0],
       ['-NOPERM', 'dbsize'],
@@ -163,6 +168,16 @@ describe('a secured server', () => {
       [':200', 'llen', 'foreign'],
       [':199', 'llen', 'app/renamed'],
     ]);
+  });
+
+  it('shows key counts only to a token without prefixes', async () => {
+    using whole = await logIn('exporter', 'reader');
+    using limited = await logIn('limited-exporter', 'reader', ['app/']);
+    await expect
+      .poll(() => whole.call('info'), { timeout: WAIT_MS_MAX })
+      .toMatch(/^db\d+:keys=\d+,expires=0,avg_ttl=0\r$/m);
+    expect(await limited.call('info')).not.toContain('keys=');
+    expect(await limited.call('client', 'info')).toContain(` laddr=127.0.0.1:${port} `);
   });
 
   it('lets a token with prefixes import and measure collections under a quota, but write no page without an owner', async () => {

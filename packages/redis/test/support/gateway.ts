@@ -36,7 +36,10 @@ export async function serveRedis(
   const refused: string[] = [];
   const accountOf = (token: string) => unlistedAccount([token], (resource) => refused.push(`${token} ${resource}`));
   const peer = {
+    address: '127.0.0.1:1',
+    localAddress: '127.0.0.1:2',
     takesTokens: false,
+    seesAllKeys: () => true,
     authenticate: (token?: string) => ({
       id: token?.split('/')[0] ?? 'anonymous',
       account: token === undefined ? undefined : accountOf(token),
