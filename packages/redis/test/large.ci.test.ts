@@ -3,6 +3,7 @@ import { transactionPartsOf } from '@kvorum/client/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { Reader } from '../src/execution/reader.ts';
+import { LargeRequests } from '../src/execution/large-requests.ts';
 import { Store } from '../src/execution/store.ts';
 import { LockWaits } from '../src/services/lock-waits.ts';
 import { serveRedis } from './support/gateway.ts';
@@ -80,6 +81,15 @@ it('commits a MULTI while another node keeps writing any of its keys', async () 
   await writing;
   expect(replies.at(-1)).toMatch(`*${KEYS}\r\n`);
   expect(commit.mock.calls.length).toBeLessThan(6);
+});
+
+it('deletes keys together whose values are too much for one log entry to read', async () => {
+  const commit = vi.spyOn(LargeRequests.prototype, 'run');
+  onTestFinished(() => commit.mockRestore());
+  const keys = times(1001, (at) => `{heavy}${at}`);
+  for (const key of keys.slice(0, 34)) await cluster.client.put(key, new Uint8Array(1e6));
+  expect(await redis.call('del', ...keys)).toBe(':34\r\n');
+  expect(commit).toHaveResolvedWith(34);
 });
 
 it('refuses a request beyond the limits of its budget, and writes nothing', async () => {

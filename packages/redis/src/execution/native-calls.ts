@@ -41,8 +41,7 @@ export function callNatively(host: Host, request: Request): Promise<Reply | unde
   const call = calls.get(words[0] as string);
   // An invalid name has no key.
   if (call === remove && request.keys.length !== words.length - 1) return undefined;
-  if (call === remove)
-    return request.keys.length > BATCH_KEYS_MAX ? removeMany(host, request) : remove(store.client, request.keys);
+  if (call === remove) return request.keys.length > 1 ? removeMany(host, request) : remove(store.client, request.keys);
   return call?.(store.client, argumentsOf(words.with(1, request.keys[0] as string)));
 }
 
@@ -69,18 +68,24 @@ function add(client: Client, key: string, delta: bigint): Promise<Reply | undefi
 async function removeMany(host: Host, { keys, bytes }: Request): Promise<number> {
   try {
     if (keys.length <= UNDIVIDED_STEPS_MAX && bytes <= BATCH_BYTES_MAX) return await removeAtOnce(host.store, keys);
-    return await host.large.run(host, async ({ store }) => {
-      const steps = new Map<string, KeyStep>();
-      await forEachInSlices(keys, (name) => {
-        const key = toBytes(name);
-        checkKeyCount(steps.set(name, { key, operation: { type: 'delete', key } }).size, host.large.limits.keysMax);
-      });
-      return (await store.parts.commitLarge(steps.values())).deleted;
-    });
   } catch (cause) {
+    if (!hasCode(cause, 'too-large')) throw cause;
+  }
+  return removeInParts(host, keys).catch((cause: unknown) => {
     if (!hasCode(cause, 'too-large') || bytes > REQUEST_BYTES_MAX) throw cause;
     return remove(host.store.client, keys);
-  }
+  });
+}
+
+function removeInParts(host: Host, keys: readonly string[]): Promise<number> {
+  return host.large.run(host, async ({ store }) => {
+    const steps = new Map<string, KeyStep>();
+    await forEachInSlices(keys, (name) => {
+      const key = toBytes(name);
+      checkKeyCount(steps.set(name, { key, operation: { type: 'delete', key } }).size, host.large.limits.keysMax);
+    });
+    return (await store.parts.commitLarge(steps.values())).deleted;
+  });
 }
 
 async function removeAtOnce(store: Host['store'], keys: readonly string[]): Promise<number> {
