@@ -15,7 +15,7 @@ export const REDIS_THREAD = fromRoot('packages/redis/dist/bundle/redis-thread.cj
 /** Returns the chunks. */
 export async function bundleThreads() {
   const tree = await bundleThread('packages/server/src/adapters/storage/tree-thread/tree-thread.ts', TREE_THREAD);
-  const redis = await bundleThread('packages/redis/src/execution/thread-main.ts', REDIS_THREAD, [embedLua()]);
+  const redis = await bundleThread('packages/redis/src/execution/threads/thread-main.ts', REDIS_THREAD, [embedLua()]);
   writeIfChanged(path.join(path.dirname(REDIS_THREAD), 'LICENSES'), licensesOf([redis]));
   return [tree, redis];
 }

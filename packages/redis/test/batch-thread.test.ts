@@ -2,11 +2,11 @@ import { EventEmitter } from 'node:events';
 import type { Worker } from 'node:worker_threads';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { BatchThread } from '../src/execution/batch-thread.ts';
-import type { Reader } from '../src/execution/reader.ts';
+import { BatchThread } from '../src/execution/threads/batch-thread.ts';
+import type { Reader } from '../src/execution/transaction/reader.ts';
 import type { Batch } from '../src/execution/run-batch.ts';
-import type { ThreadTask } from '../src/execution/thread-protocol.ts';
-import { STEP } from '../src/execution/thread-protocol.ts';
+import type { ThreadTask } from '../src/execution/threads/thread-protocol.ts';
+import { STEP } from '../src/execution/threads/thread-protocol.ts';
 import { ordinaryLimits } from '../src/limits.ts';
 
 const BATCH = { ...ordinaryLimits(1024), steps: [] } as unknown as Batch;

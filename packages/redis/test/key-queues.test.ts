@@ -1,6 +1,6 @@
 /** The queues of a gateway, over a model of optimistic commits in virtual time. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { KeyQueues } from '../src/execution/key-queues.ts';
+import { KeyQueues } from '../src/execution/scheduling/key-queues.ts';
 
 interface Job {
   keys: string[];

@@ -2,9 +2,9 @@
 import { transactionPartsOf } from '@kvorum/client/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { Reader } from '../src/execution/reader.ts';
-import { LargeRequests } from '../src/execution/large-requests.ts';
-import { Store } from '../src/execution/store.ts';
+import { Reader } from '../src/execution/transaction/reader.ts';
+import { LargeRequests } from '../src/execution/scheduling/large-requests.ts';
+import { Store } from '../src/execution/transaction/store.ts';
 import { LockWaits } from '../src/services/lock-waits.ts';
 import { serveRedis } from './support/gateway.ts';
 

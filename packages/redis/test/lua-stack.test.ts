@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LuaStack, STACK_BYTES } from '../src/execution/lua-stack.ts';
+import { LuaStack, STACK_BYTES } from '../src/execution/lua/lua-stack.ts';
 
 it('is aligned within its block, and notices a frame that reaches the end of it', () => {
   const [start, HEAPU8] = [24, new Uint8Array(2 * STACK_BYTES)];

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { pack, unpack } from '../src/execution/pieces.ts';
+import { pack, unpack } from '../src/execution/threads/pieces.ts';
 
 it('restores long lists and maps wherever they are', async () => {
   const length = fc.constantFrom(0, 1, 2048, 2049, 4096, 5000);

@@ -1,7 +1,7 @@
 /** The Redis port under quotas. A sole node leads every partition, so its quotas are exact. */
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { Store } from '../src/execution/store.ts';
+import { Store } from '../src/execution/transaction/store.ts';
 import { Sweeper } from '../src/services/sweeper.ts';
 import { serveRedis } from './support/gateway.ts';
 import type { Word } from './support/resp-client.ts';

@@ -1,7 +1,7 @@
 /** The bound on what running transactions have read. */
 import { unlistedAccount } from '@kvorum/common/internal';
 import { expect, it } from 'vitest';
-import { ReadBudget } from '../src/execution/read-budget.ts';
+import { ReadBudget } from '../src/execution/transaction/read-budget.ts';
 
 const READ_BYTES_MAX = 1024 * 1024;
 const SHOP = unlistedAccount(['shop']);

@@ -4,12 +4,12 @@ import type { Reservation, TransactionParts } from '@kvorum/client/internal';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
-import type { Queued } from '../src/execution/key-queues.ts';
-import { KeyQueues } from '../src/execution/key-queues.ts';
-import { Reader } from '../src/execution/reader.ts';
+import type { Queued } from '../src/execution/scheduling/key-queues.ts';
+import { KeyQueues } from '../src/execution/scheduling/key-queues.ts';
+import { Reader } from '../src/execution/transaction/reader.ts';
 import { requestOf } from '../src/execution/request.ts';
-import { Store } from '../src/execution/store.ts';
-import { Turn } from '../src/execution/turn.ts';
+import { Store } from '../src/execution/transaction/store.ts';
+import { Turn } from '../src/execution/transaction/turn.ts';
 import { RequestParser } from '../src/resp/request-parser.ts';
 import { serveRedis } from './support/gateway.ts';
 

@@ -9,7 +9,7 @@ import type { Script } from '../commands/scripts.ts';
 import { keyOf } from '../data/names.ts';
 import type { Step } from '../execution/request.ts';
 import { RequestBuilder } from '../execution/request.ts';
-import type { Store } from '../execution/store.ts';
+import type { Store } from '../execution/transaction/store.ts';
 import { BATCH_KEYS_MAX, RETRY_MS_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import { encodeReply } from '../resp/encode-reply.ts';

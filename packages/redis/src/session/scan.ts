@@ -13,8 +13,8 @@ import { INVALID_CURSOR, parseCursor, parseScanOptions } from '../commands/scan-
 import { cursorOf, placeInRun, RUN_PAGES_MAX, runIdOf, RUNS_VERSION } from '../data/cursor.ts';
 import { encodeItems, parseItems } from '../data/items.ts';
 import { storedTypeOf } from '../data/value.ts';
-import type { Hold } from '../execution/read-budget.ts';
-import { listedPrefix } from '../execution/store.ts';
+import type { Hold } from '../execution/transaction/read-budget.ts';
+import { listedPrefix } from '../execution/transaction/store.ts';
 import { ARGUMENT_BYTES, KEY_BYTES_MAX, LISTING_BYTES } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail, fromBytes, toBytes } from '../resp/reply.ts';

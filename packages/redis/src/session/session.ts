@@ -15,7 +15,7 @@ import { dataCommands, usesDatabase } from '../commands/table.ts';
 import { failureReply, isExpected } from '../execution/failures.ts';
 import type { Step } from '../execution/request.ts';
 import { commandOf, hasCommand, isRequest, requestOf } from '../execution/request.ts';
-import type { Store } from '../execution/store.ts';
+import type { Store } from '../execution/transaction/store.ts';
 import { RETRY_MS_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import { encodeReply } from '../resp/encode-reply.ts';

@@ -9,12 +9,12 @@
  * State: the templates of each script, and the last number of each series.
  */
 import { LRUCache } from 'lru-cache';
-import type { Arguments } from '../commands/command.ts';
-import type { Script } from '../commands/scripts.ts';
-import type { Draft } from '../data/draft.ts';
-import { isReadAhead, parseQuery } from '../data/names.ts';
-import type { Step } from './request.ts';
-import { isRequest, scriptIn } from './request.ts';
+import type { Arguments } from '../../commands/command.ts';
+import type { Script } from '../../commands/scripts.ts';
+import type { Draft } from '../../data/draft.ts';
+import { isReadAhead, parseQuery } from '../../data/names.ts';
+import type { Step } from '../request.ts';
+import { isRequest, scriptIn } from '../request.ts';
 
 /** Literal text, and the indexes of arguments. */
 type Template = readonly (string | number)[];

@@ -5,12 +5,12 @@
 import type { Version } from '@kvorum/common';
 import { TRANSACTION_READ_BYTES_MAX } from '@kvorum/common';
 import { HIDDEN_KEYS_VERSION, LARGE_TRANSACTION_BYTES_MAX } from '@kvorum/common/internal';
-import type { Change, Reads } from '../data/draft-host.ts';
-import { isHiddenKey } from '../data/names.ts';
-import type { Collection } from '../data/value.ts';
-import { decodeLink } from '../data/value.ts';
-import { largeCollectionIn, Writes } from '../data/writes.ts';
-import { RESULT_BYTES_MAX } from '../limits.ts';
+import type { Change, Reads } from '../../data/draft-host.ts';
+import { isHiddenKey } from '../../data/names.ts';
+import type { Collection } from '../../data/value.ts';
+import { decodeLink } from '../../data/value.ts';
+import { largeCollectionIn, Writes } from '../../data/writes.ts';
+import { RESULT_BYTES_MAX } from '../../limits.ts';
 import type { Store } from './store.ts';
 
 interface Whole {

@@ -1,14 +1,14 @@
 /** The commands as `redis.call` offers them. Stateless. */
-import { argumentsOf, hasArity } from '../commands/command.ts';
-import { checkDatabase } from '../commands/databases.ts';
-import { parseCursor, parseScanOptions } from '../commands/scan-options.ts';
-import type { Script } from '../commands/scripts.ts';
-import { notInScripts } from '../commands/scripts.ts';
-import { dataCommands, runCommand, usesDatabase } from '../commands/table.ts';
-import type { Draft } from '../data/draft.ts';
-import { typeOf } from '../data/value.ts';
-import type { Reply } from '../resp/reply.ts';
-import { fail } from '../resp/reply.ts';
+import { argumentsOf, hasArity } from '../../commands/command.ts';
+import { checkDatabase } from '../../commands/databases.ts';
+import { parseCursor, parseScanOptions } from '../../commands/scan-options.ts';
+import type { Script } from '../../commands/scripts.ts';
+import { notInScripts } from '../../commands/scripts.ts';
+import { dataCommands, runCommand, usesDatabase } from '../../commands/table.ts';
+import type { Draft } from '../../data/draft.ts';
+import { typeOf } from '../../data/value.ts';
+import type { Reply } from '../../resp/reply.ts';
+import { fail } from '../../resp/reply.ts';
 
 export interface Caller {
   readonly draft: Draft;

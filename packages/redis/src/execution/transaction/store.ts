@@ -7,15 +7,15 @@ import { KEEP_EXPIRY, KEY_TTL_MS_MIN, KvorumError, NO_EXPIRY } from '@kvorum/com
 import type { ClientAccount } from '@kvorum/common/internal';
 import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
 import { LRUCache } from 'lru-cache';
-import type { Change, Reads, Shape, Ttl } from '../data/draft-host.ts';
-import { Glob, matches, TOO_SLOW } from '../data/glob.ts';
-import { encodeItems } from '../data/items.ts';
-import { databasePrefix, isHiddenKey } from '../data/names.ts';
-import { headKeyOf } from '../data/pages.ts';
-import { newIdBeside } from '../data/writes.ts';
-import { ARGUMENT_BYTES, BATCH_BYTES_MAX, BATCH_KEYS_MAX, KEY_BYTES_MAX, LISTING_BYTES } from '../limits.ts';
-import { fromBytes, toBytes } from '../resp/reply.ts';
-import type { Services } from '../services/services.ts';
+import type { Change, Reads, Shape, Ttl } from '../../data/draft-host.ts';
+import { Glob, matches, TOO_SLOW } from '../../data/glob.ts';
+import { encodeItems } from '../../data/items.ts';
+import { databasePrefix, isHiddenKey } from '../../data/names.ts';
+import { headKeyOf } from '../../data/pages.ts';
+import { newIdBeside } from '../../data/writes.ts';
+import { ARGUMENT_BYTES, BATCH_BYTES_MAX, BATCH_KEYS_MAX, KEY_BYTES_MAX, LISTING_BYTES } from '../../limits.ts';
+import { fromBytes, toBytes } from '../../resp/reply.ts';
+import type { Services } from '../../services/services.ts';
 import { HotKeys } from './hot-keys.ts';
 import type { Hold, ReadBudget } from './read-budget.ts';
 

@@ -5,7 +5,7 @@
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { RESULT_BYTES_MAX } from '../limits.ts';
+import { RESULT_BYTES_MAX } from '../../limits.ts';
 
 /** Above the young generation, which V8 collects cheaply, so that small batches cause no full collection. */
 const GARBAGE_BYTES_MIN = 8 * 1024 * 1024;

@@ -7,11 +7,11 @@
 import type { Worker } from 'node:worker_threads';
 import { Gate } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
-import type { RunLimits } from '../limits.ts';
-import { ReadBudget } from './read-budget.ts';
-import { Runners } from './runners.ts';
-import { Store } from './store.ts';
-import type { TransactionHost } from './transact.ts';
+import type { RunLimits } from '../../limits.ts';
+import { ReadBudget } from '../transaction/read-budget.ts';
+import { Runners } from '../threads/runners.ts';
+import { Store } from '../transaction/store.ts';
+import type { TransactionHost } from '../transaction/transact.ts';
 
 export class LargeRequests {
   readonly limits: RunLimits;

@@ -1,6 +1,6 @@
 /** The pages that one thread has lately read or written. Their stamps tell whether they are current. */
 import { LRUCache } from 'lru-cache';
-import type { DraftHost } from '../data/draft-host.ts';
+import type { DraftHost } from '../../data/draft-host.ts';
 
 const ENTRY_BYTES = 256;
 /** Of `redisResultBytesMax`, for each of the three threads. */

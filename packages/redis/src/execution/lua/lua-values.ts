@@ -1,11 +1,11 @@
 /** Converts between replies and the values of the Lua engine. Stateless. */
 import type { ReplyValue } from 'lua-redis-wasm';
-import type { Script } from '../commands/scripts.ts';
-import { formatDouble, readDouble } from '../data/numbers.ts';
-import type { Protocol } from '../resp/encode-reply.ts';
-import { inPairs } from '../resp/encode-reply.ts';
-import type { Reply } from '../resp/reply.ts';
-import { double, error, fromBytes, status, toBytes } from '../resp/reply.ts';
+import type { Script } from '../../commands/scripts.ts';
+import { formatDouble, readDouble } from '../../data/numbers.ts';
+import type { Protocol } from '../../resp/encode-reply.ts';
+import { inPairs } from '../../resp/encode-reply.ts';
+import type { Reply } from '../../resp/reply.ts';
+import { double, error, fromBytes, status, toBytes } from '../../resp/reply.ts';
 
 /** `toBuffer` converts each bulk string, and may count it. */
 export function toLua(reply: Reply, protocol: Protocol, toBuffer: (text: string) => Buffer): ReplyValue {

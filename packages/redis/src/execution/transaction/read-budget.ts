@@ -7,8 +7,8 @@
 import { Gate } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { RESULT_BYTES_MAX } from '../limits.ts';
-import { checkResultBytes } from '../resp/encode-reply.ts';
+import { RESULT_BYTES_MAX } from '../../limits.ts';
+import { checkResultBytes } from '../../resp/encode-reply.ts';
 
 /** Reports the size of the reads so far. If it throws, the work must end with that error, and must not have written. */
 export type Hold = (bytes: number) => void;

@@ -6,7 +6,7 @@
  * State: the keys of the running batches, and the waiting jobs in order of arrival. Invariants: only an urgent job overtakes an earlier one that
  * shares a key with it; a job waits only for a running batch, or behind a job that does.
  */
-import { BATCH_BYTES_MAX, BATCH_KEYS_MAX } from '../limits.ts';
+import { BATCH_BYTES_MAX, BATCH_KEYS_MAX } from '../../limits.ts';
 
 export interface Queued {
   readonly keys: readonly string[];

@@ -1,6 +1,6 @@
 /** What batch-thread.ts and thread-main.ts send each other. */
-import type { Stored } from '../data/draft-host.ts';
-import type { Batch, Outcome } from './run-batch.ts';
+import type { Stored } from '../../data/draft-host.ts';
+import type { Batch, Outcome } from '../run-batch.ts';
 
 /** A place in the shared memory: the index of the step that is running, or -1 before the first. */
 export const STEP = 0;

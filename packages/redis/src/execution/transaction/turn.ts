@@ -7,11 +7,11 @@
  */
 import type { Reservation } from '@kvorum/client/internal';
 import { RESERVATION_MS } from '@kvorum/common/internal';
-import { databasePrefix } from '../data/names.ts';
-import { KEY_BYTES_MAX } from '../limits.ts';
-import { toBytes } from '../resp/reply.ts';
-import type { Request, Step } from './request.ts';
-import { hasScript, isRequest } from './request.ts';
+import { databasePrefix } from '../../data/names.ts';
+import { KEY_BYTES_MAX } from '../../limits.ts';
+import { toBytes } from '../../resp/reply.ts';
+import type { Request, Step } from '../request.ts';
+import { hasScript, isRequest } from '../request.ts';
 import type { Store } from './store.ts';
 
 /** Scripts that conflict on fewer keys, such as transfers between accounts, can mostly run in parallel. */

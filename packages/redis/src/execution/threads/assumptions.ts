@@ -5,7 +5,7 @@
  *
  * State: the keys that were guessed or assumed in one run, and the number of its waits for other keys.
  */
-import { isReadAhead, parseQuery } from '../data/names.ts';
+import { isReadAhead, parseQuery } from '../../data/names.ts';
 
 const WAITS_MAX = 8;
 

@@ -7,12 +7,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RecordRead, Reservation } from '@kvorum/client/internal';
 import { isSnapshot } from '@kvorum/client/internal';
-import type { Stored } from '../data/draft-host.ts';
-import { isReadAhead, KEPT_PREFIXES, parseQuery, queryOf } from '../data/names.ts';
-import { headKeyOf, smallPagesOf, STAMP_BYTES } from '../data/pages.ts';
-import { decodeLink } from '../data/value.ts';
-import { fromBytes, toBytes } from '../resp/reply.ts';
-import type { Tables } from '../services/subscriber-counts.ts';
+import type { Stored } from '../../data/draft-host.ts';
+import { isReadAhead, KEPT_PREFIXES, parseQuery, queryOf } from '../../data/names.ts';
+import { headKeyOf, smallPagesOf, STAMP_BYTES } from '../../data/pages.ts';
+import { decodeLink } from '../../data/value.ts';
+import { fromBytes, toBytes } from '../../resp/reply.ts';
+import type { Tables } from '../../services/subscriber-counts.ts';
 import type { Hold } from './read-budget.ts';
 import type { Store } from './store.ts';
 import { READ_BYTES } from './store.ts';
