@@ -21,3 +21,5 @@ export { type Risk, riskOf } from './api/risky-options.ts';
 export { IncompleteRestore, MissingPages, missingPagesText } from './api/missing-pages.ts';
 export type { KeyStep } from './core/procedures/large-transaction.ts';
 export { forEachInSlices } from './api/time-slices.ts';
+export { KeyQueue } from './api/key-queue.ts';
+export { nextAction } from './core/procedures/contention.ts';

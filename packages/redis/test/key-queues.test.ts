@@ -70,3 +70,11 @@ it('lets a batch that retries take the jobs that wait for it, and none that woul
   expect(takers[0]?.().map(({ keys }) => keys.join(''))).toEqual(['ab', 'a']);
   expect([takers.length, queues.isTaken('b')]).toEqual([2, true]);
 });
+
+it('lets an urgent job pass those that wait, but not the one that runs', async () => {
+  const batches: string[] = [];
+  const queues = new KeyQueues(async (jobs) => void batches.push(jobs.map(({ name }) => name).join('')));
+  for (const name of 'abUc') queues.add({ name, keys: ['k'], bytes: 1, isUrgent: name === 'U' });
+  await vi.advanceTimersByTimeAsync(0);
+  expect(batches).toEqual(['a', 'Ubc']);
+});

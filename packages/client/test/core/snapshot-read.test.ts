@@ -101,6 +101,8 @@ it('notices that two keys were never absent together', () => {
 /** A body that only reads wants no keys. */
 const withoutReservations = () => ({
   reservation: new Reservation({ clock: new ManualClock(), random: { nextUint32: () => 0 } }, undefined as never),
+  hasOwnRival: () => false,
+  queue: () => now(undefined),
   reserve: () => expect.unreachable(),
 });
 

@@ -62,6 +62,9 @@ export function runTransaction(app: Application, body: Body, done: (end: Transac
   const reservation = new Reservation(requests, app.core);
   const transactionHost: TransactionHost = {
     reservation,
+    // The application runs one transaction at a time. A wrong belief in a rival of its own must cost only one attempt.
+    hasOwnRival: () => host.random.int(0, 3) === 0,
+    queue: () => requests.pause(0),
     reserve: () => reservation.acquire(),
     random: host.random,
     guard: undefined,

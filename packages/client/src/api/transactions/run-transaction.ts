@@ -79,26 +79,20 @@ export async function runTransaction<Result>(
     waiting<void>((finish) => [clock.setTimer(delayMs, finish), context.failOnClose(finish)]);
   const nextTurn = () => new Promise<void>((resolve) => clock.defer(resolve));
   let turn: OwnTurn | undefined;
-  const awaitTurn = waiting<void>((finish) => {
-    const { reads = [], writes = [] } = latest ?? {};
-    const keys = writes.length === 0 ? [] : [...reads, ...writes].map(({ key }) => bytesToMapKey(key));
-    turn = takeTurn(context, keys, finish);
-    return [setDeadline(clock, leftMs, finish), context.failOnClose(finish)];
-  });
+  const awaitTurn = (keys: readonly Uint8Array[]) =>
+    waiting<void>((finish) => {
+      turn = takeTurn(context, keys.map(bytesToMapKey), finish);
+      return [setDeadline(clock, leftMs, finish), context.failOnClose(finish)];
+    });
+  const isQueuedFor = (key: Uint8Array): boolean => turns.firstAt(bytesToMapKey(key)) !== undefined;
   // A first attempt that may be repeated yields to the transactions that have had a conflict already.
   const mustYield = ({ reads, writes }: Attempt<Result>): boolean =>
-    turn === undefined &&
-    attemptsMax > 1 &&
-    reads.length > 0 &&
-    writes.some(({ key }) => turns.firstAt(bytesToMapKey(key)) !== undefined);
+    turn === undefined && attemptsMax > 1 && reads.length > 0 && writes.some(({ key }) => isQueuedFor(key));
   // A wait at a leader is progress, for the transactions and updates that queue behind this one.
   const onAnswer = (): void => {
     turn?.extend();
     options[ON_PROGRESS]?.();
   };
-  // A transaction that had to queue has probably conflicted with this client's own. Its turn then suffices, and needs no request.
-  const mustReserve = ({ attempt }: Attempt<Result>): boolean =>
-    attempt > 1 || attemptsMax === 2 || turn?.hasQueued !== true || (context.reservingTurns -= 1) >= 0;
   // Each step observes the signal itself, and the body cannot be stopped.
   const host: TransactionHost = {
     random,
@@ -106,10 +100,9 @@ export async function runTransaction<Result>(
     attemptsMax,
     leftMs,
     reservation,
-    *reserve() {
-      if (mustReserve(latest as Attempt<Result>))
-        yield* awaiting(() => reserve(context, reservation, leftMs(), onAnswer, signal));
-    },
+    hasOwnRival: (keys) => keys.some(isQueuedFor) && (context.reservingTurns -= 1) < 0,
+    queue: (keys) => awaiting(() => toPromise(awaitTurn(keys), signal, 'the transaction')),
+    reserve: () => awaiting(() => reserve(context, reservation, leftMs(), onAnswer, signal)),
     isFinalized: hasDistributed(layout),
     read: (keys) => awaiting(() => Promise.all(keys.map(get))),
     removals: (keys) => request(reads.removals(keys)),
@@ -125,7 +118,6 @@ export async function runTransaction<Result>(
         if (turn !== undefined) context.reservingTurns = RESERVING_TURNS;
         turn?.end();
         await toPromise(sleep(delayMs), signal, 'the transaction');
-        await toPromise(awaitTurn, signal, 'the transaction');
       }),
   };
   const steps = transact(host, (number, reader) => {
@@ -139,8 +131,6 @@ export async function runTransaction<Result>(
 }
 
 interface OwnTurn {
-  /** Whether another transaction of the client came first. */
-  readonly hasQueued: boolean;
   extend(): void;
   /** Ends the turn, or the wait for it. */
   end(): void;
@@ -161,7 +151,7 @@ function takeTurn({ clock, turns }: ClientContext, keys: readonly string[], onTu
     cancelTimer?.();
     turns.leave(turn);
   };
-  return { hasQueued: cancelTimer === undefined, extend, end };
+  return { extend, end };
 }
 
 function checkAttempts(attempts: number): number {

@@ -12,7 +12,7 @@ import { setDeadline, waiting } from '../../core/procedures/steps.ts';
 import { checkSignal } from '../arguments.ts';
 import { toPromise } from '../bridge.ts';
 import type { ClientContext } from '../context.ts';
-import type { Turn } from '../key-queue.ts';
+import type { QueuePosition } from '../key-queue.ts';
 import { KeyQueue } from '../key-queue.ts';
 import type { CallOptions } from '../key-value.ts';
 import { ON_PROGRESS } from './run-transaction.ts';
@@ -23,7 +23,7 @@ export const WAITING_UPDATES_MAX = 16_384;
 /** Runs the caller's callback. Rejects if the update is cancelled or times out while the callback is pending. */
 export type Supervise = <Value>(callback: () => Value | Promise<Value>) => Promise<Value>;
 
-interface Update extends Turn {
+interface Update extends QueuePosition {
   readonly line: Line;
   readonly signal: AbortSignal | undefined;
   /** Undefined if the call has no `timeoutMs`. */

@@ -1,5 +1,5 @@
 /**
- * The commit and retry logic of `client.transaction()`: optimistic concurrency control. Stateless.
+ * The commit and retry logic of `client.transaction()`: optimistic concurrency control, with the policy of contention.ts. Stateless.
  *
  * Invariants:
  * 1. The body runs again only after an attempt that certainly wrote nothing, so at most one attempt commits.
@@ -10,12 +10,14 @@
  */
 import type { AtomicCommand, TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import type { NextAction } from './contention.ts';
+import { nextAction } from './contention.ts';
 import { throwAsNotApplied } from './errors.ts';
 import type { Reservation } from './reservation.ts';
 import type { RetryHost, RetryPolicy } from './retry.ts';
-import { retry } from './retry.ts';
+import { backoffMs } from './retry.ts';
 import type { KeyRead, KeyReader, PinnedReader, ReadHost } from './snapshot-read.ts';
-import { isLostSnapshot, isSnapshot, steadyBetween, TRIES_BEFORE_PIN } from './snapshot-read.ts';
+import { isLostSnapshot, isSnapshot, steadyBetween } from './snapshot-read.ts';
 import type { Steps } from './steps.ts';
 
 /** One run of the body, which fills in the other fields. */
@@ -33,7 +35,11 @@ export interface TransactionHost extends RetryHost, ReadHost {
   /** Whether the cluster has version 3. */
   readonly isFinalized: boolean;
   readonly reservation: Reservation;
-  /** Runs `reservation.acquire`, unless the host has a cheaper remedy for the conflict. */
+  /** Whether a conflict on these keys probably came from the client's own transactions. */
+  hasOwnRival(keys: readonly Uint8Array[]): boolean;
+  /** Waits for the client's earlier transactions on these keys. The place in the queue lasts until the next `pause`. */
+  queue(keys: readonly Uint8Array[]): Steps<void>;
+  /** Runs `reservation.acquire`. */
   reserve(): Steps<void>;
   /** The time until the transaction's deadline. */
   leftMs(): number;
@@ -41,38 +47,44 @@ export interface TransactionHost extends RetryHost, ReadHost {
   commit(command: AtomicCommand): Steps<boolean>;
 }
 
+const BACKOFF: RetryPolicy = { pauseMsMin: 2, pauseMsMax: 1000 };
+
 /** The body that `begin` returns must read through `reader`. */
-export function transact<Result>(
+export function* transact<Result>(
   host: TransactionHost,
   begin: (attempt: number, reader: KeyReader) => BodyRun<Result>,
 ): Steps<Result> {
-  let readOnlyConflicts = 0;
-  // The body may throw the `conflict` of another transaction, so the code alone does not justify a retry.
-  let conflict: KvorumError | undefined;
-  const policy: RetryPolicy = {
-    pauseMsMin: 2,
-    pauseMsMax: 1000,
-    mayRetry: (error, attempt, pauseMs) => error === conflict && attempt < host.attemptsMax && pauseMs < host.leftMs(),
-  };
-  return retry(host, policy, function* (attempt) {
-    const isStarved = readOnlyConflicts > 0 && readOnlyConflicts % TRIES_BEFORE_PIN === 0;
-    const { reservation } = host;
+  const { reservation, attemptsMax } = host;
+  let readOnlyStreak = 0;
+  let action: NextAction | undefined;
+  for (let attempt = 1; ; attempt += 1) {
+    let body: BodyRun<Result>;
     let pinned: PinnedReader | undefined;
     try {
-      if (reservation.isWanted) yield* host.reserve();
-      if (isStarved) pinned = yield* host.pin();
-      const body = begin(attempt, pinned ?? host);
+      if (action !== 'queue' && reservation.isWanted) yield* host.reserve();
+      // A reader may lack the right to reserve, so it takes a cluster snapshot instead.
+      if (action === 'reserve' && readOnlyStreak > 0) pinned = yield* host.pin();
+      body = begin(attempt, pinned ?? host);
       const committed = yield* runAndCommit(host, body, pinned);
       if (committed !== undefined) return committed.result;
-      readOnlyConflicts = body.writes.length === 0 ? readOnlyConflicts + 1 : 0;
-      if (body.writes.length > 0) reservation.want(body.reads.map(keyOf), body.writes.map(keyOf));
-      conflict = Object.assign(conflictAfter(attempt), { key: body.firstKey });
-      throw conflict;
     } finally {
       pinned?.release();
       reservation.release();
     }
-  });
+    const [reads, writes] = [body.reads.map(keyOf), body.writes.map(keyOf)];
+    readOnlyStreak = writes.length === 0 ? readOnlyStreak + 1 : 0;
+    const pauseMs = backoffMs(host.random, BACKOFF, attempt);
+    const mayRepeat = attempt < attemptsMax && pauseMs < host.leftMs();
+    if (mayRepeat) yield* host.pause(pauseMs);
+    const keys = writes.length === 0 ? [] : [...reads, ...writes];
+    // The last attempt must not depend on the queue alone.
+    const canQueue = attempt === 1 && attemptsMax > 2 && host.hasOwnRival(keys);
+    action = nextAction({ readOnlyStreak, mayRepeat, canQueue });
+    if (action === 'fail') throw Object.assign(conflictAfter(attempt), { key: body.firstKey });
+    if (writes.length > 0) reservation.want(reads, writes);
+    // A transaction that reserves queues too, so that its client has one place at the leader.
+    yield* host.queue(keys);
+  }
 }
 
 /** Returns undefined after a conflict. */
