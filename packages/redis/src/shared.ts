@@ -16,6 +16,7 @@ import { Executor } from './execution/scheduling/executor.ts';
 import { LargeRequests } from './execution/scheduling/large-requests.ts';
 import { ReadBudget } from './execution/transaction/read-budget.ts';
 import { Runners } from './execution/threads/runners.ts';
+import { Residents } from './execution/transaction/residents.ts';
 import { Store } from './execution/transaction/store.ts';
 import { largeLimits, ordinaryLimits, REQUEST_BYTES_MAX } from './limits.ts';
 import { RedisMetrics } from './redis-metrics.ts';
@@ -72,6 +73,7 @@ export class Shared {
   readonly #runners: Runners;
   readonly #executors = new WeakMap<Client, Executor>();
   readonly #budget: ReadBudget;
+  readonly #residents: Residents;
   readonly #clock = createServerClock();
   readonly #ticks = setInterval(() => {
     for (const holder of this.connections.keys()) holder.checkLogin();
@@ -86,6 +88,7 @@ export class Shared {
     const { redisResultBytesMax } = settings.limits;
     this.services = new Services(node, settings.limits, onError);
     this.#budget = new ReadBudget(redisResultBytesMax);
+    this.#residents = new Residents(redisResultBytesMax);
     this.inputGate = new Gate(Math.max(1, Math.floor(this.crowdedBytes / REQUEST_BYTES_MAX)), 'large commands');
     this.onError = onError;
     this.#pool = new ClientPool(settings.limits.httpClientsMax, settings.timings.httpIdleMs);
@@ -110,6 +113,7 @@ export class Shared {
       new Executor({
         store: new Store(client, caller.sharedAccount?.() ?? unlistedAccount([caller.id]), this.#budget, this.services),
         runners: this.#runners,
+        residents: this.#residents,
         large: this.large,
         metrics: this.metrics,
         clock: this.#clock,

@@ -24,14 +24,12 @@ const upTo = (count: number): number[] => Array.from({ length: count }, (_, inde
 function beforeRead(key: string, action: () => Promise<unknown>): void {
   const parts = Object.getPrototypeOf(transactionPartsOf(client)) as TransactionParts;
   let acted: Promise<unknown> | undefined;
-  for (const method of ['read', 'readNear'] as const) {
-    const read = Reflect.get(parts, method) as TransactionParts['read'];
-    const spy = vi.spyOn(parts, method as 'read').mockImplementation(async function (this: TransactionParts, ...args) {
-      if (Buffer.from(args[0]).toString() === key) await (acted ??= action());
-      return read.apply(this, args);
-    });
-    onTestFinished(() => spy.mockRestore());
-  }
+  const read = Reflect.get(parts, 'read');
+  const spy = vi.spyOn(parts, 'read').mockImplementation(async function (this: TransactionParts, ...args) {
+    if (Buffer.from(args[0]).toString() === key) await (acted ??= action());
+    return read.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
 }
 
 describe('keys', () => {

@@ -33,6 +33,10 @@ export function isHiddenKey(key: string): boolean {
   return key.startsWith(HIDDEN);
 }
 
+export function isPageOrMessage(key: string): boolean {
+  return [hiddenKinds.attachment, hiddenKinds.owner, hiddenKinds.event].some((prefix) => key.startsWith(prefix));
+}
+
 export function checkChannel({ length }: string): void {
   if (length > NAME_BYTES_MAX) fail(`ERR a channel has at most ${NAME_BYTES_MAX} bytes, not ${length}`);
 }

@@ -105,3 +105,8 @@ export function scriptIn({ scripts }: Request, words: Words): Script | undefined
   const script = isEval(name) ? { sha: shaOf(given), source: given } : known;
   return script === undefined || commandOf(words).writes ? script : { ...script, isReadOnly: true };
 }
+
+/** Returns `more`, followed by the keys and queries that are worth reading before the steps run. */
+export function neededBy(steps: readonly Step[], more: readonly string[] = []): string[] {
+  return more.concat(...steps.filter(isRequest).map(({ needed }) => needed));
+}

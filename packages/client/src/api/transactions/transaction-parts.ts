@@ -8,10 +8,8 @@ import { readHost } from '../../core/procedures/read-host.ts';
 import { Reservation } from '../../core/procedures/reservation.ts';
 import type { KeyRead, ReadHost } from '../../core/procedures/snapshot-read.ts';
 import { readSnapshot } from '../../core/procedures/snapshot-read.ts';
-import type { Operation } from '../../core/task.ts';
 import { awaiting } from '../bridge.ts';
 import type { ClientContext } from '../context.ts';
-import type { GetOptions } from '../key-value.ts';
 import { sourceOf } from '../range-reads.ts';
 import { RestoreMarkers } from '../restore-markers.ts';
 import { resultIn, unexpected } from '../results.ts';
@@ -29,7 +27,6 @@ export interface RecordRead extends KeyRead {
 }
 
 const NO_OPTIONS = {};
-const IN_SESSION = { level: 'session' } as const;
 
 export class TransactionParts {
   readonly #context: ClientContext;
@@ -40,23 +37,15 @@ export class TransactionParts {
 
   /** A read without the TTL is cheaper, because the client sends such reads in blocks. */
   read(key: Uint8Array, withTtl: boolean, reservation?: Reservation): Promise<RecordRead> {
-    const query = { type: withTtl ? 'record' : 'get', key } as const;
-    return this.#read(reservation?.within(query) ?? query, NO_OPTIONS);
-  }
-
-  /** Reads from a near member, without the TTL. The result may be stale, but is not older than what this client has seen. */
-  readNear(key: Uint8Array): Promise<RecordRead> {
-    return this.#read({ type: 'get', key }, IN_SESSION);
-  }
-
-  #read(query: Extract<Operation, { type: 'get' | 'record' }>, options: GetOptions): Promise<RecordRead> {
+    const plain = { type: withTtl ? 'record' : 'get', key } as const;
+    const query = reservation?.within(plain) ?? plain;
     return this.#context.call(
       () => query,
-      options,
+      NO_OPTIONS,
       (reply, served) => {
         if (reply.type !== 'value' && reply.type !== 'record') throw unexpected(reply);
         const expiresInMs = reply.type === 'record' ? reply.expiresInMs : undefined;
-        return { key: query.key, found: reply.found, expiresInMs, group: served.group, served };
+        return { key, found: reply.found, expiresInMs, group: served.group, served };
       },
     );
   }

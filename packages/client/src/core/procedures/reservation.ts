@@ -61,6 +61,11 @@ export class Reservation {
     for (const key of writes) this.#wanted.set(bytesToMapKey(key), { key, isWritten: true });
   }
 
+  /** Lets the next attempt reserve although earlier ones have outlasted their reservations. Its caller will `prolong` it. */
+  insist(): void {
+    if (hasLargeTransactions(this.#core.layout as Layout)) this.#skips = 0;
+  }
+
   /** Returns when the wanted keys are reserved, or cannot be. `release` must follow the attempt. Each reply calls `onAnswer`. */
   *acquire(onAnswer?: () => void): Steps<void> {
     const { clock, random } = this.#ports;

@@ -19,8 +19,9 @@ import { callNatively } from './native-calls.ts';
 import type { Request, Step } from '../request.ts';
 import { isRequest } from '../request.ts';
 import type { Done } from '../run-batch.ts';
-import type { TransactionHost } from '../transaction/transact.ts';
-import { Oversized, transact } from '../transaction/transact.ts';
+import type { TransactionHost } from '../transaction/attempt.ts';
+import { Oversized } from '../transaction/attempt.ts';
+import { transact } from '../transaction/transact.ts';
 
 export interface ExecutorHost extends TransactionHost {
   readonly large: LargeRequests;

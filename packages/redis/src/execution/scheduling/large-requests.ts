@@ -11,7 +11,7 @@ import type { RunLimits } from '../../limits.ts';
 import { ReadBudget } from '../transaction/read-budget.ts';
 import { Runners } from '../threads/runners.ts';
 import { Store } from '../transaction/store.ts';
-import type { TransactionHost } from '../transaction/transact.ts';
+import type { TransactionHost } from '../transaction/attempt.ts';
 
 export class LargeRequests {
   readonly limits: RunLimits;

@@ -14,7 +14,7 @@ import type { Reply } from '../../resp/reply.ts';
 import { error, fromBytes, OK, toBytes } from '../../resp/reply.ts';
 import type { LargeRequests } from './large-requests.ts';
 import type { Request } from '../request.ts';
-import type { TransactionHost } from '../transaction/transact.ts';
+import type { TransactionHost } from '../transaction/attempt.ts';
 
 /** Its arguments have stored keys instead of names. Resolves with undefined if it has changed nothing, and a transaction must give the reply. May throw a `ReplyError`. */
 type NativeCall = (client: Client, args: Arguments) => Promise<Reply | undefined>;
@@ -39,6 +39,7 @@ export function callNatively(host: Host, request: Request): Promise<Reply | unde
   if (words === undefined || request.watched !== undefined || request.keys.length === 0) return undefined;
   if (words[0] === 'set' && words.length > 3) return undefined;
   const call = calls.get(words[0] as string);
+  if (call !== undefined && request.writes) for (const key of request.keys) host.residents.drop(key);
   // An invalid name has no key.
   if (call === remove && request.keys.length !== words.length - 1) return undefined;
   if (call === remove) return request.keys.length > 1 ? removeMany(host, request) : remove(store.client, request.keys);

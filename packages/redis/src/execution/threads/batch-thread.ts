@@ -37,8 +37,8 @@ export class BatchThread {
   async run(account: ClientAccount, batch: Batch, deadlineMs: number, reader: Reader): Promise<Outcome> {
     const outcome = await this.#runInTurn(account, batch, deadlineMs, reader);
     if (outcome.type !== 'assumed') return outcome;
-    reader.mayAssume = false;
-    const areAbsent = await reader.areAbsent(outcome.keys);
+    reader.mayAssume &&= outcome.outcome !== undefined && outcome.keys.length === 0;
+    const areAbsent = reader.expectAbsent(outcome.expected) && (await reader.areAbsent(outcome.keys));
     return (areAbsent ? outcome.outcome : undefined) ?? { type: 'unread', needs: [] };
   }
 
@@ -106,7 +106,7 @@ export class BatchThread {
         // The thread must be gone before the next one shares the memory.
         void worker.terminate().then(() => {
           if (this.#isClosed) reject(new KvorumError('unavailable', 'the node is shutting down'));
-          else if (Atomics.load(shared, HAS_ASSUMED) === 1) resolve({ type: 'assumed', keys: [] });
+          else if (Atomics.load(shared, HAS_ASSUMED) === 1) resolve({ type: 'assumed', keys: [], expected: [] });
           else if (refused !== undefined) resolve({ type: 'unread', needs: [...refused.needs] });
           else if (index >= 0) resolve({ type: 'stopped', index, reason });
           else reject(new KvorumError('unavailable', `the thread for scripts did not start: ${reason}`));

@@ -2,6 +2,7 @@
  * Guesses the keys that scripts will compute, so that one round trip reads many. A wrong guess costs only its read.
  *
  * 1. A key that a script has built in the same way from its arguments in its last two runs is built so for each of its calls in a batch.
+ *    If no key of that form has ever existed, it is not read at all: the commit checks that it is absent.
  * 2. After keys that differ only in a rising number, the next numbers follow: one for each step that is left, or more and more of them
  *    within one step.
  * 3. After a key that contains an item of the script's latest long reply, the keys with the next items follow.
@@ -11,18 +12,18 @@
 import { LRUCache } from 'lru-cache';
 import type { Arguments } from '../../commands/command.ts';
 import type { Script } from '../../commands/scripts.ts';
+import type { Reads } from '../../data/draft-host.ts';
 import type { Draft } from '../../data/draft.ts';
 import { isReadAhead, parseQuery } from '../../data/names.ts';
 import type { Step } from '../request.ts';
 import { isRequest, scriptIn } from '../request.ts';
 
-/** Literal text, and the indexes of arguments. */
-type Template = readonly (string | number)[];
-
-interface Habit {
-  /** The templates of the last run, as JSON. */
-  readonly seen: ReadonlySet<string>;
-  readonly confirmed: readonly Template[];
+interface Template {
+  /** Literal text, and the indexes of arguments. */
+  readonly parts: readonly (string | number)[];
+  /** Whether two runs in a row have used it. */
+  isConfirmed: boolean;
+  hasExisted: boolean;
 }
 
 interface Series {
@@ -32,7 +33,11 @@ interface Series {
 }
 
 export interface Guesser {
-  /** `needs` are missing in the step at `index`. */
+  /** Whether rule 1 expects the key to be absent. */
+  isAbsent(need: string): boolean;
+  /** Learns which of the guessed keys exist. */
+  end(): void;
+  /** Returns keys to read besides `needs`, which are missing in the step at `index`. */
   guess(needs: readonly string[], index: number): string[];
   /** Calls `run`, and learns from the keys that the script uses. */
   observe<Result>(draft: Draft, script: Script, args: Arguments, run: () => Result): Result;
@@ -49,25 +54,33 @@ const WINDOW_MAX = 256;
 const GAP_MAX = 1024;
 
 export class ReadAhead {
-  readonly #habits = new LRUCache<string, Habit>({ max: REMEMBERED_MAX });
+  /** The templates of each script's last observed run, by their JSON. */
+  readonly #habits = new LRUCache<string, ReadonlyMap<string, Template>>({ max: REMEMBERED_MAX });
   readonly #numbers = new LRUCache<string, number>({ max: REMEMBERED_MAX });
 
-  begin(steps: readonly Step[]): Guesser {
+  begin(steps: readonly Step[], reads: Reads, mayAssume: boolean): Guesser {
+    const habitual = this.#habitual(steps);
+    const isAbsent = (need: string): boolean =>
+      mayAssume && habitual.get(need)?.hasExisted === false && !parseQuery(need);
     const observed = new Map<string, number>();
     const indexes = new WeakMap<readonly unknown[], ItemIndex>();
     const series = new Map<string, Series>();
     let hasGuessed = false;
     let running: Draft | undefined;
     return {
+      isAbsent,
+      end: () => {
+        for (const [key, template] of habitual) template.hasExisted ||= reads.get(key) !== undefined;
+      },
       guess: (needs, index) => {
-        const habitual = hasGuessed ? [] : this.#habitual(steps.slice(Math.max(0, index)));
+        const usual = hasGuessed ? [] : [...habitual.keys()].filter((key) => !isAbsent(key));
         hasGuessed = true;
         const keys = needs.slice(0, GUESSED_NEEDS_MAX).filter((need) => isReadAhead(need) && !parseQuery(need));
         const listed = running?.listed ?? [];
         const items = indexes.get(listed) ?? new ItemIndex(listed);
         indexes.set(listed, items);
         const following = keys.flatMap((key) => items.withNext(key) ?? this.#following(key, steps, index, series));
-        return [...habitual, ...following].filter(isReadAhead);
+        return [...usual, ...following].filter(isReadAhead);
       },
       observe: (draft, { sha }, args, run) => {
         const runs = observed.get(sha) ?? 0;
@@ -77,28 +90,37 @@ export class ReadAhead {
         const trace = (draft.trace = new Set());
         const result = run();
         draft.trace = undefined;
-        this.#learn(sha, args.slice(2, 2 + ARGUMENTS_MAX), trace);
+        this.#learn(sha, args.slice(2, 2 + ARGUMENTS_MAX), trace, reads);
         return result;
       },
     };
   }
 
-  #learn(sha: string, words: readonly string[], trace: ReadonlySet<string>): void {
-    const computed = [...trace].filter((key) => !words.includes(key)).slice(0, TEMPLATES_MAX);
-    const templates = new Map(computed.map((key) => templateOf(key, words, 2)).map((t) => [JSON.stringify(t), t]));
-    const before = this.#habits.get(sha)?.seen;
-    const confirmed = [...templates].flatMap(([text, template]) => (before?.has(text) === true ? [template] : []));
-    this.#habits.set(sha, { seen: new Set(templates.keys()), confirmed });
+  #learn(sha: string, words: readonly string[], trace: ReadonlySet<string>, reads: Reads): void {
+    const [before, templates] = [this.#habits.get(sha), new Map<string, Template>()];
+    for (const key of [...trace].filter((each) => !words.includes(each)).slice(0, TEMPLATES_MAX)) {
+      const parts = partsOf(key, words, 2);
+      const text = JSON.stringify(parts);
+      const template = before?.get(text) ?? { parts, isConfirmed: false, hasExisted: false };
+      template.isConfirmed = before?.has(text) === true;
+      template.hasExisted ||= reads.get(key) !== undefined;
+      templates.set(text, template);
+    }
+    this.#habits.set(sha, templates);
   }
 
-  /** Rule 1. */
-  #habitual(steps: readonly Step[]): string[] {
-    const keys = new Set<string>();
+  /** Returns the keys of rule 1. */
+  #habitual(steps: readonly Step[]): Map<string, Template> {
+    const keys = new Map<string, Template>();
     for (const request of steps.filter(isRequest))
       for (const words of request.commands)
-        for (const template of this.#habits.get(scriptIn(request, words)?.sha ?? '')?.confirmed ?? [])
-          keys.add(template.map((part) => (typeof part === 'string' ? part : words[3 + part])).join(''));
-    return [...keys];
+        for (const template of this.#habits.get(scriptIn(request, words)?.sha ?? '')?.values() ?? [])
+          if (template.isConfirmed)
+            keys.set(
+              template.parts.map((part) => (typeof part === 'string' ? part : words[3 + part])).join(''),
+              template,
+            );
+    return keys;
   }
 
   /** Rule 2. */
@@ -146,12 +168,12 @@ class ItemIndex {
 }
 
 /** Replaces the longest argument in the key, and likewise in the text after it. */
-function templateOf(key: string, words: readonly string[], depth: number): Template {
+function partsOf(key: string, words: readonly string[], depth: number): Template['parts'] {
   let best = -1;
   for (const [at, word] of words.entries())
     if (word.length > (words[best]?.length ?? 0) && key.includes(word)) best = at;
   const word = words[best];
   if (word === undefined || depth === 0) return [key];
   const start = key.indexOf(word);
-  return [key.slice(0, start), best, ...templateOf(key.slice(start + word.length), words, depth - 1)];
+  return [key.slice(0, start), best, ...partsOf(key.slice(start + word.length), words, depth - 1)];
 }

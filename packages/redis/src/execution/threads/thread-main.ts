@@ -33,7 +33,8 @@ port.on('message', (task: ThreadTask) => {
 async function run({ batch, mayAssume, shared }: ThreadTask): Promise<ThreadOutcome> {
   if (hasScript(batch.steps)) lua ??= await Lua.start(batch.resultBytesMax);
   const reads = batch.reads as Map<string, Stored | undefined>;
-  const guesser = readAhead.begin(batch.steps);
+  const guesser = readAhead.begin(batch.steps, reads, mayAssume && !batch.isLarge);
+  const expected: string[] = [];
   let endMs = performance.now() + batch.runMs / 2;
   const assumptions = mayAssume ? new Assumptions(batch.keysMax) : undefined;
   const outcome = runBatch(batch, {
@@ -44,10 +45,12 @@ async function run({ batch, mayAssume, shared }: ThreadTask): Promise<ThreadOutc
       return before < 0 || before === index || performance.now() < endMs;
     },
     read: (needs) => {
-      if (assumptions?.covers(needs) === true) {
+      const areExpected = needs.every((need) => guesser.isAbsent(need));
+      if (areExpected || assumptions?.covers(needs) === true) {
         Atomics.store(shared, HAS_ASSUMED, 1);
         for (const need of needs) reads.set(need, undefined);
-        return assumptions.add(needs);
+        if (areExpected) expected.push(...needs);
+        return areExpected || assumptions?.add(needs) === true;
       }
       const startMs = performance.now();
       const guesses = guesser.guess(needs, Atomics.load(shared, STEP)).filter((key) => !reads.has(key));
@@ -60,7 +63,9 @@ async function run({ batch, mayAssume, shared }: ThreadTask): Promise<ThreadOutc
     evaluate: (draft, script, args) =>
       guesser.observe(draft, script, args, () => (lua as Lua).evaluate(draft, script, args)),
   });
-  return assumptions?.keys.length ? { type: 'assumed', keys: assumptions.keys, outcome } : outcome;
+  guesser.end();
+  const keys = assumptions?.keys ?? [];
+  return keys.length + expected.length > 0 ? { type: 'assumed', keys, expected, outcome } : outcome;
 }
 
 function ask(request: ReadRequest, shared: Int32Array): ReadAnswer {

@@ -16,9 +16,15 @@ export interface ThreadTask {
   readonly shared: Int32Array;
 }
 
-/** `outcome` counts only if the `keys` are absent. It is undefined if the run was stopped. */
+/** `outcome` counts only if `keys` and `expected` are absent, and is undefined if the run was stopped. Only `keys` are worth a read. */
 export type ThreadOutcome =
-  Outcome | { readonly type: 'assumed'; readonly keys: readonly string[]; readonly outcome?: Outcome };
+  | Outcome
+  | {
+      readonly type: 'assumed';
+      readonly keys: readonly string[];
+      readonly expected: readonly string[];
+      readonly outcome?: Outcome;
+    };
 
 export interface ReadRequest {
   readonly type: 'read';

@@ -1,5 +1,5 @@
 /**
- * The reads of one attempt of a transaction. They are made at different times, and those from a near member may be stale. So `settle`
+ * The reads of one attempt of a transaction. They are made at different times, and a resident value or an expected absence may be wrong. So `settle`
  * must confirm an outcome that commits nothing.
  *
  * State: what was read, and the reads in flight. Invariant: a value never changes once it is known.
@@ -14,6 +14,7 @@ import { decodeLink } from '../../data/value.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
 import type { Tables } from '../../services/subscriber-counts.ts';
 import type { Hold } from './read-budget.ts';
+import type { Residents } from './residents.ts';
 import type { Store } from './store.ts';
 import { READ_BYTES } from './store.ts';
 
@@ -27,35 +28,44 @@ export class Reader {
   readonly values = new Map<string, Stored | undefined>();
   /** The keys of `values`, in their order. */
   readonly arrived: string[] = [];
+  /** The keys that count as absent without having been read. */
+  readonly expectedAbsent = new Set<string>();
   /** A page was not the one that its parent names. */
   hasStalePage = false;
   /** Only one run may assume that keys are absent, so that wrong assumptions cost one run at most. */
   mayAssume = true;
+  /** Whether any TTL was read. */
+  hasReadTtls: boolean;
   readonly #store: Store;
   readonly #withTtl: boolean;
   readonly #hold: Hold;
   readonly #reservation: Reservation;
-  readonly #isNear: (key: string) => boolean;
+  readonly #residents: Residents | undefined;
   /** The keys that were read without their TTLs, which nothing has asked for yet. */
   readonly #withoutTtl: string[] = [];
+  /** Whether a value was not read, or a TTL was read apart from its value. */
   #mayBeStale = false;
-  readonly #records = new Map<string, RecordRead>();
+  /** The read of each key; undefined if there was none. */
+  readonly #records = new Map<string, RecordRead | undefined>();
   readonly #loading = new Map<string, Promise<void>>();
   readonly #tables: Tables = new Map();
   /** These keys were read at one instant. */
   #instant: ReadonlySet<string> | undefined;
   #bytes = 0;
 
-  /** `isNear` selects the keys that any member of their group may serve. */
-  constructor(store: Store, withTtl: boolean, hold: Hold, reservation: Reservation, isNear: (key: string) => boolean) {
+  constructor(store: Store, withTtl: boolean, hold: Hold, reservation: Reservation, residents?: Residents) {
     this.#store = store;
-    this.#withTtl = withTtl;
+    this.#withTtl = this.hasReadTtls = withTtl;
     this.#hold = hold;
     this.#reservation = reservation;
-    this.#isNear = isNear;
+    this.#residents = residents;
     // Asking for them would make a batch run twice.
     const value = store.services.keptPrefixes.current;
     if (value !== undefined) this.#set(KEPT_PREFIXES, { value, version: 0, expiresInMs: undefined });
+  }
+
+  get usesResidents(): boolean {
+    return this.#residents !== undefined;
   }
 
   get keys(): string[] {
@@ -74,6 +84,15 @@ export class Reader {
     await Promise.race([guessed, delay(GUESS_WAIT_MS)]);
   }
 
+  /** Takes the keys for absent. False if one is known to exist. */
+  expectAbsent(keys: readonly string[]): boolean {
+    for (const key of keys.filter((each) => !this.values.has(each))) {
+      this.expectedAbsent.add(key);
+      this.#add(key, undefined, undefined);
+    }
+    return keys.every((key) => this.values.get(key) === undefined);
+  }
+
   /** Reads the keys as guesses. False if one exists, or could not be read. */
   async areAbsent(keys: readonly string[]): Promise<boolean> {
     await this.#each(keys, (key) => this.#guess(key));
@@ -84,20 +103,20 @@ export class Reader {
    * Returns undefined if the keys had the values that were read at one instant. Otherwise it returns a reader with their values at a
    * later instant, and the keys that have changed.
    */
-  async settle(keys: readonly string[], mayPause: boolean): Promise<readonly [Reader, string[]] | undefined> {
-    const records = keys.map((key) => this.#records.get(key) as RecordRead);
-    const isInstant = isSnapshot(records) || keys.every((key) => this.#instant?.has(key));
-    // A near member's snapshot may predate the request.
-    const isDoubtful = this.hasStalePage || (isInstant && this.#mayBeStale);
-    if (isInstant && !isDoubtful) return undefined;
-    const first = isDoubtful ? undefined : records;
-    const later = await this.#store.snapshot(keys, first, this.#withTtl, this.#hold, mayPause);
-    const changed = keys.filter((_, at) => later[at]?.found?.version !== records[at]?.found?.version);
-    // A near member may lack a page that an import has written after the head.
-    if (changed.length === 0 && !(this.hasStalePage && this.#mayBeStale)) return undefined;
-    const next = new Reader(this.#store, this.#withTtl, this.#hold, this.#reservation, () => false);
+  async settle(
+    keys: readonly string[],
+    withTtl: boolean,
+    mayPause: boolean,
+  ): Promise<readonly [Reader, string[]] | undefined> {
+    const isDoubtful = this.hasStalePage || this.#mayBeStale;
+    const first = isDoubtful ? undefined : keys.map((key) => this.#records.get(key) as RecordRead);
+    if (first && (isSnapshot(first) || keys.every((key) => this.#instant?.has(key)))) return undefined;
+    const later = await this.#store.snapshot(keys, first, withTtl, this.#hold, mayPause);
+    const changed = keys.filter((key, at) => later[at]?.found?.version !== this.values.get(key)?.version);
+    if (changed.length === 0) return undefined;
+    const next = new Reader(this.#store, withTtl, this.#hold, this.#reservation);
     next.#instant = new Set(keys);
-    keys.forEach((key, at) => next.#add(key, later[at] as RecordRead));
+    keys.forEach((key, at) => next.#add(key, next.#storedOf(later[at] as RecordRead), later[at]));
     // A page with its stamp never changes.
     for (const [need, stored] of this.values) if (stored && parseQuery(need)?.[0] === 'page') next.#set(need, stored);
     return [next, changed];
@@ -135,16 +154,19 @@ export class Reader {
   async #read(need: string, isGuess: boolean): Promise<void> {
     const query = parseQuery(need);
     if (query?.[0] === 'ttl') {
-      const { expiresInMs } = await this.#store.parts.read(toBytes(query[1]), true, this.#reservation);
+      const { expiresInMs } = await this.#readKey(query[1], true);
+      this.#mayBeStale = this.hasReadTtls = true;
       return this.#set(need, { value: '', version: 0, expiresInMs });
     }
     if (query !== undefined) {
       const value = await this.#answer(...query);
       return this.#set(need, value === undefined ? value : { value, version: 0, expiresInMs: undefined });
     }
-    const record = await this.#readKey(need, this.#withTtl);
-    if (isGuess && this.#isFull(record.found?.value.length ?? 0)) return;
-    const stored = this.#add(need, record);
+    const resident = this.#residents?.get(this.#store, need);
+    const record = resident ? undefined : await this.#readKey(need, this.#withTtl);
+    const stored = record ? this.#storedOf(record) : resident?.stored;
+    if (this.values.has(need) || (isGuess && this.#isFull(stored?.value.length ?? 0))) return;
+    this.#add(need, stored, record);
     const link = stored && decodeLink(stored.value);
     if (link === undefined) return;
     const headKey = headKeyOf(link.id);
@@ -167,20 +189,24 @@ export class Reader {
   }
 
   #readKey(key: string, withTtl: boolean): Promise<RecordRead> {
-    const { parts } = this.#store;
-    return this.#isNear(key) ? parts.readNear(toBytes(key)) : parts.read(toBytes(key), withTtl, this.#reservation);
+    return this.#store.parts.read(toBytes(key), withTtl, this.#reservation);
   }
 
-  #add(key: string, record: RecordRead): Stored | undefined {
-    const [{ found }, isNear] = [record, this.#isNear(key)];
-    const lacksTtl = isNear || !this.#withTtl;
-    const expiresInMs = lacksTtl ? 'unread' : record.expiresInMs;
-    const stored: Stored | undefined = found && { value: fromBytes(found.value), version: found.version, expiresInMs };
-    this.#mayBeStale ||= isNear;
-    if (lacksTtl && found !== undefined && isReadAhead(key)) this.#withoutTtl.push(key);
+  #storedOf({ found, expiresInMs }: RecordRead): Stored | undefined {
+    return (
+      found && {
+        value: fromBytes(found.value),
+        version: found.version,
+        expiresInMs: this.#withTtl ? expiresInMs : 'unread',
+      }
+    );
+  }
+
+  #add(key: string, stored: Stored | undefined, record: RecordRead | undefined): void {
+    this.#mayBeStale ||= record === undefined;
+    if (stored?.expiresInMs === 'unread' && isReadAhead(key)) this.#withoutTtl.push(key);
     this.#set(key, stored);
     this.#records.set(key, record);
-    return stored;
   }
 
   #set(need: string, stored: Stored | undefined): void {

@@ -21,9 +21,9 @@ import type { Hold, ReadBudget } from './read-budget.ts';
 
 /** About the memory of a read, besides its value. */
 export const READ_BYTES = 256;
-const TURN_KEYS_MAX = 1024;
-/** How long scripts take turns after a conflict. It is long, because a gateway that stops makes the others conflict. */
-const TURNS_MS = 600_000;
+const LOCKED_KEYS_MAX = 1024;
+/** How long scripts take their lock after a conflict. It is long, because a gateway that stops makes the others conflict. */
+const LOCKING_MS = 600_000;
 const LISTINGS_MAX = 8;
 
 export class Store {
@@ -39,8 +39,8 @@ export class Store {
     scan: new Gate(LISTINGS_MAX, 'SCAN commands'),
   };
   readonly hotKeys = new HotKeys();
-  /** A script that names one of these keys takes a turn. */
-  readonly turnKeys = new LRUCache<string, true>({ max: TURN_KEYS_MAX, ttl: TURNS_MS });
+  /** The keys whose scripts take the script lock. */
+  readonly lockedKeys = new LRUCache<string, true>({ max: LOCKED_KEYS_MAX, ttl: LOCKING_MS });
 
   constructor(client: Client, account: ClientAccount, budget: ReadBudget, services: Services) {
     this.services = services;

@@ -1,4 +1,4 @@
-/** What keeps the scripts of a job queue fast: turns between gateways, batches that grow while they wait, near reads and assumed keys. */
+/** What keeps the scripts of a job queue fast: the script lock, batches that grow while they wait, and assumed keys. */
 import { createHash } from 'node:crypto';
 import type { Reservation, TransactionParts } from '@kvorum/client/internal';
 import { transactionPartsOf } from '@kvorum/client/internal';
@@ -9,7 +9,7 @@ import { KeyQueues } from '../src/execution/scheduling/key-queues.ts';
 import { Reader } from '../src/execution/transaction/reader.ts';
 import { requestOf } from '../src/execution/request.ts';
 import { Store } from '../src/execution/transaction/store.ts';
-import { Turn } from '../src/execution/transaction/turn.ts';
+import { ScriptLock } from '../src/execution/transaction/script-lock.ts';
 import { RequestParser } from '../src/resp/request-parser.ts';
 import { serveRedis } from './support/gateway.ts';
 
@@ -61,11 +61,10 @@ describe('scripts that conflict on many keys', () => {
   });
 
   it('reserve one more key if a gateway without a turn overtakes them', async () => {
-    const overtake = () => beforeCommit(() => other.call(...counting('ahead:')));
-    overtake();
+    beforeCommit(() => other.call('mset', ...[...'abcd'].flatMap((name) => [`ahead:${name}`, 1])));
     await one.call(...counting('ahead:'));
     const want = vi.spyOn(reservations, 'want');
-    overtake();
+    beforeCommit(() => other.call(...counting('ahead:')));
     expect(await one.call(...counting('ahead:'))).toBe(':4\r\n');
     expect(want.mock.calls.flat(2).map(String)).toEqual(['ahead:\0', 'ahead:a']);
   });
@@ -87,7 +86,7 @@ describe('scripts that conflict on many keys', () => {
     const [reserve, release] = [vi.spyOn(parts, 'reserve'), vi.spyOn(reservations, 'release')];
     beforeCommit(() => other.call('set', 'stale:a', 'x'));
     const script = "return redis.call('get', KEYS[1]) or redis.call('set', KEYS[2], 'y')";
-    expect(await one.call('eval', script, 2, 'stale:a', 'stale:b')).toBe('$1\r\nx\r\n');
+    expect(await one.call('eval', script, 3, 'stale:a', 'stale:b', 'stale:c')).toBe('$1\r\nx\r\n');
     const [keys, turn] = reserve.mock.invocationCallOrder as [number, number];
     expect(release.mock.invocationCallOrder.filter((at) => at > keys && at < turn)).toHaveLength(1);
   });
@@ -107,9 +106,10 @@ describe('scripts that conflict on many keys', () => {
   it('keep their turn for as long as they run', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     const reservation = { want: vi.fn(), renew: vi.fn(), release: vi.fn() };
-    const store = { turnKeys: new Map(), parts: { newReservation: () => reservation, reserve: vi.fn() } };
-    const turn = new Turn(store as unknown as Store, [requestOf([counting('q:')], { protocol: 2, database: 0 })]);
-    expect(turn.want()).toBe(true);
+    const store = { lockedKeys: new Map(), parts: { newReservation: () => reservation, reserve: vi.fn() } };
+    const turn = new ScriptLock(store as unknown as Store, [requestOf([counting('q:')], { protocol: 2, database: 0 })]);
+    turn.want();
+    expect(turn.isDue).toBe(true);
     await turn.take(1000, () => undefined);
     vi.advanceTimersByTime(600);
     turn.end();
@@ -118,51 +118,22 @@ describe('scripts that conflict on many keys', () => {
   });
 });
 
-describe('a script that reads from a near member', () => {
-  /** Returns a function that makes the near member lag: it has the keys as they are now. */
-  async function remember(...keys: string[]) {
-    const records = await Promise.all(keys.map((key) => transactionPartsOf(cluster.client).readNear(Buffer.from(key))));
-    return () =>
-      vi
-        .spyOn(parts, 'readNear')
-        .mockImplementation(async (key) => records[keys.indexOf(Buffer.from(key).toString())]!);
-  }
-
-  it('asks no leader before its commit', async () => {
-    await one.call('set', 'near:pointer', 'near:target');
-    const read = vi.spyOn(parts, 'read');
-    expect(await one.call('eval', "return redis.call('incr', redis.call('get', KEYS[1]))", 1, 'near:pointer')).toBe(
-      ':1\r\n',
-    );
-    expect(read.mock.calls.filter(([key]) => String(key).startsWith('near:'))).toEqual([]);
-  });
-
-  it.each([
-    ['writes', ['write'], "return redis.call('incr', KEYS[1])", 3],
-    ['only reads one key', ['one'], "return tonumber(redis.call('get', KEYS[1]))", 2],
-    ['only reads many keys', [...'abcdef'], "return tonumber(redis.call('mget', unpack(KEYS))[6])", 2],
-    ['would fail', ['fail'], "assert(redis.call('get', KEYS[1]) == '2') return 2", 2],
-  ])('gives no result of a stale state if it %s', async (_, names, script, result) => {
-    const keys = names.map((name) => `lagging-${name}`);
-    await other.call('mset', ...keys.flatMap((key) => [key, '1']));
-    const lag = await remember(...keys);
-    await other.call('incr', keys.at(-1)!);
-    const readNear = lag();
-    expect(await one.call('eval', script, keys.length, ...keys)).toBe(`:${result}\r\n`);
-    expect(readNear).toHaveBeenCalledTimes(keys.length);
-  });
-
-  it('asks the leader for a page that the member lacks', async () => {
-    await other.call('hset', 'imported', ...upTo(1000).flatMap((n) => [`field-${n}`, `${n}`]));
-    const readNear = Reflect.get(parts, 'readNear');
-    // The link and the head come first.
-    let reads = 0;
-    vi.spyOn(parts, 'readNear').mockImplementation(async function (this: TransactionParts, key) {
-      const record = await readNear.call(this, key);
-      return (reads += 1) > 2 ? { ...record, found: undefined } : record;
+describe('a script', () => {
+  it('commits amid greedy writers although each attempt outlasts a reservation', async () => {
+    const commit = Reflect.get(Store.prototype, 'commit');
+    // Each commit is late until a rival has written the key, or the reservation has been prolonged beyond its usual end.
+    const prolong = vi.spyOn(reservations, 'prolong');
+    let writes = 0;
+    let rival: Promise<unknown> | undefined;
+    const attempts = vi.spyOn(Store.prototype, 'commit').mockImplementation(async function (this: Store, ...args) {
+      const before = writes;
+      rival = cluster.client.add('slow', 1).then(() => (writes += 1));
+      await vi.waitUntil(() => writes > before || prolong.mock.calls.length > 5, { timeout: 60_000 });
+      return commit.apply(this, args);
     });
-    expect(await one.call('eval', "return redis.call('hget', KEYS[1], 'field-7')", 1, 'imported')).toBe('$1\r\n7\r\n');
-    expect(reads).toBe(3);
+    expect(await one.call('eval', COUNT, 1, 'slow')).toBe(`:${attempts.mock.calls.length}\r\n`);
+    expect(attempts.mock.calls.length).toBeLessThanOrEqual(4);
+    await rival;
   });
 
   it('reads the TTLs of its keys from the leaders, together', async () => {

@@ -1,5 +1,5 @@
 /**
- * Lets the scripts of a job queue at several nodes take turns. They share a dozen keys in as many partitions, and reserving those takes a
+ * A lock that the scripts of a job queue share across nodes. They share a dozen keys in as many partitions, and reserving those takes a
  * round trip each. So after a conflict they reserve one key, which need not exist: the stem of their keys, such as `bull:mail:`,
  * with a zero byte. The stem itself may be among their keys, and a transaction that reserved it twice would wait for itself.
  *
@@ -14,10 +14,7 @@ import type { Request, Step } from '../request.ts';
 import { hasScript, isRequest } from '../request.ts';
 import type { Store } from './store.ts';
 
-/** Scripts that conflict on fewer keys, such as transfers between accounts, can mostly run in parallel. */
-export const TURN_KEYS_MIN = 3;
-
-export class Turn {
+export class ScriptLock {
   readonly #store: Store;
   readonly #steps: readonly Step[];
   #stem: string | undefined;
@@ -27,8 +24,8 @@ export class Turn {
   constructor(store: Store, steps: readonly Step[]) {
     this.#store = store;
     this.#steps = steps;
-    const script = store.turnKeys.size === 0 ? undefined : scriptOf(steps);
-    if (script?.keys.some((key) => store.turnKeys.has(key)) === true) this.#stem = stemOf(script);
+    const script = store.lockedKeys.size === 0 ? undefined : scriptOf(steps);
+    if (script?.keys.some((key) => store.lockedKeys.has(key)) === true) this.#stem = stemOf(script);
   }
 
   /** Whether `take` must precede the next attempt. */
@@ -40,12 +37,17 @@ export class Turn {
     return this.#reservation !== undefined;
   }
 
-  /** Returns false if the steps have no stem, or have had their turn. */
-  want(): boolean {
+  /** Whether the steps have a stem, and have not asked for its lock yet. */
+  get isAvailable(): boolean {
     const script = scriptOf(this.#steps);
-    this.#stem ??= script && stemOf(script);
-    if (this.#stem !== undefined) for (const key of script?.keys ?? []) this.#store.turnKeys.set(key, true);
-    return this.isDue;
+    return this.#stem === undefined && script !== undefined && stemOf(script) !== undefined;
+  }
+
+  /** Makes the lock due, also for later scripts on the same keys. It must be available. */
+  want(): void {
+    const script = scriptOf(this.#steps) as Request;
+    this.#stem = stemOf(script);
+    for (const key of script.keys) this.#store.lockedKeys.set(key, true);
   }
 
   async take(timeoutMs: number, onWaited: () => void): Promise<void> {

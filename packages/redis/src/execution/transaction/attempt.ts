@@ -1,0 +1,165 @@
+/**
+ * One attempt of a transaction.
+ *
+ * 1. Read the keys that the steps name.
+ * 2. Run the steps on a draft, which reads the other keys and pages that they turn out to need.
+ * 3. Commit the changes, with a version check for each key that was used.
+ * 4. Any other ending, an error or a stopped script too, counts only if the leaders had all its reads at one instant.
+ * 5. A commit includes no withdrawn request, and ends with the first step that fills a key for which a client of this node waits.
+ *
+ * State: what was read and changed. Invariant: only an outcome `done` or an error with an unknown outcome can have written.
+ */
+import { forEachInSlices } from '@kvorum/client/internal';
+import { KvorumError } from '@kvorum/common';
+import { definitionOf } from '@kvorum/common/internal';
+import type { Change, Shape } from '../../data/draft-host.ts';
+import { TOO_MANY_KEYS } from '../../data/draft-host.ts';
+import { isPageOrMessage } from '../../data/names.ts';
+import type { ServerClock } from '../../data/server-clock.ts';
+import { BATCH_KEYS_MAX, UNDIVIDED_STEPS_MAX } from '../../limits.ts';
+import type { RedisMetrics } from '../../redis-metrics.ts';
+import type { Step } from '../request.ts';
+import { isRequest, neededBy } from '../request.ts';
+import type { Done, Ending } from '../run-batch.ts';
+import type { Runners } from '../threads/runners.ts';
+import type { Claims, Conflict } from './claims.ts';
+import type { Reader } from './reader.ts';
+import type { Residents } from './residents.ts';
+import type { Store } from './store.ts';
+
+export interface TransactionHost {
+  readonly store: Store;
+  readonly runners: Runners;
+  readonly residents: Residents;
+  readonly metrics: RedisMetrics;
+  readonly clock: ServerClock;
+}
+
+/** The request exceeds the ordinary limits, and has written nothing. */
+export class Oversized extends Error {}
+
+export type Outcome =
+  | Exclude<Ending, { type: 'failed' }>
+  /** `reader` has the used keys as they were at a later instant. */
+  | (Conflict & { readonly type: 'conflict'; readonly reader?: Reader; readonly wasStopped?: boolean })
+  /** Rule 5: these steps must run instead. */
+  | { readonly type: 'revised'; readonly steps: Step[] };
+
+const LARGE_VERSION = definitionOf('part').clusterVersion;
+
+export class Attempt {
+  readonly reader: Reader;
+  /** What the attempt has tried to commit. */
+  changes: readonly Change[] = [];
+  readonly #host: TransactionHost;
+  readonly #steps: readonly Step[];
+  readonly #claims: Claims;
+
+  constructor(host: TransactionHost, steps: readonly Step[], claims: Claims, reader: Reader) {
+    this.#host = host;
+    this.#steps = steps;
+    this.#claims = claims;
+    this.reader = reader;
+  }
+
+  get hasManyKeys(): boolean {
+    return this.reader.values.size + this.changes.length > BATCH_KEYS_MAX;
+  }
+
+  /** Throws `Oversized` if the time or memory of a large request could help. */
+  leaveIfManyKeys(): void {
+    if (this.hasManyKeys && !this.#host.runners.limits.isLarge) throw new Oversized();
+  }
+
+  /** `expected` are further keys for step 1. Rejects with a `KvorumError` or `Oversized`. */
+  async run(expected: readonly string[], deadlineMs: number): Promise<Outcome> {
+    const { store, runners, clock } = this.#host;
+    const needs = new Set<string>();
+    await forEachInSlices(neededBy(this.#steps, expected), (need) => void needs.add(need));
+    await this.reader.load([...needs]);
+    const layout = store.services.cluster.shape ?? (await store.services.cluster.ready());
+    const batch = { steps: this.#steps, nowMs: Date.now(), clock, layout };
+    const ending = await runners.run(store.account, batch, this.reader, deadlineMs).catch((cause: unknown) => {
+      if (cause instanceof KvorumError && cause.code === 'busy' && performance.now() > deadlineMs)
+        this.leaveIfManyKeys();
+      return asFailure(cause);
+    });
+    if (ending.type !== 'done' || ending.changes.length === 0) return this.#validate(ending);
+    return (
+      this.#revise(ending) ?? this.#commit(ending, layout).catch((cause: unknown) => this.#validate(asFailure(cause)))
+    );
+  }
+
+  /** Rule 3. */
+  async #commit(done: Done, layout: Shape): Promise<Outcome> {
+    const { store, runners, residents, metrics } = this.#host;
+    const [{ used, changes }, { values, expectedAbsent }] = [done, this.reader];
+    this.changes = changes;
+    for (const { key } of changes) residents.drop(key);
+    const versionOf = (key: string) => [key, values.get(key)?.version ?? 0] as const;
+    const needsParts = runners.limits.isLarge || used.length + changes.length > UNDIVIDED_STEPS_MAX;
+    const changed = await (needsParts && layout.clusterVersion >= LARGE_VERSION
+      ? store.commitLarge(used, values, changes)
+      : store.commit(used.map(versionOf), changes, this.#claims.reservation, layout, (committed) => {
+          if (this.reader.usesResidents)
+            residents.keep(
+              store,
+              values,
+              this.reader.keys.filter((key) => !expectedAbsent.has(key)),
+              changes,
+              committed,
+            );
+        }));
+    metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
+    if (changed.length === 0) return done;
+    this.#claims.release();
+    // A wrong expectation shows no rival.
+    if (changed.every((key) => expectedAbsent.has(key))) return { type: 'conflict', changed, used, written: undefined };
+    // Nobody writes a page without its head, and no two transactions share the key of a message.
+    const written = changes.map(({ key }) => key).filter((key) => !isPageOrMessage(key));
+    return { type: 'conflict', changed, used, written };
+  }
+
+  /** Rule 4. */
+  async #validate(ending: Ending): Promise<Outcome> {
+    const { reader } = this;
+    // To confirm such a refusal would take as long as the attempt.
+    if (ending.type === 'failed' && ending.message.startsWith(TOO_MANY_KEYS))
+      throw new KvorumError(ending.code, ending.message);
+    // A writer has replaced a page of a job queue, and would overtake the validation too.
+    if (reader.hasStalePage && !this.#host.runners.limits.isLarge && this.#claims.canQueue(reader.keys))
+      return { type: 'conflict', changed: reader.keys, used: [], written: [] };
+    const [used, wasStopped] = [ending.used ?? reader.keys, ending.type === 'stopped'];
+    if (wasStopped) this.leaveIfManyKeys();
+    // A pipeline needs no snapshot as a whole, and is split instead of pausing anybody.
+    const later = await reader.settle(
+      used,
+      reader.hasReadTtls && !this.#host.runners.limits.isLarge,
+      this.#steps.filter(isRequest).length === 1,
+    );
+    if (later !== undefined)
+      return { type: 'conflict', reader: later[0], changed: later[1], used, written: undefined, wasStopped };
+    if (ending.type === 'failed') throw new KvorumError(ending.code, ending.message);
+    return ending;
+  }
+
+  /** Rule 5. */
+  #revise({ filled }: Done): Outcome | undefined {
+    const [steps, { blocked }] = [this.#steps, this.#host.store.services];
+    if (steps.some(isWithdrawn))
+      return { type: 'revised', steps: steps.map((step) => (isWithdrawn(step) ? '' : step)) };
+    const [, last = Infinity] = [...filled].find(([key]) => blocked.isAwaited(key)) ?? [];
+    return steps.findLastIndex(isRequest) > last ? { type: 'revised', steps: steps.slice(0, last + 1) } : undefined;
+  }
+}
+
+/** An outage is no consequence of what was read. Any other refusal may stem from values that never existed together. */
+function asFailure(cause: unknown): Ending {
+  if (!(cause instanceof KvorumError) || cause.outcome !== 'not-applied') throw cause;
+  if (!['too-large', 'forbidden', 'bad-request'].includes(cause.code)) throw cause;
+  return { type: 'failed', code: cause.code, message: cause.detail };
+}
+
+function isWithdrawn(step: Step): boolean {
+  return isRequest(step) && step.isWithdrawn === true;
+}

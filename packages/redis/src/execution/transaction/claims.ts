@@ -1,0 +1,138 @@
+/**
+ * Applies the policy for contended keys, `nextAction`, to one transaction.
+ *
+ * 1. To queue is to take the script lock. Only scripts that conflict on several keys do that.
+ * 2. The first reservation has the keys that have changed, and a later one all that the attempt has used.
+ * 3. A later reservation, and one of an attempt with many keys, is prolonged for as long as the attempt takes. So a slow node commits too.
+ * 4. Hot keys, and the shared keys of a large request, are reserved before the first attempt.
+ *
+ * State: the script lock, the reservation, and the conflicts so far. Invariant: no key is reserved during the wait for the lock.
+ */
+import type { Reservation } from '@kvorum/client/internal';
+import { nextAction } from '@kvorum/client/internal';
+import { RESERVATION_MS } from '@kvorum/common/internal';
+import { parseQuery } from '../../data/names.ts';
+import { BATCH_KEYS_MAX } from '../../limits.ts';
+import { toBytes } from '../../resp/reply.ts';
+import type { Step } from '../request.ts';
+import { isRequest, neededBy } from '../request.ts';
+import { ScriptLock } from './script-lock.ts';
+import type { Store } from './store.ts';
+
+export interface Conflict {
+  readonly changed: readonly string[];
+  readonly used: readonly string[];
+  /** The keys that the attempt has tried to write; undefined if it has lost no write to a rival. */
+  readonly written: readonly string[] | undefined;
+}
+
+/** Scripts that conflict on fewer keys, such as transfers between accounts, can mostly run in parallel. */
+const LOCKING_KEYS_MIN = 3;
+/** How many keys of each request `sharedKeysOf` looks at. */
+const SAMPLED_KEYS = 4096;
+
+export class Claims {
+  readonly reservation: Reservation;
+  readonly #store: Store;
+  readonly #steps: readonly Step[];
+  readonly #hasManyKeys: () => boolean;
+  readonly #lock: ScriptLock;
+  #isReserved = false;
+  #mustProlong = false;
+  #prolonging: NodeJS.Timeout | undefined;
+  #readOnlyStreak = 0;
+
+  constructor(store: Store, steps: readonly Step[], hasManyKeys: () => boolean) {
+    this.#store = store;
+    this.#steps = steps;
+    this.#hasManyKeys = hasManyKeys;
+    this.reservation = store.parts.newReservation();
+    // A watched key would change during the wait.
+    const mayWait = steps.some((step) => isRequest(step) && step.writes) && !isWatchedOnly(steps);
+    this.#lock = new ScriptLock(store, mayWait ? steps : []);
+    if (mayWait) this.#want(hasManyKeys() ? sharedKeysOf(steps) : store.hotKeys.take(new Set(neededBy(steps))));
+  }
+
+  /** Whether `acquire` must precede the next attempt. */
+  get areDue(): boolean {
+    return this.#lock.isDue || (this.reservation.isWanted && !this.#isReserved);
+  }
+
+  /** Whether the script lock could prevent another conflict on these keys. */
+  canQueue(changed: readonly string[]): boolean {
+    return changed.length >= LOCKING_KEYS_MIN && this.#lock.isAvailable;
+  }
+
+  /** Waits for the lock and the reservation, and then adds `moreKeys` to the reservation. Never rejects for a missed deadline. */
+  async acquire(timeoutMs: number, onWaited: () => void, moreKeys: readonly string[]): Promise<void> {
+    const [{ reservation }, { parts }] = [this, this.#store];
+    if (this.#lock.isDue) await this.#lock.take(timeoutMs, onWaited);
+    if (!reservation.isWanted) return;
+    if (this.#mustProlong) reservation.insist();
+    await parts.reserve(reservation, timeoutMs, onWaited);
+    this.#isReserved = true;
+    this.#prolonging = setInterval(() => {
+      if (this.#mustProlong || this.#hasManyKeys()) reservation.prolong();
+    }, RESERVATION_MS / 4);
+    for (let end = moreKeys.length; end > 0; end -= BATCH_KEYS_MAX)
+      await parts.widen(reservation, moreKeys.slice(Math.max(0, end - BATCH_KEYS_MAX), end).map(toBytes));
+  }
+
+  /** Prepares the next attempt. Returns false if there is to be none. */
+  onConflict(conflict: Conflict, mayRepeat: boolean, mayQueue: boolean): boolean {
+    const { changed, written } = conflict;
+    // A MULTI whose WATCH is broken only reads from now on.
+    const isReadOnly = written === undefined || isWatchedOnly(this.#steps, changed);
+    const readOnlyStreak = (this.#readOnlyStreak = isReadOnly ? this.#readOnlyStreak + 1 : 0);
+    const action = nextAction({ readOnlyStreak, mayRepeat, canQueue: mayQueue && this.canQueue(changed) });
+    if (action !== 'retry') this.release();
+    if (action === 'queue') this.#lock.want();
+    if (action === 'reserve') {
+      this.#mustProlong = this.reservation.isWanted;
+      this.#want(this.#keysAfter(conflict));
+    }
+    return action !== 'fail';
+  }
+
+  /** Releases the reservation until the next `acquire`. */
+  release(): void {
+    clearInterval(this.#prolonging);
+    this.reservation.release();
+    this.#isReserved = false;
+  }
+
+  end(): void {
+    this.release();
+    this.#lock.end();
+  }
+
+  /** Rule 2. */
+  #keysAfter({ changed, used, written }: Conflict): readonly string[] {
+    if (this.#hasManyKeys()) return [...sharedKeysOf(this.#steps), ...changed];
+    // The rival has yet to learn of the script lock. One reserved key makes it conflict, and so learn.
+    const isOvertaken = changed.length >= LOCKING_KEYS_MIN && this.#lock.isTaken;
+    if (written !== undefined && !isOvertaken) this.#store.hotKeys.add(changed);
+    if (this.reservation.isWanted) return [...new Set([...used, ...(written ?? [])])];
+    return isOvertaken ? changed.slice(0, 1) : changed;
+  }
+
+  #want(keys: readonly string[]): void {
+    this.reservation.want([], keys.slice(0, BATCH_KEYS_MAX).map(toBytes));
+  }
+}
+
+/** Whether every request has a WATCH, which one of the `changed` keys breaks if they are given. */
+function isWatchedOnly(steps: readonly Step[], changed?: readonly string[]): boolean {
+  return steps
+    .filter(isRequest)
+    .every(({ watched }) => changed?.some((key) => watched?.has(key)) ?? Boolean(watched?.size));
+}
+
+/** The keys that others are likely to write: all that the steps name if those are few, and otherwise those named again and again. */
+function sharedKeysOf(steps: readonly Step[]): string[] {
+  const named = steps.flatMap((step) => (isRequest(step) ? step.needed.slice(0, SAMPLED_KEYS) : []));
+  const distinct = new Set<string>();
+  const repeated = named.filter((key) => distinct.has(key) || !distinct.add(key));
+  const keys = [...(distinct.size <= BATCH_KEYS_MAX / 2 ? distinct : new Set(repeated))];
+  return keys.filter((key) => parseQuery(key) === undefined).slice(0, BATCH_KEYS_MAX / 2);
+}
