@@ -1,7 +1,7 @@
 /**
  * `npm run check`: the one list of what CI checks. CI passes `--after-tests`, because it runs the README's test command itself.
  *
- * The steps after `npm test` run in two lanes. A step's output is printed in one piece, and a failed step does not stop the others.
+ * The steps after `npm test` run in three lanes. A step's output is printed in one piece, and a failed step does not stop the others.
  */
 import { constants } from 'node:os';
 import { parseArgs } from 'node:util';
@@ -19,9 +19,9 @@ const WITH_SERVERS: readonly Step[] = [
   // With this variable, each of the step's many processes would parse all root certificates.
   { name: 'API', script: ['check:api'], env: { NODE_EXTRA_CA_CERTS: undefined } },
 ];
-/** These only compute, so they run at low priority and cannot starve the servers. */
+/** These two lanes only compute, so they run at low priority and cannot starve the servers. */
+const LINTING: readonly Step[] = [{ name: 'ESLint', script: ['lint:code'], env: LARGE_YOUNG_GENERATION }];
 const COMPUTING: readonly Step[] = [
-  { name: 'ESLint', script: ['lint:code'], env: LARGE_YOUNG_GENERATION },
   { name: 'format', script: ['lint:format'], env: LARGE_YOUNG_GENERATION },
   { name: 'allocations', script: ['check:allocations'] },
   { name: "the commit's seed", script: ['simulate', '--seed', 'commit', '--scenario', SCENARIOS] },
@@ -48,7 +48,8 @@ async function check(isAfterTests: boolean): Promise<boolean> {
   await runLane([{ name: 'build and types', script: ['build'] }]);
   if (results.every(({ passed }) => passed)) {
     if (!isAfterTests) await runLane([{ name: 'quick tests', script: ['test'] }]);
-    await Promise.all([runLane(WITH_SERVERS), runLane(COMPUTING, constants.priority.PRIORITY_LOW)]);
+    const { PRIORITY_LOW } = constants.priority;
+    await Promise.all([runLane(WITH_SERVERS), runLane(LINTING, PRIORITY_LOW), runLane(COMPUTING, PRIORITY_LOW)]);
   }
   // A CI service may show only the end of the output.
   print(results.map(summaryOf).join('\n'));

@@ -4,10 +4,13 @@ import { createReadStream, readdirSync, readFileSync, renameSync, rmSync } from 
 import path from 'node:path';
 import { promisify } from 'node:util';
 import type { Client } from '@kvorum/client';
-import { describe, expect } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import type { Contents } from '../../../migrate/test/fixture.ts';
 import { extract, fixturePath, hex, unpack } from '../../../migrate/test/fixture.ts';
 import { it, PROGRAM, served, valuesOf } from './stored-cluster.ts';
+
+// A node on a new port spends seconds on waiting for its old address.
+vi.setConfig({ maxConcurrency: 3 });
 
 const YEAR_MS = 365 * 24 * 60 * 60 * 1000;
 
