@@ -3,7 +3,7 @@ import type { Dictionary } from '../data/dictionary.ts';
 import type { Draft } from '../data/draft.ts';
 import { addLongDoubles, parseLongDouble } from '../data/long-double.ts';
 import { addInt64, parseInt64 } from '../data/numbers.ts';
-import { inPairs } from '../resp/encode-reply.ts';
+import { inPairs, unpaired } from '../resp/encode-reply.ts';
 import { arityError, fail, map, OK } from '../resp/reply.ts';
 import type { Arguments, Commands } from './command.ts';
 import { reading, writing } from './command.ts';
@@ -25,7 +25,7 @@ export const hashCommands: Commands = {
     const fields = fieldsAt(draft, key).prefetch(names);
     return names.map((name) => fields.get(name) ?? null);
   }),
-  hgetall: reading(2, (draft, [key]) => map(fieldsAt(draft, key).slice().flat())),
+  hgetall: reading(2, (draft, [key]) => map(unpaired(fieldsAt(draft, key).slice()))),
   hdel: writing(-3, (draft, [key, ...names]) => {
     const hash = draft.collection(key, 'hash');
     hash.fields.prefetch(names);

@@ -15,7 +15,7 @@ export function parseInt64(text: string, problem = NOT_AN_INTEGER): bigint {
 
 /** For indexes and counts, which lose nothing by rounding beyond 2^53. */
 export function parseInteger(text: string, problem = NOT_AN_INTEGER): number {
-  return Number(parseInt64(text, problem));
+  return Number(/^[1-9]\d{0,14}$/.test(text) ? text : parseInt64(text, problem));
 }
 
 export function parseCount(text: string): number {

@@ -193,9 +193,9 @@ export function decodeNode(height: number, text: string, start: number): Entry[]
   const pairs = inPairs(parseItems(text, start) ?? incomplete());
   if (height === 0) return pairs;
   return pairs.map(([separator, reference]) => {
-    const [page, stamp = '', count, bytes] = reference.split(',');
-    const numbers = { page: Number(page), count: Number(count), bytes: Number(bytes) };
-    return { height: height - 1, separator, stamp, ...numbers, items: undefined };
+    const [page, stamp = '', count, bytes] = reference.split(',') as [string, string | undefined, string, string];
+    // The fields have the order of `nodeOf`, so that all nodes share one shape in V8.
+    return { height: height - 1, separator, page: +page, stamp, count: +count, bytes: +bytes, items: undefined };
   });
 }
 

@@ -59,11 +59,12 @@ export class SortedSet {
   prefetch(wanted: readonly { readonly member: string; readonly score?: number }[]): void {
     if (this.order.top.height === 0 && !this.scores.isSorted) return;
     this.scores.prefetch(wanted.map(({ member }) => member));
-    const places = wanted.flatMap(({ member, score }) =>
-      [this.scores.get(member), score === undefined ? score : encodeScore(score)].flatMap((encoded) =>
-        encoded === undefined ? [] : encoded + member,
-      ),
-    );
+    const places: string[] = [];
+    for (const { member, score } of wanted) {
+      const former = this.scores.get(member);
+      if (former !== undefined) places.push(former + member);
+      if (score !== undefined) places.push(encodeScore(score) + member);
+    }
     this.order.prefetch(places);
   }
 

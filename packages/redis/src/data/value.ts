@@ -4,7 +4,7 @@
  * Invariants: decoding an encoded value returns an equal one; bytes that no encoding yields are a string, so decoding never fails.
  */
 import { ATTACHMENT_ID_BYTES, hiddenKinds } from '@kvorum/common/internal';
-import { inPairs } from '../resp/encode-reply.ts';
+import { inPairs, unpaired } from '../resp/encode-reply.ts';
 import { Dictionary } from './dictionary.ts';
 import { encodeItems, parseItems } from './items.ts';
 import { encodeScore, SortedSet } from './sorted-set.ts';
@@ -91,7 +91,7 @@ function itemsOf(value: Value): string[] {
   if (typeof value === 'string') return [value];
   switch (value.type) {
     case 'hash':
-      return value.fields.slice().flat();
+      return unpaired(value.fields.slice());
     case 'set':
       return value.fields.slice().map(([member]) => member);
     case 'zset':
@@ -99,7 +99,7 @@ function itemsOf(value: Value): string[] {
     case 'list':
       return value.entries.slice().map(([, item]) => item);
     case 'stream':
-      return [value.lastId, ...value.entries.slice().flat()];
+      return [value.lastId, ...unpaired(value.entries.slice())];
   }
 }
 

@@ -47,6 +47,13 @@ export function inPairs<Item>(items: readonly Item[]): [Item, Item][] {
   return pairs;
 }
 
+/** The inverse of `inPairs`. It is several times faster than `flat`. */
+export function unpaired<Item>(pairs: readonly (readonly [Item, Item])[]): Item[] {
+  const items: Item[] = [];
+  for (const pair of pairs) items.push(pair[0], pair[1]);
+  return items;
+}
+
 export function checkResultBytes(bytes: number, bytesMax = RESULT_BYTES_MAX): void {
   if (bytes <= bytesMax) return;
   const message = `the request reads or returns more than ${bytesMax} bytes; ask for less at a time`;
