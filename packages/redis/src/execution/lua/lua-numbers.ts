@@ -61,7 +61,7 @@ function _G.tonumber(...)
   return high * 2^32 + low
 end`;
 
-/** The engine packs a number beyond 64 bits as the nearest integer of 64 bits, and leaves the exponent of an infinity undefined. */
+/** `cmsgpack.pack` and `math.frexp`. The engine clamps a packed number to 64 bits, and leaves the exponent of an infinity undefined. */
 const EXTREMES = String.raw`
 local pack, frexp = cmsgpack.pack, math.frexp
 local function checkPacked(value, depth)
@@ -79,7 +79,7 @@ function math.frexp(...)
   return fraction, abs(fraction) < 1 and exponent or 0
 end`;
 
-/** A script that sets a seed gets the sequence of Redis's `lrand48`, in two halves of 24 bits. Other scripts get the engine's. */
+/** `math.random`. A script that sets a seed gets Redis's `lrand48`, in two halves of 24 bits. Others get the engine's sequence. */
 const RANDOM = `
 local random, seedHigh, seedLow = math.random
 local function asInt(value) return abs(value) < 2^63 and (modf(value) % 2^32 + 2^31) % 2^32 - 2^31 or 0 end
@@ -98,7 +98,7 @@ function math.random(...)
   return count == 0 and fraction or floor(fraction * asInt(bounds[count] - least + 1)) + least
 end`;
 
-/** An integer of more than four bytes passes through the engine's `struct` as a string. A `c0` takes its length from the item before it. */
+/** `struct`. An integer of more than four bytes passes through the engine as a string. A `c0` takes its length from the item before it. */
 const STRUCT = `
 local engine = {pack = struct.pack, unpack = struct.unpack, size = struct.size}
 local function narrowed(form)
@@ -155,5 +155,5 @@ function struct.unpack(form, ...)
   return unpack(values)
 end`;
 
-/** It expects the engine's own `format` and `tonumber`, and the prelude's `restorers`, as locals. */
+/** The code of this part. It expects the engine's own `format` and `tonumber`, and the prelude's `restorers`, as locals. */
 export const NUMBERS = SHARED + FORMAT + PARSE + EXTREMES + RANDOM + STRUCT;

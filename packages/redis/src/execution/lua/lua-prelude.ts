@@ -1,29 +1,28 @@
 /** The Lua code that is installed once in an engine. It corrects where the engine differs from Redis, and runs and caches the scripts. */
 import { NUMBERS } from './lua-numbers.ts';
 
-/** Takes the prelude and a random seed. */
+/** The code that installs the prelude. Its arguments are the prelude and a random seed. */
 export const INSTALL = "loadstring(ARGV[1], '=prelude')(ARGV[2])";
-/** Takes three more arguments than the script: its source, whether that is given, and its SHA-1. Returns an array with its result. */
+/**
+ * The code that runs a script. The script's arguments are followed by its source, whether that is given, and its SHA-1. It returns an
+ * array with the result, or nil if it needs the source.
+ */
 export const RUN = "return getmetatable('').run()";
-/** Keeps its keys and arguments for the next `RUN`, which must have the source and none of its own. */
+/** The code that keeps its keys and arguments for the next `RUN`, which must have the source and none of its own. */
 export const FEED = "getmetatable('').feed()";
-/** What `RUN` returns instead if it needs the source. */
-export const NOT_COMPILED = 0;
 /** The error of a call that ends the script, even inside a `pcall`. */
 export const STOP = 'STOP the script is being stopped';
 
 /** The size of the sources whose compiled form is kept. */
 const COMPILED_BYTES_MAX = 1024 * 1024;
 
-/** By default, Lua collects garbage when its heap has doubled. Long arguments leave no space for that. */
+/** The heap growth that starts a garbage collection after `FEED`. Long arguments leave no space for the default of 200. */
 const FED_PAUSE_PERCENT = 120;
 
-/** Lua unpacks just under 8,000 values, and a script may pass a few more before those that it has unpacked. */
-const UNPACKED_MAX = 7990;
-
-/** The host unlocks these tables at the first call of `toggle`, and locks them at the second. */
+/** The start of the prelude. The host unlocks these tables at the first call of `toggle`, and locks them at the second. */
 const HEAD = `
 local host, pcall, tonumber, format, setresp = redis.pcall, pcall, tonumber, string.format, redis.setresp
+local type, tostring, running = type, tostring, coroutine.running
 local isRunning, isStopped, isResp3
 local function toggle()
   host(tostring(_G), tostring(redis), tostring(string), tostring(math), tostring(struct), tostring(cjson), tostring(cmsgpack),
@@ -32,35 +31,28 @@ end
 math.randomseed((...))
 toggle()`;
 
-/** The engine would pass a number with 14 digits, which rounds a time in microseconds. In RESP3 a null is nil. */
+/**
+ * `redis.call` and its relatives. The host reads their arguments from Lua's stack, because the engine would round a number to 14 digits.
+ * Lua 5.1 copies the arguments into a table unless the function mentions `...`. In RESP3 a null is nil.
+ */
 const CALLS = `
 local function withNils(reply)
   if type(reply) == 'table' then for key, item in pairs(reply) do reply[key] = withNils(item) end end
   return reply or nil
 end
-local function spread(words, first, last)
-  if last - first < ${UNPACKED_MAX} then return unpack(words, first, last) end
-  return words[first], spread(words, first + 1, last)
-end
-local function try(...)
-  local words, count = {...}, select('#', ...)
-  for at = 1, count do
-    local kind = type(words[at])
-    if kind == 'number' then words[at] = format('%.17g', words[at])
-    elseif kind ~= 'string' then return {err = 'ERR Lua redis lib command arguments must be strings or integers'} end
+local function calling(raises)
+  return function(...)
+    if false then return ... end
+    local thread, reply = running()
+    if thread then reply = host(tostring(thread)) else reply = host() end
+    local problem = type(reply) == 'table' and reply.err
+    if problem == '${STOP}' then isStopped = true error(reply) end
+    if problem and raises then error(reply) end
+    if isResp3 then return withNils(reply) end
+    return reply
   end
-  local reply
-  if count <= ${UNPACKED_MAX} then reply = host(unpack(words, 1, count)) else reply = host(spread(words, 1, count)) end
-  if type(reply) == 'table' and reply.err == '${STOP}' then isStopped = true error(reply) end
-  if isResp3 then return withNils(reply) end
-  return reply
 end
-redis.pcall = try
-function redis.call(...)
-  local reply = try(...)
-  if type(reply) == 'table' and reply.err then error(reply) end
-  return reply
-end
+redis.call, redis.pcall = calling(true), calling(false)
 function redis.setresp(...)
   if select('#', ...) ~= 1 then error({err = 'ERR redis.setresp() requires one argument.'}) end
   local version = tonumber((...))
@@ -69,7 +61,7 @@ function redis.setresp(...)
   isResp3 = version == 3
 end`;
 
-/** A setting lasts until its script ends. Otherwise a result would depend on the node, and on the scripts of other clients. */
+/** The part that restores each setting when its script ends. Otherwise a result would depend on the node, and on other scripts. */
 const SETTINGS = `
 local restorers, collect = {}, collectgarbage
 local function restoring(name, set, restore)
@@ -106,22 +98,22 @@ end
 function _G.pcall(...) return caught(pcall(...)) end`;
 
 /**
- * A result is a string, a number, false for null, or an array that begins with a marker of RESP; see `fromLua`. A failure has the marker `!`,
- * its text, and its line unless a tail call has lost that.
+ * The part behind `RUN` and `FEED`. A result is a string, a number, false for null, or an array that begins with a marker of RESP; see
+ * `fromLua`. A failure has the marker `!`, its text, and its line unless a tail call has lost that.
  */
 const RUNNER = `
+local function field(value, name, wanted) local found = rawget(value, name) return found and type(found) == wanted and found end
 local function marked(value)
   local kind = type(value)
   if kind == 'string' then return value end
   if kind == 'number' then return value < 2^63 and value or -2^63 end
   if kind == 'boolean' then return isResp3 and {'#', value and 1 or 0} or value and 1 end
   if kind ~= 'table' then return false end
-  local function field(name, wanted) local found = rawget(value, name) return type(found) == wanted and found end
-  if field('err', 'string') then return {'-', value.err} end
-  if field('ok', 'string') then return {'+', value.ok} end
-  if field('double', 'number') then return {',', format('%.17g', value.double)} end
-  if field('big_number', 'string') then return {'(', value.big_number} end
-  local text, map, set = field('verbatim_string', 'table'), field('map', 'table'), field('set', 'table')
+  if field(value, 'err', 'string') then return {'-', value.err} end
+  if field(value, 'ok', 'string') then return {'+', value.ok} end
+  if field(value, 'double', 'number') then return {',', format('%.17g', value.double)} end
+  if field(value, 'big_number', 'string') then return {'(', value.big_number} end
+  local text, map, set = field(value, 'verbatim_string', 'table'), field(value, 'map', 'table'), field(value, 'set', 'table')
   if text and type(text.format) == 'string' and type(text.string) == 'string' then return {'=', text.format, text.string} end
   local items = {map and '%' or set and '~' or '*'}
   if map or set then
@@ -151,7 +143,7 @@ getmetatable('').run = function()
   local sha, isGiven, source = table.remove(ARGV), table.remove(ARGV) ~= '', table.remove(ARGV)
   if fed then append(KEYS, fed[1]) append(ARGV, fed[2]) fed = nil end
   local main, problem = compiled[sha]
-  if not main and not isGiven then return ${NOT_COMPILED} end
+  if not main and not isGiven then return nil end
   if not main then
     main, problem = loadstring(source, '@user_script')
     if not main then return {{'-', 'ERR Error compiling script (new function): ' .. problem}} end

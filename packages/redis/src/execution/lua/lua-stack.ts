@@ -12,16 +12,16 @@ export interface EngineMemory {
   setStackPointer(address: number): void;
 }
 
-/** Holds the deepest recursion that Lua's own limits allow: 200 C calls, and within them JSON that is nested 8,000 deep. */
+/** The size of the stack. It holds the deepest recursion that Lua allows: 200 C calls, and within them JSON nested 8,000 deep. */
 export const STACK_BYTES = 1536 * 1024;
-/** Longer than any frame of the engine, so that none can step over it. */
+/** The content of the guard region. It is longer than any frame of the engine, so that none can step over it. */
 const GUARD = Buffer.alloc(16 * 1024, 'guard');
 const ALIGNMENT = 16;
 
 export class LuaStack {
   readonly #guard: Uint8Array;
 
-  /** The engine must not be running. */
+  /** Moves the stack of the engine, which must not be running. */
   constructor(memory: EngineMemory) {
     const start = memory._alloc(STACK_BYTES);
     this.#guard = memory.HEAPU8.subarray(start, start + GUARD.length);

@@ -1,49 +1,64 @@
-/** Converts between replies and the values of the Lua engine. Stateless. */
-import type { ReplyValue } from 'lua-redis-wasm';
+/** Converts between replies and their encoding in the memory of the Lua engine. Stateless. */
 import type { Script } from '../../commands/scripts.ts';
 import { formatDouble, readDouble } from '../../data/numbers.ts';
 import type { Protocol } from '../../resp/encode-reply.ts';
 import { inPairs } from '../../resp/encode-reply.ts';
 import type { Reply } from '../../resp/reply.ts';
-import { double, error, fromBytes, status, toBytes } from '../../resp/reply.ts';
+import { double, error, fromBytes, status } from '../../resp/reply.ts';
 
-/** `toBuffer` converts each bulk string, and may count it. */
-export function toLua(reply: Reply, protocol: Protocol, toBuffer: (text: string) => Buffer): ReplyValue {
-  const convert = (each: Reply): ReplyValue => toLua(each, protocol, toBuffer);
-  if (typeof reply === 'string') return toBuffer(reply);
-  if (reply === null || typeof reply !== 'object') return reply;
-  if (Array.isArray(reply)) return reply.map(convert);
+/** An encoded value has one of these tags, a length or a count in four bytes, and its content. */
+export const TAG = { null: 0, integer: 1, bulk: 2, array: 3, status: 4, error: 5, double: 8, map: 9, set: 10 };
+export const HEADER_BYTES = 5;
+const INT64_MAX = '\x7f'.padStart(8, '\xff');
+
+export const uint32 = (n: number): string => String.fromCharCode(n & 255, (n >> 8) & 255, (n >> 16) & 255, n >>> 24);
+/** Encodes an integer that Lua will turn into a double. The largest ones have been rounded up to 2^63. */
+const int64 = (n: number): string => (n < 2 ** 63 ? uint32(n) + uint32(Math.floor(n / 2 ** 32)) : INT64_MAX);
+
+/** Returns the encoded reply of a command in parts, and reports the length of each bulk string. */
+export function toLua(reply: Reply, protocol: Protocol, onBulk: (n: number) => void, parts: string[] = []): string[] {
+  const put = (tag: number, content: string | Reply[]): string[] => {
+    parts.push(String.fromCharCode(tag), uint32(tag === TAG.map ? content.length / 2 : content.length));
+    if (typeof content === 'string') parts.push(content);
+    else for (const item of content) toLua(item, protocol, onBulk, parts);
+    return parts;
+  };
+  if (typeof reply === 'string') onBulk(reply.length);
+  if (typeof reply === 'string') return put(TAG.bulk, reply);
+  if (reply === null) return put(TAG.null, '');
+  if (typeof reply !== 'object') return put(TAG.integer, int64(Number(reply)));
+  if (Array.isArray(reply)) return put(TAG.array, reply);
   switch (reply.type) {
-    case 'error':
-      return { err: toBytes(reply.text) };
     case 'no-array':
-      return null;
+      return put(TAG.null, '');
     case 'double':
-      return protocol === 3 ? { double: reply.value } : toBytes(formatDouble(reply.value));
+      if (protocol === 2) return put(TAG.bulk, formatDouble(reply.value));
+      return put(TAG.double, fromBytes(Buffer.from(Float64Array.of(reply.value).buffer)));
     case 'map':
-      return protocol === 3 ? { map: inPairs(reply.items.map(convert)) } : convert(reply.items);
     case 'set':
-      return protocol === 3 ? { set: reply.items.map(convert) } : convert(reply.items);
+      return put(protocol === 3 ? TAG[reply.type] : TAG.array, reply.items);
     case 'pairs':
-      return convert(protocol === 3 ? inPairs(reply.items) : reply.items);
+      return put(TAG.array, protocol === 3 ? inPairs(reply.items) : reply.items);
     case 'paired-map':
-      return convert(protocol === 3 ? { type: 'map', items: reply.items } : inPairs(reply.items));
+      return protocol === 3 ? put(TAG.map, reply.items) : put(TAG.array, inPairs(reply.items));
     case 'push':
-      return convert(reply.items);
+      return put(TAG.array, reply.items);
     default:
-      return { ok: toBytes(reply.text) };
+      return put(reply.type === 'error' ? TAG.error : TAG.status, reply.text);
   }
 }
 
-/** Takes what the prelude makes of the result of the script. */
-export function fromLua(value: ReplyValue, script: Script): Reply {
-  if (Buffer.isBuffer(value)) return fromBytes(value);
-  if (!Array.isArray(value)) return value === false ? null : (value as null | number | bigint);
-  const [marker, ...items] = value.map((item) => fromLua(item, script));
+/** Reads the result of a script, in the form that the prelude's `marked` gives it, and advances the cursor. */
+export function fromLua(heap: Buffer, cursor: { at: number }, script: Script): Reply {
+  const [tag, count, start] = [heap[cursor.at], heap.readUInt32LE(cursor.at + 1), cursor.at + HEADER_BYTES];
+  cursor.at = tag === TAG.array ? start : start + count;
+  if (tag === TAG.bulk) return heap.toString('latin1', start, cursor.at);
+  if (tag !== TAG.array) return tag === TAG.integer ? heap.readBigInt64LE(start) : null;
+  const [marker, ...items] = new Array(count).fill(0).map(() => fromLua(heap, cursor, script));
   const [text, second] = items as [string, string?];
   switch (marker) {
     case '#':
-      return items[0] === 1;
+      return items[0] === 1n;
     case '+':
       return status(untilNul(text));
     case '-':
@@ -70,7 +85,7 @@ function failureText(text: string, { sha, source }: Script, line = firstTailCall
   return `${placed} script: ${sha}, on @user_script:${line}.`;
 }
 
-/** Lua forgets the line of a tail call to the prelude. */
+/** Returns the line of the first tail call to the prelude, because Lua forgets the line of such a call. */
 function firstTailCallLine(source: string): string {
   return String(
     source.slice(0, Math.max(0, source.search(/\breturn\s+(?:redis\.call|string\.format)\b/))).split('\n').length,

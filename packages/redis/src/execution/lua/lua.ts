@@ -5,35 +5,49 @@
  * `RangeError` or an error of the engine, the engine is not used again.
  */
 import { randomInt } from 'node:crypto';
-import type { LuaEngine, ReplyValue } from 'lua-redis-wasm';
+import { setFlagsFromString } from 'node:v8';
+import type { LuaEngine } from 'lua-redis-wasm';
 import { load } from 'lua-redis-wasm';
 import type { Arguments } from '../../commands/command.ts';
 import type { Script } from '../../commands/scripts.ts';
 import { splitScriptArguments } from '../../commands/scripts.ts';
 import type { Draft } from '../../data/draft.ts';
+import { formatDouble } from '../../data/numbers.ts';
 import { ARGUMENT_BYTES, BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESULT_BYTES_MAX } from '../../limits.ts';
 import type { Protocol } from '../../resp/encode-reply.ts';
 import type { Reply } from '../../resp/reply.ts';
-import { fail, fromBytes, replyOf, toBytes } from '../../resp/reply.ts';
+import { error, fail, ReplyError } from '../../resp/reply.ts';
 import { bytesOf } from '../../resp/request-parser.ts';
-import { FEED, INSTALL, NOT_COMPILED, PRELUDE, RUN, STOP } from './lua-prelude.ts';
+import { FEED, INSTALL, PRELUDE, RUN, STOP } from './lua-prelude.ts';
 import type { EngineMemory } from './lua-stack.ts';
 import { LuaStack } from './lua-stack.ts';
-import { fromLua, toLua } from './lua-values.ts';
+import { fromLua, HEADER_BYTES, TAG, toLua, uint32 } from './lua-values.ts';
 import type { Caller } from './script-calls.ts';
 import { callFromScript } from './script-calls.ts';
 
-/** The deadline of the thread stops a script, because `pcall` can catch the engine's own limit. */
+/** The engine's instruction limit, at its maximum. `pcall` can catch it, so the deadline of the thread stops a script instead. */
 const FUEL = 2 ** 32 - 1;
 /** The engine's memory besides its stack. */
 const ENGINE_BYTES = 64 * 1024 * 1024;
 const ENGINE_BYTES_PER_RESULT_BYTE = 4;
-/** Each item of a command's reply becomes a buffer on its way into the engine. Only a budget below the default counts it. */
+/** The memory that an item of a command's reply is charged besides its text. Only a budget below the default counts it. */
 const REPLY_ITEM_BYTES = 128;
-/** The place of the flag that makes a table read-only, in the engine's struct. */
+/** The offset of the flag that makes a table read-only, in the engine's struct. */
 const READ_ONLY_OFFSET = 8;
-/** The size of `lua_State`, and the places of its pointer to the global state and of its count of nested C calls. */
-const STATE = { bytes: 120, global: 16, cCalls: 52 };
+/** The sizes and offsets of Lua's `lua_State`, `CallInfo`, `TValue` and `TString`, and two of its types. */
+const STATE = { bytes: 120, global: 16, frame: 20, cCalls: 52 };
+const FRAME = { bytes: 24, base: 0, function: 4 };
+const VALUE = { bytes: 16, type: 8 };
+const STRING = { hash: 8, length: 12, text: 16 };
+const TYPE = { number: 3, string: 4 };
+/** The length up to which a loop over a string is faster than a call of `Buffer`. */
+const SHORT_BYTES = 32;
+
+/** The engine passes a block of its memory as a span: an address and a length, of four bytes each. */
+interface EngineExports extends EngineMemory {
+  _free_mem(address: number): void;
+  _eval_with_args(span: number, code: number, codeBytes: number, args: number, argBytes: number, keys: number): void;
+}
 
 const redisProps = {
   REDIS_VERSION: { value: '7.0.0' },
@@ -49,17 +63,21 @@ const redisProps = {
 
 interface Running extends Caller {
   protocol: Protocol;
-  /** The arguments of its calls so far, which the draft may hold. */
+  /** The size of the arguments of the script's calls so far, which the draft may hold. */
   argumentBytes: number;
-  /** What ends the script, whatever it catches. */
+  /** The error that ends the script, whatever the script catches. */
   failure?: Error;
 }
 
 export class Lua {
   #engine!: LuaEngine;
   #stack!: LuaStack;
-  /** Undefined while the prelude is installed. */
-  #running: Running | undefined;
+  #heap!: Buffer;
+  /** The address of the `lua_State` that runs scripts. */
+  #mainThread = 0;
+  /** The address of the latest result, which the next run frees. */
+  #result = 0;
+  #running!: Running;
   readonly #resultBytesMax: number;
 
   private constructor(resultBytesMax: number) {
@@ -67,15 +85,17 @@ export class Lua {
   }
 
   static async start(resultBytesMax = RESULT_BYTES_MAX): Promise<Lua> {
+    // Node.js 20 can crash in optimized code that has inlined a call of the engine.
+    if (process.versions.node.startsWith('20.')) setFlagsFromString('--no-turbo-inline-js-wasm-calls');
     const lua = new Lua(resultBytesMax);
-    const call = (words: Buffer[]): ReplyValue => (lua.#running ? lua.#call(lua.#running, words) : lua.#toggle(words));
     const module = await load({ profile: 'redis-7.0', limits: { maxFuel: FUEL }, redisProps });
     lua.#engine = module.create({
-      redisCall: call,
-      redisPcall: call,
-      onSetResp: (protocol) => ((lua.#running as Running).protocol = protocol),
+      redisCall: () => null,
+      redisPcall: (tables) => lua.#toggle(tables),
+      onSetResp: (protocol) => (lua.#running.protocol = protocol),
       log: () => undefined,
     });
+    lua.#heap = Buffer.from(lua.#memory.HEAPU8.buffer);
     lua.#stack = new LuaStack(lua.#memory);
     // The engine has no setting for its memory. A block that is never touched takes a part of it away, and is not resident.
     const unusedBytes = ENGINE_BYTES - ENGINE_BYTES_PER_RESULT_BYTE * resultBytesMax;
@@ -84,7 +104,10 @@ export class Lua {
     const installed = lua.#engine.evalWithArgs(INSTALL, [], [PRELUDE, String(randomInt(2 ** 31))]);
     if (installed !== null)
       throw new Error(`the Lua prelude has failed: ${String((installed as { err: unknown }).err)}`);
-    lua.#allowOneMoreCall();
+    lua.#mainThread = lua.#findMainThread();
+    // The prelude takes one of Lua's 200 nested C calls. A count that starts at -1 gives it back.
+    lua.#heap.writeInt16LE(-1, lua.#mainThread + STATE.cCalls);
+    (module as unknown as { handlers: { pcall: unknown } }).handlers.pcall = lua.#answer.bind(lua);
     return lua;
   }
 
@@ -93,82 +116,139 @@ export class Lua {
     if (isFed) this.#feed(args);
     const [keys, values] = isFed ? [[], []] : splitScriptArguments(args);
     const { database } = draft;
-    const running: Running = { draft, script, protocol: 2, database: String(database), argumentBytes: 0 };
-    const run = (...source: string[]): ReplyValue =>
-      this.#engine.evalWithArgs(RUN, keys.map(toBytes), [...values, ...source, script.sha].map(toBytes));
+    const running: Running = { draft, script, protocol: 2, argumentBytes: 0 };
     this.#running = running;
-    let result = isFed ? NOT_COMPILED : run('', '');
-    if (result === NOT_COMPILED) result = run(script.source, 'new');
+    let result = isFed ? TAG.null : this.#run(RUN, keys, [...values, '', '', script.sha]);
+    if (result === TAG.null) result = this.#run(RUN, keys, [...values, script.source, 'new', script.sha]);
     draft.database = database;
     if (this.#stack.hasOverflowed) throw new RangeError('it is nested too deeply');
     if (running.failure !== undefined) throw running.failure;
     // The prelude catches the script's own errors.
-    if (typeof result === 'object' && result !== null && 'err' in result)
-      throw new RangeError('its result is nested too deeply');
-    return fromLua((result as ReplyValue[])[0] ?? null, script);
+    if (result !== TAG.array) throw new RangeError('its result is nested too deeply');
+    return fromLua(this.#heap, { at: this.#result + HEADER_BYTES }, script);
   }
 
-  /** The engine holds the arguments of a call twice until it returns, so long ones enter it in pieces. */
+  /** Runs code with these KEYS and ARGV, and returns the tag of its result. */
+  #run(code: string, keys: readonly string[], values: readonly string[]): number {
+    const parts = [code, uint32(keys.length + values.length)];
+    for (const word of keys.concat(values)) parts.push(uint32(word.length), word);
+    this.#memory._free_mem(this.#result);
+    const [start, bytes] = this.#write(parts);
+    const span = this.#memory._alloc(8);
+    this.#memory._eval_with_args(span, start, code.length, start + code.length, bytes - code.length, keys.length);
+    this.#result = this.#heap.readUInt32LE(span);
+    for (const block of [start, span]) this.#memory._free_mem(block);
+    return this.#heap.readUInt8(this.#result);
+  }
+
+  /** Passes long arguments in pieces, because the engine holds the arguments of a run twice until it returns. */
   #feed(args: Arguments): void {
     const [keys, values] = splitScriptArguments(args);
-    const feed = (...piece: [Buffer[], Buffer[]]): void => {
-      if (this.#engine.evalWithArgs(FEED, ...piece) !== null) throw new RangeError('it ran out of memory');
+    const feed = (...piece: [string[], string[]]): void => {
+      if (this.#run(FEED, ...piece) !== TAG.null) throw new RangeError('it ran out of memory');
     };
     for (const piece of piecesOf(keys)) feed(piece, []);
     for (const piece of piecesOf(values)) feed([], piece);
   }
 
-  get #memory(): EngineMemory {
-    return (this.#engine as unknown as { readonly exports: EngineMemory }).exports;
+  get #memory(): EngineExports {
+    return (this.#engine as unknown as { readonly exports: EngineExports }).exports;
   }
 
-  /** The prelude takes one of Lua's 200 nested C calls. A count that starts at -1 gives it back. */
-  #allowOneMoreCall(): void {
-    const memory = new DataView(this.#memory.HEAPU8.buffer);
-    const thread = Number(
-      this.#engine.eval("return tonumber(tostring(coroutine.create(function() end)):match('0x%x+'))"),
-    );
-    const global = memory.getUint32(thread + STATE.global, true);
+  #findMainThread(): number {
+    const thread = addressIn(this.#engine.eval('return tostring(coroutine.create(function() end))'));
+    const global = this.#heap.readUInt32LE(thread + STATE.global);
     // The main thread lies right before the global state.
     const main = global - STATE.bytes;
-    if (memory.getUint32(main + STATE.global, true) !== global) throw new Error('the Lua engine has another layout');
-    memory.setInt16(main + STATE.cCalls, -1, true);
+    if (this.#heap.readUInt32LE(main + STATE.global) !== global) throw new Error('the Lua engine has another layout');
+    return main;
   }
 
-  /** The engine has locked its tables, and has no call to change them. The prelude passes their addresses before and after its changes. */
+  /** Unlocks or locks the tables at these addresses, so that the prelude can change them. The engine has no call for that. */
   #toggle(tables: Buffer[]): null {
-    const { HEAPU8: memory } = this.#memory;
-    for (const table of tables) (memory[Number(String(table).split(' ')[1]) + READ_ONLY_OFFSET] as number) ^= 1;
+    for (const table of tables) (this.#heap[addressIn(table) + READ_ONLY_OFFSET] as number) ^= 1;
     return null;
   }
 
-  #call(running: Running, words: Buffer[]): ReplyValue {
-    for (const { length } of words) running.argumentBytes += ARGUMENT_BYTES + length;
-    if (running.argumentBytes > this.#resultBytesMax)
-      running.failure ??= new RangeError('it passed too much data to commands');
-    let reply: Reply = null;
-    try {
-      if (running.failure === undefined) reply = replyOf(() => callFromScript(running, words.map(fromBytes)));
-    } catch (error) {
-      running.failure = error as Error;
-    }
-    if (running.failure !== undefined) return { err: toBytes(STOP) };
+  /** Answers the prelude's `host`. In a coroutine, that has one argument: `thread: ` and the address. The engine frees the reply. */
+  #answer(span: number, args: number, argBytes: number): void {
+    const thread = argBytes > 4 ? addressIn(this.#heap.subarray(args + 8, args + argBytes)) : this.#mainThread;
+    const [start, bytes] = this.#write(this.#call(this.#running, thread));
+    this.#heap.writeUInt32LE(start, span);
+    this.#heap.writeUInt32LE(bytes, span + 4);
+  }
+
+  #call(running: Running, thread: number): string[] {
     const itemBytes = this.#resultBytesMax < RESULT_BYTES_MAX ? REPLY_ITEM_BYTES : 0;
     let replyBytes = 0;
-    // The engine turns an exception into an error of the call.
-    return toLua(reply, running.protocol, (text) =>
-      (replyBytes += itemBytes + text.length) > this.#resultBytesMax
-        ? fail('ERR the reply is too large')
-        : toBytes(text),
-    );
+    const count = (bytes: number): void => {
+      if ((replyBytes += itemBytes + bytes) > this.#resultBytesMax) fail('ERR the reply is too large');
+    };
+    try {
+      if (running.failure !== undefined) throw running.failure;
+      return toLua(callFromScript(running, this.#wordsOf(thread)), running.protocol, count);
+    } catch (cause) {
+      if (!(cause instanceof ReplyError)) running.failure = cause as Error;
+      return toLua(error(cause instanceof ReplyError ? cause.message : STOP), running.protocol, count);
+    }
+  }
+
+  /** Reads the arguments of the function that has called `host` from Lua's stack, where they lie between the function and its locals. */
+  #wordsOf(thread: number): string[] {
+    const heap = this.#heap;
+    const frame = heap.readUInt32LE(thread + STATE.frame) - FRAME.bytes;
+    const end = heap.readUInt32LE(frame + FRAME.base);
+    const words: string[] = [];
+    let bytes = this.#running.argumentBytes;
+    for (let at = heap.readUInt32LE(frame + FRAME.function) + VALUE.bytes; at < end; at += VALUE.bytes) {
+      const type = heap.readUInt32LE(at + VALUE.type);
+      if (type !== TYPE.string && type !== TYPE.number)
+        fail('ERR Lua redis lib command arguments must be strings or integers');
+      if (bytes > this.#resultBytesMax) continue;
+      const word = type === TYPE.string ? stringAt(heap, heap.readUInt32LE(at)) : numberAt(heap, at);
+      bytes += ARGUMENT_BYTES + word.length;
+      words.push(word);
+    }
+    if (bytes > this.#resultBytesMax) throw new RangeError('it passed too much data to commands');
+    this.#running.argumentBytes = bytes;
+    return words;
+  }
+
+  /** Copies the parts into a new block of the engine's memory. */
+  #write(parts: readonly string[]): [start: number, bytes: number] {
+    const start = this.#memory._alloc(parts.reduce((sum, part) => sum + part.length, 0));
+    let end = start;
+    for (const part of parts)
+      if (part.length > SHORT_BYTES) end += this.#heap.write(part, end, 'latin1');
+      else for (let at = 0; at < part.length; at += 1, end += 1) this.#heap[end] = part.charCodeAt(at);
+    return [start, end - start];
   }
 }
 
-function* piecesOf(words: readonly string[]): Iterable<Buffer[]> {
-  const piece: Buffer[] = [];
+/** Short strings by Lua's hash. Scripts repeat their commands, keys and fields, and comparing is cheaper than decoding. */
+const recent = new Array<string>(1024).fill('');
+
+function stringAt(heap: Buffer, address: number): string {
+  const [start, length] = [address + STRING.text, heap.readUInt32LE(address + STRING.length)];
+  if (length > SHORT_BYTES) return heap.toString('latin1', start, start + length);
+  const slot = heap.readUInt16LE(address + STRING.hash) % recent.length;
+  const known = recent[slot] as string;
+  let isSame = known.length === length;
+  for (let at = 0; isSame && at < length; at += 1) isSame = known.charCodeAt(at) === heap[start + at];
+  return isSame ? known : (recent[slot] = heap.toString('latin1', start, start + length));
+}
+
+/** Prints a double as C's `%.17g` does, which shows the sign of a NaN. */
+const numberAt = (heap: Buffer, at: number): string =>
+  (heap.readInt8(at + 7) < 0 ? '-' : '') + formatDouble(Math.abs(heap.readDoubleLE(at)));
+/** Returns the address that Lua's `tostring` shows for a table or a thread. */
+const addressIn = (text: unknown): number => Number(String(text).split(' ')[1]);
+
+function* piecesOf(words: readonly string[]): Iterable<string[]> {
+  const piece: string[] = [];
   let bytes = 0;
   for (const word of words) {
-    piece.push(toBytes(word));
+    piece.push(word);
     if ((bytes += ARGUMENT_BYTES + word.length) < BATCH_BYTES_MAX) continue;
     yield piece.splice(0);
     bytes = 0;

@@ -13,25 +13,24 @@ import { fail } from '../../resp/reply.ts';
 export interface Caller {
   readonly draft: Draft;
   readonly script: Script;
-  /** The argument of the script's latest SELECT, whose error the script can catch. */
-  database: string;
+  /** The argument of the script's latest SELECT, if any. The script can catch its error. */
+  database?: string;
 }
 
-/** A shorter reply of a list, a set or KEYS does not start a read-ahead. */
+/** The number of items from which a reply of a list, a set or KEYS starts a read-ahead. */
 const LISTED_MIN = 8;
-/** Redis refuses these too. */
+/** The commands of a session that Redis also refuses in a script. */
 const NOT_IN_SCRIPTS =
   /^(?:script|multi|exec|discard|(?:un)?watch|auth|hello|quit|reset|client|config|p?(?:un)?subscribe)$/;
 
 export function callFromScript(caller: Caller, words: readonly string[]): Reply {
   const name = words[0]?.toLowerCase() ?? fail('ERR Please specify at least one argument for this redis lib call');
-  if (NOT_IN_SCRIPTS.test(name)) notInScripts();
   const command = name === 'scan' ? undefined : (dataCommands.get(name) ?? unsupported(name));
   if (!hasArity(words, command?.arity ?? -2)) fail('ERR Wrong number of args calling Redis command from script');
   if (name.startsWith('eval')) notInScripts();
   if (caller.script.isReadOnly && command?.writes) fail('ERR Write commands are not allowed from read-only scripts.');
   if (name === 'select') caller.database = words[1] as string;
-  if (usesDatabase(name)) checkDatabase(caller.database);
+  if (caller.database !== undefined && usesDatabase(name)) checkDatabase(caller.database);
   const { draft } = caller;
   const reply = command === undefined ? scan(draft, words) : runCommand(draft, command, argumentsOf(words));
   const items = typeof reply === 'object' && reply !== null && 'items' in reply ? reply.items : reply;
@@ -40,6 +39,7 @@ export function callFromScript(caller: Caller, words: readonly string[]): Reply 
 }
 
 function unsupported(name: string): never {
+  if (NOT_IN_SCRIPTS.test(name)) notInScripts();
   return fail(
     `ERR Unknown Redis command called from script: '${name.slice(0, 128)}' is unsupported in Kvorum's scripts`,
   );
