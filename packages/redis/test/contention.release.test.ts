@@ -103,6 +103,17 @@ describe('scripts that conflict on many keys', () => {
     expect(commit.mock.lastCall?.[1].map((change) => 'value' in change && change.value)).toEqual([...'3222']);
   });
 
+  it('read the pages that they last wrote together with their keys', async () => {
+    await one.call('rpush', 'ends:list', ...upTo(3000));
+    const pop = counting('ends:').with(1, COUNT.replace('return n', "return redis.call('lpop', 'ends:list')"));
+    beforeCommit(() => other.call(...pop));
+    await one.call(...pop);
+    await other.call('lpop', 'ends:list');
+    const load = vi.spyOn(Reader.prototype, 'load');
+    expect(await one.call(...pop)).toBe('$1\r\n4\r\n');
+    expect(load.mock.calls[0][1].length).toBeGreaterThan(1);
+  });
+
   it('keep their turn for as long as they run', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     const reservation = { want: vi.fn(), renew: vi.fn(), release: vi.fn() };

@@ -64,8 +64,8 @@ export class Writes implements PageHost {
   readPages(pages: readonly (readonly [key: string, stamp: string])[]): (string | undefined)[] {
     const { pageCache, reads } = this.#host;
     const wanted = pages.map(([key, stamp]) => {
-      const text = pageCache.get(key);
-      return { key, query: queryOf('page', stamp + key), cached: text?.startsWith(stamp) ? text : undefined };
+      const cached = [pageCache.get(key), reads.get(key)?.value].find((text) => text?.startsWith(stamp));
+      return { key, query: queryOf('page', stamp + key), cached };
     });
     const missing = wanted.filter(({ query, cached }) => cached === undefined && !reads.has(query));
     if (missing.length > 0) this.#host.fetch(missing.map(({ query }) => query));

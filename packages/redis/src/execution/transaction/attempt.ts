@@ -76,7 +76,7 @@ export class Attempt {
     const { store, runners, clock } = this.#host;
     const needs = new Set<string>();
     await forEachInSlices(neededBy(this.#steps, expected), (need) => void needs.add(need));
-    await this.reader.load([...needs]);
+    await this.reader.load([...needs], this.#claims.lock.lastPages);
     const layout = store.services.cluster.shape ?? (await store.services.cluster.ready());
     const batch = { steps: this.#steps, nowMs: Date.now(), clock, layout };
     const ending = await runners.run(store.account, batch, this.reader, deadlineMs).catch((cause: unknown) => {
@@ -101,6 +101,7 @@ export class Attempt {
     const changed = await (needsParts && layout.clusterVersion >= LARGE_VERSION
       ? store.commitLarge(used, values, changes)
       : store.commit(used.map(versionOf), changes, this.#claims.reservation, layout, (committed) => {
+          this.#claims.lock.onCommitted(changes);
           if (this.reader.usesResidents)
             residents.keep(
               store,

@@ -33,10 +33,10 @@ const SAMPLED_KEYS = 4096;
 
 export class Claims {
   readonly reservation: Reservation;
+  readonly lock: ScriptLock;
   readonly #store: Store;
   readonly #steps: readonly Step[];
   readonly #hasManyKeys: () => boolean;
-  readonly #lock: ScriptLock;
   #isReserved = false;
   #mustProlong = false;
   #prolonging: NodeJS.Timeout | undefined;
@@ -49,24 +49,24 @@ export class Claims {
     this.reservation = store.parts.newReservation();
     // A watched key would change during the wait.
     const mayWait = steps.some((step) => isRequest(step) && step.writes) && !isWatchedOnly(steps);
-    this.#lock = new ScriptLock(store, mayWait ? steps : []);
+    this.lock = new ScriptLock(store, mayWait ? steps : []);
     if (mayWait) this.#want(hasManyKeys() ? sharedKeysOf(steps) : store.hotKeys.take(new Set(neededBy(steps))));
   }
 
   /** Whether `acquire` must precede the next attempt. */
   get areDue(): boolean {
-    return this.#lock.isDue || (this.reservation.isWanted && !this.#isReserved);
+    return this.lock.isDue || (this.reservation.isWanted && !this.#isReserved);
   }
 
   /** Whether the script lock could prevent another conflict on these keys. */
   canQueue(changed: readonly string[]): boolean {
-    return changed.length >= LOCKING_KEYS_MIN && this.#lock.isAvailable;
+    return changed.length >= LOCKING_KEYS_MIN && this.lock.isAvailable;
   }
 
   /** Waits for the lock and the reservation, and then adds `moreKeys` to the reservation. Never rejects for a missed deadline. */
   async acquire(timeoutMs: number, onWaited: () => void, moreKeys: readonly string[]): Promise<void> {
     const [{ reservation }, { parts }] = [this, this.#store];
-    if (this.#lock.isDue) await this.#lock.take(timeoutMs, onWaited);
+    if (this.lock.isDue) await this.lock.take(timeoutMs, onWaited);
     if (!reservation.isWanted) return;
     if (this.#mustProlong) reservation.insist();
     await parts.reserve(reservation, timeoutMs, onWaited);
@@ -86,7 +86,7 @@ export class Claims {
     const readOnlyStreak = (this.#readOnlyStreak = isReadOnly ? this.#readOnlyStreak + 1 : 0);
     const action = nextAction({ readOnlyStreak, mayRepeat, canQueue: mayQueue && this.canQueue(changed) });
     if (action !== 'retry') this.release();
-    if (action === 'queue') this.#lock.want();
+    if (action === 'queue') this.lock.want();
     if (action === 'reserve') {
       this.#mustProlong = this.reservation.isWanted;
       this.#want(this.#keysAfter(conflict));
@@ -103,14 +103,14 @@ export class Claims {
 
   end(): void {
     this.release();
-    this.#lock.end();
+    this.lock.end();
   }
 
   /** Rule 2. */
   #keysAfter({ changed, used, written }: Conflict): readonly string[] {
     if (this.#hasManyKeys()) return [...sharedKeysOf(this.#steps), ...changed];
     // The rival has yet to learn of the script lock. One reserved key makes it conflict, and so learn.
-    const isOvertaken = changed.length >= LOCKING_KEYS_MIN && this.#lock.isTaken;
+    const isOvertaken = changed.length >= LOCKING_KEYS_MIN && this.lock.isTaken;
     if (written !== undefined && !isOvertaken) this.#store.hotKeys.add(changed);
     if (this.reservation.isWanted) return [...new Set([...used, ...(written ?? [])])];
     return isOvertaken ? changed.slice(0, 1) : changed;

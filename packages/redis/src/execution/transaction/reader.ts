@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { RecordRead, Reservation } from '@kvorum/client/internal';
 import { isSnapshot } from '@kvorum/client/internal';
 import type { Stored } from '../../data/draft-host.ts';
-import { isReadAhead, KEPT_PREFIXES, parseQuery, queryOf } from '../../data/names.ts';
+import { isPageOrMessage, isReadAhead, KEPT_PREFIXES, parseQuery, queryOf } from '../../data/names.ts';
 import { headKeyOf, smallPagesOf, STAMP_BYTES } from '../../data/pages.ts';
 import { decodeLink } from '../../data/value.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
@@ -167,7 +167,7 @@ export class Reader {
     const stored = record ? this.#storedOf(record) : resident?.stored;
     if (this.values.has(need) || (isGuess && this.#isFull(stored?.value.length ?? 0))) return;
     this.#add(need, stored, record);
-    const link = stored && decodeLink(stored.value);
+    const link = stored && !isPageOrMessage(need) ? decodeLink(stored.value) : undefined;
     if (link === undefined) return;
     const headKey = headKeyOf(link.id);
     if (!isGuess) return this.#require(headKey);

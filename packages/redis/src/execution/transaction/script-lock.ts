@@ -6,13 +6,16 @@
  * That reservation holds back no write, so it is renewed for as long as the transaction runs. The commit still checks every read.
  */
 import type { Reservation } from '@kvorum/client/internal';
-import { RESERVATION_MS } from '@kvorum/common/internal';
+import { hiddenKinds, RESERVATION_MS } from '@kvorum/common/internal';
+import type { Change } from '../../data/draft-host.ts';
 import { databasePrefix } from '../../data/names.ts';
 import { KEY_BYTES_MAX } from '../../limits.ts';
 import { toBytes } from '../../resp/reply.ts';
 import type { Request, Step } from '../request.ts';
 import { hasScript, isRequest } from '../request.ts';
 import type { Store } from './store.ts';
+
+const LAST_PAGES_MAX = 16;
 
 export class ScriptLock {
   readonly #store: Store;
@@ -35,6 +38,20 @@ export class ScriptLock {
 
   get isTaken(): boolean {
     return this.#reservation !== undefined;
+  }
+
+  /** The pages that this gateway last wrote under the lock. The other holders have probably rewritten them, as the ends of a queue. */
+  get lastPages(): readonly string[] {
+    return (this.#stem !== undefined && this.#store.lockedPages.get(this.#stem)) || [];
+  }
+
+  onCommitted(changes: readonly Change[]): void {
+    if (this.#stem === undefined) return;
+    const pages = changes.filter(({ type, key }) => type === 'put' && key.startsWith(hiddenKinds.attachment));
+    this.#store.lockedPages.set(
+      this.#stem,
+      pages.slice(0, LAST_PAGES_MAX).map(({ key }) => key),
+    );
   }
 
   /** Whether the steps have a stem, and have not asked for its lock yet. */

@@ -24,6 +24,7 @@ export const READ_BYTES = 256;
 const LOCKED_KEYS_MAX = 1024;
 /** How long scripts take their lock after a conflict. It is long, because a gateway that stops makes the others conflict. */
 const LOCKING_MS = 600_000;
+const LOCKS_MAX = 64;
 const LISTINGS_MAX = 8;
 
 export class Store {
@@ -41,6 +42,8 @@ export class Store {
   readonly hotKeys = new HotKeys();
   /** The keys whose scripts take the script lock. */
   readonly lockedKeys = new LRUCache<string, true>({ max: LOCKED_KEYS_MAX, ttl: LOCKING_MS });
+  /** `ScriptLock.lastPages`, by lock. */
+  readonly lockedPages = new LRUCache<string, readonly string[]>({ max: LOCKS_MAX });
 
   constructor(client: Client, account: ClientAccount, budget: ReadBudget, services: Services) {
     this.services = services;
