@@ -11,6 +11,7 @@ import { definitionOf } from '@kvorum/common/internal';
 import { admissionProblem, routed } from './admission.ts';
 import { Batcher } from './batcher.ts';
 import { Channels } from './channels.ts';
+import type { WriteFilter } from './deadlines.ts';
 import { Deadlines } from './deadlines.ts';
 import type { Denial } from './denial.ts';
 import { Hedges } from './hedges.ts';
@@ -162,6 +163,16 @@ export class ClientCore {
   cancel(call: Call): void {
     const isUnknown = call.task !== undefined && mayBeApplied(call.task);
     this.#tasks.end(call, failure('cancelled', 'the operation was cancelled', isUnknown));
+  }
+
+  /** Lets a write that may have been applied take `waitMs` instead of timing out with an unknown outcome. @internal */
+  awaitOutcomes(waitMs: number): void {
+    this.#deadlines.outcomeWaitMs = waitMs;
+  }
+
+  /** Ends that wait for the matching writes, which are then no longer resent. @internal */
+  stopAwaiting(matches: WriteFilter): void {
+    this.#deadlines.stopAwaiting(matches);
   }
 
   /** Makes every later write of this client get a version above `revision`. */

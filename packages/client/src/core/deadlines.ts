@@ -12,12 +12,19 @@ import type { PathContext } from './path-context.ts';
 import type { Retries } from './retries.ts';
 import type { ClientPorts, Routes } from './routes.ts';
 import { Successors } from './successors.ts';
-import type { Task } from './task.ts';
+import type { Operation, Task } from './task.ts';
 import { isUnderWay, mayBeApplied } from './task.ts';
 import type { Tasks } from './tasks.ts';
-import { QUEUE_FULL } from './tasks.ts';
+import { failure, QUEUE_FULL } from './tasks.ts';
+
+/** The writes whose late result is still of use, unlike that of a reservation or a lease. */
+const KEY_WRITES = new Set(['put', 'add', 'delete', 'atomic', 'distributed', 'end-parts']);
+
+export type WriteFilter = (keys: readonly Uint8Array[], ageMs: number) => boolean;
 
 export class Deadlines {
+  /** A write that may have been applied outlasts its deadline until it is this old. Its session deduplicates the retries. */
+  outcomeWaitMs = 0;
   readonly #ports: ClientPorts;
   readonly #routes: Routes;
   readonly #channels: Channels;
@@ -40,6 +47,15 @@ export class Deadlines {
   /** Schedules a sweep in time for a new task. */
   watch(task: Task): void {
     this.#scheduleSweep(this.#firstLimitMs(task), task.startMs);
+  }
+
+  /** Times out the matching writes that have outlasted their deadline. */
+  stopAwaiting(matches: WriteFilter): void {
+    const now = this.#ports.clock.monotonicMs();
+    for (const task of this.#tasks.values((each) => now >= each.deadlineMs && this.#awaitsOutcome(each, now)))
+      for (const call of task.calls)
+        if (matches(keysOf(call.operation), now - task.startMs))
+          this.#tasks.end(call, failure('timeout', 'the deadline passed', true, 'deadline'));
   }
 
   /**
@@ -83,7 +99,7 @@ export class Deadlines {
       if (!isUnderWay(task)) continue;
       this.#extendWhileAdvancing(task);
       if (now >= task.waitsUntilMs) this.#tasks.fail(task, 'busy', QUEUE_FULL);
-      else if (now >= task.deadlineMs) this.#timeOut(task);
+      else if (now >= task.deadlineMs && !this.#awaitsOutcome(task, now)) this.#timeOut(task);
       else if (now >= task.weakerAtMs) this.#retries.takeWeaker(task);
       else if (now >= task.attemptEndsMs) this.#retries.abandonAttempt(task, this.#channels.of(task.group));
       else if (task.hedge !== undefined && now >= task.hedge.atMs) this.#hedges.askAnother(task, task.hedge);
@@ -101,6 +117,11 @@ export class Deadlines {
     task.waitsUntilMs = Math.max(task.waitsUntilMs, advancedMs + stallMsMax);
   }
 
+  #awaitsOutcome(task: Task, nowMs: number): boolean {
+    if (nowMs >= task.startMs + this.outcomeWaitMs || !mayBeApplied(task)) return false;
+    return task.calls.some(({ operation }) => KEY_WRITES.has(operation.type));
+  }
+
   #failDenied(): void {
     const { denial } = this.#routes;
     if (denial === undefined) return;
@@ -112,4 +133,8 @@ export class Deadlines {
     const message = `the deadline passed; last error: ${task.lastError}`;
     this.#tasks.fail(task, mayBeApplied(task) ? 'timeout' : 'unavailable', message, 'deadline');
   }
+}
+
+function keysOf(operation: Operation): Uint8Array[] {
+  return ('checks' in operation ? [...operation.checks, ...operation.operations] : [operation]).map(({ key }) => key);
 }

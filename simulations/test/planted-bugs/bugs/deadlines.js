@@ -82,7 +82,7 @@ export const deadlineBugs = [
     edits: [
       {
         at: 'Deadlines.#sweep',
-        find: 'if (now >= task.deadlineMs) this.#timeOut(task);',
+        find: 'if (now >= task.deadlineMs && !this.#awaitsOutcome(task, now)) this.#timeOut(task);',
         replace: 'if (now >= task.deadlineMs && (task.attempts < 2 || now >= task.attemptEndsMs)) this.#timeOut(task);',
       },
     ],

@@ -2,6 +2,7 @@
 import type { TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { groupOfKey, keysWith, KvorumError } from '@kvorum/common';
 import { READ_HISTORY_POLICY } from '@kvorum/common/internal';
+import type { WriteFilter } from '../../core/deadlines.ts';
 import type { KeyStep, LargeOutcome } from '../../core/procedures/large-transaction.ts';
 import type { PinnedRead } from '../../core/procedures/read-host.ts';
 import { readHost } from '../../core/procedures/read-host.ts';
@@ -101,6 +102,15 @@ export class TransactionParts {
     const result = resultIn(reply);
     if (result.type !== 'history-policy') throw unexpected(result);
     return result.prefixes;
+  }
+
+  /** See `ClientCore.awaitOutcomes`. It applies to all calls of the client. */
+  awaitOutcomes(waitMs: number): void {
+    this.#context.core.awaitOutcomes(waitMs);
+  }
+
+  stopAwaiting(matches: WriteFilter): void {
+    this.#context.core.stopAwaiting(matches);
   }
 
   newReservation(): Reservation {
