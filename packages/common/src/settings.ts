@@ -92,7 +92,7 @@ export function checkSettings({ limits, timings }: Settings): void {
 }
 
 /** The settings for which 0 is valid and turns the feature off. */
-const MAY_BE_ZERO = new Set(['retainedEntriesMax', 'forwardHopsMax', 'suspicionStepMs', 'deadAfterMs']);
+const MAY_BE_ZERO = new Set(['retainedEntriesMax', 'forwardHopsMax', 'suspicionStepMs', 'deadAfterMs', 'redisWaitMs']);
 
 function atMost<A extends string, B extends string>(
   lower: Readonly<Record<A, number>>,

@@ -93,6 +93,8 @@ export const defaultTimings = {
   httpIdleMs: 75_000,
   /** The interval of the comments that keep an HTTP event stream open. */
   httpHeartbeatMs: 15_000,
+  /** A Redis command waits so long for the cluster or for held keys before it fails. 0 allows one attempt. */
+  redisWaitMs: 120_000,
   /** A client that has not sent its first frame by then is closed. */
   firstFrameTimeoutMs: 10_000,
   /** An unfinished client frame must be completed, or grow by `transferBytesMin`, within this time. */

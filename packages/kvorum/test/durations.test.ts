@@ -85,6 +85,7 @@ const serverRules: Record<string, [string, Rule]> = {
   'shutdown-delay': ['shutdownDelayMs', { max: HOUR }],
   'heartbeat-round': ['heartbeatRoundMs', { max: MINUTE, bare: 1 }],
   'election-timeout': ['electionTimeoutMs', { max: 10 * MINUTE, bare: 1 }],
+  'redis-wait': ['redisWaitMs', { max: HOUR }],
   'http-keep-alive': ['httpIdleMs', { min: SECOND, max: DAY }],
 };
 

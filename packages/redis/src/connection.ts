@@ -3,10 +3,12 @@
  * many steps at once as are waiting.
  *
  * State: the inbox, the steps and the task that are due, and the outbox. Invariants: one job or task runs at a time, so commands take
- * effect in order; every command that is executed gets exactly one reply, in order, unless the socket breaks.
+ * effect in order; every command that is executed gets exactly one reply, in order, unless the socket breaks or the node shuts down.
  */
 import type { Socket } from 'node:net';
 import type { ClientAccount } from '@kvorum/common/internal';
+import type { Replies } from './execution/failures.ts';
+import { isRetryable } from './execution/failures.ts';
 import type { Step } from './execution/request.ts';
 import { isRequest } from './execution/request.ts';
 import { InputTurn } from './input-turn.ts';
@@ -24,6 +26,7 @@ import { ReplyError } from './resp/reply.ts';
 import type { Received } from './resp/request-parser.ts';
 import { bytesOf, RequestParser } from './resp/request-parser.ts';
 import { SMALL_BACKLOG_BYTES } from './services/message-hub.ts';
+import type { RunningJob } from './services/orphaned-jobs.ts';
 import type { Session, Task } from './session/session.ts';
 import type { Outlet } from './session/subscriptions.ts';
 import type { Holder } from './shared.ts';
@@ -77,13 +80,20 @@ export class Connection implements Holder, Outlet {
       this.#outbox.flush();
       this.#advance();
     });
-    socket.on('end', () => void this.drain());
+    socket.on('end', () => {
+      session.outageWait.onClientLeft();
+      this.#endInput();
+    });
     socket.on('error', () => this.destroy()).on('close', () => this.destroy());
     this.#advance();
   }
 
   get account(): ClientAccount | undefined {
     return this.#session.account;
+  }
+
+  get job(): RunningJob | undefined {
+    return this.#session.outageWait.job;
   }
 
   get backlogBytes(): number {
@@ -107,9 +117,8 @@ export class Connection implements Holder, Outlet {
 
   /** Answers the commands that have arrived, and ends the connection. Resolves when the client has ended it too, and so has the replies. */
   async drain(): Promise<void> {
-    this.#isEnding = true;
-    this.#session.interrupt();
-    this.#advance();
+    this.#session.closesOnFailure = this.#session.shared.waitMs > 0;
+    this.#endInput();
     await this.#closed;
   }
 
@@ -143,6 +152,12 @@ export class Connection implements Holder, Outlet {
     this.#session.shared.remove(this);
     // A job that is running needs the caller's client.
     if (!this.#isWorking) this.#session.close();
+  }
+
+  #endInput(): void {
+    this.#isEnding = true;
+    this.#session.interrupt();
+    this.#advance();
   }
 
   #onData(chunk: Buffer): void {
@@ -239,7 +254,10 @@ export class Connection implements Holder, Outlet {
     const task = this.#task;
     if (this.#steps.length === 0 && task !== undefined) {
       this.#task = undefined;
-      void task().then((reply) => this.#onReplies([reply], this.#session.hasEnded));
+      void task().then((reply) => {
+        if (this.#session.closesOnFailure && isRetryable(reply)) this.#onReplies([], true);
+        else this.#onReplies([reply], this.#session.hasEnded);
+      });
       return;
     }
     const job = this.#nextJob();
@@ -248,6 +266,8 @@ export class Connection implements Holder, Outlet {
       job.push(...this.#nextJob().slice(job.length));
     };
     void this.#session.execute(job, extend).then((replies) => {
+      if (this.#session.closesOnFailure && replies.failure !== undefined)
+        return this.#onReplies(lastReplies(job, replies), true);
       const isSplit = replies.length < job.length;
       this.#window = isSplit ? replies.length : Math.min(2 * this.#window, STEPS_MAX);
       for (const step of this.#steps.splice(0, replies.length)) this.#stepBytes -= isRequest(step) ? step.bytes : 0;
@@ -292,4 +312,14 @@ export class Connection implements Holder, Outlet {
     if (isLast) this.#dropCommands();
     this.#advance();
   }
+}
+
+/**
+ * The replies to a job that fails in a shutdown. Clients expect a closed connection then, not an error. But ioredis resends what has no
+ * reply, so UNKNOWN is left out only for a final EXEC: with its MULTI answered, ioredis rejects it.
+ */
+function lastReplies(job: readonly Step[], replies: Replies): readonly string[] {
+  if (replies.failure === 'retryable') return [];
+  const last = job[replies.length - 1] as Step;
+  return isRequest(last) && last.watched !== undefined ? replies.slice(0, -1) : replies;
 }

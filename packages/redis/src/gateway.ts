@@ -42,7 +42,7 @@ export class RedisGateway {
     await waitHalf();
     for (const connection of connections) connection.dropWaiting();
     await waitHalf();
-    // The commands that are still running get an error, which says whether they may have been applied.
+    // This fails the commands that are still running.
     await this.#shared.close();
     await new Promise((resolve) => setImmediate(resolve));
     for (const connection of connections) connection.destroy();

@@ -30,7 +30,7 @@ export const BATCH_BYTES_MAX = MIB;
 export const UNDIVIDED_STEPS_MAX = 8000;
 /** A transaction is retried for so long. */
 export const RETRY_MS_MAX = 10_000;
-/** A large request is retried for so long, and a command waits as long for its keys. */
+/** A large request is retried for so long. */
 export const LARGE_RETRY_MS_MAX = 120_000;
 
 /** A connection is not read while so much of its input waits. */
@@ -38,7 +38,7 @@ export const INPUT_BYTES_MAX = MIB;
 /** A connection whose commands wait for its unread replies is closed if it reads nothing for so long. */
 export const STALL_MS_MAX = 10_000;
 
-/** Subscribers and blocked clients are disconnected if their watch is not current for so long, so that they can try another node. */
+/** Subscribers and blocked clients are disconnected if their watch is not current for so long and for `redisWaitMs`, so that they can try another node. */
 export const CUT_OFF_MS_MAX = 20_000;
 
 /** What one script or MULTI may take. */

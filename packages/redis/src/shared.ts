@@ -7,7 +7,7 @@
 import type { Worker } from 'node:worker_threads';
 import type { Client } from '@kvorum/client';
 import type { Caller } from '@kvorum/client/internal';
-import { ClientPool, Gate } from '@kvorum/client/internal';
+import { ClientPool, Gate, transactionPartsOf } from '@kvorum/client/internal';
 import type { Limits, Metrics, Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { Shares, unlistedAccount } from '@kvorum/common/internal';
@@ -20,6 +20,7 @@ import { Residents } from './execution/transaction/residents.ts';
 import { Store } from './execution/transaction/store.ts';
 import { largeLimits, ordinaryLimits, REQUEST_BYTES_MAX } from './limits.ts';
 import { RedisMetrics } from './redis-metrics.ts';
+import type { RunningJob } from './services/orphaned-jobs.ts';
 import type { GatewayNode } from './services/own-cluster.ts';
 import { Services } from './services/services.ts';
 
@@ -45,6 +46,7 @@ export interface Login {
 export interface Holder {
   /** Undefined before the first login. */
   readonly account: ClientAccount | undefined;
+  readonly job: RunningJob | undefined;
   evict(reason: 'memory'): void;
   checkLogin(): void;
   drain(): Promise<void>;
@@ -61,6 +63,8 @@ export class Shared {
   readonly release: string;
   readonly onError: (error: unknown) => void;
   readonly limits: Limits;
+  /** `redisWaitMs`. */
+  readonly waitMs: number;
   readonly services: Services;
   /** With the bytes that each holds. */
   readonly connections = new Map<Holder, number>();
@@ -78,6 +82,7 @@ export class Shared {
   readonly #ticks = setInterval(() => {
     for (const holder of this.connections.keys()) holder.checkLogin();
     this.services.tick();
+    this.services.orphans.tick(performance.now(), this.connections.keys());
   }, TICK_MS).unref();
   #bufferedBytes = 0;
 
@@ -85,8 +90,9 @@ export class Shared {
     this.metrics = new RedisMetrics(metrics);
     this.release = release;
     this.limits = settings.limits;
+    this.waitMs = settings.timings.redisWaitMs;
     const { redisResultBytesMax } = settings.limits;
-    this.services = new Services(node, settings.limits, onError);
+    this.services = new Services(node, settings, onError);
     this.#budget = new ReadBudget(redisResultBytesMax);
     this.#residents = new Residents(redisResultBytesMax);
     this.inputGate = new Gate(Math.max(1, Math.floor(this.crowdedBytes / REQUEST_BYTES_MAX)), 'large commands');
@@ -108,6 +114,7 @@ export class Shared {
   logIn(caller: Caller): Login {
     const pooled = this.#pool.acquire(caller);
     const { client } = pooled;
+    transactionPartsOf(client).awaitOutcomes(this.waitMs);
     const executor =
       this.#executors.get(client) ??
       new Executor({

@@ -1,8 +1,8 @@
 /** Clients that only wait, at a gateway that cannot reach the cluster. */
+import { defaultTimings } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { skippableTime } from '../../client/test/skippable-time.ts';
-import { CUT_OFF_MS_MAX } from '../src/limits.ts';
 import { BlockedClients } from '../src/services/blocked-clients.ts';
 import { MessageHub } from '../src/services/message-hub.ts';
 import { serveRedis } from './support/gateway.ts';
@@ -14,7 +14,7 @@ function skipAhead(): () => void {
   const spies = [MessageHub, BlockedClients].map(({ prototype }) => {
     const { tick } = prototype;
     return vi.spyOn(prototype, 'tick').mockImplementation(function (this: unknown, nowMs) {
-      tick.call(this, nowMs + CUT_OFF_MS_MAX);
+      tick.call(this, nowMs + defaultTimings.redisWaitMs);
     });
   });
   const restore = (): void => spies.forEach((spy) => spy.mockRestore());

@@ -2,10 +2,11 @@
 import { transactionPartsOf } from '@kvorum/client/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { ClientContext } from '../../client/src/api/context.ts';
 import { Reader } from '../src/execution/transaction/reader.ts';
 import { LargeRequests } from '../src/execution/scheduling/large-requests.ts';
 import { Store } from '../src/execution/transaction/store.ts';
-import { LockWaits } from '../src/services/lock-waits.ts';
+import { OutageWait } from '../src/session/outage-wait.ts';
 import { serveRedis } from './support/gateway.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 3 });
@@ -117,22 +118,31 @@ it('gives the larger limits to a script with many keys that is stopped', async (
 });
 
 it('lets commands wait for held keys beyond the timeout of a call', async () => {
-  await using hasty = await serveRedis(cluster, {}, undefined, 2000);
-  const retry = vi.spyOn(LockWaits.prototype, 'retry');
+  const retry = vi.spyOn(OutageWait.prototype, 'retry');
   const parts = transactionPartsOf(cluster.client);
   const reservation = parts.newReservation();
-  reservation.want([], [Buffer.from('held:1'), Buffer.from('held:2')]);
+  reservation.want(
+    [],
+    times(3, (at) => Buffer.from(`held:${at}`)),
+  );
   await parts.reserve(reservation, 10_000, () => undefined);
   reservation.prolong();
   const prolonging = setInterval(() => reservation.prolong(), 200);
+  const timeout = vi.spyOn(ClientContext.prototype, 'timeoutOf').mockReturnValue(300);
   onTestFinished(() => {
     clearInterval(prolonging);
-    retry.mockRestore();
+    vi.restoreAllMocks();
   });
-  const replies = [(await hasty.open()).call('incr', 'held:1'), (await hasty.open()).call('rpush', 'held:2', 'a')];
-  await expect.poll(() => retry.mock.calls.length, { timeout: 30_000 }).toBe(2);
+  const commands = ['incr held:0', 'rpush held:1 a', 'msetnx held:2 1 x 1 y 1 z 1'];
+  // If this process is paused for long, the reservation lapses, and a command needs no retry.
+  let answered = 0;
+  const replies = commands.map(async (command) =>
+    (await gateway.open()).call(...command.split(' ')).finally(() => (answered += 1)),
+  );
+  await expect.poll(() => retry.mock.calls.length + answered).toBeGreaterThanOrEqual(commands.length);
+  timeout.mockRestore();
   reservation.release();
-  expect(await Promise.all(replies)).toEqual([':1\r\n', ':1\r\n']);
+  expect(await Promise.all(replies)).toEqual(commands.map(() => ':1\r\n'));
 });
 
 it('passes arguments that fill half of the memory of Lua', async () => {

@@ -11,7 +11,6 @@ import { limitGarbage } from '../src/execution/threads/garbage.ts';
 import { ReadBudget } from '../src/execution/transaction/read-budget.ts';
 import type { Step } from '../src/execution/request.ts';
 import { serveRedis } from './support/gateway.ts';
-import { LockWaits } from '../src/services/lock-waits.ts';
 
 const MIB = 1024 * 1024;
 
@@ -68,7 +67,7 @@ it('keeps no reply while the rest of its split batch runs', async () => {
     .mockImplementation(() => new Promise((resolve) => (finish = resolve)));
   let finish: ((done: object) => void) | undefined;
   const executor = new Executor({
-    store: { budget: { run }, services: { lockWaits: new LockWaits(undefined) } },
+    store: { budget: { run } },
     runners: { limits: {} },
   } as unknown as ExecutorHost);
   const execute = () => executor.execute([{ writes: true, keys: ['k'], bytes: 1 } as unknown as Step, '']);

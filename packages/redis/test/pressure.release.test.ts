@@ -11,7 +11,7 @@ const OK = '+OK\r\n';
 const cluster = await startTestCluster({ nodes: 1, partitions: 1 });
 afterAll(() => cluster.close());
 /** The buffers of the smallest memory budget, while memory is short. */
-const serve = () => serveRedis(cluster, { redisBufferedBytesMax: 5 * MIB });
+const serve = (waitMs?: number) => serveRedis(cluster, { redisBufferedBytesMax: 5 * MIB }, undefined, waitMs);
 
 it.each<[string, (set: Word[]) => Word[][], string]>([
   ['pipelines', (set) => [set, set], OK],
@@ -34,7 +34,7 @@ it('passes the turn on when a writer stops in the middle of a command', async ()
 });
 
 it('counts the running commands of closed connections against their token', async () => {
-  await using gateway = await serve();
+  await using gateway = await serve(0);
   const finishers: (() => void)[] = [];
   const put = vi.spyOn(gateway.client, 'put');
   using redis = await gateway.open();

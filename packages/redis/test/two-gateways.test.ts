@@ -103,7 +103,7 @@ it('keeps an evaluated script when the token that sent it first flushes', async 
 });
 
 it('aborts a MULTI whose script cannot be looked up', async () => {
-  await using cutOff = await serveRedis(cluster);
+  await using cutOff = await serveRedis(cluster, {}, undefined, 0);
   using redis = await cutOff.open();
   await one.call('script', 'load', 'return 11');
   cluster.partition([cutOff.own]);

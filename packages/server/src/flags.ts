@@ -70,6 +70,8 @@ export interface ServerFlags {
   readonly httpApi?: boolean;
   /** The port of the Redis protocol; undefined if it is off. */
   readonly redisPort?: number;
+  /** How long a Redis command waits through an outage; undefined for the default. @internal */
+  readonly redisWaitMs?: number;
   /** Whether `/metrics` also reports the coverage marks. */
   readonly metricsDebug?: boolean;
   readonly logLevel: LogLevel;
@@ -91,6 +93,7 @@ type Derived =
   | 'deadAfterMs'
   | 'shutdownDelayMs'
   | 'httpIdleMs'
+  | 'redisWaitMs'
   | 'connectionsMax'
   | 'memory'
   | 'security'
@@ -107,6 +110,7 @@ interface RawFlags extends Omit<ServerFlags, Derived>, SecurityOptions {
   readonly deadAfter?: number;
   readonly shutdownDelay?: number;
   readonly httpKeepAlive?: number;
+  readonly redisWait?: number;
   readonly connectionsMax?: number;
   readonly memory?: number;
 }
@@ -177,6 +181,7 @@ function combine(command: Command): ServerFlags {
     deadAfter: deadAfterMs,
     shutdownDelay: shutdownDelayMs,
     httpKeepAlive: httpIdleMs,
+    redisWait: redisWaitMs,
     ...others
   } = raw;
   const { heartbeatRound: heartbeatRoundMs, electionTimeout: electionTimeoutMs = heartbeatRoundMs, ...rest } = others;
@@ -208,6 +213,7 @@ function combine(command: Command): ServerFlags {
     ...(deadAfterMs !== undefined && { deadAfterMs }),
     ...(shutdownDelayMs !== undefined && { shutdownDelayMs }),
     ...(httpIdleMs !== undefined && { httpIdleMs }),
+    ...(redisWaitMs !== undefined && { redisWaitMs }),
   };
   const security = securityFlags(raw);
   return { ...rest, advertise: raw.advertise, ...derived, ...(security !== undefined && { security }) };

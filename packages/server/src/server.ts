@@ -78,6 +78,7 @@ const settings = settingsWith({
     ...timingsFor(heartbeatRoundMs, electionTimeoutMs),
     deadAfterMs,
     httpIdleMs: flags.httpIdleMs ?? defaultTimings.httpIdleMs,
+    redisWaitMs: flags.redisWaitMs ?? defaultTimings.redisWaitMs,
   },
 });
 const metrics = new MetricsRegistry();

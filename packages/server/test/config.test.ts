@@ -43,6 +43,7 @@ describe('the three sources', () => {
     'dead-after': '90s',
     'shutdown-delay': '5s',
     'http-keep-alive': '11m',
+    'redis-wait': '30s',
     host: '0.0.0.0',
     advertise: 'db-1:7000',
     'allowed-host': ['a.example', 'b.example.'],

@@ -3,6 +3,11 @@ import { KvorumError } from '@kvorum/common';
 import { isSpaceRefusal } from '@kvorum/common/internal';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { error, fromBytes, ReplyError } from '../resp/reply.ts';
+import type { Step } from './request.ts';
+import { isRequest } from './request.ts';
+
+/** The encoded replies of a job. `failure` is set if it has failed as a whole; the text cannot show that, because a script can return any. */
+export type Replies = string[] & { readonly failure?: 'retryable' | 'unknown' };
 
 export function isExpected(cause: unknown): cause is KvorumError | ReplyError {
   return cause instanceof KvorumError || cause instanceof ReplyError;
@@ -11,6 +16,27 @@ export function isExpected(cause: unknown): cause is KvorumError | ReplyError {
 /** Returns the encoded reply, which is the same in both protocol versions. */
 export function failureReply(cause: unknown, writes: boolean): string {
   return encodeReply(error(cause instanceof ReplyError ? cause.message : textOf(cause, writes)), 2);
+}
+
+/** The replies of a job that has failed as a whole. */
+export function failureReplies(steps: readonly Step[], cause: unknown): Replies {
+  const replies = steps.map((step) => (isRequest(step) ? failureReply(cause, step.writes) : step));
+  const worst = failureReply(
+    cause,
+    steps.some((step) => isRequest(step) && step.writes),
+  );
+  if (isRetryable(worst)) return Object.assign(replies, { failure: 'retryable' } as const);
+  return isUnknown(worst) ? Object.assign(replies, { failure: 'unknown' } as const) : replies;
+}
+
+/** Not for the reply of a script. */
+export function isRetryable(reply: string): boolean {
+  return reply.startsWith('-TRYAGAIN ');
+}
+
+/** Not for the reply of a script. */
+export function isUnknown(reply: string): boolean {
+  return reply.startsWith('-UNKNOWN ');
 }
 
 function textOf(cause: unknown, writes: boolean): string {

@@ -36,10 +36,12 @@ export class BlockedClients {
   /** The place of each attempt of a blocked command. */
   readonly attempts = new WeakMap<object, Place>();
   readonly #cluster: OwnCluster;
+  readonly #cutOffMs: number;
   readonly #lines = new Map<string, Line>();
 
-  constructor(cluster: OwnCluster) {
+  constructor(cluster: OwnCluster, waitMs: number) {
     this.#cluster = cluster;
+    this.#cutOffMs = Math.max(CUT_OFF_MS_MAX, waitMs);
   }
 
   /** Precedes the first attempt. `Place.leave` must follow. Fails if the node has no room for the keys. */
@@ -100,7 +102,7 @@ export class BlockedClients {
   /** A watch outlasts its last client until the next tick, because most clients block again at once. */
   tick(nowMs: number): void {
     for (const { places, staleSinceMs = nowMs } of this.#lines.values())
-      if (nowMs - staleSinceMs > CUT_OFF_MS_MAX) for (const place of places) place.cancel();
+      if (nowMs - staleSinceMs > this.#cutOffMs) for (const place of places) place.cancel();
     this.#closeUnused();
   }
 

@@ -48,6 +48,7 @@ export const SMALL_BACKLOG_BYTES = 256 * 1024;
 export class MessageHub {
   readonly #cluster: OwnCluster;
   readonly #counts: SubscriberCounts;
+  readonly #waitMs: number;
   readonly #onError: (error: unknown) => void;
   readonly #subscribed = { channel: new Map<string, Set<Subscriber>>(), pattern: new Map<string, Set<Subscriber>>() };
   readonly #globs = new Map<string, Glob>();
@@ -61,15 +62,16 @@ export class MessageHub {
   #staleSinceMs = Infinity;
   #isWriting = false;
 
-  constructor(cluster: OwnCluster, counts: SubscriberCounts, onError: (error: unknown) => void) {
+  constructor(cluster: OwnCluster, counts: SubscriberCounts, waitMs: number, onError: (error: unknown) => void) {
     this.#cluster = cluster;
     this.#counts = counts;
+    this.#waitMs = waitMs;
     this.#onError = onError;
   }
 
   /** Calls back between two messages, once the counts are stored. Evicts the subscriber if that takes too long. */
   atBarrier(subscriber: Subscriber, onReached: () => void): void {
-    const deadlineMs = performance.now() + RETRY_MS_MAX;
+    const deadlineMs = performance.now() + Math.max(RETRY_MS_MAX, this.#waitMs);
     this.#subscribers.add(subscriber);
     this.#barriers.push({ number: (this.#lastBarrier += 1), subscriber, deadlineMs, onReached });
     this.#write();
@@ -97,7 +99,8 @@ export class MessageHub {
 
   tick(nowMs: number): void {
     for (const { subscriber, deadlineMs } of this.#barriers) if (nowMs > deadlineMs) subscriber.evict('missed');
-    if (this.#watch !== undefined && nowMs - this.#staleSinceMs > CUT_OFF_MS_MAX) this.#evictAll();
+    if (this.#watch !== undefined && nowMs - this.#staleSinceMs > Math.max(CUT_OFF_MS_MAX, this.#waitMs))
+      this.#evictAll();
     if (this.#subscribers.size > 0 || this.#isWriting) return this.#write();
     void this.#watch?.close();
     this.#watch = undefined;

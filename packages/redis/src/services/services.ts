@@ -1,11 +1,11 @@
 /** What the gateways of a cluster share through hidden keys, and the background work for it. */
-import type { Limits } from '@kvorum/common';
+import type { Settings } from '@kvorum/common';
 import { BlockedClients } from './blocked-clients.ts';
 import { Cursors } from './cursors.ts';
 import { KeptPrefixes } from './kept-prefixes.ts';
 import { KeyCounts } from './key-counts.ts';
-import { LockWaits } from './lock-waits.ts';
 import { MessageHub } from './message-hub.ts';
+import { OrphanedJobs } from './orphaned-jobs.ts';
 import type { GatewayNode } from './own-cluster.ts';
 import { OwnCluster } from './own-cluster.ts';
 import { OwnerlessPages } from './ownerless-pages.ts';
@@ -24,7 +24,7 @@ export class Services {
   readonly cursors: Cursors;
   readonly keptPrefixes: KeptPrefixes;
   readonly keyCounts: KeyCounts;
-  readonly lockWaits: LockWaits;
+  readonly orphans: OrphanedJobs;
   readonly scripts: Scripts;
   readonly subscribers: SubscriberCounts;
   readonly hub: MessageHub;
@@ -34,17 +34,18 @@ export class Services {
   readonly #ownerless: OwnerlessPages;
   readonly #onError: (error: unknown) => void;
 
-  constructor(node: GatewayNode, { redisCacheBytes }: Limits, onError: (error: unknown) => void) {
+  constructor(node: GatewayNode, { limits, timings }: Settings, onError: (error: unknown) => void) {
+    const { redisCacheBytes } = limits;
     const cursorBytes = Math.ceil(redisCacheBytes * CURSOR_SHARE);
     this.cluster = new OwnCluster(node);
     this.cursors = new Cursors(this.cluster, cursorBytes);
     this.keptPrefixes = new KeptPrefixes(this.cluster);
     this.keyCounts = new KeyCounts(this.cluster);
-    this.lockWaits = new LockWaits(this.cluster);
+    this.orphans = new OrphanedJobs(this.cluster);
     this.scripts = new Scripts(this.cluster, redisCacheBytes - cursorBytes);
     this.subscribers = new SubscriberCounts(this.cluster);
-    this.hub = new MessageHub(this.cluster, this.subscribers, onError);
-    this.blocked = new BlockedClients(this.cluster);
+    this.hub = new MessageHub(this.cluster, this.subscribers, timings.redisWaitMs, onError);
+    this.blocked = new BlockedClients(this.cluster, timings.redisWaitMs);
     this.#onError = onError;
     this.sweeper = new Sweeper(this.cluster, onError);
     this.#unlinked = new UnlinkedPages(this.cluster, onError);

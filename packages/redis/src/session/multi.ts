@@ -27,7 +27,8 @@ export class Multi {
   #scripts: Script[] = [];
   #isRefused = false;
   #watched = new Map<string, Version>();
-  #isWatchBroken = false;
+  /** The arguments of the first WATCH that has failed, until an attempt with the same array succeeds. */
+  #failedWatch: WeakRef<readonly string[]> | undefined;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -63,23 +64,22 @@ export class Multi {
   }
 
   async watch(store: Store, database: number, names: readonly string[]): Promise<void> {
-    const wasBroken = this.#isWatchBroken;
-    this.#isWatchBroken = true;
+    this.#failedWatch ??= new WeakRef(names);
     const keys = [...new Set(names)].map((name) => keyOf(database, name)).filter((key) => !this.#watched.has(key));
     if (this.#watched.size + keys.length > BATCH_KEYS_MAX) fail(`ERR a connection can watch ${BATCH_KEYS_MAX} keys`);
-    const reads = await store.services.lockWaits.run(() =>
-      store.budget.run(store.account, performance.now() + RETRY_MS_MAX, (hold) => store.read(keys, hold)),
+    const reads = await store.budget.run(store.account, performance.now() + RETRY_MS_MAX, (hold) =>
+      store.read(keys, hold),
     );
     this.#watchedBytes += bytesOf(keys);
     keys.forEach((key, index) => this.#watched.set(key, reads[index]?.found?.version ?? 0));
-    this.#isWatchBroken = wasBroken;
+    if (this.#failedWatch.deref() === names) this.#failedWatch = undefined;
   }
 
   /** Ends the MULTI, and returns what EXEC does. */
   close(protocol: Protocol, database: number): Step {
     const context = { protocol, database, scripts: this.#scripts, watched: this.#watched };
     const request = (this.#queued as RequestBuilder).build(context);
-    const [isRefused, isWatchBroken] = [this.#isRefused, this.#isWatchBroken];
+    const [isRefused, isWatchBroken] = [this.#isRefused, this.#failedWatch !== undefined];
     this.clear();
     if (isRefused) fail('EXECABORT Transaction discarded because of previous errors.');
     return isWatchBroken ? encodeReply(NO_ARRAY, protocol) : request;
@@ -87,6 +87,6 @@ export class Multi {
 
   clear(): void {
     [this.#queued, this.#isRefused, this.#bytes, this.#watchedBytes] = [undefined, false, 0, 0];
-    [this.#scripts, this.#watched, this.#isWatchBroken] = [[], new Map<string, Version>(), false];
+    [this.#scripts, this.#watched, this.#failedWatch] = [[], new Map<string, Version>(), undefined];
   }
 }

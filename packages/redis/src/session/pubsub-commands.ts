@@ -40,13 +40,16 @@ async function authorize(session: Session, kind: SubscriptionKind, names: readon
 
 function subscribing(kind: SubscriptionKind): SessionCommand {
   const run: SessionCommand['run'] = async (session, names) => {
-    try {
-      await authorize(session, kind, names);
-    } catch (cause) {
-      // Clients subscribe again on a new connection, but not after an error.
-      if (!(cause instanceof KvorumError && cause.retryable)) throw cause;
-      session.outlet.evict('missed');
-    }
+    const attempt = (): Promise<boolean> =>
+      authorize(session, kind, names).then(
+        () => true,
+        (cause: unknown) => {
+          if (!(cause instanceof KvorumError && cause.retryable)) throw cause;
+          return false;
+        },
+      );
+    // Clients subscribe again on a new connection, but not after an error.
+    if (!(await session.outageWait.run(attempt, (isAllowed) => !isAllowed))) session.outlet.evict('missed');
     if (!session.isClosed) await session.subscriptions.subscribe(kind, names);
     return undefined;
   };

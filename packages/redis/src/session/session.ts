@@ -12,9 +12,11 @@ import type { ClientAccount } from '@kvorum/common/internal';
 import { argumentsOf, hasArity } from '../commands/command.ts';
 import { checkDatabase, isDatabase, parseDatabase } from '../commands/databases.ts';
 import { dataCommands, usesDatabase } from '../commands/table.ts';
-import { failureReply, isExpected } from '../execution/failures.ts';
+import type { Replies } from '../execution/failures.ts';
+import { failureReplies, failureReply, isExpected, isRetryable, isUnknown } from '../execution/failures.ts';
 import type { Step } from '../execution/request.ts';
 import { commandOf, hasCommand, isRequest, requestOf } from '../execution/request.ts';
+import type { Executor } from '../execution/scheduling/executor.ts';
 import type { Store } from '../execution/transaction/store.ts';
 import { RETRY_MS_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
@@ -24,6 +26,7 @@ import type { Received, Words } from '../resp/request-parser.ts';
 import type { Login, Shared } from '../shared.ts';
 import { Blocking } from './blocking.ts';
 import { Multi } from './multi.ts';
+import { OutageWait } from './outage-wait.ts';
 import { unsupported } from './session-command.ts';
 import { SessionScripts } from './session-scripts.ts';
 import type { Outlet } from './subscriptions.ts';
@@ -59,6 +62,7 @@ export class Session {
   readonly shared: Shared;
   readonly peer: Peer;
   readonly multi: Multi;
+  readonly outageWait: OutageWait;
   readonly subscriptions: Subscriptions;
   /** The connection sets it before the first command. */
   outlet!: Outlet;
@@ -69,6 +73,8 @@ export class Session {
   hasEnded = false;
   /** The socket has closed. */
   isClosed = false;
+  /** The node is shutting down, so a command that cannot wait any longer ends the connection, as a Redis that exits does. */
+  closesOnFailure = false;
   readonly #blocking: Blocking;
   readonly #scripts: SessionScripts;
   #name = '';
@@ -85,6 +91,7 @@ export class Session {
     this.shared = shared;
     this.peer = peer;
     this.multi = new Multi(shared.large.limits.requestBytesMax);
+    this.outageWait = new OutageWait(shared.waitMs, shared.services.orphans);
     this.subscriptions = new Subscriptions(shared.services, this);
     this.#blocking = new Blocking(shared.services.blocked, async (request) => (await this.execute([request])).join(''));
     this.#scripts = new SessionScripts(shared.services.scripts);
@@ -166,12 +173,14 @@ export class Session {
 
   /** No further command will arrive. A command that is blocked ends without a reply, and messages stop. */
   interrupt(): void {
+    this.outageWait.interrupt();
     this.#blocking.interrupt();
     this.subscriptions.clear();
   }
 
   onSocketClosed(): void {
     this.isClosed = true;
+    this.outageWait.onClientLeft();
     this.interrupt();
   }
 
@@ -182,24 +191,39 @@ export class Session {
   }
 
   /** See `Executor.execute`. */
-  async execute(steps: readonly Step[], extend?: () => void): Promise<string[]> {
-    if ((this.#login?.executor.abandonedBytes ?? 0) > this.shared.crowdedBytes && steps.some(isRequest)) {
-      this.account?.onRefused('bytes');
-      return refusalsOf(steps, ABANDONED);
+  async execute(steps: readonly Step[], extend?: () => void): Promise<Replies> {
+    if (this.#login === undefined) return steps as string[];
+    const { executor } = this.#login;
+    const job = { steps, startMs: performance.now(), parts: executor.host.store.parts, isWithdrawn: false };
+    this.outageWait.begin(job);
+    let replies = await this.#attempt(executor, steps, extend);
+    if (replies.failure === 'retryable') {
+      // A push must not wait this long for the pop of a blocked client.
+      this.shared.services.blocked.attempts.get(steps[0] as object)?.passOver();
+      const again = () => this.#attempt(executor, steps, extend);
+      replies = await this.outageWait.retry(job.startMs, replies, again, ({ failure }) => failure === 'retryable');
     }
-    const run = (): Promise<string[]> | string[] => this.#login?.executor.execute(steps, extend) ?? (steps as string[]);
-    const isListing = hasCommand(steps, (name) => name === 'keys');
-    const replies = await (isListing
-      ? this.list('keys', run).catch((cause: unknown) => refusalsOf(steps, cause))
-      : run());
+    replies = this.outageWait.end(job, replies);
     if (this.#scripts.isReviewDue(replies)) await this.#scripts.review(steps, replies, this.callerId);
     return replies;
   }
 
+  #attempt(executor: Executor, steps: readonly Step[], extend?: () => void): Replies | Promise<Replies> {
+    if (this.outageWait.refusal !== undefined) return failureReplies(steps, this.outageWait.refusal);
+    if (executor.abandonedBytes > this.shared.crowdedBytes && steps.some(isRequest)) {
+      this.account?.onRefused('bytes');
+      return failureReplies(steps, ABANDONED);
+    }
+    if (!hasCommand(steps, (name) => name === 'keys')) return executor.execute(steps, extend);
+    return this.list('keys', () => executor.execute(steps, extend)).catch((cause: unknown) =>
+      failureReplies(steps, cause),
+    );
+  }
+
   /** Runs a command that reads many keys, in this connection's turn. Rejects with `busy` if that does not come. */
   list<Result>(command: keyof Store['listings'], work: () => Result | Promise<Result>): Promise<Result> {
-    const { listings, account, services } = this.store;
-    return services.lockWaits.run(() => listings[command].run(this.account ?? account, RETRY_MS_MAX, work));
+    const { listings, account } = this.store;
+    return listings[command].run(this.account ?? account, RETRY_MS_MAX, work);
   }
 
   /** Returns a task without a reply that must run before the command is accepted. */
@@ -208,7 +232,8 @@ export class Session {
     if (lookUp === undefined) return undefined;
     return async () => {
       // The script may exist, so a MULTI must not run without it.
-      if ((await lookUp()) === undefined) this.multi.onRefused();
+      const isFound = await this.outageWait.run(lookUp, (found) => found === undefined && this.multi.isOpen);
+      if (isFound === undefined) this.multi.onRefused();
       return '';
     };
   }
@@ -260,10 +285,13 @@ export class Session {
     if (multi.isOpen && name === 'watch') return '-ERR WATCH inside MULTI is not allowed\r\n';
     if (multi.isOpen && name !== 'quit' && name !== 'reset')
       fail(`ERR '${name}' inside MULTI is unsupported in Kvorum`);
-    return this.#task(command.writes === true, async () => {
-      const reply = await command.run(this, argumentsOf(words));
+    const [args, writes] = [argumentsOf(words), command.writes === true];
+    const attempt = this.#task(writes, async () => {
+      if (writes && this.outageWait.refusal !== undefined) throw this.outageWait.refusal;
+      const reply = await command.run(this, args);
       return reply === undefined ? '' : encodeReply(reply, this.protocol);
     });
+    return () => this.outageWait.run(attempt, isRetryable);
   }
 
   /** Runs when the SELECT arrives, so that it governs the rest of its pipeline. */
@@ -286,8 +314,9 @@ export class Session {
     if (wait === undefined) return requestOf([words], context);
     return this.#task(false, async () => {
       const reply = await this.#blocking.run(words, wait, context, this.account ?? this.store.account);
-      this.hasEnded ||= reply === undefined;
-      return reply ?? '';
+      // A worker blocks again on a new connection, but may exit after an error.
+      this.hasEnded ||= reply === undefined || (this.closesOnFailure && isUnknown(reply));
+      return this.hasEnded ? '' : (reply as string);
     });
   }
 
@@ -332,8 +361,4 @@ export class Session {
 
 function numberOf(database: string): number {
   return database === '0' || !isDatabase(database) ? 0 : Number(database);
-}
-
-function refusalsOf(steps: readonly Step[], cause: unknown): string[] {
-  return steps.map((step) => (isRequest(step) ? failureReply(cause, step.writes) : step));
 }

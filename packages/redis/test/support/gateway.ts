@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
 import { Worker } from 'node:worker_threads';
 import type { Limits } from '@kvorum/common';
-import { MetricsRegistry, settingsWith } from '@kvorum/common';
+import { defaultTimings, MetricsRegistry, settingsWith } from '@kvorum/common';
 import { unlistedAccount } from '@kvorum/common/internal';
 import type { TestCluster } from '@kvorum/testing/cluster';
 import { RedisGateway } from '../../src/index.ts';
@@ -15,9 +15,9 @@ export async function serveRedis(
   cluster: TestCluster,
   limits: Partial<Limits> = {},
   clusterVersion?: number,
-  timeoutMs?: number,
+  redisWaitMs = defaultTimings.redisWaitMs,
 ) {
-  const client = await cluster.connect({ timeoutMs });
+  const client = await cluster.connect();
   const own = await cluster.connect();
   const metrics = new MetricsRegistry();
   const errors: unknown[] = [];
@@ -27,7 +27,7 @@ export async function serveRedis(
       connect: () => own,
     },
     // The one client must outlive the test.
-    settings: settingsWith({ limits, timings: { httpIdleMs: 3_600_000 } }),
+    settings: settingsWith({ limits, timings: { httpIdleMs: 3_600_000, redisWaitMs } }),
     metrics,
     release: '0.0.0',
     startThread: (program) => new Worker(program, { eval: true, execArgv: [] }),

@@ -104,7 +104,7 @@ export const serverOptions: readonly ServerOption[] = [
     kind: 'duration',
     argument: 'duration',
     help: 'how long to keep serving after SIGTERM or SIGINT while the probes fail, so that a load balancer can take the node out, such as 5s (default: 0s)',
-    parse: values.shutdownDelay,
+    parse: values.upToAnHour,
   },
   {
     name: 'host',
@@ -238,6 +238,13 @@ export const serverOptions: readonly ServerOption[] = [
     argument: 'port',
     help: 'also serve the Redis protocol, on this port of --host; 0 picks a free port (default: off)',
     parse: values.port,
+  },
+  {
+    name: 'redis-wait',
+    kind: 'duration',
+    argument: 'duration',
+    help: `how long a Redis command waits through an outage before it fails with TRYAGAIN or UNKNOWN; with 0s it fails after one attempt of about 10s (default: ${defaultTimings.redisWaitMs / 60_000}m)`,
+    parse: values.upToAnHour,
   },
   { name: 'metrics-debug', kind: 'switch', help: 'for Kvorum developers: also count rare code branches in /metrics' },
   {

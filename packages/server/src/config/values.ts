@@ -27,7 +27,7 @@ export interface Advertised {
 const TIME_MS_MIN = 10;
 const DEAD_AFTER_MS_MIN = 1000;
 const DEAD_AFTER_MS_MAX = 365 * 24 * 3_600_000;
-const SHUTDOWN_DELAY_MS_MAX = 3_600_000;
+const HOUR_MS = 3_600_000;
 const KEEP_ALIVE_MS_MIN = 1000;
 const KEEP_ALIVE_MS_MAX = 24 * 3_600_000;
 const ALLOWED_HOSTS_MAX = 100;
@@ -63,9 +63,9 @@ export function deadAfter(text: string): number {
 }
 
 /** Returns milliseconds. */
-export function shutdownDelay(text: string): number {
+export function upToAnHour(text: string): number {
   const ms = durationMs(text);
-  if (ms <= SHUTDOWN_DELAY_MS_MAX) return ms;
+  if (ms <= HOUR_MS) return ms;
   throw new InvalidArgumentError('It must be a duration from 0s to 1h with its unit, for example 500ms or 5s.');
 }
 

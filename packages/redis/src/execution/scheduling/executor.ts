@@ -11,7 +11,7 @@ import { hiddenKinds } from '@kvorum/common/internal';
 import { encodeReply } from '../../resp/encode-reply.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { toBytes } from '../../resp/reply.ts';
-import { failureReply, isExpected } from '../failures.ts';
+import { failureReplies, isExpected } from '../failures.ts';
 import type { Queued } from './key-queues.ts';
 import { KeyQueues } from './key-queues.ts';
 import type { LargeRequests } from './large-requests.ts';
@@ -58,11 +58,8 @@ export class Executor {
     const onReply = (reply: Reply | undefined): Promise<string[]> | string[] =>
       reply === undefined ? this.#submit(steps, extend) : [encodeReply(reply, first.protocol)];
     return (
-      callNatively(this.host, first)?.then(onReply, (cause: unknown) =>
-        this.host.store.services.lockWaits
-          .retry(cause, async () => callNatively(this.host, first))
-          .then(onReply, (last: unknown) => this.#failures(steps, last)),
-      ) ?? this.#submit(steps, extend)
+      callNatively(this.host, first)?.then(onReply, (cause: unknown) => this.#failures(steps, cause)) ??
+      this.#submit(steps, extend)
     );
   }
 
@@ -118,10 +115,7 @@ export class Executor {
       }
     };
     try {
-      const done = await this.#transact(steps, grow).catch((cause: unknown) => {
-        if (differInKeys(jobs)) throw cause;
-        return this.host.store.services.lockWaits.retry(cause, () => this.#transact(steps));
-      });
+      const done = await this.#transact(steps, grow);
       const served =
         done.filled.size === 0 ? undefined : this.host.store.services.blocked.serve(done.filled.keys(), steps);
       if (served === undefined) return this.#answer(jobs, done.replies);
@@ -170,7 +164,7 @@ export class Executor {
 
   #failures(steps: readonly Step[], cause: unknown): string[] {
     if (!isExpected(cause)) this.host.onError(cause);
-    return steps.map((step) => (isRequest(step) ? failureReply(cause, step.writes) : step));
+    return failureReplies(steps, cause);
   }
 }
 
