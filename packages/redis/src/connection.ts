@@ -3,7 +3,7 @@
  * many steps at once as are waiting.
  *
  * State: the inbox, the steps and the task that are due, and the outbox. Invariants: one job or task runs at a time, so commands take
- * effect in order; every command that is executed gets exactly one reply, in order, unless the socket breaks or the node shuts down.
+ * effect in order; every command that is executed gets exactly one reply, in order, unless the socket breaks or the node is starting or shutting down.
  */
 import type { Socket } from 'node:net';
 import type { ClientAccount } from '@kvorum/common/internal';
@@ -315,7 +315,7 @@ export class Connection implements Holder, Outlet {
 }
 
 /**
- * The replies to a job that fails in a shutdown. Clients expect a closed connection then, not an error. But ioredis resends what has no
+ * The replies to a job that fails during a start or a shutdown. Clients expect a closed connection then, not an error. But ioredis resends what has no
  * reply, so UNKNOWN is left out only for a final EXEC: with its MULTI answered, ioredis rejects it.
  */
 function lastReplies(job: readonly Step[], replies: Replies): readonly string[] {

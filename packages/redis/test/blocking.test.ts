@@ -128,7 +128,7 @@ it('disconnects its blocked clients without a reply when it shuts down', async (
 });
 
 it('spares the clients that share a key when it makes room', async () => {
-  const blocked = new BlockedClients(undefined as never);
+  const blocked = new BlockedClients(undefined as never, 0);
   const enter = (token: string, keys: string[]) => blocked.enter('list', keys, unlistedAccount([token]));
   const [worker] = [1, 2].map(() => enter('greedy', ['queue']));
   enter(
@@ -141,7 +141,7 @@ it('spares the clients that share a key when it makes room', async () => {
 });
 
 it('shares out the keys that clients can block on', async () => {
-  const blocked = new BlockedClients(undefined as never);
+  const blocked = new BlockedClients(undefined as never, 0);
   const enter = (token: string, name: string) =>
     blocked.enter(
       'list',

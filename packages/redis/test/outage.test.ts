@@ -7,6 +7,7 @@ import { ClientContext } from '../../client/src/api/context.ts';
 import { skippableTime } from '../../client/test/skippable-time.ts';
 import { Store } from '../src/execution/transaction/store.ts';
 import { ORPHAN_MS_MAX, OrphanedJobs } from '../src/services/orphaned-jobs.ts';
+import { OwnCluster } from '../src/services/own-cluster.ts';
 import { OutageWait } from '../src/session/outage-wait.ts';
 import { serveRedis } from './support/gateway.ts';
 
@@ -109,12 +110,24 @@ it.each([
   vi.spyOn(Store.prototype, 'commit').mockImplementationOnce(async () => {
     age(1000);
     redis.socket.end();
-    await expect.poll(() => probe, SOON).toHaveBeenCalled();
+    await expect.poll(() => probe, SOON).toHaveBeenCalledWith(expect.objectContaining({ timeoutMs: 500 }));
     return [`left:${isUp}`];
   });
   expect(await redis.call('rpush', `left:${isUp}`, 1)).toMatch(reply);
   expect((await cluster.client.get(`left:${isUp}`)) !== undefined).toBe(isUp);
 });
+
+it.each(['lpop full', 'blpop full 0'])(
+  'closes the connection if "%s" fails at a node that is rejoining',
+  async (command) => {
+    await using gateway = await serveRedis(cluster);
+    using redis = await gateway.open();
+    vi.spyOn(OwnCluster.prototype, 'isRejoining', 'get').mockReturnValue(true);
+    expect(await redis.call('rpush', 'full', 1)).toMatch(/^:/);
+    vi.spyOn(Store.prototype, 'commit').mockRejectedValueOnce(UNAVAILABLE);
+    expect(await redis.call(...command.split(' '))).toBe('closed');
+  },
+);
 
 it('runs nothing more for a client that leaves while it waits', async () => {
   await using gateway = await serveRedis(cluster);

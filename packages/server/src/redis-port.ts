@@ -7,7 +7,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { createServer } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Address, Credential, Layout, Logger, Metrics, Settings } from '@kvorum/common';
-import type { QuotaStatus } from '@kvorum/common/internal';
+import type { NodeStatus, QuotaStatus } from '@kvorum/common/internal';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import { toClientName } from '@kvorum/common/internal';
 import type { Peer } from '@kvorum/redis';
@@ -34,6 +34,7 @@ export interface RedisPortParts {
   readonly guard: RequestGuard | undefined;
   readonly layout: () => Layout | undefined;
   readonly quotas: () => readonly QuotaStatus[];
+  readonly status: () => NodeStatus | undefined;
   readonly tokenOf: (credential: Credential) => { readonly prefixes: readonly Uint8Array[] } | undefined;
   /** Undefined while the node is starting. */
   readonly dialingNode: () => DialingNode | undefined;
@@ -52,10 +53,17 @@ const BACKLOG = 4096;
 
 export async function openRedisPort(at: Address, parts: RedisPortParts): Promise<RedisPort> {
   const { settings, logger, metrics, budget, guard } = parts;
+  let hasCaughtUp = false;
+  const isRejoining = (): boolean => {
+    const status = hasCaughtUp ? undefined : parts.status();
+    hasCaughtUp ||= status?.caughtUpSinceStart === true;
+    return !hasCaughtUp && status?.state === 'member' && status.reachesQuorum !== true;
+  };
   const gateway = new RedisGateway({
     node: {
       layout: parts.layout,
       quotas: parts.quotas,
+      isRejoining,
       connect: () => ownClientOf(parts.dialingNode() as DialingNode),
     },
     settings,

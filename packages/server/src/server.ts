@@ -307,6 +307,7 @@ async function startRedis(
       guard,
       dialingNode,
       layout: () => dialingNode()?.node.knownLayout,
+      status: () => running.node?.report(),
       tokenOf: (credential) => dialingNode()?.node.tokenOf(credential),
       quotas: () => running.node?.quotas ?? [],
     },

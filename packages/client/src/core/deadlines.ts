@@ -20,6 +20,7 @@ import { failure, QUEUE_FULL } from './tasks.ts';
 /** The writes whose late result is still of use, unlike that of a reservation or a lease. */
 const KEY_WRITES = new Set(['put', 'add', 'delete', 'atomic', 'distributed', 'end-parts']);
 
+/** Selects writes by the keys that they check or change, and by their age. @internal */
 export type WriteFilter = (keys: readonly Uint8Array[], ageMs: number) => boolean;
 
 export class Deadlines {
@@ -49,7 +50,7 @@ export class Deadlines {
     this.#scheduleSweep(this.#firstLimitMs(task), task.startMs);
   }
 
-  /** Times out the matching writes that have outlasted their deadline. */
+  /** Times out the matching writes that have outlasted their deadline. @internal */
   stopAwaiting(matches: WriteFilter): void {
     const now = this.#ports.clock.monotonicMs();
     for (const task of this.#tasks.values((each) => now >= each.deadlineMs && this.#awaitsOutcome(each, now)))

@@ -15,6 +15,8 @@ export interface GatewayNode {
   /** Undefined until the node has joined a cluster. */
   layout(): Layout | undefined;
   quotas?(): readonly QuotaStatus[];
+  /** Whether the node is a member that has not reached its cluster since its start. */
+  isRejoining?(): boolean;
   /** Creates a client with the node's own credential. */
   connect(): Client;
 }
@@ -41,6 +43,10 @@ export class OwnCluster {
   /** Whether the gateway may store data of its own. */
   get isFinalized(): boolean {
     return (this.shape?.clusterVersion ?? 0) >= HIDDEN_KEYS_VERSION;
+  }
+
+  get isRejoining(): boolean {
+    return this.#node.isRejoining?.() === true;
   }
 
   /** Whether a quota is nearly full. */

@@ -69,11 +69,11 @@ export class Session {
   protocol: Protocol = 2;
   /** Undefined before the first login. */
   account: ClientAccount | undefined;
-  /** After QUIT, or a blocking command that was interrupted. */
+  /** After QUIT, a blocking command that was interrupted, or a failure at a node that is rejoining. */
   hasEnded = false;
   /** The socket has closed. */
   isClosed = false;
-  /** The node is shutting down, so a command that cannot wait any longer ends the connection, as a Redis that exits does. */
+  /** The node is starting or shutting down, so a failed command ends the connection, as if Redis were not there. */
   closesOnFailure = false;
   readonly #blocking: Blocking;
   readonly #scripts: SessionScripts;
@@ -198,6 +198,10 @@ export class Session {
     this.outageWait.begin(job);
     let replies = await this.#attempt(executor, steps, extend);
     if (replies.failure === 'retryable') {
+      if (this.shared.waitMs > 0 && this.shared.services.cluster.isRejoining) {
+        this.closesOnFailure = this.hasEnded = true;
+        this.interrupt();
+      }
       // A push must not wait this long for the pop of a blocked client.
       this.shared.services.blocked.attempts.get(steps[0] as object)?.passOver();
       const again = () => this.#attempt(executor, steps, extend);
