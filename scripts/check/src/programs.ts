@@ -16,6 +16,7 @@ const PROBES = {
   prometheus: ['promtool', '--version'],
   python3: ['python3', '--version'],
   'python3-celery': ['/usr/bin/python3', '-c', 'import celery'],
+  'ruby-sidekiq': ['sidekiq', '--version'],
   'python3-redis': ['/usr/bin/python3', '-c', 'import redis'],
   'redis-server': ['redis-server', '--version'],
   'redis-tools': ['redis-cli', '--version'],
