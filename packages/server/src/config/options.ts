@@ -243,7 +243,7 @@ export const serverOptions: readonly ServerOption[] = [
     name: 'redis-wait',
     kind: 'duration',
     argument: 'duration',
-    help: `how long a Redis command waits through an outage before it fails with TRYAGAIN or UNKNOWN; with 0s it fails after one attempt of about 10s (default: ${defaultTimings.redisWaitMs / 60_000}m)`,
+    help: `how long a Redis command waits through an outage before it fails with TRYAGAIN or UNKNOWN; with 0s it fails after one attempt of about 5s (default: ${defaultTimings.redisWaitMs / 60_000}m)`,
     parse: values.upToAnHour,
   },
   { name: 'metrics-debug', kind: 'switch', help: 'for Kvorum developers: also count rare code branches in /metrics' },
