@@ -116,7 +116,9 @@ class Transaction {
     if (isContended) await this.#acquireClaims(used);
     const reader = (isContended ? undefined : conflict?.reader) ?? this.#newReader(isContended);
     const attempt = (this.#latest = new Attempt(this.#host, this.#steps, this.#claims, reader));
-    return attempt.run(used, this.#deadlineMs).catch((cause: unknown) => this.#makeSmaller(attempt, cause));
+    // A large script may need few of its keys after a conflict.
+    const expected = this.#limits.isLarge ? [] : used;
+    return attempt.run(expected, this.#deadlineMs).catch((cause: unknown) => this.#makeSmaller(attempt, cause));
   }
 
   async #acquireClaims(used: readonly string[]): Promise<void> {
