@@ -7,7 +7,7 @@
 import { serializabilityComplaints } from '../../../../../simulations/src/checkers/serializability.ts';
 import type { Transaction } from '../../../../../simulations/src/checkers/transaction-history.ts';
 import type { DecidedChange } from '../../../../../simulations/src/checkers/watch-events.ts';
-import type { Answer, Send } from './caller.ts';
+import type { Answer, Eval, Send } from './caller.ts';
 
 /** Different keys. */
 export type Keys = readonly [string, string, string];
@@ -18,6 +18,10 @@ const SCRIPT = `
   redis.call('SET', KEYS[1], (a or '') .. ARGV[2])
   redis.call('APPEND', ARGV[1], ARGV[2])
   return {a, b}`;
+const READ = `
+  local texts = {}
+  for at, key in ipairs(KEYS) do texts[at] = redis.call('GET', key) end
+  return texts`;
 
 export class Appends {
   readonly #history: Transaction[] = [];
@@ -50,6 +54,11 @@ export class Appends {
     const token = this.token('script');
     const [answer] = await send(['EVAL', SCRIPT, 2, a, b, c, token]);
     return this.record(token, answer, [a, b], [a, c]);
+  }
+
+  async readingScript(send: Send, command: Eval, keys: readonly string[]): Promise<Answer> {
+    const [answer] = await send([command, READ, keys.length, ...keys]);
+    return this.record(this.token('readingScript'), answer, keys, []);
   }
 
   /** Its commands need not be atomic together. */

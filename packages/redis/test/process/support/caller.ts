@@ -20,6 +20,15 @@ export type Send = <const Commands extends readonly Command[]>(
   ...commands: Commands
 ) => Promise<{ [Place in keyof Commands]: Answer }>;
 
+export type Eval = 'EVAL' | 'EVAL_RO';
+
+/** Sends each command as a script that calls it. Its first argument must be its only key. */
+export function inScripts(send: Send, command: Eval): Send {
+  const script = 'return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))';
+  const wrap = ([name, key, ...words]: Command) => [command, script, 1, key, name, ...words] as Command;
+  return ((...commands: readonly Command[]) => send(...commands.map(wrap))) as Send;
+}
+
 let events = 0;
 
 export class Caller {

@@ -11,8 +11,8 @@ import type { Workload } from '../../../../server/test/process/support/workload.
 import type { RedisCluster } from '../../support/redis-cluster.ts';
 import type { Keys } from './appends.ts';
 import { Appends } from './appends.ts';
-import type { Answer, Send } from './caller.ts';
-import { Caller } from './caller.ts';
+import type { Answer, Eval, Send } from './caller.ts';
+import { Caller, inScripts } from './caller.ts';
 import { Flags } from './flags.ts';
 import { PagedAppends } from './paged-appends.ts';
 import { Pops } from './pops.ts';
@@ -39,6 +39,8 @@ export async function startHistories(bench: Bench, { cluster, ports }: RedisClus
     const take = (): string => left.splice(noise.below(left.length), 1)[0] as string;
     return [take(), take(), take()];
   };
+  const someOf = (keys: readonly string[]): string[] => threeOf(keys).slice(noise.below(3));
+  const anyEval = (): Eval => (noise.below(2) === 0 ? 'EVAL' : 'EVAL_RO');
 
   const [registers, appends] = [new Registers(), new Appends()];
   const paged = new PagedAppends(appends);
@@ -53,12 +55,20 @@ export async function startHistories(bench: Bench, { cluster, ports }: RedisClus
     get: (send) => registers.get(send, oneOf([...plain, ...counters])),
     set: (send) => registers.set(send, oneOf(plain)),
     incr: (send) => registers.increment(send, oneOf(counters)),
+    'script get': (send) => registers.get(inScripts(send, anyEval()), oneOf([...plain, ...counters])),
+    'script set': (send) => registers.set(inScripts(send, 'EVAL'), oneOf(plain)),
+    'script incr': (send) => registers.increment(inScripts(send, 'EVAL'), oneOf(counters)),
     mget: (send) => appends.mget(send, threeOf(lists)),
     multi: (send) => appends.multi(send, threeOf(lists)),
     watch: (send) => appends.watch(send, threeOf(lists)),
     script: (send) => appends.script(send, threeOf(lists)),
+    'script read': (send) => appends.readingScript(send, anyEval(), someOf(lists)),
     pipeline: (send) => appends.pipeline(send, threeOf(lists)),
-    'paged read': (send) => paged.read(send, threeOf(collections)),
+    'paged read': (send) => paged.read(send, threeOf(collections), anyEval()),
+    'paged declared read': (send) => {
+      const keys = someOf(collections);
+      return paged.read(send, keys, anyEval(), keys);
+    },
     'paged multi': (send) => paged.multi(send, threeOf(pagedLists)),
     'paged script': (send) => paged.script(send, threeOf(collections)),
     push: (send) => pops.push(send),

@@ -1,7 +1,7 @@
 /** The appends of a history, on lists and sorted sets that are stored in pages. A token is one element, behind the filler. */
 import { expect } from 'vitest';
 import type { Appends, Keys } from './appends.ts';
-import type { Answer, Send } from './caller.ts';
+import type { Answer, Eval, Send } from './caller.ts';
 
 const FILLERS = 16;
 /** A page holds a few elements, so appends keep splitting pages. */
@@ -43,9 +43,14 @@ export class PagedAppends {
     for (const { values } of answers) expect(values).toEqual([`${FILLERS}`]);
   }
 
-  /** The keys are not declared, so the gateway reads them at different times. */
-  async read(send: Send, keys: readonly string[]): Promise<Answer> {
-    const [answer] = await send(['EVAL', READ, 0, ...keys]);
+  /** The gateway reads the keys that are not declared at different times. */
+  async read(
+    send: Send,
+    keys: readonly string[],
+    command: Eval = 'EVAL',
+    declared: readonly string[] = [],
+  ): Promise<Answer> {
+    const [answer] = await send([command, READ, declared.length, ...declared, ...keys]);
     return this.#appends.record(this.#appends.token('pagedRead'), answer, keys, []);
   }
 
