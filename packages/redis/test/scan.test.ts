@@ -44,8 +44,13 @@ it('reads and writes once for 128 pages', async () => {
 it('renews the record once at another node', async () => {
   const [from] = await page(one, 0);
   const writes = vi.spyOn(gateways[1].own, 'put');
-  expect(await follow((cursor) => page(other, cursor), from)).toEqual(NAMES.slice(10));
+  expect(await follow((cursor) => page(other, cursor, 'count', 10), from)).toEqual(NAMES.slice(10));
   expect(writes).toHaveBeenCalledOnce();
+});
+
+it('goes on in larger pages without a COUNT', async () => {
+  const [from, first] = await page(one, 0);
+  expect([first, await page(other, from)]).toEqual([NAMES.slice(0, 10), ['0', NAMES.slice(10)]]);
 });
 
 it('returns each lasting key once while keys, nodes and COUNT change', async () => {

@@ -25,8 +25,8 @@ export function parseCursor(text: string): number {
   return isValid ? Number(text) : fail(INVALID_CURSOR);
 }
 
-export function parseScanOptions(words: readonly string[], takesType: boolean): ScanOptions {
-  const options: ScanOptions = { glob: new Glob('*'), count: 10 };
+export function parseScanOptions(words: readonly string[], takesType: boolean, count = 10): ScanOptions {
+  const options: ScanOptions = { glob: new Glob('*'), count };
   for (let at = 0; at < words.length; at += 2) {
     const [name, value] = [words[at]?.toLowerCase(), words[at + 1] ?? syntaxError()];
     if (name === 'match') options.glob = new Glob(value);

@@ -24,6 +24,8 @@ import type { Session } from './session.ts';
 const PAGE_KEYS_MAX = 10_000;
 /** A run ends with the page that reaches this number of keys. */
 const RUN_KEYS = 2000;
+/** The default COUNT of a scan that goes on. Each page costs a round trip, and by rule 2 a read of every partition. */
+const LATER_COUNT = 250;
 
 interface Scan extends ScanOptions {
   readonly session: Session;
@@ -48,7 +50,8 @@ export async function scanKeys(
   hold: Hold,
 ): Promise<Reply> {
   const { cursors } = session.shared.services;
-  const [cursor, options] = [parseCursor(given), parseScanOptions(words, true)];
+  const cursor = parseCursor(given);
+  const options = parseScanOptions(words, true, cursor === 0 ? undefined : LATER_COUNT);
   const count = Math.min(options.count, PAGE_KEYS_MAX);
   const scan = { ...options, count, session, prefix, hold, scope: encodeItems([session.callerId, prefix, ...words]) };
   if (cursor === 0) return beginRun(scan, undefined);
