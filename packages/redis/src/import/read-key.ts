@@ -27,7 +27,8 @@ export interface Description {
   /** The key expires between these times of `Date.now`. Both are Infinity without a TTL. */
   readonly expiryMs: readonly [earliest: number, latest: number];
   readonly lastId: bigint;
-  readonly hasConsumerGroups: boolean;
+  /** Undefined if the server does not tell. */
+  readonly hasConsumerGroups: boolean | undefined;
 }
 
 const lengthCommands = { string: 'strlen', hash: 'hlen', set: 'scard', zset: 'zcard', list: 'llen', stream: 'xlen' };
@@ -54,12 +55,21 @@ export async function describeKey(call: Call, name: string): Promise<Description
   const [length, usage, stream] = await Promise.all([
     call<number>(lengthCommands[type], name),
     type === 'string' ? 0 : call<number>('memory', 'usage', name, 'samples', PIECE_ELEMENTS_MAX).catch(unlessRefused),
-    type === 'stream' ? call<string[]>('xinfo', 'stream', name) : [],
+    type === 'stream' ? describeStream(call, name) : { lastId: 0n, hasConsumerGroups: false },
   ]);
   const bytes =
     type === 'string' ? length : (usage ?? length * UNKNOWN_ELEMENT_BYTES) + length * ELEMENT_OVERHEAD_BYTES;
-  const { groups, 'last-generated-id': lastId = '0' } = Object.fromEntries(inPairs(stream));
-  return { name, type, length, bytes, expiryMs, lastId: parseId(lastId), hasConsumerGroups: Number(groups) > 0 };
+  return { name, type, length, bytes, expiryMs, ...stream };
+}
+
+async function describeStream(call: Call, name: string): Promise<Pick<Description, 'lastId' | 'hasConsumerGroups'>> {
+  const info = await call<string[]>('xinfo', 'stream', name).catch(unlessRefused);
+  if (info === undefined) {
+    const [last] = await call<[id: string][]>('xrevrange', name, '+', '-', 'count', 1);
+    return { lastId: parseId(last?.[0] ?? '0'), hasConsumerGroups: undefined };
+  }
+  const { groups, 'last-generated-id': lastId = '0' } = Object.fromEntries(inPairs(info));
+  return { lastId: parseId(lastId), hasConsumerGroups: Number(groups) > 0 };
 }
 
 /** Undefined if the key is gone. The content can be read until `sorter` is closed. */
@@ -84,8 +94,8 @@ export async function readKey(
     await sorter.add(type === 'list' ? piece.map(ranked) : piece);
     count += piece.length;
   }
-  if ((count === 0 && type !== 'stream') || (count !== key.length && (await call('type', name)) !== type))
-    return undefined;
+  const mayBeGone = count === 0 || count !== key.length;
+  if ((count === 0 && type !== 'stream') || (mayBeGone && (await call('type', name)) !== type)) return undefined;
   async function* read(): AsyncIterable<Entry[]> {
     for await (const block of sorter.read()) yield type === 'list' ? block.map(([, item]) => ['', item]) : block;
   }

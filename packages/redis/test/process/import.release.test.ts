@@ -1,8 +1,10 @@
-/** An import from Redis takes a collection that exceeds its heap. */
+/** An import from Redis takes a collection that exceeds its heap, and copes with the restrictions of hosted servers. */
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { expect, it } from 'vitest';
+import { startTestCluster } from '@kvorum/testing';
+import { expect, it, vi } from 'vitest';
 import { testBench } from '../../../server/test/process/support/bench.ts';
 import { startImportSource } from '../support/import-source.ts';
 import { formRedisCluster } from '../support/redis-cluster.ts';
@@ -20,4 +22,26 @@ it.skipIf(!hasRedisServer())('copies a million members with a heap of 80 MB', { 
   using target = await RespClient.open(ports[0] as number);
   const reads = [['zcard', 'z'], ...Array.from({ length: 200 }, (_, at) => ['zrank', 'z', `member:${at * 5000}`])];
   expect(await target.pipeline(reads)).toEqual(await source.redis.pipeline(reads));
+});
+
+it.skipIf(!hasRedisServer())('outlasts the idle timeout of the source while it writes', async () => {
+  await using source = await startImportSource();
+  await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
+  await source.redis.call('set', 'a', 1);
+  vi.spyOn(cluster.client, 'get').mockImplementationOnce(async () => {
+    await source.redis.call('config', 'set', 'timeout', 2);
+    await once(source.redis.socket, 'close');
+    return undefined;
+  });
+  expect(await source.importInto(cluster.client).done).toMatchObject({ status: 0, err: '' });
+});
+
+it.skipIf(!hasRedisServer())('copies the streams of a source that refuses XINFO', async () => {
+  await using source = await startImportSource();
+  await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
+  const lines = ['xadd x 1-1 a b', 'xadd x 2-1 c d', 'xgroup create empty g $ mkstream', 'acl setuser default -xinfo'];
+  await source.redis.pipeline(lines.map((line) => line.split(' ')));
+  expect((await source.importInto(cluster.client).done).err).toContain('refuses XINFO: "empty", "x"');
+  await source.redis.call('acl', 'setuser', 'default', '+xinfo');
+  expect((await source.importInto(cluster.client).done).out).toBe('OK 0 keys imported from redis, 2 unchanged\n');
 });

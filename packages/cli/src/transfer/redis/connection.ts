@@ -1,7 +1,7 @@
 /**
  * The connection to the source of an import. It never reconnects, because a cursor means nothing after a restart or a failover.
  *
- * State: the selected database, and the socket's error.
+ * State: the selected database, the socket's error, and the timer that keeps the connection in use.
  */
 import { isIP } from 'node:net';
 import { KvorumError } from '@kvorum/common';
@@ -10,12 +10,16 @@ import { fromBytes, Refusal, toBytes } from '@kvorum/redis/internal';
 import { Redis } from 'ioredis';
 import type { RedisUrl } from './url.ts';
 
+/** Hosted servers close idle connections, and this one idles while a large collection is written. The shortest `timeout` of Redis is 1 s. */
+const IDLE_MS_MAX = 500;
+
 export class Connection {
   readonly #url: RedisUrl;
   readonly #redis: Redis;
   #database = 0;
   #selected: Promise<unknown> | undefined;
   #fault: Error | undefined;
+  #keepAlive: NodeJS.Timeout | undefined;
 
   constructor(url: RedisUrl, timeoutMs: number) {
     const { host, port, usesTls } = (this.#url = url);
@@ -37,6 +41,8 @@ export class Connection {
   async open(): Promise<void> {
     const { user, password } = this.#url;
     await this.#redis.connect().catch(this.#fail);
+    // Unlike PING, SCAN needs no further right. The next call reports a broken connection.
+    this.#keepAlive = setInterval(() => void this.#redis.scan(0, 'COUNT', 1).catch(() => undefined), IDLE_MS_MAX);
     if (user === '' && password === '') return;
     await this.#redis.call('auth', user === '' ? [password] : [user, password]).catch((error: Error) => {
       if (error.name !== 'ReplyError') this.#fail(error);
@@ -47,6 +53,7 @@ export class Connection {
 
   in(database: number): Call {
     return async <Reply>(command: string, ...words: (string | number)[]) => {
+      this.#keepAlive?.refresh();
       const { stream } = this.#redis;
       if (!stream.writableCorked) {
         stream.cork();
@@ -62,7 +69,10 @@ export class Connection {
     };
   }
 
-  readonly close = (): void => this.#redis.disconnect();
+  readonly close = (): void => {
+    clearInterval(this.#keepAlive);
+    this.#redis.disconnect();
+  };
 
   readonly #fail = (error: Error): never => {
     if (error.name === 'ReplyError') throw new Refusal(error.message);

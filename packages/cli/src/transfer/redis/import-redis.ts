@@ -59,6 +59,9 @@ export async function importRedis(command: ImportCommand, context: CommandContex
     if (!found || !outcome || outcome === 'expired') return note(key, 'expired or vanished before the copy', 'gone');
     tally.count(outcome, () => nameOf(named), found.expiryMs[0] < Infinity);
     if (found.hasConsumerGroups) note(key, 'had consumer groups, which were left out');
+    if (found.hasConsumerGroups === undefined)
+      note(key, 'may have had consumer groups or a later last id; the source refuses XINFO');
+    if (await source.hasFieldTtls(key, found.content)) note(key, 'had fields with a TTL, which never expire here');
     if (found.content.whole?.startsWith('HYLL')) note(key, 'held a HyperLogLog, which is only a string here');
   }
 

@@ -1,4 +1,4 @@
-/** Lists and reads all keys of a Redis server, many at a time. State: the warnings about the server as a whole. */
+/** Lists and reads all keys of a Redis server, many at a time. State: what is known about the server as a whole. */
 import type { Content, Description, Entry, Sorter } from '@kvorum/redis/internal';
 import { describeKey, LeftOut, readKey, Refusal, scan, unlessRefused } from '@kvorum/redis/internal';
 import type { Connection } from './connection.ts';
@@ -7,11 +7,12 @@ import { FileSorter } from './file-sorter.ts';
 const KEYS_AT_ONCE = 1000;
 const BYTES_AT_ONCE = 4 * 1024 * 1024;
 const PROBED_DATABASES_MAX = 256;
+const FIELD_TTLS = /(?:subexpiry|keys_with_volatile_items)=[1-9]/;
 
 const infoWarnings = [
   [/^cluster_enabled:1/m, 'the source is one node of a Redis Cluster; import each of the other primaries too'],
   [/^master_link_status:down/m, 'the source is a replica without a link to its primary, and may lack data'],
-  [/(?:subexpiry|keys_with_volatile_items)=[1-9]/, 'the TTLs of hash fields were left out; those fields never expire'],
+  [FIELD_TTLS, 'the TTLs of hash fields were left out; those fields never expire'],
   [/^number_of_functions:[1-9]/m, 'the functions of the source were left out'],
 ] as const;
 
@@ -29,6 +30,7 @@ export class Source {
   readonly warnings = new Set<string>();
   readonly #connection: Connection;
   readonly #onProgress: (detail: string, key?: Listed) => void;
+  #mayHaveFieldTtls = false;
 
   constructor(connection: Connection, onProgress: (detail: string, key?: Listed) => void) {
     this.#connection = connection;
@@ -70,6 +72,19 @@ export class Source {
       }
   }
 
+  async hasFieldTtls({ database, name }: Listed, { type, read }: Content): Promise<boolean> {
+    if (type !== 'hash' || !this.#mayHaveFieldTtls) return false;
+    const call = this.#connection.in(database);
+    for await (const block of read())
+      for (let at = 0; at < block.length; at += KEYS_AT_ONCE) {
+        const fields = block.slice(at, at + KEYS_AT_ONCE).map(([field]) => field);
+        const ttls = await call<number[]>('hpttl', name, 'fields', fields.length, ...fields).catch(unlessRefused);
+        if (ttls === undefined) return false;
+        if (ttls.some((ttl) => ttl >= 0)) return true;
+      }
+    return false;
+  }
+
   async #describe(entry: Entry) {
     const key = { database: parseInt(entry[0]), name: entry[0].slice(entry[0].indexOf(' ') + 1), entry };
     const call = this.#connection.in(key.database);
@@ -86,8 +101,8 @@ export class Source {
   async #databases(): Promise<number[]> {
     const info = (await this.#connection.in(0)<string>('info').catch(unlessRefused)) ?? '';
     for (const [sign, warning] of infoWarnings) if (sign.test(info)) this.warnings.add(warning);
-    if (info === '')
-      this.warnings.add('the source refuses INFO, so other shards and the TTLs of hash fields go unnoticed');
+    this.#mayHaveFieldTtls = info === '' || FIELD_TTLS.test(info);
+    if (info === '') this.warnings.add('the source refuses INFO, so other shards and functions go unnoticed');
     const databases = Array.from(info.matchAll(/^db(\d+):/gm), ([, number]) => Number(number));
     if (databases.length > 0) return databases;
     for (let database = 0; database < PROBED_DATABASES_MAX; database += 1)
@@ -108,6 +123,6 @@ function asFound(error: unknown): LeftOut | undefined {
   if (error instanceof LeftOut) return error;
   if (!(error instanceof Refusal)) throw error;
   if (error.message.startsWith('NOPERM')) return new LeftOut('the source denies access');
-  if (!/^WRONGTYPE|^ERR no such key/.test(error.message)) throw error;
+  if (!error.message.startsWith('WRONGTYPE')) throw error;
   return undefined;
 }
