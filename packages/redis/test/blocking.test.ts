@@ -184,3 +184,19 @@ it('serves clients that move an element in a circle', async () => {
   expect(await Promise.all(waiters.map(({ reply }) => reply))).toEqual(['$1\r\nx\r\n', '$1\r\nx\r\n']);
   expect(await producer.call('llen', 'here')).toBe(':1\r\n');
 });
+
+it('serves many clients in order, and with few commits', async () => {
+  const elements = Array.from({ length: 30 }, (_, at) => `e${at}`);
+  const replies: Promise<string>[] = [];
+  while (replies.length < elements.length) replies.push((await block(other, 'blpop', 'crowd', 0)).reply);
+  const watch = cluster.client.watch({ key: 'crowd' });
+  await watch.ready;
+  await producer.call('rpush', 'crowd', ...elements);
+  expect((await Promise.all(replies)).map((reply) => reply.split('\r\n')[4])).toEqual(elements);
+  let commits = 0;
+  for await (const { type } of watch) {
+    if (type === 'delete') break;
+    commits += 1;
+  }
+  expect(commits).toBeLessThan(elements.length / 2);
+});

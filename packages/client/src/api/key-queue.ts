@@ -8,7 +8,7 @@
 
 export interface QueuePosition {
   readonly keys: readonly string[];
-  /** Whether it goes ahead of all positions that have not begun. */
+  /** Whether it goes ahead of all positions that have not begun and are not urgent. */
   readonly isUrgent?: boolean;
 }
 
@@ -29,11 +29,16 @@ export class KeyQueue<Position extends QueuePosition = QueuePosition> {
   join(position: Position, onBegin: () => void): void {
     for (const key of position.keys) {
       const queue = this.#queues.get(key) ?? new Set<Position>();
-      const ahead = position.isUrgent && [...queue].filter((each) => !this.#waiting.has(each));
+      const ahead = position.isUrgent && [...queue].filter((each) => each.isUrgent || !this.#waiting.has(each));
       this.#queues.set(key, ahead ? new Set([...ahead, position, ...queue]) : queue.add(position));
     }
     if (this.#isFirst(position)) onBegin();
-    else if (position.isUrgent) this.#waiting = new Map([[position, onBegin], ...this.#waiting]);
+    else if (position.isUrgent)
+      this.#waiting = new Map([
+        ...[...this.#waiting].filter(([each]) => each.isUrgent),
+        [position, onBegin],
+        ...this.#waiting,
+      ]);
     else this.#waiting.set(position, onBegin);
   }
 

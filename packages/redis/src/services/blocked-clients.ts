@@ -89,7 +89,8 @@ export class BlockedClients {
     // A BLMOVE among the steps is about to wait for others, who must not wait for it in turn.
     for (const step of steps) this.attempts.get(step as object)?.passOver();
     const serveAll = async (key: string): Promise<void> => {
-      for (const place of this.#waitingAt(key)) if (!(await place.serve())) return;
+      for (const wave of wavesOf(this.#waitingAt(key)))
+        if ((await Promise.all(wave.map((place) => place.serve()))).includes(false)) return;
     };
     return Promise.all(awaited.map(serveAll));
   }
@@ -152,6 +153,18 @@ export class BlockedClients {
       line.watch = line.staleSinceMs = undefined;
       for (const place of line.places) place.fail(cause);
     });
+  }
+}
+
+/**
+ * Divides a line into waves, whose pops share commits. A wave is no longer than those before it together, which bounds the attempts that
+ * find nothing. Its clients have one token, because only then do their requests keep their order.
+ */
+function* wavesOf(places: readonly Place[]): Iterable<Place[]> {
+  const tokenAt = (at: number) => places[at]?.account.holder[0];
+  for (let start = 0, end = 1; start < places.length; start = end++) {
+    while (end < 2 * start && tokenAt(end) === tokenAt(start)) end += 1;
+    yield places.slice(start, end);
   }
 }
 
