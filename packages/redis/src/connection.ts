@@ -262,6 +262,7 @@ export class Connection implements Holder, Outlet {
     }
     const job = this.#nextJob();
     const extend = (): void => {
+      if (this.job?.isWithdrawn === true) return;
       this.#acceptCommands();
       job.push(...this.#nextJob().slice(job.length));
     };

@@ -82,6 +82,16 @@ it('repeats no job with an unknown outcome, and no script that returns TRYAGAIN'
 });
 
 it.each([
+  [0, /^\+OK/],
+  [1, /^-UNKNOWN /],
+])('repeats a FLUSHALL only if it has deleted nothing: %i keys', async (deleted, reply) => {
+  await using gateway = await serveRedis(cluster);
+  using redis = await gateway.open();
+  vi.spyOn(gateway.client, 'deletePrefix').mockResolvedValueOnce({ deleted }).mockRejectedValueOnce(UNAVAILABLE);
+  expect(await redis.call('flushall')).toMatch(reply);
+});
+
+it.each([
   { cause: UNAVAILABLE, commands: ['multi', 'incr a', 'exec'], replies: 'closed closed closed' },
   { cause: UNKNOWN, commands: ['multi', 'incr a', 'exec'], replies: 'OK QUEUED closed' },
   { cause: UNKNOWN, commands: ['rpush b 1'], replies: 'UNKNOWN' },
@@ -115,6 +125,24 @@ it.each([
   });
   expect(await redis.call('rpush', `left:${isUp}`, 1)).toMatch(reply);
   expect((await cluster.client.get(`left:${isUp}`)) !== undefined).toBe(isUp);
+});
+
+it('adds no later command to the withdrawn job of a client that has left', async () => {
+  await using gateway = await serveRedis(cluster);
+  using redis = await gateway.open();
+  const age = jobAging();
+  const probe = vi.spyOn(gateway.own, 'count').mockRejectedValue(UNAVAILABLE);
+  let later: Promise<string> | undefined;
+  vi.spyOn(Store.prototype, 'commit').mockImplementationOnce(async () => {
+    age(1000);
+    later = redis.call('rpush', 'withdrawn', 2);
+    redis.socket.end();
+    await expect.poll(() => probe, SOON).toHaveBeenCalledWith(expect.objectContaining({ timeoutMs: 500 }));
+    return ['withdrawn'];
+  });
+  expect(await redis.call('rpush', 'withdrawn', 1)).toMatch(/^-TRYAGAIN /);
+  expect(await later).toMatch(/^-TRYAGAIN /);
+  expect(await cluster.client.get('withdrawn')).toBeUndefined();
 });
 
 it.each(['lpop full', 'blpop full 0'])(

@@ -29,6 +29,12 @@ export function failureReplies(steps: readonly Step[], cause: unknown): Replies 
   return isUnknown(worst) ? Object.assign(replies, { failure: 'unknown' } as const) : replies;
 }
 
+/** Rethrows the failure of a command that deletes in several calls. It must not be repeated once an earlier call has `deleted` keys. */
+export function failAfterDeleting(deleted: number, cause: unknown): never {
+  if (!(cause instanceof KvorumError) || deleted === 0) throw cause;
+  throw new KvorumError(cause.code, `only some keys were deleted: ${cause.detail}`, { outcome: 'unknown' });
+}
+
 /** Not for the reply of a script. */
 export function isRetryable(reply: string): boolean {
   return reply.startsWith('-TRYAGAIN ');

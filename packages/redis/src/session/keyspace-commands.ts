@@ -2,6 +2,7 @@
 import { hiddenKinds } from '@kvorum/common/internal';
 import { requireFinalized } from '../data/draft-host.ts';
 import { databasePrefix } from '../data/names.ts';
+import { failAfterDeleting } from '../execution/failures.ts';
 import { RETRY_MS_MAX } from '../limits.ts';
 import { OK, syntaxError, toBytes } from '../resp/reply.ts';
 import { scanKeys } from './scan.ts';
@@ -38,7 +39,13 @@ function flushing(prefixesOf: (session: Session) => Promise<string[]>): SessionC
   const run: SessionCommand['run'] = async (session, args) => {
     if (!/^(?:a?sync)?$/i.test(args.join(' ')) || args.includes('')) syntaxError();
     const { client } = session;
-    for (const prefix of await prefixesOf(session)) await client.deletePrefix(toBytes(prefix), { all: true });
+    let deleted = 0;
+    try {
+      for (const prefix of await prefixesOf(session))
+        deleted += (await client.deletePrefix(toBytes(prefix), { all: true })).deleted;
+    } catch (cause) {
+      failAfterDeleting(deleted, cause);
+    }
     return OK;
   };
   return { arity: -1, writes: true, run };

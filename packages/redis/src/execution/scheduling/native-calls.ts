@@ -12,6 +12,7 @@ import { decodeLink, decodeValue, encodeValue } from '../../data/value.ts';
 import { BATCH_BYTES_MAX, BATCH_KEYS_MAX, REQUEST_BYTES_MAX, UNDIVIDED_STEPS_MAX } from '../../limits.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { error, fromBytes, OK, toBytes } from '../../resp/reply.ts';
+import { failAfterDeleting } from '../failures.ts';
 import type { LargeRequests } from './large-requests.ts';
 import type { Request } from '../request.ts';
 import type { TransactionHost } from '../transaction/attempt.ts';
@@ -116,10 +117,7 @@ async function removeInHalves(client: Client, keys: readonly string[]): Promise<
   const removed = await remove(client, keys.slice(0, half));
   return remove(client, keys.slice(half)).then(
     (more) => removed + more,
-    (cause: unknown) => {
-      if (!(cause instanceof KvorumError) || removed === 0) throw cause;
-      throw new KvorumError(cause.code, `only some keys were deleted: ${cause.detail}`, { outcome: 'unknown' });
-    },
+    (cause: unknown) => failAfterDeleting(removed, cause),
   );
 }
 
