@@ -282,6 +282,14 @@ export class Reader {
     if (this.remaining !== 0) throw new DecodeError(`${this.remaining} bytes after the end`);
   }
 
+  /** Consumes the next number only if it is `marker`, and returns whether it was. @internal */
+  takeMarker(marker: number): boolean {
+    const offset = this.#offset;
+    if (this.uint() === marker) return true;
+    this.#offset = offset;
+    return false;
+  }
+
   u8(): number {
     return this.#byte(this.#take(1));
   }

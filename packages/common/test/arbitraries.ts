@@ -137,6 +137,7 @@ const plainCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ type: fc.constant('add' as const), key: bytes, delta: int64 }),
   { arbitrary: tagged('atomic', steps), weight: 3 },
   tagged('distributed', steps),
+  tagged('distributed', { ...steps, yields: fc.constant(true as const) }),
   tagged('prepare', { ...steps, home: dataGroup, base: uint, ageMs: optional(fc.nat()), kind: shareKind }),
   tagged('part', { ...steps, number: uint }),
   tagged('end-parts', { key: bytes, count: uint }),

@@ -130,6 +130,16 @@ describe('scripts that conflict on many keys', () => {
 });
 
 describe('a script', () => {
+  it('yields to a reservation in another partition, and then reserves', async () => {
+    const [keys, own] = [upTo(8).map((n) => `yielding${n}`), transactionPartsOf(cluster.client)];
+    const holder = own.newReservation();
+    holder.want([], [Buffer.from(keys[7])]);
+    beforeCommit(() => own.reserve(holder, 10_000, () => undefined));
+    const commit = vi.spyOn(parts, 'commit');
+    expect(await one.call('eval', COUNT, keys.length, ...keys)).toBe(':1\r\n');
+    expect(commit.mock.settledResults[0].value).toEqual({ type: 'rejected', failed: [] });
+  });
+
   it('commits amid greedy writers although each attempt outlasts a reservation', async () => {
     const commit = Reflect.get(Store.prototype, 'commit');
     // Each commit is late until a rival has written the key, or the reservation has been prolonged beyond its usual end.

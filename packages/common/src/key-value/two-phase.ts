@@ -47,6 +47,8 @@ export interface Owners {
 /** Like `atomic`, for keys in any groups. It goes to its home, the group of `key`, in a request of its own. @internal */
 export interface DistributedCommand extends Steps {
   readonly type: 'distributed';
+  /** Whether another's reservation rejects the transaction, with no failed check, instead of making it wait. Needs cluster version 5. */
+  readonly yields?: true;
 }
 
 const shareKinds = ['netted', 'part'] as const;
@@ -141,11 +143,11 @@ const internal = { ...feature, isInternal: true, isGroupAddressed: true, scope: 
 /** These commands release locks and delete commit records, so neither overload nor a full disk may refuse them. */
 const cleanup = { ...internal, hasPriority: true, problem: keylessProblem, grows: () => false } as const;
 
-const SHARE_KINDS = { clusterVersion: 5, displayName: 'this kind of transaction', isNegotiated: true } as const;
+const NEWER_KIND = { clusterVersion: 5, displayName: 'this kind of transaction', isNegotiated: true } as const;
 
 /** The largest encoding of a revision, with its group or base. */
 export const ITEM_BYTES = 16;
-/** Takes the place of a list's length if a field of cluster version 4 precedes the list. No list is that long. */
+/** Takes the place of a list's length if a field of cluster version 4 or 5 precedes the list. No list is that long. */
 const EXTENDED = 2 ** 14 - 1;
 /** The latest time that a `Date` can hold. */
 export const TIME_MS_MAX = 8.64e15;
@@ -155,12 +157,19 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
     ...stepsDefinition,
     ...feature,
     tag: 16,
-    newerOption: newerOptionOf,
+    newerOption: (command) => (command.yields ? NEWER_KIND : newerOptionOf(command)),
+    write: (writer, command) => stepsDefinition.write(command.yields ? writer.uint(EXTENDED) : writer, command),
     read: (reader, key) => {
+      const yields = reader.takeMarker(EXTENDED);
       const { checks, operations } = readSteps(reader);
-      return { type: 'distributed', key, checks, operations };
+      return yields
+        ? { type: 'distributed', key, checks, operations, yields }
+        : { type: 'distributed', key, checks, operations };
     },
-    skip: skipSteps,
+    skip: (reader) => {
+      reader.takeMarker(EXTENDED);
+      return skipSteps(reader);
+    },
     targetProblem: (command, { layout }) =>
       countProblem('partitions in the transaction', groupsOfSteps(layout, command).size, TRANSACTION_PARTITIONS_MAX),
   },
@@ -184,7 +193,7 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
       readOptionalUint(reader);
       return skipSteps(reader);
     },
-    newerOption: ({ kind }) => kind && SHARE_KINDS,
+    newerOption: ({ kind }) => kind && NEWER_KIND,
     // An intent whose home group does not exist could never be resolved.
     targetProblem: ({ home }, { layout }) =>
       home < layout.groups.length ? undefined : badRequest(`there is no group ${home}`),
@@ -235,7 +244,7 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
       const intents = reader.list(INTENTS_PER_GROUP_MAX, (r) => ({ revision: r.uint(), base: r.uint() }));
       return { type: 'resolve', key, group, kind, intents };
     },
-    newerOption: ({ kind }) => kind && SHARE_KINDS,
+    newerOption: ({ kind }) => kind && NEWER_KIND,
     payloadBytes: ({ intents }) => ITEM_BYTES * intents.length,
   },
   forget: {

@@ -133,9 +133,15 @@ export class TransactionParts {
     checks: readonly TransactionCheck[],
     operations: readonly TransactionOperation[],
     reservation: Reservation,
+    yields = false,
   ): Promise<Verdict> {
     const command = reservation.within(atomicCommand(checks, operations, NO_OPTIONS));
-    const verdict = await commit(this.#context, command, NO_OPTIONS, (each) => each);
+    const verdict = await commit(
+      this.#context,
+      yields ? reservation.yielding(command) : command,
+      NO_OPTIONS,
+      (each) => each,
+    );
     reservation.onCommit(command);
     return verdict;
   }

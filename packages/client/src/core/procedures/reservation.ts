@@ -94,6 +94,12 @@ export class Reservation {
     return this.#id === undefined ? operation : { ...operation, reservation: this.#id };
   }
 
+  /** Marks a commit whose sender will reserve after a rejection. Across groups, it then yields to a holder instead of opening gaps. */
+  yielding(command: AtomicCommand): AtomicCommand {
+    const { layout } = this.#core;
+    return layout !== undefined && hasLargeTransactions(layout) ? Object.assign(command, { yields: true }) : command;
+  }
+
   /** The commit has been answered, so it has ended the reservation in its groups. */
   onCommit(command: AtomicCommand): void {
     if (this.#id === undefined) return;

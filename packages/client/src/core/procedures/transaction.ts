@@ -65,7 +65,7 @@ export function* transact<Result>(
       // A reader may lack the right to reserve, so it takes a cluster snapshot instead.
       if (action === 'reserve' && readOnlyStreak > 0) pinned = yield* host.pin();
       body = begin(attempt, pinned ?? host);
-      const committed = yield* runAndCommit(host, body, pinned);
+      const committed = yield* runAndCommit(host, body, pinned, attempt === 1 && attemptsMax > 2);
       if (committed !== undefined) return committed.result;
     } finally {
       pinned?.release();
@@ -92,6 +92,7 @@ function* runAndCommit<Result>(
   host: TransactionHost,
   body: BodyRun<Result>,
   pinned: PinnedReader | undefined,
+  mayYield: boolean,
 ): Steps<{ result: Result } | undefined> {
   let result: Result;
   try {
@@ -105,7 +106,8 @@ function* runAndCommit<Result>(
   const { writes } = body;
   const toValidate = pinned !== undefined && writes.length === 0 ? [] : body.reads;
   const needsCommit = writes.length > 0 || host.guard !== undefined;
-  const isValid = yield* needsCommit ? commit(host, toValidate, writes) : areConsistent(host, toValidate);
+  const yields = mayYield && writes.length > 0 && toValidate.length > 0;
+  const isValid = yield* needsCommit ? commit(host, toValidate, writes, yields) : areConsistent(host, toValidate);
   return isValid ? { result } : undefined;
 }
 
@@ -129,8 +131,13 @@ function* areConsistent(host: TransactionHost, reads: readonly KeyRead[]): Steps
   return !host.isFinalized && (yield* commit(host, reads, []));
 }
 
-/** Returns false, and writes nothing, if a key that was read has changed. */
-function* commit(host: TransactionHost, reads: readonly KeyRead[], operations: BodyRun<unknown>['writes']) {
+/** Returns false, and writes nothing, if a key that was read has changed, or the commit has yielded to a reservation. */
+function* commit(
+  host: TransactionHost,
+  reads: readonly KeyRead[],
+  operations: BodyRun<unknown>['writes'],
+  yields = false,
+) {
   const checks = reads.map(({ key, found }): TransactionCheck => ({
     type: 'version',
     key,
@@ -140,7 +147,7 @@ function* commit(host: TransactionHost, reads: readonly KeyRead[], operations: B
   const { key } = (checks[0] ?? operations[0]) as TransactionCheck | TransactionOperation;
   try {
     const command = host.reservation.within<AtomicCommand>({ type: 'atomic', key, checks, operations });
-    const isCommitted = yield* host.commit(command);
+    const isCommitted = yield* host.commit(yields ? host.reservation.yielding(command) : command);
     host.reservation.onCommit(command);
     return isCommitted;
   } catch (error) {

@@ -10,6 +10,7 @@
  * State: what was read and changed. Invariant: only an outcome `done` or an error with an unknown outcome can have written.
  */
 import { forEachInSlices } from '@kvorum/client/internal';
+import type { Committed } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { definitionOf } from '@kvorum/common/internal';
 import type { Change, Shape } from '../../data/draft-host.ts';
@@ -97,20 +98,17 @@ export class Attempt {
     this.changes = changes;
     for (const { key } of changes) residents.drop(key);
     const versionOf = (key: string) => [key, values.get(key)?.version ?? 0] as const;
+    const { reservation, lock, mayYield } = this.#claims;
+    const onCommitted = (committed: Committed): void => {
+      lock.onCommitted(changes);
+      if (!this.reader.usesResidents) return;
+      const keys = this.reader.keys.filter((key) => !expectedAbsent.has(key));
+      residents.keep(store, values, keys, changes, committed);
+    };
     const needsParts = runners.limits.isLarge || used.length + changes.length > UNDIVIDED_STEPS_MAX;
     const changed = await (needsParts && layout.clusterVersion >= LARGE_VERSION
       ? store.commitLarge(used, values, changes)
-      : store.commit(used.map(versionOf), changes, this.#claims.reservation, layout, (committed) => {
-          this.#claims.lock.onCommitted(changes);
-          if (this.reader.usesResidents)
-            residents.keep(
-              store,
-              values,
-              this.reader.keys.filter((key) => !expectedAbsent.has(key)),
-              changes,
-              committed,
-            );
-        }));
+      : store.commit(used.map(versionOf), changes, reservation, layout, onCommitted, mayYield));
     metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
     if (changed.length === 0) return done;
     this.#claims.release();

@@ -5,6 +5,7 @@
  * 2. The first reservation has the keys that have changed, and a later one all that the attempt has used.
  * 3. A later reservation, and one of an attempt with many keys, is prolonged for as long as the attempt takes. So a slow node commits too.
  * 4. Hot keys, and the shared keys of a large request, are reserved before the first attempt.
+ * 5. Until all its keys are reserved, a commit yields to the reservations of others, which counts as a conflict.
  *
  * State: the script lock, the reservation, and the conflicts so far. Invariant: no key is reserved during the wait for the lock.
  */
@@ -56,6 +57,11 @@ export class Claims {
   /** Whether `acquire` must precede the next attempt. */
   get areDue(): boolean {
     return this.lock.isDue || (this.reservation.isWanted && !this.#isReserved);
+  }
+
+  /** Rule 5. A WATCH would break during a wait for the keys, so it needs a gap. */
+  get mayYield(): boolean {
+    return !this.#mustProlong && this.#readOnlyStreak === 0 && !isWatchedOnly(this.#steps);
   }
 
   /** Whether the script lock could prevent another conflict on these keys. */

@@ -89,19 +89,26 @@ export class Store {
     return encodeItems(names);
   }
 
-  /** Returns the keys that do not have these versions. If there is one, nothing has changed. */
+  /** Returns the keys that do not have these versions, or all of them if the commit has yielded. If there is one, nothing has changed. */
   async commit(
     versions: readonly (readonly [string, Version])[],
     changes: readonly Change[],
     reservation: Reservation,
     layout: Shape,
     onCommitted?: (committed: Committed) => void,
+    mayYield = false,
   ): Promise<string[]> {
     const checked = [...versions, ...largeMarker(versions.length, changes, layout)];
     const checks = checked.map(([key, version]) => ({ type: 'version', key: toBytes(key), version }) as const);
     try {
-      const verdict = await this.parts.commit(checks, changes.map(operationOf), reservation);
+      const verdict = await this.parts.commit(
+        checks,
+        changes.map(operationOf),
+        reservation,
+        mayYield && versions.length > 0,
+      );
       if (verdict.type === 'committed') onCommitted?.(verdict);
+      else if (verdict.failed.length === 0) return versions.map(([key]) => key);
       return verdict.type === 'committed' ? [] : verdict.failed.map(({ index }) => versions[index]?.[0] as string);
     } catch (cause) {
       if (!changes.some(hasShortTtl) || !mayRefuseShortTtl(cause)) throw cause;

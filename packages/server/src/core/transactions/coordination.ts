@@ -5,6 +5,7 @@
  * 1. The first attempt prepares all other shares at once, and no prepare waits.
  * 2. After a conflict, an attempt prepares all shares, home's too, in the order of their groups, and each prepare waits for its locks.
  *    Only the first waits for a reservation, and briefly. If that is not enough, the last attempt waits for a gap between reservations in every group.
+ *    A transaction that yields is rejected instead: the holder would fail its checks, and its client can reserve too.
  * 3. `decide` goes only to this node's replica. A forwarded copy could be executed after another one was refused.
  * 4. An intent is dropped only if `decide` was never proposed, or was applied and did not commit that intent. If its outcome is unknown,
  *    the participants resolve their intents themselves.
@@ -233,8 +234,20 @@ export class Coordination {
       this.attempt();
     } else if (!isConflict || this.#attempts === ATTEMPTS_MAX)
       this.#refuse(refusal(isConflict ? 'busy' : problem.code, problem.message));
+    else if (this.#attempts > 1 && this.#transaction.command.yields) this.#yield();
     else if (this.#attempts > 1 && supports(this.#parts.host.layout(), 'reservations')) this.#awaitGaps();
     else this.attempt();
+  }
+
+  /** Rule 2. The rejection goes through the log, so that no earlier request of this transaction can commit after it. */
+  #yield(): void {
+    const nothing = { checks: [], operations: [] };
+    const others: Verdict = { type: 'verdict', outcome: { type: 'rejected', failed: [] }, intents: [] };
+    const [{ key }, base] = [this.#transaction.command, this.#home.applied?.revision ?? 0];
+    this.#submit({ type: 'decide', key, base, others, owners: nothing, ...nothing }, 0, undefined, (reply) => {
+      const result = soleOutcome(reply);
+      this.#done(result.type === 'refused' && result.code === 'conflict' ? refusal('busy', result.message) : reply);
+    });
   }
 
   /** Rule 2. Whatever the groups answer, the attempt follows. */

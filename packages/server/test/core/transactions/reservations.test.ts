@@ -190,6 +190,17 @@ describe('a transaction across groups', () => {
     expect([A, B, C].map((key) => stateOf(groups.read({ type: 'get', key: b(key) })))).toEqual(Array(3).fill('value'));
   });
 
+  it('that yields is rejected instead, permanently, and delays no reservation', () => {
+    const groups = new Groups();
+    groups.reserve(1, C);
+    const request = groups.request({ ...putting(A, B, C), yields: true });
+    expect([groups.submit(request).state, groups.intents]).toEqual(['rejected', [0, 0, 0]]);
+    expect(stateOf(groups.reserve(2, A))).toBe('granted');
+    groups.rounds(10);
+    expect([groups.submit(request).state, groups.values(A, C)]).toEqual(['rejected', [undefined, undefined]]);
+    expect(groups.write({ ...putting(A, B, C), yields: true }).state).toBe('committed');
+  });
+
   it('gets a gap in every group, and locks nothing while it waits', () => {
     const groups = new Groups();
     [A, C].forEach((key, id) => groups.reserve(id, key));
