@@ -81,7 +81,7 @@ export async function startHistories(bench: Bench, { cluster, ports }: RedisClus
   const outcomes = { committed: 0, 'not-applied': 0, unknown: 0 };
   const unproven = new Set(Object.keys(kinds).flatMap((kind) => ports.map((_, place) => `${kind} at ${place}`)));
   const callers = Object.entries(kinds).flatMap(([kind, operation], index) =>
-    seedsUpTo(kind === 'write flag' || kind.startsWith('paged') ? 1 : WORKERS_PER_KIND).map((worker) => {
+    seedsUpTo(/^(?:write flag|paged |script )/.test(kind) ? 1 : WORKERS_PER_KIND).map((worker) => {
       return { kind, operation, worker, caller: new Caller(bench, ports, index + worker) };
     }),
   );
