@@ -37,6 +37,16 @@ const forbiddenGlobals = [
   'process',
 ];
 
+const versionComparisons = [
+  "[left.name='clusterVersion']",
+  "[left.property.name='clusterVersion']",
+  "[left.callee.name='clusterVersionOf']",
+  "[left.left.expression.property.name='clusterVersion']",
+].map((left) => ({
+  selector: `BinaryExpression${left}[right.type='Literal']`,
+  message: 'Add the feature to common/src/features.ts, and call supports().',
+}));
+
 export default tseslint.config(
   { ignores: ['**/dist/**', 'packages/kvorum/bundle/**', 'node_modules/**', '.kvorum/**'] },
   tseslint.configs.recommendedTypeChecked,
@@ -72,6 +82,7 @@ export default tseslint.config(
       ],
     },
   },
+  { files: ['packages/*/src/**/*.{ts,tsx}'], rules: { 'no-restricted-syntax': ['error', ...versionComparisons] } },
   {
     files: deterministic,
     rules: {
@@ -85,6 +96,7 @@ export default tseslint.config(
       ],
       'no-restricted-syntax': [
         'error',
+        ...versionComparisons,
         { selector: 'AwaitExpression', message: 'The deterministic core is synchronous: step(input) to effects.' },
         { selector: 'ImportExpression', message: 'No dynamic imports in the deterministic core.' },
       ],

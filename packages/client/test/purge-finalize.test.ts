@@ -40,5 +40,5 @@ it.each([
     },
   };
   const context = { core, timeoutOf: () => 1000 } as unknown as ClientContext;
-  expect(await currentLayout(context, core.layout, {}, 4)).toMatchObject({ clusterVersion: expected });
+  expect(await currentLayout(context, core.layout, {}, 'undo')).toMatchObject({ clusterVersion: expected });
 });

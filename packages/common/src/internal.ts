@@ -46,7 +46,6 @@ export {
   nameStartOf,
   attachmentIdBeside,
   EVENT_NONCE_BYTES,
-  HIDDEN_KEYS_VERSION,
   hiddenKinds,
   hiddenPrefixes,
   isEvent,
@@ -163,11 +162,5 @@ export type { GroupUse, QuotaUseAnswer, QuotaUseQuery } from './key-value/quota-
 export type { UsageAnswer, UsageQuery, UsageRow, Use } from './key-value/usage.ts';
 export { addUse, noUse, SEPARATOR_BYTES_MAX, SEPARATORS_MAX } from './key-value/usage.ts';
 export type { Quota } from './layout/quotas.ts';
-export {
-  changedQuotas,
-  filledShareOf,
-  QUOTA_WARNING_SHARE,
-  QUOTAS_VERSION,
-  readQuotas,
-  writeQuotas,
-} from './layout/quotas.ts';
+export { changedQuotas, filledShareOf, QUOTA_WARNING_SHARE, readQuotas, writeQuotas } from './layout/quotas.ts';
+export { type FeatureName, SINCE, supports } from './features.ts';

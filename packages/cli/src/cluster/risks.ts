@@ -4,7 +4,8 @@
  */
 import type { GroupView, NodeAnswer } from '@kvorum/client';
 import type { Layout, NodeId } from '@kvorum/common';
-import { clusterVersionOf, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
+import { METADATA_PROTOCOL, nodeName } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import { counted } from './change-text.ts';
 
 interface Voting {
@@ -92,7 +93,7 @@ function zoneRisk({ nodes }: Layout, votings: readonly Voting[]): string | undef
 }
 
 function healingRisk(layout: Layout, answers: readonly NodeAnswer[], working: ReadonlySet<NodeId>): string | undefined {
-  if (clusterVersionOf(layout) < 2 || layout.groups.some(({ protocol }) => protocol !== METADATA_PROTOCOL))
+  if (!supports(layout, 'changes') || layout.groups.some(({ protocol }) => protocol !== METADATA_PROTOCOL))
     return undefined;
   const down = answers.filter(({ status }) => status === undefined).map(({ id }) => id);
   const spares = new Set(answers.flatMap(({ status }) => status?.spares ?? []).map(({ address }) => address));

@@ -3,8 +3,8 @@
  */
 import { MissingPages, missingPagesText } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
-import { clusterVersionOf, KvorumError } from '@kvorum/common';
-import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
+import { KvorumError } from '@kvorum/common';
+import { SINCE, supports } from '@kvorum/common/internal';
 import { counted } from '../cluster/change-text.ts';
 import type { CommandContext } from '../command.ts';
 import { layoutOf } from '../command.ts';
@@ -62,8 +62,8 @@ export async function importKeys(command: ImportCommand, context: CommandContext
 }
 
 export function requireHiddenKeys(layout: Layout, what: string): void {
-  if (clusterVersionOf(layout) >= HIDDEN_KEYS_VERSION) return;
-  const cause = `${what} needs cluster version ${HIDDEN_KEYS_VERSION}`;
+  if (supports(layout, 'hiddenKeys')) return;
+  const cause = `${what} needs cluster version ${SINCE.hiddenKeys}`;
   throw new KvorumError('unsupported-version', `${cause}; upgrade every member, then run "kvorum cluster finalize"`);
 }
 

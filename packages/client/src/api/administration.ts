@@ -3,7 +3,7 @@
  */
 import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
-import { HIDDEN_KEYS_VERSION, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import { defaultClientTimings } from '../core/index.ts';
 import { asking } from '../core/procedures/requests.ts';
 import type { TokenReport } from './access/access.ts';
@@ -22,7 +22,7 @@ import type { ClientContext } from './context.ts';
 import { exportRetries } from './export-group.ts';
 import { finalizeUpgrade } from './finalize.ts';
 import type { CallOptions } from './key-value.ts';
-import { requireVersion } from './current-layout.ts';
+import { requireFeature } from './current-layout.ts';
 import { historyAdministration } from './history/administer-history.ts';
 import { IncompleteRestore } from './missing-pages.ts';
 import type { NodeStatus } from './node-status.ts';
@@ -98,7 +98,7 @@ export async function restore(
   const tokens = await retryAsync(exportRetries(settings), prepare, signal);
   core.goBeyond(backup.revision);
   if (backup.hasHiddenKeys === true)
-    await requireVersion(context, HIDDEN_KEYS_VERSION, 'a backup with hidden keys', { timeoutMs, signal });
+    await requireFeature(context, 'hiddenKeys', 'a backup with hidden keys', { timeoutMs, signal });
   const installQuotas =
     backup.quotas && (await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas));
   await withCommands(core, { timeoutMs, signal }, (execute) => {

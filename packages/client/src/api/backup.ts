@@ -4,9 +4,9 @@
  * revocation during the backup is included.
  */
 import type { GroupId, Layout, Version } from '@kvorum/common';
-import { clusterVersionOf, KvorumError } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
 import type { Quota, TokenSet } from '@kvorum/common/internal';
-import { dataGroups, HIDDEN_KEYS_VERSION, isHidden } from '@kvorum/common/internal';
+import { dataGroups, isHidden, supports } from '@kvorum/common/internal';
 import { hasDistributed } from '../core/admission.ts';
 import type { ClientCore } from '../core/index.ts';
 import type { RetryPolicy } from '../core/procedures/retry.ts';
@@ -99,7 +99,7 @@ export async function* backupOf(
     if (groups.length > 1)
       totals = {
         groups: 1,
-        keys: yield* snapshotSection(core, settings, clusterVersionOf(layout) >= HIDDEN_KEYS_VERSION),
+        keys: yield* snapshotSection(core, settings, supports(layout, 'hiddenKeys')),
       };
   } catch (error) {
     if (!isObstacle(error)) throw error;

@@ -1,23 +1,31 @@
 /** Checks what the cluster's version and protocol support. Invariant: no call is refused merely because the cached layout is stale. */
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf, hasLeader, KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
+import type { FeatureName } from '@kvorum/common/internal';
+import { SINCE, supports } from '@kvorum/common/internal';
 import { waiting } from '../core/procedures/steps.ts';
 import { checkSignal } from './arguments.ts';
 import { toPromise } from './bridge.ts';
 import type { ClientContext } from './context.ts';
 import type { CallOptions } from './key-value.ts';
 
-/**
- * Returns the cached layout if it has the cluster version. Otherwise asks all nodes, until one has that version or a majority has
- * answered, because the first to answer may not have seen a finalize.
- */
+/** Returns the cached layout if it has the feature, and otherwise a refreshed one. */
 export async function currentLayout(
   context: ClientContext,
   cached: Layout,
   options: CallOptions,
-  version = 3,
+  feature: FeatureName = 'distributedTransactions',
 ): Promise<Layout> {
-  if (clusterVersionOf(cached) >= version) return cached;
+  return supports(cached, feature) ? cached : refreshLayout(context, cached, options, feature);
+}
+
+/** Asks all nodes, until one has the feature or a majority has answered, because the first to answer may lack the latest change. */
+export async function refreshLayout(
+  context: ClientContext,
+  cached: Layout,
+  options: CallOptions,
+  feature?: FeatureName,
+): Promise<Layout> {
   const { core } = context;
   const timeoutMs = context.timeoutOf(options);
   const refresh = waiting<void>((finish) => {
@@ -30,8 +38,8 @@ export async function currentLayout(
           answers += 1;
           core.adoptLayout(address, reply);
         }
-        const hasVersion = clusterVersionOf(core.layout ?? cached) >= version;
-        if (hasVersion || answers > cached.nodes.length / 2 || left === 0) finish();
+        const hasFeature = feature !== undefined && supports(core.layout ?? cached, feature);
+        if (hasFeature || answers > cached.nodes.length / 2 || left === 0) finish();
       });
     }
     return [];
@@ -41,17 +49,17 @@ export async function currentLayout(
 }
 
 /** The current layout. Throws unless it has the cluster version, because an older node could not decode the feature's requests. */
-export async function requireVersion(
+export async function requireFeature(
   context: ClientContext,
-  version: number,
-  feature: string,
+  feature: FeatureName,
+  what: string,
   options: CallOptions,
 ): Promise<Layout> {
   const cached = context.core.layout ?? (await context.ready(options));
-  requireLog(cached, feature);
-  const layout = await currentLayout(context, cached, options, version);
-  if (clusterVersionOf(layout) >= version) return layout;
-  const cause = `${feature} needs cluster version ${version}, and the cluster has ${clusterVersionOf(layout)}`;
+  requireLog(cached, what);
+  const layout = await currentLayout(context, cached, options, feature);
+  if (supports(layout, feature)) return layout;
+  const cause = `${what} needs cluster version ${SINCE[feature]}, and the cluster has ${clusterVersionOf(layout)}`;
   throw new KvorumError('unsupported-version', `${cause}; upgrade every member, then run "kvorum cluster finalize"`);
 }
 

@@ -3,17 +3,9 @@
  * fails alone instead of disturbing its batch.
  */
 import type { Layout, Problem } from '@kvorum/common';
-import {
-  clusterVersionOf,
-  defaultLimits,
-  hasLeader,
-  operationProblem,
-  operationTypes,
-  tagProblem,
-  unwrapped,
-} from '@kvorum/common';
+import { defaultLimits, hasLeader, operationProblem, operationTypes, tagProblem, unwrapped } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
-import { groupsOfSteps } from '@kvorum/common/internal';
+import { groupsOfSteps, supports } from '@kvorum/common/internal';
 import type { Call, Operation } from './task.ts';
 
 /** Basic operations pass unchecked: the API has validated their arguments, and they are the hot path. */
@@ -30,7 +22,7 @@ export function admissionProblem(
 
 /** Whether a transaction may name keys in any groups. The protocols with a leader have a log. */
 export function hasDistributed(layout: Layout): boolean {
-  return clusterVersionOf(layout) >= 3 && layout.groups.every(({ protocol }) => hasLeader(protocol));
+  return supports(layout, 'distributedTransactions') && layout.groups.every(({ protocol }) => hasLeader(protocol));
 }
 
 /** Turns an admitted transaction whose keys are in several groups into a `distributed` command. */

@@ -39,9 +39,12 @@ export function featureAfterProtocol11(request: GroupRequest): Feature | undefin
   return 'query' in request && request.query.type !== 'gets' ? newerFeature(request.query) : undefined;
 }
 
+/** The newest cluster version that a node of this protocol knows. */
+const LAST_CLUSTER_VERSION = 2;
+
 function newerFeature(operation: Command | Query): Feature | undefined {
   const definition = definitionOf(operation.type);
   return [definition.newerOption?.(operation) ?? definition, definition].find(
-    ({ clusterVersion, isNegotiated }) => clusterVersion > 2 && isNegotiated !== true,
+    ({ clusterVersion, isNegotiated }) => clusterVersion > LAST_CLUSTER_VERSION && isNegotiated !== true,
   );
 }

@@ -7,9 +7,6 @@ import { bytesToMapKey, mapKeyToBytes } from '../codec.ts';
 import type { KeyRange } from './records.ts';
 import { keysWith } from './records.ts';
 
-/** @internal */
-export const HIDDEN_KEYS_VERSION = 4;
-
 /** The prefix of all hidden keys. No UTF-8 text begins with it. */
 const HIDDEN = '\xff\0kvorum:';
 

@@ -1,5 +1,5 @@
 /** The query for what one group holds under each quota. docs/internals/quotas.md describes how leaders use it. */
-import { QUOTAS_VERSION } from '../layout/quotas.ts';
+import { SINCE } from '../features.ts';
 import { QUOTA_PREFIX_BYTES_MAX, QUOTAS_MAX } from '../limits.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { keylessProblem } from './definitions.ts';
@@ -36,7 +36,7 @@ export interface QuotaUseAnswer {
 
 export const quotaUseQuery: Definition<QuotaUseQuery> = {
   tag: 9,
-  clusterVersion: QUOTAS_VERSION,
+  clusterVersion: SINCE.quotas,
   displayName: 'a quota',
   metricLabel: 'get',
   // The status shows the same figures to every role.

@@ -2,10 +2,10 @@
  * Which keys are certain to share a group. The answer depends on the keys and the routing mode, never on a hash. Below cluster version 3 a
  * transaction may name only such keys, so that one that works in one cluster with several partitions works in every other.
  */
+import { supports } from '../features.ts';
 import { DecodeError, decodeUtf8, equalBytes } from '../codec.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
-import { clusterVersionOf } from '../layout/layout.ts';
 import { dataGroups, groupOfKey, routingTag } from '../layout/partitions.ts';
 import type { Command } from './commands.ts';
 import type { Problem } from './definitions.ts';
@@ -38,7 +38,9 @@ export function crossPartition(layout: Partitioning, a: Uint8Array, b: Uint8Arra
         'and under a key prefix "shop/job" goes with "shop/{shop/job}/state"'
       : 'This cluster routes by whole keys and ignores tags such as "{order:7}", so a transaction can name only one key. ' +
         'Restore a backup into a new cluster to use tags';
-  const until = clusterVersionOf(layout) < 3 ? 'until "kvorum cluster finalize" has completed the upgrade, ' : '';
+  const until = !supports(layout, 'distributedTransactions')
+    ? 'until "kvorum cluster finalize" has completed the upgrade, '
+    : '';
   const cause = `${until}a transaction must stay within one partition, but ${quoted(a)} and ${quoted(b)} may be in different ones`;
   return { code: 'cross-partition', message: `${cause}. ${remedy}` };
 }

@@ -2,6 +2,7 @@
  * The `atomic` command: checks and operations on the keys of one group, executed all or nothing at one revision. The checks come
  * first. The operations follow in order, and each sees the effects of the earlier ones.
  */
+import { SINCE } from '../features.ts';
 import type { Reader, Writer } from '../codec.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
@@ -30,7 +31,7 @@ import { expiryProblem, readExpiry, writeExpiry } from './expiry.ts';
 import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from './fields.ts';
 import type { ValueAnswer } from './get.ts';
 import { valueAnswer } from './get.ts';
-import { HIDDEN_KEYS_VERSION, isHidden } from './hidden-keys.ts';
+import { isHidden } from './hidden-keys.ts';
 import type { Version } from './records.ts';
 
 /** @internal */
@@ -139,7 +140,7 @@ export function newerOptionOf(command: Steps): Feature | undefined {
   const { operations } = command;
   if (operations.some(hasShortTtl)) return { clusterVersion: 4, displayName: `a TTL under ${KEY_TTL_MS_MIN} ms` };
   if (ordinaryExcess(command) !== undefined && namesHiddenKey(command))
-    return { clusterVersion: HIDDEN_KEYS_VERSION, displayName: 'a large transaction', isNegotiated: true };
+    return { clusterVersion: SINCE.hiddenKeys, displayName: 'a large transaction', isNegotiated: true };
   const displayName = newerUseOf(operations.find(newerUseOf));
   return displayName === undefined ? undefined : { clusterVersion: 3, displayName };
 }

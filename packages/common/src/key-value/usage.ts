@@ -1,6 +1,6 @@
 /** The query that sums the keys of a range by the next segment of their names, one page at a time. */
+import { SINCE } from '../features.ts';
 import type { Reader, Writer } from '../codec.ts';
-import { QUOTAS_VERSION } from '../layout/quotas.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { rangeProblem, rangeScope } from './definitions.ts';
 import { anyBytes, readOptionalBytes, writeOptionalBytes } from './fields.ts';
@@ -45,7 +45,7 @@ export interface UsageAnswer {
 
 export const usageQuery: Definition<UsageQuery> = {
   tag: 8,
-  clusterVersion: QUOTAS_VERSION,
+  clusterVersion: SINCE.quotas,
   displayName: 'du',
   metricLabel: 'scan',
   scope: rangeScope,

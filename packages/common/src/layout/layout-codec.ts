@@ -101,6 +101,7 @@ export function readLayout(reader: Reader): Layout {
 
 /** Returns the reason why a decoded layout is invalid, or undefined if it is valid. */
 function layoutProblem({ clusterVersion, nodes, groups }: Layout): string | undefined {
+  // eslint-disable-next-line no-restricted-syntax -- This validates the number, and gates no feature.
   if (clusterVersion !== undefined && clusterVersion < 2)
     return `a layout of format 2 with cluster version ${clusterVersion}`;
   const ids = new Set(nodes.map((node) => node.id));

@@ -7,9 +7,6 @@ import { anyBytes, readOptionalUint, writeOptionalUint } from '../key-value/fiel
 import { QUOTA_PREFIX_BYTES_MAX, QUOTAS_MAX } from '../limits.ts';
 import type { Use } from '../key-value/usage.ts';
 
-/** The cluster version that has quotas, and the queries of usage. @internal */
-export const QUOTAS_VERSION = 5;
-
 /** Limits the keys that begin with the prefix. In a change, a quota without any limit removes that of its prefix. @internal */
 export interface Quota {
   readonly prefix: string;

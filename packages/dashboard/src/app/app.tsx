@@ -2,6 +2,7 @@
 import type { ComponentType, JSX } from 'preact';
 import { render } from 'preact';
 import { useState } from 'preact/hooks';
+import { supports } from '@kvorum/common/internal';
 import type { ClusterView } from '../view/cluster-view.ts';
 import { storedToken, storeToken } from './api.ts';
 import { Clients } from './clients.tsx';
@@ -71,10 +72,10 @@ function Dashboard({
               {view.quotas !== undefined && view.quotas.length > 0 && <Quotas quotas={view.quotas} />}
               <div class="details">
                 <Events view={view} />
-                <KeyBrowser isReadOnly={isReadOnly} hasTtls={view.clusterVersion >= 2} />
+                <KeyBrowser isReadOnly={isReadOnly} hasTtls={supports(view, 'ttls')} />
                 <Leases />
                 {/* A request that the cluster version refuses would appear in the chart as a failure. */}
-                {view.clusterVersion >= 3 ? <Locks /> : <LocksUnavailable />}
+                {supports(view, 'lockDirectory') ? <Locks /> : <LocksUnavailable />}
                 <Clients />
               </div>
             </>

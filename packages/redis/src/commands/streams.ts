@@ -1,6 +1,6 @@
 /** The commands on streams, without consumer groups. */
 import type { Draft } from '../data/draft.ts';
-import { requireFinalized } from '../data/draft-host.ts';
+import { requireHiddenKeys } from '../data/draft-host.ts';
 import { encodeItems, parseItems } from '../data/items.ts';
 import { parseInteger } from '../data/numbers.ts';
 import type { Entry, Tree } from '../data/tree.ts';
@@ -115,7 +115,7 @@ function add(draft: Draft, [key, ...words]: Arguments): Reply {
   const [given = '', ...fields] = trimming.rest;
   if (fields.length < 2 || fields.length % 2 !== 0) arityError('xadd');
   if (!given.endsWith('*') && parseId(given) === 0n) fail('ERR The ID specified in XADD must be greater than 0-0');
-  requireFinalized(draft.host.layout, 'a stream');
+  requireHiddenKeys(draft.host.layout, 'a stream');
   if (draft.get(key, 'stream') === undefined && !trimming.mayCreate) return null;
   const stream = draft.collection(key, 'stream');
   const lastId = decodeId(stream.lastId);

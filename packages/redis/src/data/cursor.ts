@@ -1,8 +1,6 @@
 /** The cursors of scans. Stateless. */
 import { createHash } from 'node:crypto';
 
-/** From this cluster version on, every node knows the cursors of runs; see session/scan.ts. */
-export const RUNS_VERSION = 5;
 export const RUN_PAGES_MAX = 128;
 /** The cursors of single positions end here, and those of runs lie above. */
 const SINGLE_MAX = 2 ** 52;

@@ -1,7 +1,7 @@
 /** What a draft gets from the transaction that runs it, and what it hands back. */
 import type { Layout, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
+import { SINCE, supports } from '@kvorum/common/internal';
 import { fail } from '../resp/reply.ts';
 import type { ServerClock } from './server-clock.ts';
 
@@ -46,9 +46,9 @@ export interface DraftHost {
 }
 
 /** A node of an earlier release would misread what the feature stores. */
-export function requireFinalized({ clusterVersion }: Shape, feature: string): void {
-  if (clusterVersion >= HIDDEN_KEYS_VERSION) return;
-  const cause = `${feature} needs cluster version ${HIDDEN_KEYS_VERSION}, and the cluster has ${clusterVersion}`;
+export function requireHiddenKeys(layout: Shape, feature: string): void {
+  if (supports(layout, 'hiddenKeys')) return;
+  const cause = `${feature} needs cluster version ${SINCE.hiddenKeys}, and the cluster has ${layout.clusterVersion}`;
   fail(`ERR ${cause}; upgrade every member, then run "kvorum cluster finalize"`);
 }
 

@@ -9,7 +9,7 @@ import { KEY_TTL_MS_MAX } from '@kvorum/common';
 import { fail } from '../resp/reply.ts';
 import { cursorOf } from './cursor.ts';
 import type { Change, DraftHost, Stored, Ttl } from './draft-host.ts';
-import { checkKeyCount, requireFinalized } from './draft-host.ts';
+import { checkKeyCount, requireHiddenKeys } from './draft-host.ts';
 import { Glob } from './glob.ts';
 import { parseItems } from './items.ts';
 import { checkChannel, databasePrefix, isHiddenKey, keyOf, queryOf } from './names.ts';
@@ -58,7 +58,7 @@ export class Draft {
 
   /** Fails for an invalid name. Throws `too-large`. */
   keyOf(name: string): string {
-    if (this.database > 0) requireFinalized(this.host.layout, 'a database other than 0');
+    if (this.database > 0) requireHiddenKeys(this.host.layout, 'a database other than 0');
     const key = keyOf(this.database, name);
     checkKeyCount(this.#touched.add(key).size, this.host.keysMax);
     return key;
@@ -154,7 +154,7 @@ export class Draft {
 
   /** Returns the number of subscribers. */
   publish(channel: string, message: string): number {
-    requireFinalized(this.host.layout, 'pub/sub');
+    requireHiddenKeys(this.host.layout, 'pub/sub');
     checkChannel(channel);
     const query = queryOf('receivers', channel);
     this.trace?.add(query);

@@ -9,7 +9,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { groupOfHash, keyHash, KvorumError } from '@kvorum/common';
-import { ATTACHMENT_ID_BYTES, attachmentIdBeside, HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
+import { ATTACHMENT_ID_BYTES, attachmentIdBeside, supports } from '@kvorum/common/internal';
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import { toBytes } from '../resp/reply.ts';
 import type { Change, DraftHost, Shape, Ttl } from './draft-host.ts';
@@ -124,7 +124,7 @@ export class Writes implements PageHost {
       return treesOf(value).some(({ top }) => top.bytes > PAGE_BYTES / 2) ? undefined : encodeValue(value);
     const encoded = encodeValue(value);
     if (layout.hasQuotas === true && encoded.length <= (reads.get(key)?.value.length ?? 0)) return encoded;
-    const stays = encoded.length <= PAGE_BYTES || layout.clusterVersion < HIDDEN_KEYS_VERSION;
+    const stays = encoded.length <= PAGE_BYTES || !supports(layout, 'hiddenKeys');
     if (stays || keepsOrder(value) || (encoded.length <= VALUE_BYTES_MAX && this.#isKept(key))) return encoded;
     this.#movedBytes += bytesOf(value);
     const isCrowded = this.#movedBytes > MOVED_BYTES_MAX || this.changes.length > CHANGES_BEFORE_MOVE_MAX;

@@ -25,7 +25,7 @@ export class KeyCounts {
   }
 
   async tick(nowMs: number): Promise<void> {
-    if (nowMs < this.#dueMs || !this.#cluster.isFinalized) return;
+    if (nowMs < this.#dueMs || !this.#cluster.hasHiddenKeys) return;
     this.#dueMs = Infinity;
     this.latest = (await this.#count().catch(ignoreOutage)) ?? this.latest;
     const keys = this.latest.reduce((sum, count) => sum + count, 0);

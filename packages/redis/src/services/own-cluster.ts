@@ -7,7 +7,7 @@ import type { Client } from '@kvorum/client';
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
 import type { QuotaStatus } from '@kvorum/common/internal';
-import { filledShareOf, HIDDEN_KEYS_VERSION, QUOTA_WARNING_SHARE } from '@kvorum/common/internal';
+import { filledShareOf, QUOTA_WARNING_SHARE, supports } from '@kvorum/common/internal';
 import type { Shape } from '../data/draft-host.ts';
 
 /** @internal */
@@ -41,8 +41,8 @@ export class OwnCluster {
   }
 
   /** Whether the gateway may store data of its own. */
-  get isFinalized(): boolean {
-    return (this.shape?.clusterVersion ?? 0) >= HIDDEN_KEYS_VERSION;
+  get hasHiddenKeys(): boolean {
+    return supports(this.shape, 'hiddenKeys');
   }
 
   get isRejoining(): boolean {

@@ -42,7 +42,7 @@ export class OwnerlessPages {
   }
 
   tick(): void {
-    if (performance.now() < this.#dueMs || !this.#cluster.isFinalized) return;
+    if (performance.now() < this.#dueMs || !this.#cluster.hasHiddenKeys) return;
     this.#dueMs = Infinity;
     void this.search()
       .catch(ignoreOutage)

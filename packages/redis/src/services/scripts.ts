@@ -138,7 +138,7 @@ export class Scripts {
 
   /** Asks the cluster, so that it sees another node's load or flush. In an outage, returns undefined unless the script is cached. */
   async fetch(sha: string): Promise<boolean | undefined> {
-    if (!this.#cluster.isFinalized) return this.get(sha) !== undefined;
+    if (!this.#cluster.hasHiddenKeys) return this.get(sha) !== undefined;
     const found = await this.#read(sha).catch(ignoreOutage);
     if (found === undefined || this.#isUnstored(sha)) return this.get(sha) && true;
     if (found !== false) this.#cached.loaded.set(sha, this.get(sha) ?? found);
@@ -149,13 +149,13 @@ export class Scripts {
   /** For a script that has turned out not to compile. */
   async forget(sha: string, callerId: string): Promise<void> {
     for (const kind of KINDS) this.#cached[kind].delete(sha);
-    if (this.#cluster.isFinalized) await this.#cluster.client.delete(toBytes(keyOf('evaluated', sha, callerId)));
+    if (this.#cluster.hasHiddenKeys) await this.#cluster.client.delete(toBytes(keyOf('evaluated', sha, callerId)));
   }
 
   /** `client` has the caller's rights. Unless it may write every key, only the caller's own copies go. */
   async flush(client: Client, callerId: string): Promise<void> {
     try {
-      if (this.#cluster.isFinalized) await client.deletePrefix(toBytes(ownKeys.scripts));
+      if (this.#cluster.hasHiddenKeys) await client.deletePrefix(toBytes(ownKeys.scripts));
       for (const kind of KINDS) this.#cached[kind].clear();
     } catch (cause) {
       if (!(cause instanceof KvorumError && cause.code === 'forbidden')) throw cause;
@@ -178,7 +178,7 @@ export class Scripts {
   }
 
   async #store(kind: Kind, { sha, source }: Script, callerId: string): Promise<void> {
-    if (!this.#cluster.isFinalized) return;
+    if (!this.#cluster.hasHiddenKeys) return;
     await this.#cluster.client.put(toBytes(keyOf(kind, sha, callerId)), toBytes(source), WRITE_OPTIONS[kind]);
     if ((this.#untrimmedBytes[kind] += sizeOf(source)) < STORED_BYTES_MAX / 8) return;
     this.#untrimmedBytes[kind] = 0;

@@ -43,7 +43,7 @@ export class Sweeper {
 
   tick(): void {
     const pausedMs = (performance.now() - this.#endedMs) * (this.#cluster.hasFullQuota ? HURRY_FACTOR : 1);
-    if (pausedMs < this.#pauseMs || !this.#cluster.isFinalized) return;
+    if (pausedMs < this.#pauseMs || !this.#cluster.hasHiddenKeys) return;
     this.#endedMs = Infinity;
     void this.sweep()
       .catch(ignoreOutage)

@@ -1,6 +1,6 @@
 /** The commands on all keys. They go through the partitions page by page, and are not atomic. */
 import { hiddenKinds } from '@kvorum/common/internal';
-import { requireFinalized } from '../data/draft-host.ts';
+import { requireHiddenKeys } from '../data/draft-host.ts';
 import { databasePrefix } from '../data/names.ts';
 import { failAfterDeleting } from '../execution/failures.ts';
 import { RETRY_MS_MAX } from '../limits.ts';
@@ -31,7 +31,7 @@ export const keyspaceCommands: SessionCommands = {
 
 /** The prefix of the selected database. */
 async function prefixOf({ database, shared }: Session): Promise<string> {
-  if (database > 0) requireFinalized(await shared.services.cluster.ready(), 'a database other than 0');
+  if (database > 0) requireHiddenKeys(await shared.services.cluster.ready(), 'a database other than 0');
   return databasePrefix(database);
 }
 

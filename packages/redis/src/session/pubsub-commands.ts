@@ -1,6 +1,6 @@
 /** The commands of subscribers, and PUBSUB. They use the node's rights, after the cluster has checked those of the caller. */
 import { KvorumError } from '@kvorum/common';
-import { requireFinalized } from '../data/draft-host.ts';
+import { requireHiddenKeys } from '../data/draft-host.ts';
 import { Glob } from '../data/glob.ts';
 import { eventKeyOf } from '../data/names.ts';
 import { ARGUMENT_BYTES, BATCH_KEYS_MAX } from '../limits.ts';
@@ -33,7 +33,7 @@ export const pubsubCommands: SessionCommands = {
 async function authorize(session: Session, kind: SubscriptionKind, names: readonly string[]): Promise<void> {
   const keys = names.map((name) => toBytes(eventKeyOf('', scopeOf(kind, name))));
   const { client, peer, shared } = session;
-  requireFinalized(await shared.services.cluster.ready(), 'pub/sub');
+  requireHiddenKeys(await shared.services.cluster.ready(), 'pub/sub');
   for (let at = 0; peer.takesTokens && at < keys.length; at += BATCH_KEYS_MAX)
     await Promise.all(keys.slice(at, at + BATCH_KEYS_MAX).map((key) => client.get(key)));
 }

@@ -7,10 +7,11 @@
  *
  * Invariant: a run's id is a digest of its pages, so a kept page equals one that was read during the scan that asks for it.
  */
+import { supports } from '@kvorum/common/internal';
 import type { Arguments } from '../commands/command.ts';
 import type { ScanOptions } from '../commands/scan-options.ts';
 import { INVALID_CURSOR, parseCursor, parseScanOptions } from '../commands/scan-options.ts';
-import { cursorOf, placeInRun, RUN_PAGES_MAX, runIdOf, RUNS_VERSION } from '../data/cursor.ts';
+import { cursorOf, placeInRun, RUN_PAGES_MAX, runIdOf } from '../data/cursor.ts';
 import { encodeItems, parseItems } from '../data/items.ts';
 import { storedTypeOf } from '../data/value.ts';
 import type { Hold } from '../execution/transaction/read-budget.ts';
@@ -79,7 +80,7 @@ function runOfOne(prefix: string, end: string): Run {
 async function beginRun(scan: Scan, after: string | undefined): Promise<Reply> {
   const { prefix, scope, count } = scan;
   const { cursors, cluster } = scan.session.shared.services;
-  const pagesMax = (cluster.shape?.clusterVersion ?? 0) >= RUNS_VERSION ? RUN_PAGES_MAX : 1;
+  const pagesMax = supports(cluster.shape, 'scanRuns') ? RUN_PAGES_MAX : 1;
   const pages = await readPages(scan, after, Math.min(pagesMax, Math.ceil(RUN_KEYS / count)));
   const [first, ...later] = pages as [ScanPage, ...ScanPage[]];
   if (first.end === undefined) return ['0', first.names];

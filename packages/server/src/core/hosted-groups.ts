@@ -5,6 +5,7 @@
 import type { Address, CheckInState, GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP, nodeName } from '@kvorum/common';
 import type { ErasureStatus, QuotaStatus } from '@kvorum/common/internal';
+import { supports } from '@kvorum/common/internal';
 import { counted } from './counted.ts';
 import { GroupNews } from './group-news.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
@@ -31,7 +32,6 @@ import type { Router } from './requests/router.ts';
 import type { ClusterSnapshots } from './snapshots/cluster-snapshots.ts';
 import { fitToVolume } from './storage/fit-to-volume.ts';
 import type { Stamp } from './state/batch.ts';
-import { supports } from './versions/features.ts';
 import type { WatchHub } from './watch/watch-hub.ts';
 
 export class HostedGroups implements Member {

@@ -1,6 +1,7 @@
 /** Creates the parts that a member's replicas share, layer by layer. A part reaches one of a later layer through `MemberHost.parts`. */
 import type { GroupId, GroupLayout, GroupRequest, Layout, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import { admitRequest } from './admit-request.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import { isLayoutChange } from './layout/replicated-layout.ts';
@@ -38,7 +39,6 @@ import { ClusterSnapshots } from './snapshots/cluster-snapshots.ts';
 import type { SnapshotHost } from './snapshots/snapshot-host.ts';
 import { expired } from './snapshots/snapshot-host.ts';
 import { Coordinator } from './transactions/coordinator.ts';
-import { supports } from './versions/features.ts';
 import { WatchHub } from './watch/watch-hub.ts';
 
 /** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */

@@ -7,6 +7,7 @@
 import type { GroupReply, GroupRequest, Layout, PeerTransport, ReplyBody, RequestBody } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
+import { SINCE } from '@kvorum/common/internal';
 import type { AccessControl } from './access/access-control.ts';
 import { keepsPagesOwned, UNOWNED } from './access/owned-pages.ts';
 import { hasOperation } from './access/prefixes.ts';
@@ -18,7 +19,6 @@ import type { ClientDirectory } from './node-options.ts';
 import type { Waiter } from './replication/group-replica.ts';
 import { refusal, wrongGroup } from './replies.ts';
 import type { ClientLink, Responder } from './requests/gateway.ts';
-import { SINCE } from './versions/features.ts';
 import { finalize } from './versions/finalize.ts';
 
 export interface RequestHandlers extends AdmissionHost {

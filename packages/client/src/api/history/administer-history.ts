@@ -1,6 +1,6 @@
 /** Implements `cluster.setHistory` and `cluster.purgeHistory`, which send one command to every data group. Stateless. */
 import type { KeyRange, Layout } from '@kvorum/common';
-import { clusterVersionOf, keysWith, KvorumError, NO_KEY, operationProblem, defaultLimits } from '@kvorum/common';
+import { keysWith, KvorumError, NO_KEY, operationProblem, defaultLimits } from '@kvorum/common';
 import type { HistoryPolicyResult, HistorySetCommand, PurgeCommand } from '@kvorum/common/internal';
 import {
   HISTORY_BYTES_MAX,
@@ -8,6 +8,7 @@ import {
   KEPT_PREFIXES_MS,
   keyAfter,
   READ_HISTORY_POLICY,
+  supports,
 } from '@kvorum/common/internal';
 import { withOutcome } from '../../core/procedures/errors.ts';
 import type { Submitted } from '../../core/procedures/requests.ts';
@@ -17,12 +18,11 @@ import type { ClusterOptions } from '../cluster/cluster.ts';
 import type { PurgeOptions } from '../cluster/purge.ts';
 import type { ClusterContext } from '../cluster/survey.ts';
 import type { ClientContext } from '../context.ts';
-import { currentLayout, requireVersion } from '../current-layout.ts';
+import { currentLayout, requireFeature } from '../current-layout.ts';
 import type { Bytes } from '../key-value.ts';
 import { resultIn, textDecoder, unexpected } from '../results.ts';
 import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
-import { UNDO_VERSION } from './read-history.ts';
 
 export function historyAdministration(
   context: ClientContext,
@@ -48,7 +48,7 @@ export function historyAdministration(
       const range = purgedRange(options);
       const waits = checkFlag('wait', options.wait);
       const layout = range
-        ? await requireVersion(context, UNDO_VERSION, 'purging a key or a prefix', options)
+        ? await requireFeature(context, 'undo', 'purging a key or a prefix', options)
         : await latestLayout(context, options);
       const command: PurgeCommand | HistorySetCommand = range
         ? { type: 'purge', key: range.start, end: range.end }
@@ -56,7 +56,7 @@ export function historyAdministration(
       const replies = await sendToAll(context, command, options);
       const settings = settingsOf(range ? await sendToAll(context, READ_HISTORY_POLICY, options) : replies);
       if (waits !== true) return settings;
-      if (clusterVersionOf(layout) < UNDO_VERSION) return { ...settings, holders: unsupportedHolders(layout) };
+      if (!supports(layout, 'undo')) return { ...settings, holders: unsupportedHolders(layout) };
       const revisions = new Map(replies.map(({ group, reply }) => [group, reply.served.revision]));
       return { ...settings, holders: await awaitErasure(await clusterOf(options), revisions, options.onProgress) };
     },
@@ -105,7 +105,7 @@ function prefixesOf(name: string, list: readonly Bytes[] | undefined): Uint8Arra
 }
 
 async function latestLayout(context: ClientContext, options: ClusterOptions): Promise<Layout> {
-  return currentLayout(context, context.core.layout ?? (await context.ready(options)), options, UNDO_VERSION);
+  return currentLayout(context, context.core.layout ?? (await context.ready(options)), options, 'undo');
 }
 
 /** Asks for the excluded prefixes too, if the cluster can have any. */
@@ -116,9 +116,9 @@ async function detailed(
 ): Promise<HistorySetCommand | PurgeCommand> {
   if (command.type === 'purge') return command;
   const layout = command.excluded?.length
-    ? await requireVersion(context, UNDO_VERSION, 'excluding a prefix from the history', options)
+    ? await requireFeature(context, 'undo', 'excluding a prefix from the history', options)
     : await latestLayout(context, options);
-  return clusterVersionOf(layout) >= UNDO_VERSION ? { ...command, isDetailed: true } : command;
+  return supports(layout, 'undo') ? { ...command, isDetailed: true } : command;
 }
 
 async function sendToAll(

@@ -1,8 +1,8 @@
 /** Implements `client.history`: merges the pages of the groups by time, and holds one page of each. */
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
-import { clusterVersionOf, encodeUtf8, fnv1a, groupOfKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
+import { encodeUtf8, fnv1a, groupOfKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
-import { dataGroups, keyAfter } from '@kvorum/common/internal';
+import { dataGroups, keyAfter, supports } from '@kvorum/common/internal';
 import { badArgument, badRequest, checkLimit, keyBytes, keyRange } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
@@ -15,9 +15,6 @@ import type { HistoryEntry, HistoryOptions } from '../history-calls.ts';
 type Place = HistoryPosition & { readonly group: GroupId };
 type Start = Pick<Place, 'group'> & Partial<Place>;
 type Filter = Omit<HistoryQuery, 'before'>;
-
-/** The cluster version from which the history records replaced values, TTLs, transactions and excluded prefixes. */
-export const UNDO_VERSION = 4;
 
 /** One group's part of the history, page by page. */
 export class GroupHistory {
@@ -88,7 +85,7 @@ export async function* readHistory(
   const range = key ? rangeOfKey(key) : keyRange({ prefix });
   const sinceWallMs = checkSince(since);
   const layout = context.core.layout ?? (await context.ready(options));
-  const isDetailed = clusterVersionOf(layout) >= UNDO_VERSION || undefined;
+  const isDetailed = supports(layout, 'undo') || undefined;
   const filter = { ...filterOf(range, limit, sinceWallMs), isDetailed };
   const subject = `${layout.clusterId} ${range.start.join()} ${key !== undefined}`;
   const parts = startsOf(layout, key, subject, cursor).map(

@@ -9,7 +9,7 @@ import { HISTORY_HOLD_MS, isSpaceRefusal } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../../core/procedures/errors.ts';
 import { badArgument, badRequest, checkFlag, rangeBytes } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
-import { requireVersion } from '../current-layout.ts';
+import { requireFeature } from '../current-layout.ts';
 import type { Bytes, CallOptions } from '../key-value.ts';
 import { textDecoder, withKeyText, withText } from '../results.ts';
 import { timeSlice } from '../time-slices.ts';
@@ -18,7 +18,6 @@ import type { Skip, Write } from './differences.ts';
 import { differencesIn } from './differences.ts';
 import type { RevertedKey, RevertPrefixOptions, RevertPrefixResult, RevertProgress } from '../history-calls.ts';
 import { momentOf } from './moment.ts';
-import { UNDO_VERSION } from './read-history.ts';
 import { commitInParts, commitWrites, keepsPreviousValues, RevertBatch } from './revert-batch.ts';
 import type { Goal } from './revert-plan.ts';
 import { RevertPlan } from './revert-plan.ts';
@@ -47,7 +46,7 @@ export async function revertPrefix(
   if (range.start.length === 0 && options.all !== true)
     throw badRequest('the empty prefix reverts every key; pass { all: true } to confirm that');
   const call = { signal: options.signal, timeoutMs: options.timeoutMs, onServed: options.onServed };
-  const layout = await requireVersion(context, UNDO_VERSION, 'a revert of a prefix', call).catch(throwAsNotApplied);
+  const layout = await requireFeature(context, 'undo', 'a revert of a prefix', call).catch(throwAsNotApplied);
   const plan = new RevertPlan(context, call, layout, range, goal);
   if (options.restoreTtl !== undefined && options.restoreTtl !== plan.restoreTtl)
     throw badRequest('the plan was made with another setting for restoring TTLs; omit the setting, or make a new plan');

@@ -6,14 +6,14 @@ import { linkOf } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../../core/procedures/errors.ts';
 import { checkFlag, checkInteger, checkVersion, keyBytes } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
-import { requireVersion } from '../current-layout.ts';
+import { requireFeature } from '../current-layout.ts';
 import type { Bytes, CallOptions } from '../key-value.ts';
 import { unexpected } from '../results.ts';
 import { AtomicBuilder } from '../transactions/atomic-builder.ts';
 import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import { idempotencyOf } from '../writes/idempotency-key.ts';
 import type { RevertOptions, RevertResult } from '../history-calls.ts';
-import { filterOf, GroupHistory, rangeOfKey, UNDO_VERSION } from './read-history.ts';
+import { filterOf, GroupHistory, rangeOfKey } from './read-history.ts';
 
 const UNREACHED_VERSION = Number.MAX_SAFE_INTEGER;
 /** The maximum number of a key's versions that an error message lists. */
@@ -97,7 +97,7 @@ async function lookUp(
   restoreTtl: boolean,
   options: CallOptions,
 ): Promise<Target | undefined> {
-  if (restoreTtl) await requireVersion(context, UNDO_VERSION, 'restoring a TTL', options);
+  if (restoreTtl) await requireFeature(context, 'undo', 'restoring a TTL', options);
   const { reply } = await context.submit({ type: 'get', key }, options);
   if (reply.type !== 'value') throw unexpected(reply);
   const currentVersion = reply.found?.version ?? 0;

@@ -103,7 +103,7 @@ export async function runTransaction<Result>(
     hasOwnRival: (keys) => keys.some(isQueuedFor) && (context.reservingTurns -= 1) < 0,
     queue: (keys) => awaiting(() => toPromise(awaitTurn(keys), signal, 'the transaction')),
     reserve: () => awaiting(() => reserve(context, reservation, leftMs(), onAnswer, signal)),
-    isFinalized: hasDistributed(layout),
+    hasSnapshots: hasDistributed(layout),
     read: (keys) => awaiting(() => Promise.all(keys.map(get))),
     removals: (keys) => request(reads.removals(keys)),
     pin: () => request(reads.pin()),

@@ -6,18 +6,10 @@
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, defaultLimits, groupOfKey, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
 import type { UsageAnswer, UsageQuery, UsageRow, Use } from '@kvorum/common/internal';
-import {
-  addUse,
-  dataGroups,
-  hiddenKinds,
-  noUse,
-  QUOTAS_VERSION,
-  SEPARATOR_BYTES_MAX,
-  SEPARATORS_MAX,
-} from '@kvorum/common/internal';
+import { addUse, dataGroups, hiddenKinds, noUse, SEPARATOR_BYTES_MAX, SEPARATORS_MAX } from '@kvorum/common/internal';
 import { checkInteger, rangeBytes } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
-import { requireVersion } from '../current-layout.ts';
+import { requireFeature } from '../current-layout.ts';
 import { textDecoder, unexpected } from '../results.ts';
 import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import type { UsageOptions, UsageReport } from './usage.ts';
@@ -48,7 +40,7 @@ export async function du(context: ClientContext, options: UsageOptions): Promise
   checkInteger('the number of separators', separators.length, 1, SEPARATORS_MAX);
   for (const { length } of separators) checkInteger('the length of a separator', length, 1, SEPARATOR_BYTES_MAX);
 
-  const reader = new UsageReader(context, await requireVersion(context, QUOTAS_VERSION, 'du', options), options);
+  const reader = new UsageReader(context, await requireFeature(context, 'quotas', 'du', options), options);
   const prefixes = await reader.readablePrefixes(prefix);
   const total = noUse();
   const largest: (Use & { name: string; database: number })[] = [];

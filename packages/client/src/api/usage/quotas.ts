@@ -2,14 +2,14 @@
 import type { Layout } from '@kvorum/common';
 import { KvorumError, NO_KEY } from '@kvorum/common';
 import type { GroupUse, Quota } from '@kvorum/common/internal';
-import { addUse, dataGroups, noUse, QUOTAS_VERSION } from '@kvorum/common/internal';
+import { addUse, dataGroups, noUse } from '@kvorum/common/internal';
 import { badArgument, badRequest, checkInteger, rangeBytes } from '../arguments.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 import { submitChange } from '../cluster/submit.ts';
 import type { ClusterContext } from '../cluster/survey.ts';
 import { survey } from '../cluster/survey.ts';
 import type { ClientContext } from '../context.ts';
-import { currentLayout, requireVersion } from '../current-layout.ts';
+import { refreshLayout, requireFeature } from '../current-layout.ts';
 import { textDecoder, unexpected } from '../results.ts';
 import { known, refuseUnknownOptions } from '../unknown-options.ts';
 import type { QuotaAdministration, QuotaLimits, QuotaUsage } from './usage.ts';
@@ -33,7 +33,7 @@ export function quotaAdministration(
       if (typeof given !== 'string') throw badArgument('the prefix of a quota must be a string', given);
       const prefix = textDecoder.decode(rangeBytes(given, 'the prefix'));
       if (limits !== null) checkLimits(limits);
-      await requireVersion(context, QUOTAS_VERSION, 'a quota', options);
+      await requireFeature(context, 'quotas', 'a quota', options);
       const cluster = await clusterOf(options);
       const before = await survey(cluster);
       const quotaIn = ({ quotas }: Layout) => quotas?.find((each) => each.prefix === prefix);
@@ -59,7 +59,7 @@ export async function prepareQuotaRestore(
   quotas: readonly Quota[],
 ): Promise<() => Promise<void>> {
   const options = { timeoutMs: cluster.timeoutMs, signal: cluster.signal };
-  await requireVersion(context, QUOTAS_VERSION, 'a backup with quotas', options);
+  await requireFeature(context, 'quotas', 'a backup with quotas', options);
   const submit = async (dryRun: boolean) =>
     submitChange(cluster, await survey(cluster), { type: 'quotas', quotas }, dryRun);
   try {
@@ -76,7 +76,7 @@ export async function prepareQuotaRestore(
 
 /** The cached layout may lack the latest change, so this asks a majority of the nodes. */
 export async function layoutWithQuotas(context: ClientContext, options: ClusterOptions): Promise<Layout> {
-  return currentLayout(context, context.core.layout ?? (await context.ready(options)), options, Infinity);
+  return refreshLayout(context, context.core.layout ?? (await context.ready(options)), options);
 }
 
 function checkLimits(limits: QuotaLimits): void {

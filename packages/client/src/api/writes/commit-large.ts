@@ -1,6 +1,6 @@
 /** Commits a large transaction without blocking the event loop. Stateless. */
 import { KvorumError } from '@kvorum/common';
-import { definitionOf } from '@kvorum/common/internal';
+import { SINCE } from '@kvorum/common/internal';
 import type { KeyStep, LargeOutcome } from '../../core/procedures/large-transaction.ts';
 import { hasLargeTransactions, LargeTransaction } from '../../core/procedures/large-transaction.ts';
 import type { Submitted } from '../../core/procedures/requests.ts';
@@ -19,10 +19,12 @@ export async function commitLarge(
   options: CallOptions,
   skipsChanged = false,
 ): Promise<LargeOutcome> {
-  const { clusterVersion } = definitionOf('part');
-  if (!hasLargeTransactions(await currentLayout(context, await context.ready(options), options, clusterVersion))) {
+  if (!hasLargeTransactions(await currentLayout(context, await context.ready(options), options, 'largeTransactions'))) {
     const remedy = 'upgrade every member, then run "kvorum cluster finalize"';
-    throw new KvorumError('too-large', `a transaction of this size needs cluster version ${clusterVersion}; ${remedy}`);
+    throw new KvorumError(
+      'too-large',
+      `a transaction of this size needs cluster version ${SINCE.largeTransactions}; ${remedy}`,
+    );
   }
   const replies: Submitted[] = [];
   const transaction = new LargeTransaction(context, context.core, {

@@ -7,13 +7,13 @@
 import { createHash, randomBytes } from 'node:crypto';
 import type { Command, Idempotency, Layout } from '@kvorum/common';
 import {
-  clusterVersionOf,
   encodeCommands,
   encodeUtf8,
   hasLeader,
   IDEMPOTENCY_DIGEST_BYTES,
   IDEMPOTENCY_RETENTION_MS,
 } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import { backgroundClock } from '../../adapters/system-clock.ts';
 import { badArgument, badRequest } from '../arguments.ts';
 import type { IdempotencyOptions } from '../key-value.ts';
@@ -51,7 +51,7 @@ export function idempotencyKeyExpiryMs(key: unknown): number {
 
 /** Whether the cluster stores the results of writes with a key. The protocols with a leader have a log. */
 export function hasIdempotencyKeys(layout: Layout): boolean {
-  return clusterVersionOf(layout) >= 2 && layout.groups.every(({ protocol }) => hasLeader(protocol));
+  return supports(layout, 'idempotencyKeys') && layout.groups.every(({ protocol }) => hasLeader(protocol));
 }
 
 /** `request` is the command, or the arguments of a call whose command depends on what it has read. */

@@ -9,7 +9,8 @@
  * 4. A client does not read a holder that it has released itself, even if the release is still being retried.
  */
 import type { Change, Idempotency, Layout, LeaseId, LockCommand, LockStateAnswer, Version } from '@kvorum/common';
-import { clusterVersionOf, drawLeaseId, groupOfKey, homeOfLease, KvorumError } from '@kvorum/common';
+import { drawLeaseId, groupOfKey, homeOfLease, KvorumError } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import type { ClaimWaits } from './claim-waits.ts';
 import type { Draft } from './draft.ts';
 import type { Keeper } from './keeper.ts';
@@ -73,7 +74,16 @@ export function readHolders(requests: Requests, revoker: Revoker, name: Uint8Arr
 /** Leaves out the label below cluster version 3, where a server may be unable to decode it. */
 export function claimCommand(layout: Layout, spec: ClaimSpec, lease: LeaseId): LockCommand {
   const { name: key, ttlMs, permits, value, waits, label } = spec;
-  return { type: 'lock', key, lease, ttlMs, permits, value, waits, ...(clusterVersionOf(layout) >= 3 && { label }) };
+  return {
+    type: 'lock',
+    key,
+    lease,
+    ttlMs,
+    permits,
+    value,
+    waits,
+    ...(supports(layout, 'lockDirectory') && { label }),
+  };
 }
 
 export function* claimLock(context: ClaimContext, spec: ClaimSpec): Steps<HeldClaim | undefined> {

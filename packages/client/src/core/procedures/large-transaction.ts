@@ -4,9 +4,9 @@
  * State: the parts. Invariants: the keys of a group keep their order; only the failure of `end-parts` can leave the outcome unknown.
  */
 import type { CommandResult, FailedCheck, GroupId, Layout, TransactionOperation, Version } from '@kvorum/common';
-import { clusterVersionOf, failureText, groupOfKey, KvorumError, TRANSACTION_PARTITIONS_MAX } from '@kvorum/common';
+import { failureText, groupOfKey, KvorumError, TRANSACTION_PARTITIONS_MAX } from '@kvorum/common';
 import type { EndPartsCommand, PartCommand } from '@kvorum/common/internal';
-import { definitionOf, PARTS_HOME } from '@kvorum/common/internal';
+import { PARTS_HOME, supports } from '@kvorum/common/internal';
 import { hasDistributed } from '../admission.ts';
 import type { ClientPorts } from '../routes.ts';
 import { throwAsNotApplied } from './errors.ts';
@@ -54,7 +54,7 @@ const WAIT_MS_MAX = 300_000;
 const TURNS_MAX = 8;
 
 export function hasLargeTransactions(layout: Layout): boolean {
-  return clusterVersionOf(layout) >= definitionOf('part').clusterVersion && hasDistributed(layout);
+  return supports(layout, 'largeTransactions') && hasDistributed(layout);
 }
 
 export class LargeTransaction {

@@ -13,8 +13,8 @@ import type {
   WatchStart,
   WatchTarget,
 } from '@kvorum/common';
-import { clusterVersionOf, groupOfKey, KvorumError } from '@kvorum/common';
-import { definitionOf } from '@kvorum/common/internal';
+import { groupOfKey, KvorumError } from '@kvorum/common';
+import { definitionOf, supports } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
 import type { Freshness } from '../levels.ts';
 import type { ClientPorts } from '../routes.ts';
@@ -31,7 +31,6 @@ export type RequestCore = Pick<ClientCore, 'submit' | 'cancel' | 'whenReady' | '
 };
 
 export const REQUESTS_PER_GROUP_MAX = 512;
-const LEASE_FEED_CLUSTER_VERSION = 3;
 
 type Reply = CommandResult | Exclude<OperationResult, { type: 'result' }>;
 export type ReplyOf<Type> = Extract<Reply, { type: Type }>;
@@ -57,7 +56,7 @@ export class Requests {
 
   get hasLeaseFeed(): boolean {
     const { layout } = this.#core;
-    return layout !== undefined && clusterVersionOf(layout) >= LEASE_FEED_CLUSTER_VERSION;
+    return supports(layout, 'leaseFeed');
   }
 
   run<Result>(steps: Steps<Result>, timeoutMs: number, done: Callback<Result>): Stop {

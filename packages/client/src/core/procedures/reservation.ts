@@ -6,9 +6,9 @@
  * so transactions do not wait for each other in a cycle; no failure of a reservation fails the transaction.
  */
 import type { AtomicCommand, GroupId, Layout } from '@kvorum/common';
-import { bytesToMapKey, clusterVersionOf, groupOfKey, KvorumError } from '@kvorum/common';
+import { bytesToMapKey, groupOfKey, KvorumError } from '@kvorum/common';
 import type { ReserveCommand } from '@kvorum/common/internal';
-import { definitionOf, groupsOfSteps, RESERVATION_MS, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
+import { groupsOfSteps, RESERVATION_MS, RESERVED_KEYS_MAX, supports } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routes.ts';
 import type { Operation } from '../task.ts';
 import { hasLargeTransactions } from './large-transaction.ts';
@@ -71,8 +71,7 @@ export class Reservation {
     const { clock, random } = this.#ports;
     const { layout } = this.#core;
     this.#skips -= 1;
-    if (this.#skips >= 0 || layout === undefined || clusterVersionOf(layout) < definitionOf('reserve').clusterVersion)
-      return;
+    if (this.#skips >= 0 || layout === undefined || !supports(layout, 'reservations')) return;
     this.#id = (random.nextUint32() >>> 16) * 2 ** 32 + random.nextUint32();
     const shares = (this.#shares = divide(layout, this.#wanted.values()));
     for (let next = 0; ;) {

@@ -32,8 +32,8 @@ export interface BodyRun<Result> {
 export interface TransactionHost extends RetryHost, ReadHost {
   readonly guard: TransactionCheck | undefined;
   readonly attemptsMax: number;
-  /** Whether the cluster has version 3. */
-  readonly isFinalized: boolean;
+  /** Whether the cluster supports cluster snapshots. */
+  readonly hasSnapshots: boolean;
   readonly reservation: Reservation;
   /** Whether a conflict on these keys probably came from the client's own transactions. */
   hasOwnRival(keys: readonly Uint8Array[]): boolean;
@@ -128,7 +128,7 @@ function* areConsistent(host: TransactionHost, reads: readonly KeyRead[]): Steps
   if (again.some(({ found }, index) => found?.version !== reads[index]?.found?.version)) return false;
   if (isSnapshot(again) || (yield* steadyBetween(host, reads, again)).every(Boolean)) return true;
   // Only absent keys are in doubt. Before the cluster is finalized, nothing but the log can settle that.
-  return !host.isFinalized && (yield* commit(host, reads, []));
+  return !host.hasSnapshots && (yield* commit(host, reads, []));
 }
 
 /** Returns false, and writes nothing, if a key that was read has changed, or the commit has yielded to a reservation. */

@@ -24,7 +24,8 @@ import type {
   WatchStart,
   WatchTarget,
 } from '@kvorum/common';
-import { clusterVersionOf, copyBytes, decodeChanges, KvorumError } from '@kvorum/common';
+import { copyBytes, decodeChanges, KvorumError } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import type { Answer, ReplyStream } from '../node-link.ts';
 import type { ResetReason } from './followed-group.ts';
 import { FollowedGroup } from './followed-group.ts';
@@ -362,7 +363,7 @@ export class Subscription {
     if (code === 'unauthenticated') return false;
     const layout = this.#host.layout();
     // The node has not learned yet that the upgrade was finalized.
-    if (code === 'unsupported-version' && layout !== undefined && clusterVersionOf(layout) > 1) return false;
+    if (code === 'unsupported-version' && supports(layout, 'watch')) return false;
     return !retryable;
   }
 

@@ -65,7 +65,7 @@ export class Executor {
 
   /** A native write would make the running transaction on its key start again. Only a draft checks the cluster version. */
   #mustQueue({ writes, keys, database }: Request): boolean {
-    if (database > 0 && !this.host.store.services.cluster.isFinalized) return true;
+    if (database > 0 && !this.host.store.services.cluster.hasHiddenKeys) return true;
     return writes && keys.length === 1 && this.#queues.isTaken(keys[0] as string);
   }
 

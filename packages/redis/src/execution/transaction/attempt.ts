@@ -12,7 +12,7 @@
 import { forEachInSlices } from '@kvorum/client/internal';
 import type { Committed } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { definitionOf } from '@kvorum/common/internal';
+import { supports } from '@kvorum/common/internal';
 import type { Change, Shape } from '../../data/draft-host.ts';
 import { TOO_MANY_KEYS } from '../../data/draft-host.ts';
 import { isPageOrMessage } from '../../data/names.ts';
@@ -45,8 +45,6 @@ export type Outcome =
   | (Conflict & { readonly type: 'conflict'; readonly reader?: Reader; readonly wasStopped?: boolean })
   /** Rule 5: these steps must run instead. */
   | { readonly type: 'revised'; readonly steps: Step[] };
-
-const LARGE_VERSION = definitionOf('part').clusterVersion;
 
 export class Attempt {
   readonly reader: Reader;
@@ -106,7 +104,7 @@ export class Attempt {
       residents.keep(store, values, keys, changes, committed);
     };
     const needsParts = runners.limits.isLarge || used.length + changes.length > UNDIVIDED_STEPS_MAX;
-    const changed = await (needsParts && layout.clusterVersion >= LARGE_VERSION
+    const changed = await (needsParts && supports(layout, 'largeTransactions')
       ? store.commitLarge(used, values, changes)
       : store.commit(used.map(versionOf), changes, reservation, layout, onCommitted, mayYield));
     metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);

@@ -4,7 +4,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { TRANSACTION_READ_BYTES_MAX } from '@kvorum/common';
-import { HIDDEN_KEYS_VERSION, LARGE_TRANSACTION_BYTES_MAX } from '@kvorum/common/internal';
+import { LARGE_TRANSACTION_BYTES_MAX, supports } from '@kvorum/common/internal';
 import type { Change, Reads } from '../../data/draft-host.ts';
 import { isHiddenKey } from '../../data/names.ts';
 import type { Collection } from '../../data/value.ts';
@@ -27,7 +27,7 @@ export async function pageOut(
   onMoved: (key: string, before: Version, after: Version) => void,
 ): Promise<boolean> {
   const layout = await store.services.cluster.ready();
-  if (layout.clusterVersion < HIDDEN_KEYS_VERSION) return false;
+  if (!supports(layout, 'hiddenKeys')) return false;
   // New pages need no read.
   const host = { reads, layout, resultBytesMax: RESULT_BYTES_MAX, fetch: () => undefined };
   let hasMoved = false;

@@ -5,8 +5,8 @@ import { forEachInSlices, Gate, transactionPartsOf } from '@kvorum/client/intern
 import type { Committed, Expiry, TransactionOperation, Version } from '@kvorum/common';
 import { KEEP_EXPIRY, KEY_TTL_MS_MIN, KvorumError, NO_EXPIRY } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { HIDDEN_KEYS_VERSION } from '@kvorum/common/internal';
 import { LRUCache } from 'lru-cache';
+import { supports } from '@kvorum/common/internal';
 import type { Change, Reads, Shape, Ttl } from '../../data/draft-host.ts';
 import { Glob, matches, TOO_SLOW } from '../../data/glob.ts';
 import { encodeItems } from '../../data/items.ts';
@@ -165,7 +165,7 @@ export function listedPrefix(database: number, { prefix }: Glob): Buffer {
 function largeMarker(checks: number, changes: readonly Change[], layout: Shape): [string, Version][] {
   const bytes = changes.reduce((sum, each) => sum + 2 * each.key.length + ('value' in each ? each.value.length : 0), 0);
   const isLarge = Math.max(checks, changes.length) > BATCH_KEYS_MAX || bytes + checks * KEY_BYTES_MAX > BATCH_BYTES_MAX;
-  if (!isLarge || layout.clusterVersion < HIDDEN_KEYS_VERSION) return [];
+  if (!isLarge || !supports(layout, 'hiddenKeys')) return [];
   return [[headKeyOf(newIdBeside((changes[0] as Change).key, layout)), 0]];
 }
 

@@ -19,6 +19,7 @@ import type {
   Version,
 } from '@kvorum/common';
 import { InvalidSettings, METADATA_GROUP } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import { readIdentity } from '../membership/identity.ts';
 import type { ThisNode } from '../membership/member.ts';
 import type { NodePorts, SecurityOptions } from '../node-options.ts';
@@ -26,7 +27,6 @@ import { NodeCaller } from '../peers/node-caller.ts';
 import type { Refused } from '../replies.ts';
 import type { ClientLink } from '../requests/gateway.ts';
 import type { NodeRecords } from '../storage/storage-ports.ts';
-import { supports } from '../versions/features.ts';
 import { adminAction, AuditLog } from './audit-log.ts';
 import { Authorizer, UNVERIFIABLE } from './authorizer.ts';
 import { ExpiringTokens } from './expiring-tokens.ts';

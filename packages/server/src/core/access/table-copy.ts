@@ -5,13 +5,12 @@
  * undone; a restart never makes the copy look younger than it is; a table counts only in the cluster that it came from.
  */
 import type { Clock, Timings } from '@kvorum/common';
-import { fingerprintOf } from '@kvorum/common/internal';
+import { fingerprintOf, supports } from '@kvorum/common/internal';
 import { isReplacement } from '../membership/formation.ts';
 import type { ThisNode } from '../membership/member.ts';
 import type { NodePorts } from '../node-options.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
-import { supports } from '../versions/features.ts';
 import type { Token, TokenTable } from './token-table.ts';
 import { encodeTable, NO_TABLE, readTable } from './token-table.ts';
 

@@ -7,6 +7,7 @@
  */
 import type { Address, CancelTimer, Clock, ClusterChange, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import type { ResolvedChange } from '../layout/apply-change.ts';
 import { applyChange } from '../layout/apply-change.ts';
 import type { Spare } from '../layout/roster.ts';
@@ -15,7 +16,6 @@ import { layoutRecord } from '../membership/identity.ts';
 import type { Member, ThisNode } from '../membership/member.ts';
 import type { NodeCaller } from '../peers/node-caller.ts';
 import { refusal } from '../replies.ts';
-import { supports } from '../versions/features.ts';
 import type { Arrivals } from './arrivals.ts';
 import { examineSpare } from './examine-spare.ts';
 import type { Planning } from './planning.ts';

@@ -7,12 +7,12 @@
 import type { Address, ClusterChange, Layout, Metrics, NodeId, ReplyBody, Settings } from '@kvorum/common';
 import { EPOCH_MAX, formatAddress, METADATA_GROUP } from '@kvorum/common';
 import type { NodeStatus, OutsiderStatus } from '@kvorum/common/internal';
+import { supports } from '@kvorum/common/internal';
 import type { Spare } from '../layout/roster.ts';
 import type { Member, ThisNode } from '../membership/member.ts';
 import type { NodeOptions, NodePorts } from '../node-options.ts';
 import type { ControlMessage } from '../peer-protocol.ts';
 import { NodeCaller } from '../peers/node-caller.ts';
-import { supports } from '../versions/features.ts';
 import { Arrivals } from './arrivals.ts';
 import { ChangeLog } from './change-log.ts';
 import { ChangeRequests } from './change-requests.ts';

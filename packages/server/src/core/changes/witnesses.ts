@@ -6,9 +6,9 @@
  * the oldest latest reply of the witnesses that are up, so a missing reply delays a verdict and never causes one.
  */
 import type { Clock, NodeId, Timings } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import type { Member } from '../membership/member.ts';
 import type { ControlMessage, Silence } from '../peer-protocol.ts';
-import { supports } from '../versions/features.ts';
 
 /** The silence that is reported for a node that has never answered. */
 const SILENCE_MS_MAX = 2 ** 40;

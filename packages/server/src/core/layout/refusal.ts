@@ -3,7 +3,7 @@
  */
 import type { ErrorCode, Layout, NodeId } from '@kvorum/common';
 import { EPOCH_MAX, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
-import { supports } from '../versions/features.ts';
+import { supports } from '@kvorum/common/internal';
 
 export interface Refused {
   readonly refusal: { readonly code: ErrorCode; readonly message: string };

@@ -5,7 +5,7 @@
  */
 import type { Address, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { EPOCH_MAX, NODES_MAX } from '@kvorum/common';
-import { supports } from '../versions/features.ts';
+import { supports } from '@kvorum/common/internal';
 import type { IsDown } from './moves.ts';
 import { without } from './moves.ts';
 

@@ -5,11 +5,11 @@
  * Invariant: a node whose binary is too old is rejected before its request changes anything.
  */
 import type { CheckInState, ReplyBody } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import type { ControlPlane } from '../changes/control-plane.ts';
 import { isRetired } from '../layout/roster.ts';
 import type { CheckIn } from '../membership/formation.ts';
 import type { NodeOptions } from '../node-options.ts';
-import { supports } from '../versions/features.ts';
 import type { Bootstrap } from './bootstrap.ts';
 import type { Joiner } from './join.ts';
 import type { LocalNode } from './local-node.ts';

@@ -4,10 +4,10 @@
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import { PARTITIONS_MAX } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
-import { supports } from '../versions/features.ts';
 import { groupsOf, isReplacement } from './formation.ts';
 import type { Identity } from './identity.ts';
 import { identityRecord, readIdentity, readStoredLayout } from './identity.ts';

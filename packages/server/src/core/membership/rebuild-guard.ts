@@ -10,13 +10,13 @@
  * data. A node stops answering before it asks, so of the nodes that rebuild together, the last one to ask has no answer from the others.
  */
 import type { Clock, GroupId, Layout, Logger, NodeId } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../peer-protocol.ts';
 import type { Flusher } from '../replication/flusher.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import { describeBytes } from '../storage/describe-bytes.ts';
 import type { RebuildStorage } from '../storage/rebuild-storage.ts';
 import type { ReplicatedLogStorage } from '../storage/storage-ports.ts';
-import { supports } from '../versions/features.ts';
 
 type SizeRequest = PeerMessageOf<'size-request'>;
 type SizeReply = PeerMessageOf<'size-reply'>;

@@ -9,11 +9,10 @@
  */
 import type { Clock, Layout, Logger, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
-import { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from '@kvorum/common/internal';
+import { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset, supports } from '@kvorum/common/internal';
 import type { Instant } from '../instant.ts';
 import { elapsedMsAtMost, instantOf } from '../instant.ts';
 import type { PeerMessage, PeerMessageOf } from '../peer-protocol.ts';
-import { supports } from '../versions/features.ts';
 
 const PROBE_INTERVAL_MS = 10_000;
 /** An offset is no longer reported this long after its measurement. */

@@ -16,10 +16,10 @@
 import type { GroupId, Layout, Logger, NodeId, Version } from '@kvorum/common';
 import { METADATA_GROUP, PARTITIONS_MAX } from '@kvorum/common';
 import type { ErasureStatus } from '@kvorum/common/internal';
+import { supports } from '@kvorum/common/internal';
 import type { PurgedFiles } from '../storage/disposal.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecords } from '../storage/storage-ports.ts';
-import { supports } from '../versions/features.ts';
 import type { Flusher } from './flusher.ts';
 import type { GroupReplica } from './group-replica.ts';
 

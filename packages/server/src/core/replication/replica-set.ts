@@ -8,6 +8,7 @@
  */
 import type { CancelTimer, Clock, GroupId, GroupLayout, Layout, Logger, NodeId } from '@kvorum/common';
 import { hostsOf } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import { reconcile } from '../layout/reconcile.ts';
 import { isRecoveredSince } from '../layout/recover.ts';
 import { removalOf } from '../layout/roster.ts';
@@ -15,7 +16,6 @@ import { storedApplied } from '../state/group-state.ts';
 import type { Disposal } from '../storage/disposal.ts';
 import type { AppliedStateStorage, ReplicatedLogStorage } from '../storage/storage-ports.ts';
 import { isTombstone, tombstoneWrite } from '../storage/tombstone.ts';
-import { supports } from '../versions/features.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { storedConfiguration } from './protocols.ts';
 

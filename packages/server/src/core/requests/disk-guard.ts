@@ -17,7 +17,7 @@
  */
 import type { GroupId, GroupReply, GroupRequest, Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
-import { DISK_REFUSAL } from '@kvorum/common/internal';
+import { DISK_REFUSAL, supports } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../peer-protocol.ts';
 import { refusal } from '../replies.ts';
 import type { Flusher } from '../replication/flusher.ts';
@@ -25,7 +25,6 @@ import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { growingCommands, onlyDeletes } from '../state/growing-commands.ts';
 import { describeBytes } from '../storage/describe-bytes.ts';
 import type { AppliedStateStorage, DiskSpace } from '../storage/storage-ports.ts';
-import { supports } from '../versions/features.ts';
 import { refuseUnlessRepeat } from './refuse-unless-repeat.ts';
 
 type SpaceReport = PeerMessageOf<'disk-space'>;

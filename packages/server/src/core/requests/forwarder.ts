@@ -8,12 +8,12 @@
  */
 import type { GroupId, GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { isRead, nodeName } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import { extended } from '../extended.ts';
 import { mark } from '../marks.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import { noAnswer } from '../replies.ts';
 import type { Waiter } from '../replication/group-replica.ts';
-import { supports } from '../versions/features.ts';
 import type { RouterHost } from './router-host.ts';
 
 interface InFlight {

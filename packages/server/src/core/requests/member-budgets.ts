@@ -12,10 +12,9 @@
  */
 import type { GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
-import { PARTS_HOME } from '@kvorum/common/internal';
+import { PARTS_HOME, supports } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../peer-protocol.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
-import { supports } from '../versions/features.ts';
 
 type Report = PeerMessageOf<'memory'>;
 

@@ -5,12 +5,12 @@
  * State: none of its own; see `Forwarder` and `FollowerReads`. Invariant: each request is answered once, and never dropped silently.
  */
 import type { GroupReply, GroupRequest, NodeId, OperationType } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import { isLayoutRead } from '../layout/replicated-layout.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import type { Waiter } from '../replication/group-replica.ts';
 import { soleCommand } from '../replication/sole-command.ts';
 import { notLeader } from '../replies.ts';
-import { supports } from '../versions/features.ts';
 import { FollowerReads } from './follower-reads.ts';
 import { Forwarder } from './forwarder.ts';
 import type { RouterHost } from './router-host.ts';

@@ -34,11 +34,10 @@ import {
   tagProblem,
   unwrapped,
 } from '@kvorum/common';
-import { definitionOf, groupsOfSteps } from '@kvorum/common/internal';
+import { definitionOf, groupsOfSteps, supports } from '@kvorum/common/internal';
 import { soleCommand } from '../replication/sole-command.ts';
 import { refusal, wrongGroup } from '../replies.ts';
 import { gate, gateOperation, RESTORE_MARKER } from '../versions/feature-gate.ts';
-import { supports } from '../versions/features.ts';
 import type { RouterHost } from './router-host.ts';
 
 const NOT_RAISED = refusal('unavailable', 'this node does not know yet that the cluster version has been raised');

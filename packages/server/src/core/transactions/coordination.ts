@@ -32,14 +32,13 @@ import type {
   TransactionOutcome,
   Verdict,
 } from '@kvorum/common/internal';
-import { QUOTA_REFUSAL } from '@kvorum/common/internal';
+import { QUOTA_REFUSAL, supports } from '@kvorum/common/internal';
 import { extended } from '../extended.ts';
 import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { nodeRequest, soleOutcome } from '../replication/sole-command.ts';
 import { notLeader, refusal } from '../replies.ts';
 import { mergeOutcomes } from '../state/commands/merge-outcomes.ts';
-import { supports } from '../versions/features.ts';
 import type { Finisher } from './finisher.ts';
 import type { DecideRequest } from './intent-uses.ts';
 import { askIntentUses } from './intent-uses.ts';

@@ -3,9 +3,8 @@
  */
 import type { Command, GroupReply, Query } from '@kvorum/common';
 import type { Feature } from '@kvorum/common/internal';
-import { definitionOf } from '@kvorum/common/internal';
+import { definitionOf, SINCE } from '@kvorum/common/internal';
 import { refusal } from '../replies.ts';
-import { SINCE } from './features.ts';
 
 export const RESTORE_MARKER: Feature = { clusterVersion: SINCE.restoreMarker, displayName: 'a resumable restore' };
 export const TOKENS: Feature = { clusterVersion: SINCE.tokens, displayName: 'token management' };

@@ -13,7 +13,7 @@ import type {
   HistoryReach,
   HistorySetCommand,
 } from '@kvorum/common/internal';
-import { HISTORY_HOLD_MS, HISTORY_PREFIXES_MAX, isHidden, kindPrefixOf } from '@kvorum/common/internal';
+import { HISTORY_HOLD_MS, HISTORY_PREFIXES_MAX, isHidden, kindPrefixOf, supports } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import { interleaved } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
@@ -60,7 +60,6 @@ const REMOVALS_PER_ENTRY_MAX = 256;
 /** With more gaps than this, the floor rises above the oldest. */
 const GAPS_MAX = 4 * HISTORY_PREFIXES_MAX;
 const TICK_MS_MIN = 25;
-const DEFERRING_VERSION = 5;
 
 const NO_PREFIXES: HistoryPolicy['prefixes'] = [];
 
@@ -273,7 +272,7 @@ export class HistoryTable implements Table {
     if (summary.holds.size > 0)
       for (const [name, untilLogMs] of summary.holds) if (untilLogMs <= logMs) summary.holds.delete(name);
     if (logMs - summary.openSinceLogMs >= SEGMENT_MS) this.closeSegment();
-    if (!this.defers && (stamp?.clusterVersion ?? 0) >= DEFERRING_VERSION) {
+    if (!this.defers && supports(stamp, 'deferredHistory')) {
       this.closeSegment();
       summary.defersFrom = summary.openNumber;
     }

@@ -8,6 +8,7 @@
  */
 import type { Counter, LogFields, Metrics, Version } from '@kvorum/common';
 import { bytesToMapKey, LEASE_KEYS_MAX, LEASED_BYTES_PER_GROUP_MAX, mapKeyToBytes, NO_KEY } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import { DeadlineQueue } from '../expiry/deadline-queue.ts';
@@ -31,8 +32,6 @@ export const LINK_BYTES = 64;
 const PART_BYTES = 512;
 /** The name of a removed key is copied into its two tombstones, the history and the change ring, and as often again by the flush. */
 const NAME_COPIES = 8;
-/** From this cluster version on, those copies count as work, and the work of an entry also bounds expiry out of turn. */
-const BOUNDED_VERSION = 5;
 /** Marks a dropped part; see `endAll`. No grant has this TTL. */
 const DROPPED_TTL_MS = 0;
 
@@ -286,7 +285,7 @@ export class LeaseTable implements Table {
 }
 
 function isBounded({ stamp }: ApplyContext): boolean {
-  return (stamp?.clusterVersion ?? 0) >= BOUNDED_VERSION;
+  return supports(stamp, 'boundedExpiry');
 }
 
 function bytesOf(claim: Claim | undefined): number {

@@ -1,0 +1,67 @@
+/** The one table of features. Commands and queries name their cluster version in their definitions. Stateless. */
+
+/** The cluster version that introduced each feature. @internal */
+export const SINCE = {
+  /** Adding, draining and healing, zones, and the groups that a node hosts without being their member. */
+  changes: 2,
+  idempotencyKeys: 2,
+  /** The marker of an unfinished restore, which a binary of cluster version 1 would store as a key. */
+  restoreMarker: 2,
+  /** The token table, and the principals of sessions and commands. */
+  tokens: 2,
+  ttls: 2,
+  watch: 2,
+
+  clusterSnapshots: 3,
+  /** Reports of disk space between peers, the limit on an entry's tombstones, and rebuilds on a full disk. */
+  diskReports: 3,
+  distributedTransactions: 3,
+  expiryLimits: 3,
+  /** The stamps of entries, and the authors of commands. */
+  history: 3,
+  leaseFeed: 3,
+  /** The listing of locks, and the labels of their claims. */
+  lockDirectory: 3,
+  /** The layout lists the removed nodes, and they erase their data. */
+  removedNodes: 3,
+  /** Backups with tokens, which no client of an older release could read after a rollback. */
+  tokenBackup: 3,
+  transfersFollowFlushes: 3,
+  /** The coordinator asks other members before it declares a node dead. */
+  witnesses: 3,
+
+  clockProbes: 4,
+  /** A purge also erases the values from stored replies and from the files. */
+  erasure: 4,
+  hiddenKeys: 4,
+  /** Entries name the cluster version, and what is overdue counts as absent. */
+  overdueAbsent: 4,
+  reservations: 4,
+  /** The history records replaced values, TTLs, transactions and excluded prefixes. */
+  undo: 4,
+
+  /** The copies of an expired key's name count as work, and the work of an entry also bounds the expiry of the leases that it names. */
+  boundedExpiry: 5,
+  /** The history gets replaced values at the flush, so a write need not read them. */
+  deferredHistory: 5,
+  /** Quotas, and the queries of usage. */
+  quotas: 5,
+  /** One stored Redis cursor serves many pages of a SCAN. */
+  scanRuns: 5,
+  largeTransactions: 5,
+  /** A forwarded read names its client. */
+  forwardedReaders: 5,
+  /** Reports of memory between peers, and the limit on sessions in an entry. */
+  memoryReports: 5,
+} as const;
+
+/** @internal */
+export type FeatureName = keyof typeof SINCE;
+
+/** Whether the cluster version of a layout or a log entry has the feature. One that names no version has version 1. @internal */
+export function supports(
+  versioned: { readonly clusterVersion?: number | undefined } | undefined,
+  feature: FeatureName,
+): boolean {
+  return (versioned?.clusterVersion ?? 1) >= SINCE[feature];
+}
