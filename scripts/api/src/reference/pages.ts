@@ -118,20 +118,46 @@ function optionNames(root: string): string {
   return table(['Flag', 'Variable', 'Key in the file', 'Type'], rows);
 }
 
+/** The part of packages/server/src/config/memory-shares.ts that the reference reads. */
+interface MemoryShares {
+  readonly MEMORY_BYTES_DEFAULT: number;
+  readonly MEMORY_BYTES_MIN: number;
+  readonly limitsWithin: (budgetBytes: number) => Partial<common.Limits>;
+  readonly connectionsWithin: (budgetBytes: number) => number;
+}
+
+function serverLimits(root: string, describe: (name: string) => string): string[] {
+  const file = path.resolve(root, 'packages/server/dist/config/memory-shares.js');
+  const shares = createRequire(import.meta.url)(file) as MemoryShares;
+  const limitsAt = (budgetBytes: number): common.Limits => ({
+    ...common.defaultLimits,
+    ...shares.limitsWithin(budgetBytes),
+    clientConnectionsMax: shares.connectionsWithin(budgetBytes),
+  });
+  const smallest = limitsAt(shares.MEMORY_BYTES_MIN);
+  const rows = Object.entries(limitsAt(shares.MEMORY_BYTES_DEFAULT)).map(([name, value]) => {
+    const least = smallest[name as keyof common.Limits];
+    return [`\`${name}\``, formatLimit(name, value), least === value ? '' : formatLimit(name, least), describe(name)];
+  });
+  return [
+    `The defaults are those of a server with the default [memory budget](../operations/memory.md) of ${formatBytes(shares.MEMORY_BYTES_DEFAULT)}. ` +
+      'A second value is that at the smallest budget. Some queues shrink further while memory is short. ' +
+      'Only `clientConnectionsMax` has a flag of its own.',
+    table(['Name', 'Default', `At ${formatBytes(shares.MEMORY_BYTES_MIN)}`, 'Bounds'], rows),
+  ];
+}
+
 function limits(root: string): string[] {
   const describe = docComments(path.join(root, 'packages/common/src/limits.ts'));
-  const rows = (values: Readonly<Record<string, number>>): string =>
+  const constants = (names: readonly ConstantName[]): string =>
     table(
       ['Name', 'Value', 'Bounds'],
-      Object.entries(values).map(([name, value]) => [`\`${name}\``, formatLimit(name, value), describe(name)]),
+      names.map((name) => [`\`${name}\``, formatLimit(name, named[name]), describe(name)]),
     );
-  const constants = (names: readonly ConstantName[]): string =>
-    rows(Object.fromEntries(names.map((name) => [name, named[name]])));
   return [
     '# Limits',
     '## Server',
-    'Only `clientConnectionsMax` has a flag. A server fits its caches and queues to its [memory budget](../operations/memory.md), which lowers some of these values.',
-    rows(common.defaultLimits),
+    ...serverLimits(root, describe),
     '## Formats',
     'These are fixed, because clients, servers and data directories must agree on them.',
     constants(FORMAT_LIMITS),
@@ -165,8 +191,14 @@ function timings(root: string): string[] {
 
 function formatLimit(name: string, value: number): string {
   if (!/bytes/i.test(name)) return value.toLocaleString('en-US');
-  const size = value % 2 ** 20 === 0 ? `${value / 2 ** 20} MiB` : `${value / 2 ** 10} KiB`;
-  return name.endsWith('PerSecond') ? `${size}/s` : size;
+  return name.endsWith('PerSecond') ? `${formatBytes(value)}/s` : formatBytes(value);
+}
+
+/** Returns the size in the largest unit that divides it. */
+function formatBytes(bytes: number): string {
+  const units = Object.entries({ GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10 });
+  const [unit, size] = units.find(([, each]) => bytes % each === 0) ?? ['bytes', 1];
+  return `${(bytes / size).toLocaleString('en-US')} ${unit}`;
 }
 
 function errors(root: string): string[] {
