@@ -40,6 +40,7 @@ const benchmarks = {
   servers: 'write latency by number of servers and protocol',
   playground: 'size, load time and responsiveness of the playground',
   report: "responsiveness of the simulator's report page",
+  chart: "draws the README's chart from the tables of docs/benchmarks.md",
 };
 
 const usage = `Usage: npm run bench -- [SUBCOMMAND] [FLAGS]
