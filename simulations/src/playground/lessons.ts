@@ -7,7 +7,7 @@ export interface Lesson {
   readonly title: string;
   /** It opens at `atMs`. */
   readonly run: SharedRun;
-  /** Each is shown from its time on. The last one states the result, and the lesson stops there. */
+  /** The notes. Each is shown from its time on, and reports no outcome that comes later. The last states the result, and the lesson stops there. */
   readonly notes: readonly (readonly [atMs: number, text: string])[];
 }
 
@@ -48,7 +48,7 @@ export const lessons: readonly Lesson[] = [
       [0, 'n1 is the bootstrap server. Each new node checks in with it, and waits for the layout of the cluster.'],
       [
         151,
-        'All five have checked in. n1 divides the hash ring into four partitions, and gives each to a group of three nodes. Each group elects a leader.',
+        'All five have checked in. n1 divides the hash ring into four partitions, and gives each to a group of three nodes. Each group will elect a leader.',
       ],
       [
         CONNECT_MS,
@@ -56,7 +56,7 @@ export const lessons: readonly Lesson[] = [
       ],
       [
         1000,
-        'The put goes to the leader, which sends it to its followers. It is decided once a majority has it on disk.',
+        'The put goes to the leader, which sends it to its followers. It will be decided once a majority has it on disk.',
       ],
       [
         1180,
@@ -81,7 +81,7 @@ export const lessons: readonly Lesson[] = [
     notes: [
       [
         0,
-        'n2 leads, and x is 1. Now n2 is killed. The others find its port closed, and elect a new leader with a higher ballot.',
+        'n2 leads, and x is 1. n2 is about to be killed. The others will find its port closed, and elect a new leader with a higher ballot.',
       ],
       [1400, 'n1 leads. n2 restarts from its disk, and follows.'],
       [
@@ -111,15 +111,19 @@ export const lessons: readonly Lesson[] = [
       ],
     }),
     notes: [
-      [0, 'The network splits: the leader n5 and n4 are on one side, and a majority of three is on the other.'],
+      [
+        0,
+        'The network is about to split: the leader n5 and n4 are on one side, and a majority of three is on the other.',
+      ],
       [
         1410,
-        'c5 writes x = 2 at n5. Two nodes accept it, but two of five cannot decide it. The majority elects a leader of its own.',
+        'c5 writes x = 2 at n5. It can reach only n4, and two of five cannot decide it. The majority will elect a leader of its own.',
       ],
-      [1750, 'c1 writes x = 3 on the side of the majority, which decides it.'],
+      [1750, 'c1 writes x = 3 on the side of the majority. The put is on its way to the new leader n2.'],
+      [1850, 'Three of five have accepted it, so x = 3 is decided. c5 still waits for an answer.'],
       [
         2000,
-        'The network heals. The new leader replaces the undecided entry of n4 and n5, and c5, which had no answer, retries.',
+        'The network heals. The new leader will replace the undecided entry of n4 and n5, and c5, which has no answer, will retry.',
       ],
       [
         2900,
@@ -147,7 +151,7 @@ export const lessons: readonly Lesson[] = [
       'raft',
     ),
     notes: [
-      [0, 'n1 loses its link to the leader n5, and misses the write x = 2.'],
+      [0, 'n1 is about to lose its link to the leader n5, and will miss the write x = 2.'],
       [
         1500,
         'Now the leader is cut off, and the others reach only n1. So n1 alone can gather a majority, but its log is the oldest.',
@@ -177,7 +181,7 @@ export const lessons: readonly Lesson[] = [
       ],
       [
         1860,
-        'Two nodes write x at once. ABD orders the writes by their tags. In Paxos the lower ballot is refused, and starts again.',
+        'Two nodes write x at once. ABD orders the writes by their tags. In Paxos the lower ballot will be refused, and start again.',
       ],
       [
         2100,
@@ -196,7 +200,7 @@ export const lessons: readonly Lesson[] = [
       ],
       [
         1860,
-        'Two nodes write x at once. In Fast Paxos each has accepted its own value, so neither gets all three. This collision needs another round, for which a coordinator picks a value.',
+        'Two nodes write x at once. In Fast Paxos each will accept its own value, so neither gets all three. This collision needs another round, for which a coordinator picks a value.',
       ],
       [
         2100,
@@ -211,7 +215,7 @@ export const lessons: readonly Lesson[] = [
       actions: [put(1000, 2, '1'), at(1200, { type: 'isolate', node: 3 }), put(1220, 2, '2'), get(1280, 3, 'eventual')],
     }),
     notes: [
-      [0, 'x is 1 on all nodes. Then n3 is cut off, and the other two decide x = 2.'],
+      [0, 'x is 1 on all nodes. n3 is about to be cut off, and the other two will decide x = 2.'],
       [1280, 'c3 reads at the level “eventual”, so n3 answers from its own state and asks nobody.'],
       [
         1400,
@@ -234,9 +238,9 @@ export const lessons: readonly Lesson[] = [
       ],
     }),
     notes: [
-      [0, 'n1 is cut off, but acknowledges a and b alone. Its logical clock counts them.'],
-      [1300, 'Later, n2 acknowledges c. Its clock has not counted as far, so c has the lower tag.'],
-      [1400, 'The network heals, and the replicas converge on the highest tag.'],
+      [0, 'n1 is about to be cut off, but will acknowledge a and b alone. Its logical clock counts them.'],
+      [1300, 'Later, c2 writes c at n2. That clock has not counted as far, so c will get the lower tag.'],
+      [1400, 'The network heals, and the replicas will converge on the highest tag.'],
       [1740, 'Result: c2 read b, although c was written and acknowledged after b. The history is not linearizable.'],
     ],
   },

@@ -41,6 +41,16 @@ it.each(lessons)('lesson $id opens its sessions before its first put', ({ run })
   }
 });
 
+it.each(lessons)('lesson $id reports no put as done while it is in flight', ({ run, notes }) => {
+  const timeline = new Timeline(run.plan);
+  for (const [atMs, text] of notes) {
+    if (!/\b(decides|acknowledges|two decide|(?<!Once that )is decided)\b/.test(text)) continue;
+    const named = /[xy] = \w/.exec(text)?.[0] ?? '';
+    const { operations } = timeline.frameAt(Math.max(atMs, run.atMs), 'x');
+    expect(operations.find(({ request }) => request.startsWith(`put ${named}`))?.result, text).toBe('OK');
+  }
+});
+
 it('shows the ballot of each entry, a deposed leader, and who suspects whom', () => {
   const timeline = new Timeline(lessonPlan('3'));
   expect(timeline.frameAt(1410, 'x').nodes.filter(({ isDeposed }) => isDeposed)).toEqual([]);
