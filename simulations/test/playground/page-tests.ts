@@ -123,6 +123,38 @@ export function testPlayground(program: string): void {
     }
   });
 
+  it.each(lessons.filter(({ run }) => run.beside))(
+    'shows both sides of lesson $id, with no label on another',
+    LONG,
+    async ({ run, notes }) => {
+      const { page, hidden, settled } = await open(writeLink(run, RELEASE));
+      const overlapping = () =>
+        page.$$eval('.stage :is(rect + text, .name)', (all) => {
+          const boxes = all.map((each) => each.getBoundingClientRect());
+          const meet = (a, b) =>
+            a !== b && a.left < b.right - 1 && b.left < a.right - 1 && a.top < b.bottom - 1 && b.top < a.bottom - 1;
+          return all.filter((_, index) => boxes.some((box) => meet(box, boxes[index]))).map((each) => each.textContent);
+        });
+      for (const index of notes.keys()) {
+        if (index > 0) await page.click('::-p-text(Skip ahead)').then(settled);
+        for (const [width, height] of [
+          [1366, 768],
+          [1280, 650],
+          [820, 1100],
+          [390, 664],
+          [360, 740],
+        ]) {
+          const where = `note ${index + 1} at ${width}×${height}`;
+          await page.setViewport({ width, height });
+          await page.evaluate('new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn)))');
+          expect.soft(await overlapping(), where).toEqual([]);
+          expect.soft(await hidden('.lesson, .stage, .verdict'), where).toEqual([]);
+          expect.soft(await page.evaluate('document.documentElement.scrollWidth'), where).toBe(width);
+        }
+      }
+    },
+  );
+
   it.each([2, 3, 15])('gives link %i the same trace hashes as Node.js', LONG, async (seed) => {
     const link = writeLink({ ...randomRun(seed), beside: 'abd' }, RELEASE);
     const { texts } = await open(link);
