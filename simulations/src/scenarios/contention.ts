@@ -2,29 +2,14 @@
  * Reservations under faults. Greedy clients keep writing a few keys, and keep reserving them without a commit. Once the faults have
  * ended, and with that load still running, every transaction must finish and no put may wait long.
  */
-import { defaultClientTimings } from '@kvorum/client/core';
 import { Reservation } from '@kvorum/client/core/internal';
-import { encodeUtf8, METADATA_PROTOCOL } from '@kvorum/common';
-import { modelsOf, transactionComplaints } from '../run/judge-coordination.ts';
-import { LogRecorder } from '../run/log-recorder.ts';
+import { encodeUtf8 } from '@kvorum/common';
 import type { Run, Scenario } from '../run/run.ts';
 import type { Application } from '../workload/coordination/application.ts';
-import { Applications } from '../workload/coordination/applications.ts';
-import { TransactionLoad } from '../workload/coordination/transaction-load.ts';
-import type { Strike } from './chaos.ts';
-import { inflict } from './chaos.ts';
+import type { TransactionLoad } from '../workload/coordination/transaction-load.ts';
+import { awaitThat, transactionCluster, TransactionSetup } from './transaction-setup.ts';
 
 const KEYS = ['txn/1', 'txn/2', 'txn/3'];
-const STRIKES: readonly Strike[] = [
-  'crash',
-  'crash-all',
-  'pause',
-  'isolate',
-  'cut',
-  'noise',
-  'client-pause',
-  'client-crash',
-];
 /** The longest that a function may take. */
 const FUNCTION_MS = 480;
 const PUT_MS_MAX = 1000;
@@ -32,73 +17,53 @@ const COMMIT_MS_MAX = 2000;
 /** By then the leaders have returned home. */
 const SETTLE_MS = 5000;
 const CALM_MS = 3000;
-const FINISH_MS_MAX = 20_000;
 
 export const contention: Scenario = {
   name: 'contention',
   summary: 'greedy writers and reservations amid faults; afterwards every transaction gets its turn',
-  nodes: 3,
-  partitions: 3,
-  seconds: 3,
-  mixed: true,
-  unsuited: ({ name }) => (name === METADATA_PROTOCOL ? undefined : 'it has no snapshots of the cluster'),
+  ...transactionCluster,
   run(run) {
-    const { world, random } = run;
-    const logs = new LogRecorder(world);
-    run.form();
-    run.startLoad({ clients: 2, pauseMs: [0, 500] });
-    const options = { timings: defaultClientTimings, spansGroups: true, timeoutMs: 5000, pauseMsMax: 30 };
-    const applications = new Applications(world, options, (name) => run.count(name));
-    const contenders = new Contenders(run);
+    const { world } = run;
+    const setup = new TransactionSetup(run, { pauseMsMax: 30 });
+    const { applications, load } = setup;
+    const contenders = new Contenders(run, load);
     for (const program of contenders.programs) applications.start({ run: program });
 
-    for (const endMs = world.nowMs + run.durationMs; world.nowMs < endMs; run.nemesis.heal()) {
-      world.runFor(random.int(200, 800));
-      inflict(run, 'crash', 0, 0, applications);
-      inflict(run, random.pick(STRIKES), 0, 0, applications);
-      world.runFor(random.int(200, 1000));
-    }
-
-    run.heal();
+    setup.inflictFaults({ faultMsMax: 1000, moreStrikes: ['client-crash'] });
     world.runFor(SETTLE_MS);
     contenders.isCalm = true;
     world.runFor(CALM_MS);
     contenders.isCalm = false;
-    const haveFinished = world.runUntil(() => contenders.judged === 0, FINISH_MS_MAX, 50);
-    run.require(haveFinished, `no progress of a transaction within ${FINISH_MS_MAX} ms`);
-    applications.isStopping = true;
-    run.load.burst(16);
-    run.load.stop();
-    const areIdle = world.runUntil(() => applications.areIdle, FINISH_MS_MAX, 50);
-    run.require(areIdle, `no progress of an application within ${FINISH_MS_MAX} ms`);
+    awaitThat(run, () => contenders.judged === 0, 'a transaction');
+    setup.stopLoads();
+    awaitThat(run, () => applications.areIdle, 'an application');
     world.runFor(SETTLE_MS);
-    for (const complaint of transactionComplaints(contenders.load.history, modelsOf(run, logs)))
-      run.expect(false, complaint);
-    run.finish({ okShareMin: 0.2, okRateMin: 0.35 });
+    setup.finish();
   },
 };
 
 type Step = (app: Application, done: () => void) => void;
 
 class Contenders {
-  readonly load = new TransactionLoad();
   /** What begins meanwhile is judged. */
   isCalm = false;
   /** The transactions in flight that must finish. */
   judged = 0;
   readonly #run: Run;
+  readonly #load: TransactionLoad;
 
-  constructor(run: Run) {
+  constructor(run: Run, load: TransactionLoad) {
     this.#run = run;
+    this.#load = load;
   }
 
   get programs(): ((app: Application) => void)[] {
     const some = (): string[] => this.#run.random.shuffle(KEYS).slice(0, this.#run.random.int(1, KEYS.length));
     const steps: Step[] = [
       (app, done) =>
-        this.#timed((end) => this.load.put(app, this.#run.random.pick(KEYS), end), 'a put', PUT_MS_MAX, done),
+        this.#timed((end) => this.#load.put(app, this.#run.random.pick(KEYS), end), 'a put', PUT_MS_MAX, done),
       (app, done) =>
-        this.#timed((end) => this.load.commit(app, [], [], some(), end), 'a blind commit', COMMIT_MS_MAX, done),
+        this.#timed((end) => this.#load.commit(app, [], [], some(), end), 'a blind commit', COMMIT_MS_MAX, done),
       (app, done) => this.#transact(app, some(), true, 0, done),
       (app, done) => this.#transact(app, some(), true, FUNCTION_MS, done),
       ...KEYS.flatMap((key): Step[] =>
@@ -133,7 +98,7 @@ class Contenders {
       }
       done();
     };
-    this.load.transact(app, keys, writes ? keys : [], onEnd, Math.floor(functionMs / keys.length));
+    this.#load.transact(app, keys, writes ? keys : [], onEnd, Math.floor(functionMs / keys.length));
   }
 
   /** Reserves a key, and then does nothing, as a holder that has died. */
