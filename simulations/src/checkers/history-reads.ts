@@ -92,7 +92,7 @@ export function historyComplaints(
   return kept === undefined ? [] : [`history ${name}: returned ${describe(kept)}, which must be gone`];
 }
 
-/** `purges` are those that overlap the watched keys. */
+/** Checks that a trim or a purge justifies a watch's reset. `purges` are those that overlap the watched keys. */
 export function resetComplaints(
   { name, revision, atMs }: WatchReset,
   trims: readonly Trim[],
@@ -103,7 +103,7 @@ export function resetComplaints(
   return [`watch ${name}: reset at revision ${revision}, although the history must have every later change`];
 }
 
-/** `stored` is a replica's state after the sweeps. No value of `changes` may be written twice, or be a part of another. */
+/** Checks that `stored`, a replica's state after the sweeps, has no purged value. No value of `changes` may equal or contain another. */
 export function erasureComplaints(
   name: string,
   stored: string,

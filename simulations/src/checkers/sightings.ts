@@ -9,7 +9,7 @@ import { isEarly, latenessMs } from './expiry.ts';
 /** The outcome of a linearizable read or of a write, which began after the countdown. */
 export interface Sighting {
   readonly countdown: Countdown;
-  /** The operation. */
+  /** The name of the operation. */
   readonly by: string;
   readonly invokedMs: number;
   readonly returnedMs: number;

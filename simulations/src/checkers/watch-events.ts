@@ -18,7 +18,7 @@ export interface KeyChange {
 
 export interface DecidedChange extends KeyChange {
   readonly at: LogMoment;
-  /** If it removes an overdue key: the revision from which reads have not shown that key. */
+  /** The revision from which reads have not shown the key, if this change removes an overdue one. */
   readonly absentFrom?: number | undefined;
   /** When the entry of that revision was proposed. */
   readonly absentFromMs?: number | undefined;

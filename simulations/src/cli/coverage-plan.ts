@@ -50,7 +50,7 @@ const MOVE_MARKS = ['entered-by-catch-up', 'entered-by-snapshot'];
 /** Only scenarios with watchers reach these. */
 const WATCH_MARKS = ['watch-from-history'];
 
-/** Only scenarios with deadlines reach these. */
+/** The marks that only scenarios with deadlines reach. */
 const EXPIRY_MARKS = ['read-waits-for-tick'];
 
 /** Only transactions across groups and cluster snapshots reach these. */
@@ -65,7 +65,7 @@ const TRANSACTION_MARKS = [
   'waited-for-intent',
 ];
 
-/** Only contended transactions reach these. */
+/** The marks that only contended transactions reach. */
 const RESERVATION_MARKS = ['reservation-expired', 'reservation-renewed', 'waited-for-reservation'];
 
 const TRANSACTION_EVENTS = [

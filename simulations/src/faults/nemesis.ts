@@ -352,7 +352,7 @@ export class Nemesis {
     this.#do('slow-link', [from, to], text, measure, () => this.#world.network.slowDown(from, to, byMs * 1000));
   }
 
-  /** TCP has to retransmit this share of the packets from each sender to each receiver. Both may be nodes or clients. */
+  /** Loses the fraction `loss` of the packets from each sender to each receiver, nodes or clients. TCP retransmits them. */
   losePackets(senders: readonly ProcessId[], receivers: readonly ProcessId[], loss: number): void {
     const names = (processes: readonly ProcessId[]): string => processes.map(processName).join(', ');
     const text = `${Math.round(loss * 100)} % of the packets from ${names(senders)} to ${names(receivers)} are lost`;

@@ -17,7 +17,7 @@ const RETRY_MS = 200;
 /** The layout with the change's moves, or the reason why there is none. */
 export type ChangeOutcome = Layout | string;
 
-/** A recovery needs a plan and a quota a load, so neither is a random fault. */
+/** A change that can serve as a random fault. A recovery would need a plan, and a quota a load. */
 export type RoutineChange = Exclude<ClusterChange, { type: 'recover' | 'quotas' }>;
 
 export class Operator {

@@ -26,7 +26,7 @@ const LEVELS: readonly AskedLevel[] = [
 ];
 const NODES = [1, 3, 5];
 const HOP_MS = 10;
-/** And a turn of each. */
+/** The time of a round trip: two hops, and a turn at each end. */
 const ROUND_TRIP_MS = 2.2 * HOP_MS;
 const ROUND_MS = 200;
 const SECONDS = 20;

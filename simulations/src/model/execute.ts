@@ -24,7 +24,7 @@ export function execute(model: GroupModel, command: Command): boolean {
   return command.type !== 'purge';
 }
 
-/** From cluster version 4, what a command names expires before the command if it is overdue. */
+/** Expires the overdue keys and leases that a command names, before it runs. Applies from cluster version 4. */
 export function expireNamed(model: GroupModel, command: Command): void {
   const expireClaims = (name: Uint8Array): void => {
     for (const { lease } of model.queueOf(decodeUtf8(name)).reverse()) model.expireOutOfTurn(lease);

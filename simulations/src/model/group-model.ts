@@ -76,7 +76,7 @@ export class GroupModel {
   /** The revision from which each overdue key counts as absent. */
   readonly #absentFrom = new Map<string, { revision: Version; ms: number }>();
   #expiriesLeft = 0;
-  /** From the first entry of cluster version 4 on, what is overdue counts as absent. */
+  /** Whether overdue keys and leases count as absent, as they do from the first entry of cluster version 4. */
   #hidesOverdue = false;
   #revision = 0;
   #logMs = 0;
@@ -138,7 +138,7 @@ export class GroupModel {
     return this.#hidesOverdue && this.#dueTimerOf(owner) !== undefined && !isLocked;
   }
 
-  /** A leased key expires without its lease. */
+  /** Expires an overdue key or lease before its timer fires. A leased key expires without its lease. */
   expireOutOfTurn(resource: Resource): void {
     if (!this.#hidesOverdue) return;
     const lease = typeof resource === 'string' ? this.#leaseOfKey.get(resource) : undefined;
@@ -249,7 +249,7 @@ export class GroupModel {
     this.setLifetime(key, { type: 'none' });
   }
 
-  /** Precedes the change. Before cluster version 5, the removal of a leased key keeps no previous value. */
+  /** Records a change that is about to be made. Before cluster version 5, the removal of a leased key keeps no previous value. */
   #record(type: ModelChange['type'], key: string, value: string | undefined): void {
     const revision = this.#revision;
     const { wallMs, decidedMs, prefixes, keeps } = this.#intentOrigin ?? this.retention.origin;

@@ -19,19 +19,19 @@ const OVERHEAD_BYTES_MAX = 140;
 export interface Origin {
   readonly wallMs: number;
   readonly decidedMs: number;
-  /** The keys that always keep their previous values. */
+  /** The prefixes of the keys that always keep their previous values. */
   readonly prefixes: readonly string[];
-  /** The changes of other keys that do. */
+  /** Which changes of other keys keep their previous values. */
   readonly keeps: 'none' | 'all-but-plain-puts' | 'all-but-leased' | 'all';
 }
 
 /** The bounds on the step that trims a change. */
 interface Step {
   readonly revision: Version;
-  /** Its own start and the earliest start of its step, in the count of `#bytes`. */
+  /** The start of the change and the earliest start of its step, in the count of `#bytes`. */
   readonly startByte: number;
   readonly earliestByte: number;
-  /** At most the size of all earlier changes without their previous values. */
+  /** A lower bound on the size of all earlier changes without their previous values. */
   readonly ownByte: number;
   readonly logMs: number;
   readonly latestLogMs: number;
@@ -76,7 +76,7 @@ export class Retention {
     this.#trim();
   }
 
-  /** From cluster version 4, the time of a transaction across groups moves the group's clock. */
+  /** Advances the group's clock to the time of a transaction across groups. Applies from cluster version 4. */
   advanceTo(wallMs = 0): void {
     if (this.origin.keeps !== 'none' && wallMs > this.origin.wallMs) this.origin = { ...this.origin, wallMs };
   }
@@ -85,7 +85,7 @@ export class Retention {
     if (this.#budget === 0) this.#raise(revision, revision);
   }
 
-  /** `bytes` is the size of the key and the value. A deferred previous value counts only later, so it may not end a step. */
+  /** Records a change whose key and value take `bytes`. A deferred previous value counts only later, so it may not end a step. */
   add(revision: Version, bytes: number, previousBytes: number): void {
     const [startByte, ownByte, stepBytes] = [this.#bytes, this.#ownBytes, this.#budget / STEPS];
     const first =

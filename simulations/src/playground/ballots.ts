@@ -11,17 +11,17 @@ import { NEUTRAL_HUE } from './frame.ts';
 
 export class Ballots {
   readonly #hues = new Map<string, number>();
-  /** By the index and the hash of an entry. A Sequence Paxos log does not store this. */
+  /** The ballot that proposed each entry, by the entry's index and hash. A Sequence Paxos log does not store this. */
   readonly #origins = new Map<string, string>();
   readonly #led = new Set<string>();
   #leading = { ballot: '', configuration: 0, number: 0 };
 
-  /** A leader with any other ballot is deposed. */
+  /** The newest ballot that has led. A leader with any other ballot is deposed. */
   get leading(): string {
     return this.#leading.ballot;
   }
 
-  /** Successive ballots get different hues. */
+  /** Returns the hue of a ballot. Successive ballots get different hues. */
   hueOf(ballot: string): number {
     if (ballot === '') return NEUTRAL_HUE;
     const hue = this.#hues.get(ballot) ?? this.#hues.size % NEUTRAL_HUE;

@@ -31,7 +31,7 @@ const cuts = (atMs: number, nodes: number[], others: number[]): TimedAction[] =>
 
 export const FREE_PLAY: SharedRun = runOf(START_MS, { nodes: 5, actions: [put(START_MS, ANY_NODE, '1')] });
 
-/** Every client opens its session beforehand, so that the latency of its first request is the protocol's own. */
+/** Builds a run whose clients open their sessions beforehand, so that the latency of a first request is the protocol's own. */
 function runOf(atMs: number, plan: Partial<Plan> & Pick<Plan, 'actions'>, beside?: SharedRun['beside']): SharedRun {
   const connected = [...new Set(plan.actions.flatMap((action) => ('via' in action ? action.via : [])))];
   return { plan: { protocol: 'sequence-paxos', nodes: 3, partitions: 1, seed: 1, connected, ...plan }, beside, atMs };

@@ -15,7 +15,7 @@ export class Membership {
   started = 0;
   readonly #run: Run;
   readonly #onRefused: (reason: string) => void;
-  /** Each is made when its turn comes. Undefined means that nothing is to be done. */
+  /** The waiting changes, each built just before it is sent. Undefined means that nothing is to be done. */
   readonly #due: (() => ClusterChange | undefined)[] = [];
 
   constructor(run: Run, onRefused: (reason: string) => void) {

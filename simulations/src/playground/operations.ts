@@ -16,7 +16,7 @@ import type { Request } from './plan.ts';
 import { ANY_NODE } from './plan.ts';
 
 export const TIMEOUT_MS = 2000;
-/** No request can write this: values have no control characters. */
+/** A value that no request can write, because values have no control characters. */
 const NO_VALUE = Uint8Array.of(0);
 const IN_FLIGHT = new KvorumError('outcome-unknown', 'in flight', { outcome: 'unknown' });
 

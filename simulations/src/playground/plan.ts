@@ -21,7 +21,7 @@ export const HOP_MS = 10;
 export const DELAY_MS_MAX = 1000;
 /** The cluster has formed by then. No action is earlier, so that the nodes get their names in order. */
 export const START_MS = 1000;
-/** The clients of `Plan.connected` start to connect at this time. */
+/** The time at which the clients of `Plan.connected` start to connect. */
 export const CONNECT_MS = 500;
 export const END_MS = 60_000;
 export const ACTIONS_MAX = 500;

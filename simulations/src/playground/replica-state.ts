@@ -54,7 +54,7 @@ export function suspectsOf({ world }: Run, process: ProcessId): number[] {
   return (node?.layout?.nodes ?? []).flatMap(({ id }) => (node?.addressOf(id) === undefined ? id : []));
 }
 
-/** A ballot that belongs to no node has the node 0. */
+/** Returns the hue of a node. A ballot that belongs to no node has the node 0. */
 function hueOfNode(node: number): number {
   return node === 0 ? NEUTRAL_HUE : (node - 1) % NEUTRAL_HUE;
 }

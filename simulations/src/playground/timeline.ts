@@ -58,9 +58,9 @@ export class Timeline {
   readonly #faults = new Changes<{ readonly links: LinkState[]; readonly statuses: NodeState['status'][] }>();
   /** By process and group. */
   readonly #replicas: { signature: string; readonly states: Changes<ReplicaState> }[][];
-  /** By group. `leading` is the ballot of its newest leader. */
+  /** The ballots of each group. `leading` is the ballot of its newest leader. */
   readonly #groups: { readonly ballots: Ballots; readonly leading: Changes<string> }[];
-  /** By process. */
+  /** The peers that each process suspects, over time. */
   readonly #suspects: Changes<readonly number[]>[];
   #epoch = -1;
   #analysis: Analysis | undefined;

@@ -26,7 +26,7 @@ export interface CrashPoint {
 
 /** A small run. Its crash points are those between `arm` and the healing. */
 export interface Story extends Pick<Scenario, 'summary' | 'nodes' | 'spares' | 'partitions' | 'timings'> {
-  /** `instead` takes the place of the node's crash. */
+  /** Plays the story. `instead` takes the place of the node's crash. */
   run(run: Run, arm: (instead?: () => void) => void): void;
 }
 

@@ -66,7 +66,7 @@ export function judgeCoordination(
   }
 }
 
-/** The replicas must have flushed their states. */
+/** Checks that no replica stores a purged secret. The replicas must have flushed their states. */
 export function judgeErasure(run: Run, load: CoordinationLoad, logs: LogRecorder): void {
   if (load.history.purges.length === 0) return;
   const { world, roster } = run;

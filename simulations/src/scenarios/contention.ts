@@ -10,11 +10,11 @@ import type { TransactionLoad } from '../workload/coordination/transaction-load.
 import { awaitThat, transactionCluster, TransactionSetup } from './transaction-setup.ts';
 
 const KEYS = ['txn/1', 'txn/2', 'txn/3'];
-/** The longest that a function may take. */
+/** The longest time that a transaction's function may take. */
 const FUNCTION_MS = 480;
 const PUT_MS_MAX = 1000;
 const COMMIT_MS_MAX = 2000;
-/** By then the leaders have returned home. */
+/** The time that the leaders get to return home. */
 const SETTLE_MS = 5000;
 const CALM_MS = 3000;
 
@@ -45,9 +45,9 @@ export const contention: Scenario = {
 type Step = (app: Application, done: () => void) => void;
 
 class Contenders {
-  /** What begins meanwhile is judged. */
+  /** Whether the operations that begin now are judged. */
   isCalm = false;
-  /** The transactions in flight that must finish. */
+  /** The number of transactions in flight that must finish. */
   judged = 0;
   readonly #run: Run;
   readonly #load: TransactionLoad;

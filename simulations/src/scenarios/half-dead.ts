@@ -5,12 +5,12 @@ import type { ProcessId } from '../world/network.ts';
 import { ledBy } from './leaders.ts';
 
 const LOSS = 0.35;
-/** By then, leaders and clients have left the node for as long as its fault lasts. */
+/** The time within which leaders and clients must leave a faulty node. They stay away while its fault lasts. */
 const LEFT_MS_MAX = 15_000;
-/** Less than one retransmission. */
+/** The longest that a put may take, which leaves no time for a retransmission. */
 const LATENCY_MS_MAX = 200;
 const FLAPS = 5;
-/** The third wait is longer than the time between two flaps. */
+/** How often leadership returns to a flapping node. The third wait is longer than the time between two flaps. */
 const RETURNS = 2;
 
 const cluster = {
@@ -94,7 +94,7 @@ function expectPromptPuts(run: Run, fromUs: number): void {
   }
 }
 
-/** Returns the leader of a partition. */
+/** Forms the cluster, starts a load, and returns the leader of partition 1. */
 function begin(run: Run): ProcessId {
   run.form();
   run.awaitLeadersAtHome();

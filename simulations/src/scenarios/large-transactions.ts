@@ -12,7 +12,7 @@ import type { TransactionLoad } from '../workload/coordination/transaction-load.
 import { awaitThat, FINISH_MS_MAX, transactionCluster, TransactionSetup } from './transaction-setup.ts';
 
 const KEYS = Array.from({ length: 6 }, (_, place) => `txn/${place}`);
-/** Longer than a part takes to become stale. */
+/** The pause of a slow client, which is longer than a part takes to become stale. */
 const SLOW_MS = 600;
 
 export const largeTransactions: Scenario = {
@@ -63,7 +63,7 @@ function outlastDeadClient(run: Run, applications: Applications, load: Transacti
   awaitThat(run, () => !hasOpenTransactions(world), 'the last finish');
 }
 
-/** Home's leader hears no peer after the last part. So its `decide-parts` is accepted, and it does not learn that. */
+/** Deposes home's leader after the last part. It hears no peer, so it does not learn that its `decide-parts` is accepted. */
 function deposeDuringDecision(run: Run, applications: Applications, load: TransactionLoad): void {
   const { world } = run;
   const home = run.leaderOf(PARTS_HOME);

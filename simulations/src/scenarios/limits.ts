@@ -45,7 +45,7 @@ type SocketLimit =
   | 'unfinishedFrameBytesMax'
   | 'transferBytesMin'
   | `${'http' | 'redis'}${string}`;
-/** These follow the memory budget of a process. */
+/** The limits that follow the memory budget of a process. */
 type MemoryLimit =
   | 'retainedBytesPerNodeMax'
   | 'unwrittenBytesPerNodeMax'

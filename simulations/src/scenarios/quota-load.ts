@@ -14,13 +14,13 @@ import type { Run } from '../run/run.ts';
 import type { RandomStream } from '../world/random-stream.ts';
 
 const VALUE = new Uint8Array(90);
-/** Every key has a name of ten bytes. */
+/** The size of one key: a name of ten bytes, and its value. */
 const KEY_BYTES = 10 + VALUE.length;
 const QUOTAS = [
   { prefix: 'q/', keysMax: 120 },
   { prefix: 'q/a/', bytesMax: 40 * KEY_BYTES },
 ];
-/** The allowances under a small quota add up to half of it. */
+/** The highest usage, as a multiple of the quota. The allowances under a small quota add up to half of it. */
 const ALLOWED_SHARE = 1.5;
 const KEYS_PER_REQUEST_MAX = 2;
 const WRITERS = 3;

@@ -39,7 +39,7 @@ import { SlowReads } from './slow-reads.ts';
 const GROUP_RECORD_FORMAT = 1;
 /** A write into the memory of the system, which a power failure empties. */
 const WRITE_US = 50;
-/** The lookup of a flush, which does not hold up the event loop. */
+/** The range of times that a flush's lookup takes. It does not hold up the event loop. */
 const SLOW_LOOKUP_US = [500, 20_000] as const;
 
 type State = ReadonlyMap<string, Uint8Array>;

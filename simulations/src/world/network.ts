@@ -131,7 +131,7 @@ export class Network {
     this.#slow.set(linkOf(from, to), byUs);
   }
 
-  /** This share of the packets from here to there is lost, and retransmitted. */
+  /** Loses the fraction `loss` of the packets in one direction. They are retransmitted. */
   losePackets(from: ProcessId, to: ProcessId, loss: number): void {
     this.#lossy.set(linkOf(from, to), new LossyLink(this.#random, loss));
   }

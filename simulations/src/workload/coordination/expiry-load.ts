@@ -14,12 +14,12 @@ import type { Program } from './applications.ts';
 
 const TTL_MS_MAX = 1200;
 const KEYS_PER_BATCH = 30;
-/** The operations look at the latest few, which are around their deadlines. */
+/** How many of the latest creations the operations look at. Those are around their deadlines. */
 const RECENT = 24;
 
 interface Subject {
   readonly countdown: Countdown;
-  /** It names the keys and the lock. */
+  /** The text from which the keys and the lock take their names. */
   readonly tag: string;
   readonly group: GroupId;
   readonly lease: number | undefined;
@@ -41,7 +41,7 @@ export class ExpiryLoad implements Program {
     return this.sightings.filter(({ countdown }) => countdowns.has(countdown));
   }
 
-  /** Either keys with a TTL, or a lock with keys on its lease. */
+  /** Creates either keys with a TTL, or a lock with keys on its lease. */
   #create(app: Application, done: () => void): void {
     const { random, world } = app.host;
     const { layout } = app.core;
@@ -115,7 +115,7 @@ function resultOf(reply: Reply): Extract<Reply, { type: 'result' }>['result'] | 
   return reply instanceof Error || reply.type !== 'result' ? undefined : reply.result;
 }
 
-/** Undefined if the operation has failed. */
+/** Whether the reply shows that the key, lease or lock exists. Undefined if the operation has failed. */
 function showsPresence(reply: Reply): boolean | undefined {
   if (reply instanceof Error) return reply.code === 'lease-expired' ? false : undefined;
   if (reply.type === 'page') return reply.count > 0 || (reply.next === undefined ? false : undefined);

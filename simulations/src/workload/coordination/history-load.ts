@@ -18,7 +18,7 @@ import { nameOf } from './watch-load.ts';
 const PREFIXES = ['', 'ttl/', 'ttl/{a}', 'lease/', 'txn/'];
 const REQUESTS_PER_READ_MAX = 12;
 const LARGE_VALUE_BYTES = 12_000;
-/** Each value under this prefix is unique, and can be searched for in stored bytes. */
+/** The prefix of the keys whose values are unique, and so can be searched for in stored bytes. */
 export const SECRETS = 'secret/';
 const SECRET_KEYS = ['a', 'ab', 'b'].map((name) => SECRETS + name);
 
@@ -71,7 +71,7 @@ export class HistoryLoad implements Program {
     });
   }
 
-  /** A read follows at once, so that it may precede the sweep. */
+  /** Purges a random key or prefix. A read follows at once, so that it may precede the sweep. */
   #purge(app: Application, done: () => void): void {
     const { random } = app.host;
     const group = random.pick(app.groups);

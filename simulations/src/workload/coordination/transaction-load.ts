@@ -77,7 +77,7 @@ export class TransactionLoad implements Program {
     else app.submit(command, onReply);
   }
 
-  /** A large transaction on some of the keys, which may check one that it has read before. */
+  /** Commits a large transaction on some of the keys. It may check one that it has read before. */
   commitSomeInParts(app: Application, keys: readonly string[], done: () => void): void {
     const { random } = app.host;
     const some = (min: number, max: number): string[] => random.shuffle(keys).slice(0, random.int(min, max));
@@ -86,7 +86,7 @@ export class TransactionLoad implements Program {
     );
   }
 
-  /** A large transaction. The history omits its checks until it is known which of them it has skipped. */
+  /** Commits a large transaction. The history omits its checks until it is known which of them it has skipped. */
   commitInParts(
     app: Application,
     checked: readonly TransactionRead[],
