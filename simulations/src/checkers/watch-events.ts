@@ -1,10 +1,10 @@
 /**
- * A watcher receives the decided changes of its keys: in order, without a gap or a duplicate, and up to the last one. A state, at the
+ * A watcher receives the decided changes of its keys: in order, without an omission or a duplicate, and up to the last one. A state, at the
  * start or after a reset, is the result of a prefix of those changes, and the events after it continue from there. It may lack a key that
  * was overdue by then, whose removal is still to come.
  *
  * The checker does not read cursors. It keeps the positions in the list of changes at which the watcher can be, and each step must leave
- * at least one. A watch that is resumed from a cursor continues the same history, so a wrong cursor shows as a gap or a duplicate.
+ * at least one. A watch that is resumed from a cursor continues the same history, so a wrong cursor shows as an omission or a duplicate.
  */
 import type { LogMoment } from './log-moment.ts';
 

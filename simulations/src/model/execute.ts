@@ -27,17 +27,17 @@ export function execute(model: GroupModel, command: Command): boolean {
 /** Expires the overdue keys and leases that a command names, before it runs. Applies from cluster version 4. */
 export function expireNamed(model: GroupModel, command: Command): void {
   const expireClaims = (name: Uint8Array): void => {
-    for (const { lease } of model.queueOf(decodeUtf8(name)).reverse()) model.expireOutOfTurn(lease);
+    for (const { lease } of model.queueOf(decodeUtf8(name)).reverse()) model.expireOnAccess(lease);
   };
   if (command.type === 'idempotent') return expireNamed(model, command.command);
   if (command.type === 'distributed' || command.type === 'part') return;
-  if (KEY_COMMANDS.includes(command.type)) model.expireOutOfTurn(decodeUtf8(command.key));
+  if (KEY_COMMANDS.includes(command.type)) model.expireOnAccess(decodeUtf8(command.key));
   if (command.type === 'lock') expireClaims(command.key);
-  if ('lease' in command) model.expireOutOfTurn(command.lease);
+  if ('lease' in command) model.expireOnAccess(command.lease);
   for (const step of 'checks' in command ? [...command.checks, ...command.operations] : []) {
     if (step.type === 'lock') expireClaims(step.key);
-    else model.expireOutOfTurn(decodeUtf8(step.key));
-    if ('expiry' in step && step.expiry.type === 'lease') model.expireOutOfTurn(step.expiry.lease);
+    else model.expireOnAccess(decodeUtf8(step.key));
+    if ('expiry' in step && step.expiry.type === 'lease') model.expireOnAccess(step.expiry.lease);
   }
 }
 

@@ -139,11 +139,11 @@ export class GroupModel {
   }
 
   /** Expires an overdue key or lease before its timer fires. A leased key expires without its lease. */
-  expireOutOfTurn(resource: Resource): void {
+  expireOnAccess(resource: Resource): void {
     if (!this.#hidesOverdue) return;
     const lease = typeof resource === 'string' ? this.#leaseOfKey.get(resource) : undefined;
     if (lease !== undefined) {
-      if (!this.isGone(lease)) return this.expireOutOfTurn(lease);
+      if (!this.isGone(lease)) return this.expireOnAccess(lease);
       this.nextRevision();
       return this.remove(resource as string, 'expired');
     }

@@ -35,8 +35,8 @@ export interface Frame {
 export interface Ring {
   /** The members of each partition, from partition 1 on. */
   readonly partitions: readonly (readonly number[])[];
-  /** `turn` is the place on the ring, from 0 to 1. */
-  readonly keys: readonly { readonly key: Key; readonly turn: number; readonly partition: number }[];
+  /** `position` is the place on the ring, from 0 to 1. */
+  readonly keys: readonly { readonly key: Key; readonly position: number; readonly partition: number }[];
 }
 
 export interface NodeState {

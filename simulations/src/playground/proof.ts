@@ -23,11 +23,11 @@ export function firstFinding(operations: readonly RecordedOperation[]): Finding 
       atUs,
     );
   let finding: Finding | undefined;
-  for (let [low, high, probe] = [0, times.length, times.length - 1]; low < high; probe = (low + high) >> 1) {
-    const atUs = times[probe] as number;
+  for (let [low, high, middle] = [0, times.length, times.length - 1]; low < high; middle = (low + high) >> 1) {
+    const atUs = times[middle] as number;
     const type = verdictAt(invokedBy(atUs), atUs);
-    if (type === 'linearizable') low = probe + 1;
-    else [high, finding] = [probe, { type, atUs, proof: [] }];
+    if (type === 'linearizable') low = middle + 1;
+    else [high, finding] = [middle, { type, atUs, proof: [] }];
   }
   return finding?.type === 'violation'
     ? { ...finding, proof: minimize(invokedBy(finding.atUs), finding.atUs) }

@@ -210,7 +210,7 @@ export class Timeline {
       partitions: layout.groups.slice(1).map(({ members }) => members),
       keys: KEYS.map((key) => ({
         key,
-        turn: hashOf(key) / 2 ** 32,
+        position: hashOf(key) / 2 ** 32,
         partition: groupOfHash(hashOf(key), this.plan.partitions),
       })),
     });

@@ -9,7 +9,7 @@ export interface LongestOutage {
 
 export function longestOutage(run: Run, fromMs: number, toMs: number): LongestOutage {
   const times = [fromMs, ...run.load.acknowledgedMs.filter((atMs) => atMs > fromMs && atMs <= toMs), toMs];
-  const gaps = times.slice(1).map((atMs, place) => atMs - (times[place] as number));
+  const outages = times.slice(1).map((atMs, place) => atMs - (times[place] as number));
   // The clients gave up waiting long before.
-  return { longestMs: Math.max(...gaps), standsStill: (gaps.at(-1) ?? 0) > (toMs - fromMs) / 2 };
+  return { longestMs: Math.max(...outages), standsStill: (outages.at(-1) ?? 0) > (toMs - fromMs) / 2 };
 }

@@ -150,7 +150,7 @@ export interface Shape {
   readonly partitions: number;
 }
 
-interface Probe {
+interface Canary {
   readonly core: ClientCore;
   readonly keys: readonly Uint8Array[];
 }
@@ -176,7 +176,7 @@ const FORGOTTEN_MS_MAX = 3300;
 const FAULTY_MS_MIN = 1000;
 /** Of the operations that are needed, next to another one on their key. */
 const OVERLAPPING_SHARE_MIN = 0.03;
-const PROBE_PAUSE_US = 10_000;
+const CANARY_PAUSE_US = 10_000;
 /** Comparing states takes time. */
 const LOOK_MS = 20;
 
@@ -203,7 +203,7 @@ export class Run {
   readonly #complaints: string[] = [];
   readonly #verdicts: RunVerdict[] = [];
   #load: Workload | undefined;
-  #probe: Probe | undefined;
+  #canary: Canary | undefined;
   #figures: HistoryFigures | undefined;
   /** When the faults first were over. */
   #healedMs: number | undefined;
@@ -371,7 +371,7 @@ export class Run {
 
   /** Requires an acknowledged write in every group within the time; returns how long it took, milliseconds. */
   requireProgress(limitMs: number, when: string): number {
-    const { core, keys } = this.#openProbe();
+    const { core, keys } = this.#openCanary();
     const startMs = this.world.nowMs;
     const open = new Set(keys);
     const put = (key: Uint8Array): void => {
@@ -379,7 +379,7 @@ export class Run {
       if (leftMs <= 0) return;
       core.submit({ type: 'put', key, value: key }, leftMs, (outcome) => {
         // Its session may have expired while it was away; another put will do.
-        if (outcome instanceof Error) this.world.schedule.after(PROBE_PAUSE_US, () => put(key));
+        if (outcome instanceof Error) this.world.schedule.after(CANARY_PAUSE_US, () => put(key));
         else open.delete(key);
       });
     };
@@ -389,8 +389,8 @@ export class Run {
   }
 
   /** A client that is there from the first time on, and a key in every group. */
-  #openProbe(): Probe {
-    if (this.#probe !== undefined) return this.#probe;
+  #openCanary(): Canary {
+    if (this.#canary !== undefined) return this.#canary;
     const { core, clock } = this.world.client();
     // As the library does for an idle client, whose nodes may all be replaced meanwhile.
     const poll = (): void => {
@@ -405,12 +405,12 @@ export class Run {
     this.world.runUntil(() => layout !== undefined, RECOVERY_MS_MAX);
     this.require(layout !== undefined, 'a new client did not learn the layout');
     const keys = new Map<number, Uint8Array>();
-    for (let probe = 0; layout !== undefined && keys.size < this.world.options.partitions; probe += 1) {
-      const key = encodeUtf8(`probe-${probe}`);
+    for (let index = 0; layout !== undefined && keys.size < this.world.options.partitions; index += 1) {
+      const key = encodeUtf8(`probe-${index}`);
       keys.set(groupOfKey(layout, key), key);
     }
-    this.#probe = { core, keys: [...keys.values()] };
-    return this.#probe;
+    this.#canary = { core, keys: [...keys.values()] };
+    return this.#canary;
   }
 
   /** Ends the load and checks everything that holds for any run. */

@@ -20,7 +20,7 @@ const CALM_MS = 3000;
 
 export const contention: Scenario = {
   name: 'contention',
-  summary: 'greedy writers and reservations amid faults; afterwards every transaction gets its turn',
+  summary: 'greedy writers and reservations amid faults; afterwards every transaction finishes',
   ...transactionCluster,
   run(run) {
     const { world } = run;

@@ -14,9 +14,9 @@ const NEW_LEADER_MS_MAX = 4 * ELECTION_TIMEOUT_MS;
 /** Where nodes see that a leader has ended they need not miss it. */
 const SEEN_LEADER_CRASH_MS_MAX = 2 * ELECTION_TIMEOUT_MS;
 /** The longest time without an acknowledged write that the death of a leader may cause, milliseconds. */
-const LEADER_CRASH_GAP_MS_MAX = 1000;
+const LEADER_CRASH_OUTAGE_MS_MAX = 1000;
 /** A commit counts as hung after ten heartbeat rounds; then there is an election. */
-const STALLED_DISK_GAP_MS_MAX = 3000;
+const STALLED_DISK_OUTAGE_MS_MAX = 3000;
 
 export const leaderCrash: Scenario = {
   name: 'leader-crash',
@@ -42,7 +42,7 @@ export const leaderCrash: Scenario = {
       const limitMs = isKilled ? SEEN_LEADER_CRASH_MS_MAX : NEW_LEADER_MS_MAX;
       run.expect(run.world.runUntil(led, limitMs), `no new leader within ${limitMs} ms`);
       run.longest(isKilled ? 'new leader after a kill ms' : 'new leader after ms', run.world.nowMs - crashedMs);
-      run.requireProgress(LEADER_CRASH_GAP_MS_MAX, 'after the leader crashed');
+      run.requireProgress(LEADER_CRASH_OUTAGE_MS_MAX, 'after the leader crashed');
       run.longest('longest gap ms', run.world.nowMs - crashedMs);
       run.world.runFor(run.random.int(0, 1500));
       run.world.start(leader);
@@ -66,7 +66,7 @@ export const stalledDisk: Scenario = {
     run.world.runFor(1000);
     const leader = run.leaderOf(1);
     run.nemesis.slowDisk(leader, 20_000);
-    run.counts['longest gap ms'] = run.requireProgress(STALLED_DISK_GAP_MS_MAX, 'after the disk of the leader hung');
+    run.counts['longest gap ms'] = run.requireProgress(STALLED_DISK_OUTAGE_MS_MAX, 'after the disk of the leader hung');
     run.world.runFor(run.durationMs / 2);
     run.expect(run.leaderOf(1) !== leader, 'the node with the hung disk still leads');
     run.world.disk(leader).slowness = 1;
@@ -217,7 +217,7 @@ export const rollingRestart: Scenario = {
     for (const process of run.world.processes) {
       run.world.runFor(run.durationMs / 8);
       run.nemesis.crash(process);
-      run.requireProgress(LEADER_CRASH_GAP_MS_MAX, `while ${processName(process)} is down`);
+      run.requireProgress(LEADER_CRASH_OUTAGE_MS_MAX, `while ${processName(process)} is down`);
       run.world.start(process);
       run.requireWithin(3000, () => run.allHealthy(), `${processName(process)} did not come back`);
     }

@@ -1,6 +1,6 @@
 /**
- * Large transactions compete for their turns and for a few keys, beside small ones and snapshots. After the faults, a client dies during its
- * turn, and the transactions that wait for it must all commit. Then home's leader is deposed during a decision.
+ * Large transactions compete for a slot and for a few keys, beside small ones and snapshots. After the faults, a client dies in its
+ * slot, and the transactions that wait for it must all commit. Then home's leader is deposed during a decision.
  */
 import { PARTS_HOME } from '@kvorum/common/internal';
 import { hasOpenTransactions } from '../run/judge-coordination.ts';
@@ -69,7 +69,7 @@ function deposeDuringDecision(run: Run, applications: Applications, load: Transa
   const home = run.leaderOf(PARTS_HOME);
   const peers = world.processes.filter((process) => process !== home);
   const app = applications.running(applications.processes[1] as number) as Application;
-  // One reply grants the turn.
+  // One reply grants the slot.
   let repliesLeft = 1 + KEYS.length;
   world.onPoint = (process, what) => {
     if (process !== home || what !== 'reply: sent' || (repliesLeft -= 1) !== 0) return;

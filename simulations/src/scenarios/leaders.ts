@@ -124,7 +124,7 @@ export const shutdown: Scenario = {
 };
 
 /** Without an acknowledged write, whoever stood still before: an election and its news. */
-const STANDSTILL_GAP_MS_MAX = 400;
+const STANDSTILL_OUTAGE_MS_MAX = 400;
 
 export const standstills: Scenario = {
   name: 'standstills',
@@ -149,7 +149,7 @@ export const standstills: Scenario = {
       const { longestMs } = longestOutage(run, startMs, world.nowMs);
       run.longest('without a write after a standstill ms', longestMs);
       run.expect(
-        longestMs <= STANDSTILL_GAP_MS_MAX,
+        longestMs <= STANDSTILL_OUTAGE_MS_MAX,
         `no write for ${longestMs} ms after ${processName(process)} was paused at ${startMs / 1000} s`,
       );
       world.runFor(random.int(300, 700));

@@ -19,7 +19,7 @@ const SERVED_MS_MAX = 6000;
 /** A client at work asks for the layout every 5 s; one that has, knows where the last node to move is now. */
 const BETWEEN_MOVES_MS = 7000;
 /** As in new-addresses: another node leads and serves within this time. */
-const GAP_MS_MAX = 1000;
+const OUTAGE_MS_MAX = 1000;
 /** Operations at once. */
 const BURST = 24;
 /** Reads at once of a client that is served already. It may try the leader itself once more, which takes a second. */
@@ -92,7 +92,7 @@ export const allNodesMove: Scenario = {
       run.load.burst(BURST);
       const nextMs = world.nowMs + BETWEEN_MOVES_MS;
       while (world.nowMs < nextMs) {
-        run.longest('longest gap ms', run.requireProgress(GAP_MS_MAX, `after ${processName(process)} had moved`));
+        run.longest('longest gap ms', run.requireProgress(OUTAGE_MS_MAX, `after ${processName(process)} had moved`));
         world.runFor(random.int(200, 1000));
       }
     }

@@ -8,11 +8,11 @@ import { ELECTION_TIMEOUT_MS } from '../run/run.ts';
 import type { Run, Scenario } from '../run/run.ts';
 
 /** Another node leads and serves within this time, client retries included. */
-const GAP_MS_MAX = 1000;
+const OUTAGE_MS_MAX = 1000;
 /** The connections of a client carry nothing any more, and the leader is well: it finds out by a second of silence. */
-const SILENT_GAP_MS_MAX = 1500;
+const SILENT_OUTAGE_MS_MAX = 1500;
 /** A leader that stands still is replaced as one that died, and its clients hear of it from the others. */
-const STANDSTILL_GAP_MS_MAX = 600;
+const STANDSTILL_OUTAGE_MS_MAX = 600;
 
 /** After so long a silent link is given up. */
 const PEER_SILENCE_MS_MAX = defaultTimings.peerSilenceRoundsMax * defaultTimings.heartbeatRoundMs;
@@ -29,7 +29,7 @@ interface Trouble {
   /** Ends it. */
   readonly relieve?: (run: Run) => void;
   /** An acknowledged write in every group within this time of each strike. */
-  readonly gapMsMax: number;
+  readonly outageMsMax: number;
   /** Answered of what the load could do: 0.58 unless it is told. */
   readonly okShareMin?: number;
   readonly limits?: Partial<Limits>;
@@ -50,7 +50,7 @@ const troubles: readonly Trouble[] = [
       }
     },
     relieve: (run) => run.world.network.healAll(),
-    gapMsMax: GAP_MS_MAX,
+    outageMsMax: OUTAGE_MS_MAX,
   },
   {
     name: 'paused-leader',
@@ -60,7 +60,7 @@ const troubles: readonly Trouble[] = [
     relieve: (run) => {
       for (const process of run.world.processes) run.world.resume(process);
     },
-    gapMsMax: STANDSTILL_GAP_MS_MAX,
+    outageMsMax: STANDSTILL_OUTAGE_MS_MAX,
     okShareMin: 0.37,
   },
   {
@@ -70,7 +70,7 @@ const troubles: readonly Trouble[] = [
       const process = run.random.pick(run.world.processes);
       run.nemesis.jumpClock(process, run.random.int(-7_200_000, 7_200_000));
     },
-    gapMsMax: GAP_MS_MAX,
+    outageMsMax: OUTAGE_MS_MAX,
   },
   {
     name: 'slow-links',
@@ -80,7 +80,7 @@ const troubles: readonly Trouble[] = [
       const [a, b] = run.random.shuffle(run.world.processes) as [number, number];
       run.nemesis.slowLink(a, b, run.random.int(5, 80));
     },
-    gapMsMax: GAP_MS_MAX,
+    outageMsMax: OUTAGE_MS_MAX,
   },
   {
     name: 'silent-links',
@@ -101,14 +101,14 @@ const troubles: readonly Trouble[] = [
       const renewed = run.world.runUntil(() => !silent(), 2 * PEER_SILENCE_MS_MAX);
       run.expect(renewed, 'a silent link was not made again');
     },
-    gapMsMax: GAP_MS_MAX,
+    outageMsMax: OUTAGE_MS_MAX,
   },
   {
     name: 'half-open-connections',
     summary:
       "a node's client connections die silently; clients detect it, and use other nodes if it has no free connection",
     strike: (run, leader) => run.nemesis.halfOpen(leader),
-    gapMsMax: SILENT_GAP_MS_MAX,
+    outageMsMax: SILENT_OUTAGE_MS_MAX,
     okShareMin: 0.29,
     // One more than there are clients.
     limits: { clientConnectionsMax: 9 },
@@ -118,7 +118,7 @@ const troubles: readonly Trouble[] = [
     summary: 'a disk write fails; the node stops without acknowledging unpersisted data, and restarts',
     strike: (run, leader) => run.nemesis.failCommit(leader),
     relieve: restart,
-    gapMsMax: GAP_MS_MAX,
+    outageMsMax: OUTAGE_MS_MAX,
   },
   {
     name: 'full-disk',
@@ -128,7 +128,7 @@ const troubles: readonly Trouble[] = [
       run.expect(run.world.up.length === run.world.processes.length, 'a node ended because its disk was full');
       for (const process of run.world.processes) run.world.disk(process).full = false;
     },
-    gapMsMax: GAP_MS_MAX,
+    outageMsMax: OUTAGE_MS_MAX,
   },
   {
     name: 'damaged-disk',
@@ -144,13 +144,13 @@ const troubles: readonly Trouble[] = [
       run.count('damage found');
       run.nemesis.wipe(0, 1);
     },
-    gapMsMax: GAP_MS_MAX,
+    outageMsMax: OUTAGE_MS_MAX,
   },
   {
     name: 'wiped-disk',
     summary: 'a node restarts with an empty disk; it joins as a new node and never uses its old identity',
     strike: (run) => run.nemesis.wipe(2, run.random.int(0, 1)),
-    gapMsMax: GAP_MS_MAX,
+    outageMsMax: OUTAGE_MS_MAX,
   },
   {
     name: 'restart-storm',
@@ -159,14 +159,14 @@ const troubles: readonly Trouble[] = [
       const livesMs = Array.from({ length: run.random.int(3, 8) }, () => run.random.int(0, 250));
       run.nemesis.storm(leader, livesMs);
     },
-    gapMsMax: GAP_MS_MAX,
+    outageMsMax: OUTAGE_MS_MAX,
   },
   {
     name: 'new-addresses',
     summary: 'the nodes restart on new ports, one at a time; nodes and clients find them again',
     strike: (run, leader) => run.nemesis.move(leader),
     relieve: restart,
-    gapMsMax: GAP_MS_MAX,
+    outageMsMax: OUTAGE_MS_MAX,
   },
   {
     name: 'client-crashes',
@@ -176,13 +176,13 @@ const troubles: readonly Trouble[] = [
       const downMs = run.random.int(0, 500);
       run.nemesis.crashClient(client, downMs, () => run.load.crash(client, downMs));
     },
-    gapMsMax: GAP_MS_MAX,
+    outageMsMax: OUTAGE_MS_MAX,
   },
   {
     name: 'client-pauses',
     summary: 'clients are paused and resume with late timers; they accept the replies that arrived meanwhile',
     strike: (run) => run.nemesis.pauseClient(run.random.pick(run.load.processes), run.random.int(50, 1000)),
-    gapMsMax: GAP_MS_MAX,
+    outageMsMax: OUTAGE_MS_MAX,
   },
 ];
 
@@ -203,7 +203,7 @@ export const singleFaults: readonly Scenario[] = troubles.map((trouble) => ({
     while (run.world.nowMs < endMs) {
       run.world.runFor(run.random.int(200, 1500));
       trouble.strike(run, run.leaderOf(run.random.int(1, 2)));
-      run.longest('longest gap ms', run.requireProgress(trouble.gapMsMax, `after ${trouble.name}`));
+      run.longest('longest gap ms', run.requireProgress(trouble.outageMsMax, `after ${trouble.name}`));
       run.world.runFor(run.random.int(200, 3000));
       trouble.relieve?.(run);
     }
@@ -250,7 +250,7 @@ export const fullBacklog: Scenario = {
     const leader = run.leaderOf(1);
     const follower = run.random.pick(run.world.processes.filter((process) => process !== leader));
     run.nemesis.pause(follower, run.durationMs / 2);
-    run.longest('longest gap ms', run.requireProgress(GAP_MS_MAX, 'while a follower was paused'));
+    run.longest('longest gap ms', run.requireProgress(OUTAGE_MS_MAX, 'while a follower was paused'));
     run.world.runFor(run.durationMs);
     run.heal();
     const peer = nodeName(run.world.node(follower)?.id ?? 0);
@@ -275,7 +275,7 @@ export const slowReader: Scenario = {
     run.world.runFor(500);
     const [slow] = run.load.processes;
     if (slow !== undefined) run.nemesis.slowReader(slow, 3000);
-    run.longest('longest gap ms', run.requireProgress(GAP_MS_MAX, 'while a client did not read'));
+    run.longest('longest gap ms', run.requireProgress(OUTAGE_MS_MAX, 'while a client did not read'));
     run.world.runFor(run.durationMs);
     run.heal();
     run.finish({ okShareMin: 0.18 });

@@ -62,9 +62,9 @@ export function RingView({
   readonly shownKey: Key;
 }): JSX.Element {
   const shown = keys.find(({ key }) => key === shownKey)?.partition;
-  const at = (turn: number, radius: number): [number, number] => [
-    radius * Math.sin(2 * Math.PI * turn),
-    -radius * Math.cos(2 * Math.PI * turn),
+  const at = (position: number, radius: number): [number, number] => [
+    radius * Math.sin(2 * Math.PI * position),
+    -radius * Math.cos(2 * Math.PI * position),
   ];
   return (
     <div class="ring">
@@ -85,8 +85,8 @@ export function RingView({
             </g>
           );
         })}
-        {keys.map(({ key, turn }) => {
-          const [x, y] = at(turn, 52);
+        {keys.map(({ key, position }) => {
+          const [x, y] = at(position, 52);
           return (
             <text key={key} x={x} y={y}>
               {key}
