@@ -22,7 +22,7 @@ type Bounds = Readonly<Record<'left' | 'top' | 'right' | 'bottom', number>>;
 
 /** The least distance between two shapes. */
 const CLEARANCE = 2;
-const STEPS = Array.from({ length: 61 }, (_, index) => 3 * (index - 30));
+const STEPS = Array.from({ length: 61 }, (_, index) => 4 * (index - 30));
 /** The moves that a label may make, shortest first. */
 const MOVES = STEPS.flatMap((x) => STEPS.map((y): Point => [x, y])).sort((a, b) => Math.hypot(...a) - Math.hypot(...b));
 
