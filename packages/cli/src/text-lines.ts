@@ -20,7 +20,7 @@ const LINE_ENDING = /\r\n|\r|\n/g;
 export class TextLines {
   readonly #decoder = new SavedTextDecoder();
   readonly #lineBytesMax: number;
-  /** Undefined once the line is too long. */
+  /** The unfinished line; undefined once it is too long. */
   #line: string | undefined = '';
   #lineBytes = 0;
   #afterBareCr = false;

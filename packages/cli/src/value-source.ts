@@ -37,7 +37,7 @@ export class ValueSource {
     return bytes;
   }
 
-  /** Undefined unless `read` has taken the word for a file or standard input. */
+  /** Returns where a word's value came from, if `read` has taken it from a file or standard input. */
   originOf(word: Word): Origin | undefined {
     return this.#origins.get(word);
   }

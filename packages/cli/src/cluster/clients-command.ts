@@ -61,7 +61,7 @@ function cellsOf(group: ClientGroup): string[] {
   ];
 }
 
-/** Rounded down to the largest unit that fits twice. */
+/** Formats an age, rounded down to the largest unit that fits twice. */
 function showAge(ageMs: number): string {
   const unitMs = [86_400_000, 3_600_000, 60_000].find((each) => ageMs >= 2 * each) ?? 1000;
   return ageMs < 1000 ? '0s' : showDuration(ageMs - (ageMs % unitMs));

@@ -86,7 +86,7 @@ function parsePrefix(given: string | undefined): string | undefined {
   return prefix;
 }
 
-/** Returns undefined for no change, and null for a removal. */
+/** Parses a quota's flags. Returns undefined for no change, and null for a removal. */
 function parseLimits({ state, size, keys }: QuotaFlags): QuotaLimits | null | undefined {
   if ((size ?? keys) === undefined) return state && null;
   if (state === 'off') throw new UsageError('"off" removes the quota, and takes neither --size nor --keys');

@@ -44,7 +44,7 @@ interface Member extends Pick<NodeLayout, 'id' | 'zone' | 'leaving'> {
   readonly trouble: string | undefined;
   readonly replicas: number;
   readonly leaders: number;
-  /** Absent if the node is down, or of a release before 0.4. */
+  /** The node's memory use and budget. Absent if the node is down, or of a release before 0.4. */
   readonly memory: { readonly residentBytes: number; readonly budgetBytes: number } | undefined;
 }
 

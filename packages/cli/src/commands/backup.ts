@@ -223,7 +223,7 @@ async function verifyFile(file: string, context: CommandContext): Promise<Report
   };
 }
 
-/** `missing` has the keys whose links have no pages in the file. */
+/** Builds the report about a backup file. `missing` has the keys whose links have no pages in the file. */
 function outcomeOf({ output }: CommandContext, json: object, line: string, missing?: readonly Uint8Array[]): Report {
   if (missing === undefined) return { json, lines: [ok(output, line)] };
   return {

@@ -26,7 +26,7 @@ import { isTerminal } from '../style.ts';
 import { UsageError } from '../words.ts';
 import { idempotencyFlag } from './write-flags.ts';
 
-/** Only a dry run lists more of the keys that it would write. */
+/** The most keys that a preview lists. Only a dry run lists more of the keys that it would write. */
 const SHOWN_KEYS_MAX = 50;
 const SHOWN_VALUE_BYTES_MAX = 100;
 const PROGRESS_MS = 1000;
@@ -185,7 +185,7 @@ function summaryJson(prefix: Uint8Array, result: RevertPrefixResult, preview: bo
   };
 }
 
-/** Every byte that a shell or the prompt could misread is an escape. */
+/** Returns a `revert --prefix` command to copy. Every byte that a shell or the prompt could misread is an escape. */
 function commandOf(prefix: Uint8Array, goal: readonly string[], context: CommandContext): string {
   const word = Buffer.from(prefix)
     .toString('latin1')

@@ -17,7 +17,10 @@ import { UsageError } from '../words.ts';
 import type { WriteRequest } from './write-request.ts';
 import { argumentsOf, checksumOf, promptLineOf, quoteForShell, readsInput } from './write-request.ts';
 
-/** The printed key ends with a checksum, because the cluster cannot compare a repeat with an attempt that it has not received. */
+/**
+ * Matches a printed idempotency key. It ends with a checksum, because the cluster cannot compare a repeat with an attempt that it has
+ * not received.
+ */
 const WITH_CHECKSUM = /^(.*)\+([\da-f]{8})$/;
 
 const MAY_APPLY_TWICE = 'Running the original command again may apply it twice, even if a read shows no change.';
@@ -71,7 +74,7 @@ async function repeat<Result>(
   }
 }
 
-/** A cluster stores results per access token, so a repeat with another token would be a new write. */
+/** Returns the scope of an idempotency key: the cluster and the access token. A repeat with another token would be a new write. */
 function scopeOf({ clusterId }: Layout, { client }: CommandContext): string {
   return `${clusterId} ${accessTokenOf(client) ?? ''}`;
 }

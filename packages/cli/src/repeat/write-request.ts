@@ -18,15 +18,15 @@ export interface WriteRequest {
   readonly steps?: readonly Given[];
 }
 
-/** A string is the name of a command or a flag. */
+/** One word of a command. A string is the name of a command or a flag. */
 type Part = string | Word;
 
 const CHECKSUM_BYTES = 4;
 const PLAIN = /^[\w@./-][\w@.,:/+=-]*$/;
-/** A flag, a file or standard input, unless it is quoted or escaped. */
+/** Matches a word that means a flag, a file or standard input, unless it is quoted or escaped. */
 const SPECIAL = /^(?:--|@|-$)/;
 
-/** Covers the contents of files and standard input, and the `scope` in which the key is known. */
+/** Returns a write's checksum, which covers the contents of files and standard input, and the `scope` in which the key is known. */
 export function checksumOf(request: WriteRequest, values: ValueSource, scope: string): string {
   const bytesOf = (part: Part): Uint8Array =>
     typeof part === 'string' ? encodeUtf8(part) : (values.originOf(part)?.bytes ?? part.bytes);
@@ -53,7 +53,7 @@ export function promptLineOf(request: WriteRequest, values: ValueSource): string
   return [head, ...steps.map((step) => lineWord(encodeUtf8(step)))].join(' ');
 }
 
-/** For a POSIX shell, or for cmd.exe on Windows. */
+/** Quotes an argument for a POSIX shell, or for cmd.exe on Windows. */
 export function quoteForShell(argument: string): string {
   if (PLAIN.test(argument)) return argument;
   if (process.platform !== 'win32') return `'${argument.replaceAll("'", "'\\''")}'`;
@@ -64,7 +64,7 @@ function commandsOf({ given, steps }: WriteRequest): Part[][] {
   return (steps === undefined ? [given] : [{ ...given, operands: [] }, ...steps]).map(partsOf);
 }
 
-/** Omits the flags that do not affect what is written. */
+/** Returns a command's words, without the flags that do not affect what is written. */
 function partsOf({ spec, operands, flags }: Given): Part[] {
   const flagParts = spec.flags.flatMap((flag): Part[] => {
     const word = flags.get(flag.name);
@@ -88,7 +88,7 @@ function lineWord(bytes: Uint8Array): string {
   return PLAIN.test(text) ? text : `"${text.replaceAll(/"|\\(?!x[\da-f]{2})/g, '\\$&')}"`;
 }
 
-/** An argument with U+FFFD would be refused as not UTF-8. */
+/** Escapes bytes as a word. That includes U+FFFD, for which an argument would be refused as not UTF-8. */
 function escaped(bytes: Uint8Array): string {
   const text = showBytes(bytes).replaceAll('\ufffd', hexEscapes);
   return SPECIAL.test(text) ? hexEscapes(text.charAt(0)) + text.slice(1) : text;

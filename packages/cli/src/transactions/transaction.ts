@@ -53,7 +53,7 @@ export class Transaction {
     this.#steps.push(given);
   }
 
-  /** `given` is the `txn` command. */
+  /** Sends the steps and reports the result. `given` is the `txn` command. */
   async commit(given: Given, context: CommandContext): Promise<Report> {
     if (this.stepCount === 0) return { json: { command: 'txn', applied: true, results: [] }, lines: ['OK'] };
     const result = await writeOnce({ given, steps: this.#steps }, context, (call) => this.#atomic.commit(call));

@@ -4,28 +4,28 @@
 import { isUtf8 } from 'node:buffer';
 import { fromBase64 } from './entry.ts';
 
-/** Both tools pad their base64. */
+/** Whether the text is base64 with padding, as etcd and Consul write it. */
 export function isPaddedBase64(text: string): boolean {
   return text.length % 4 === 0 && fromBase64(text) !== undefined;
 }
 
-/** Many words are valid base64, but few decode to text. Numbers of four digits often do, so they do not count. */
+/** Whether base64 decodes to text, which few words do by chance. Numbers of four digits often do, so they do not count. */
 export function isEncodedText(text: string): boolean {
   const bytes = text.length % 4 === 0 && /^[\d+/]*[a-z]/i.test(text) ? fromBase64(text) : undefined;
   return bytes !== undefined && isUtf8(bytes) && !/[^\P{Cc}\t\r\n]/u.test(bytes.toString());
 }
 
-/** A word or a number such as "true" or "8080", which is valid base64 by chance. */
+/** Whether the text looks like a word or a number, such as "true" or "8080", which is valid base64 by chance. */
 export function isLikelyWord(text: string): boolean {
   return /^[a-z\d]+$/i.test(text) && !isEncodedText(text);
 }
 
 export class Base64Evidence {
-  /** True while there are no texts. */
+  /** Whether all texts so far are valid base64. */
   isAllValid = true;
   /** The first text that is valid base64. */
   example: string | undefined;
-  /** No word ends in "=", so one such text that decodes to text is strong evidence. */
+  /** Whether a text ends in "=" and decodes to text. No word does, so one is strong evidence. */
   hasPaddedText = false;
   #count = 0;
   #encodedTexts = 0;

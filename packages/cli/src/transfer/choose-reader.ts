@@ -31,7 +31,10 @@ export interface Choice extends RecordOrigin {
 
 type JsonObject = Readonly<Record<string, unknown>>;
 
-/** An object begins with a name, so "{tag}key,value" is a table, and so is a text under the title "[2024] Prices". */
+/**
+ * Matches the start of JSON. An object begins with a name, so "{tag}key,value" is a table, and so is a text under the title "[2024]
+ * Prices".
+ */
 const JSON_START =
   /^(?!\s*\[[\w :./-]+\]\s*\S)\s*(?:\/\/.*[\r\n]\s*)*(?:\/\*[^]{0,999}?\*\/\s*)?(?:\{\s*(?:["'“}/]|\w+\s*:\s|$)|\[\s*(?:[{["/\d-]|true|false|null|\]\s*$|$))/;
 const TEXT_BEFORE_JSON = /^\s*([^,;|\t\r\n]{1,999})[\r\n]\s*(?:\[\s*)?\{\s*"/;
@@ -40,12 +43,12 @@ const LISTING_START =
   /^\s*\{\s*(?:"(?:count|more|next|command)"\s*:\s*"?[\w-]+"?\s*,\s*)*"(header|kvs|entries|results)"\s*:\s*(?:\[\s*)?/;
 const ETCD_HEADER = /^\s*\{\s*"header"\s*:\s*\{\s*"(?:cluster_id|clusterId|member_id|raft_term)"/;
 const EMPTY_LISTING = /^\s*\{\s*"entries"\s*:\s*\[\s*\]\s*(?:\}|,\s*"(?:folders|next)")/;
-/** Consul indents with tabs, unlike the filters that could have decoded its values. */
+/** Matches the start of Consul's export. Consul indents with tabs, unlike the filters that could have decoded its values. */
 const CONSUL_EXPORT = /^\[\r?\n\t\{\r?\n\t\t"key": .*\r?\n\t\t"flags": /;
 const KEY_COMMANDS: readonly unknown[] = ['get', 'scan', 'keys', 'put', 'history', 'watch'];
 const RECORD_MEMBERS = new Set([...KEY_NAMES, ...VALUE_NAMES, ...BOOKKEEPING, ...optionalFields]);
 
-/** Throws a BadInput. */
+/** Chooses the reader for an input that begins with `head`. Throws a BadInput. */
 export function chooseReader(head: string, options: InputOptions): Choice {
   const { format, keyColumn, valueColumn, noHeader } = options;
   const hasColumns = noHeader === true || keyColumn !== undefined || valueColumn !== undefined;
@@ -86,7 +89,7 @@ function chooseJson(head: string, { format }: InputOptions): Choice {
   return { known: format, plain: 'jsonl', container: 'lines', warnings, open: linesReader };
 }
 
-/** An object with other members than a listing's is one of keys. */
+/** Returns the kind of listing that the input is, if any. An object with further members is a map of keys instead. */
 function listingOf(head: string, whole: JsonObject | undefined): Listing | undefined {
   const listing = resembledListing(head);
   if (listing === undefined || ETCD_HEADER.test(head)) return listing;

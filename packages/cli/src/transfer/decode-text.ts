@@ -67,7 +67,7 @@ function binaryProblem(sample: Buffer): string | undefined {
   return content && 'a gzip file; decompress it first: gunzip < FILE | kvorum client import -';
 }
 
-/** Undefined unless the bytes begin a gzip file. */
+/** Decompresses the start of a gzip file. Returns undefined for other bytes. */
 function gunzipStart(sample: Buffer): Buffer | undefined {
   try {
     return sample[0] === 0x1f && sample[1] === 0x8b

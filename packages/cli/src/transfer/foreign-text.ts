@@ -14,7 +14,7 @@ const REDIS_PORT =
 const ETCD_TEXT = `looks like the text that etcdctl prints, with keys and values on separate lines; run: ${FROM_ETCD}`;
 const ETCD_2_FILTER = `jq '.. | objects | select(has("value")) | {key, value, ttlSeconds: .ttl}'`;
 
-/** No table begins like these. */
+/** The signatures of foreign output that no table begins with. */
 const certainTexts: Signatures = [
   [
     /^(?:#TS:\d+\r?\n)?\*\d+\r?\n\$\d+\r?\n/,
@@ -29,7 +29,7 @@ const certainTexts: Signatures = [
   [/^\s*(?:retry: \d+|event: \w+)\r?\n/, `is a stream of events, not a list of keys; ${USE_EXPORT}`],
 ];
 
-/** A title or a row could look like these, so they count only without a header. */
+/** The signatures that a title or a row could match too. They count only without a header. */
 const likelyTexts: Signatures = [
   [/^HTTP\/[\d.]+ \d{3}\b/, 'begins with HTTP headers; save only the body, for example with curl without -i'],
   [
@@ -74,7 +74,10 @@ const possibleObjects: Signatures = [
 
 const HEADER = /(?:^|[,;|\t])[ "]*(?:key|value)[ "]*(?:[,;|\t]|$)/im;
 
-/** Returns warnings, or throws a BadInput. `isDescribed` tells that the user has named the format or the columns. */
+/**
+ * Checks that a table is not another program's output. Returns warnings, or throws a BadInput. `isDescribed` tells that the user has
+ * named the format or the columns.
+ */
 export function checkIsTable(head: string, isDescribed: boolean): string[] {
   const sample = head.slice(0, SAMPLE_LENGTH);
   refuseAny(certainTexts, sample);
@@ -83,7 +86,7 @@ export function checkIsTable(head: string, isDescribed: boolean): string[] {
   return warnOfAny(possibleTexts, sample);
 }
 
-/** For JSON that does not begin with a record. Returns warnings, or throws a BadInput. */
+/** Checks that JSON which does not begin with a record is not another program's output. Returns warnings, or throws a BadInput. */
 export function checkIsPlainJson(head: string): string[] {
   const sample = head.slice(0, SAMPLE_LENGTH);
   refuseAny(certainObjects, sample);

@@ -26,7 +26,7 @@ export function arrayReader(onRecord: OnRecord): RecordReader {
   return readerOf(recordVisitor(2, onRecord));
 }
 
-/** Records that span lines, as `jq .` prints them. */
+/** Reads records that span lines, as `jq .` prints them. */
 export function recordsReader(onRecord: OnRecord): RecordReader {
   return readerOf(recordVisitor(1, onRecord));
 }
@@ -35,7 +35,7 @@ export function recordsReader(onRecord: OnRecord): RecordReader {
 export interface Listing {
   readonly recordsName: string;
   readonly otherNames: readonly string[];
-  /** The member of a page that is not the last. */
+  /** The name of the member that says that more pages follow. */
   readonly moreName: string;
   readonly incomplete: string;
   readonly remedy: string;
@@ -124,7 +124,10 @@ export function linesReader(onRecord: OnRecord): RecordReader {
   };
 }
 
-/** Undefined unless parsing loses nothing: the key and value are strings, the other members are simple, and no name comes twice. */
+/**
+ * Reads a record with `JSON.parse`, if that loses nothing: the key and value are strings, the other members are simple, and no name
+ * comes twice.
+ */
 function plainMembers(text: string): Members | undefined {
   let record: Record<string, unknown> | null;
   try {

@@ -56,7 +56,10 @@ export async function readEntries(
   }
 }
 
-/** An application's own records may have a member such as `flags`. If the head shows that they are not base64, they are text. */
+/**
+ * Changes the choice to plain text if the head shows that the records are not base64. An application's own records may have a member
+ * such as `flags`.
+ */
 function withPlainText(choice: Choice, head: string): Choice {
   if (choice.known !== undefined || choice.container === 'array' || !/flags|revision|index/i.test(head)) return choice;
   const decoder = new RecordDecoder(choice, () => undefined);

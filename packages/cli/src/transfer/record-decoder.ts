@@ -32,17 +32,20 @@ export interface RecordOrigin {
   readonly known: Format | undefined;
   /** The format that takes these records as text. */
   readonly plain: Format;
-  /** `export` writes lines, and Consul an array. */
+  /** What holds the records. `export` writes lines, and Consul an array. */
   readonly container?: 'lines' | 'array';
 }
 
-/** The records have the members of etcd or Consul, but not their base64. */
+/** The error for records that have the members of etcd or Consul, but not their base64. */
 export class NotEncoded extends BadInput {}
 
 export class RecordDecoder {
   readonly #origin: RecordOrigin;
   readonly #onEntry: OnEntry;
-  /** Decided by a tool's first record, because a filter may have decoded the keys and values and kept the other members. */
+  /**
+   * Whether each tool's records are base64. Its first record decides, because a filter may have decoded the keys and values and kept the
+   * other members.
+   */
   readonly #isEncoded: Partial<Record<Tool, boolean>> = {};
   /** The tool of the records that have its members and were not decoded as its own. */
   #undecoded: Tool | undefined;
@@ -65,7 +68,7 @@ export class RecordDecoder {
     return this.#isEncoded.etcd ? 'etcd' : this.#isEncoded.consul ? 'consul' : plain;
   }
 
-  /** Throws a BadInput. */
+  /** Decodes one record. Throws a BadInput. */
   readonly add = (members: Members, line: number): void => {
     const keyName = KEY_NAMES.find((name) => typeof members[name] === 'string');
     const valueName =
@@ -103,7 +106,7 @@ export class RecordDecoder {
     this.#noteLeftOut(members, [keyName, valueName], origin);
   };
 
-  /** Returns warnings. Throws a BadInput if a tool's base64 would be stored as text. */
+  /** Ends the input, and returns warnings. Throws a BadInput if a tool's base64 would be stored as text. */
   end(): string[] {
     const doubt = this.#checkEvidence();
     const { etcd, etcdValues, absent, nulls, leased, flagged, locked, changes } = this.#counts;

@@ -7,7 +7,10 @@ import { BadInput } from './entry.ts';
 
 export type Tool = 'etcd' | 'consul';
 
-/** PowerShell, .NET and Consul's HTTP API capitalize the names. Kvorum's HTTP API has other names for binary data. */
+/**
+ * The names of the member that holds the key. PowerShell, .NET and Consul's HTTP API capitalize the names. Kvorum's HTTP API has other
+ * names for binary data.
+ */
 export const KEY_NAMES = ['key', 'Key', 'keyBase64'];
 export const VALUE_NAMES = ['value', 'Value', 'valueBase64'];
 
@@ -15,7 +18,7 @@ const ETCD_NAMES = ['create_revision', 'mod_revision', 'createRevision', 'modRev
 const CONSUL_NAMES = ['CreateIndex', 'ModifyIndex', 'LockIndex'];
 const OWN_NAMES = ['command', 'encoding', 'keyEncoding', 'keyBase64', 'valueBase64', 'ttlMs'];
 
-/** These members describe the source's log or the command that printed the record. No import can keep them. */
+/** The members that describe the source's log or the command that printed the record. No import can keep them. */
 export const BOOKKEEPING = ['command', 'found', 'version', ...ETCD_NAMES, ...CONSUL_NAMES];
 
 export const USE_EXPORT = 'use the output of "kvorum client export"';
@@ -30,7 +33,7 @@ export function isOwnRecord(members: Members): boolean {
   return OWN_NAMES.some((name) => members[name]);
 }
 
-/** How `get`, `mget` and the HTTP API list a key that does not exist. */
+/** Whether the record is how `get`, `mget` and the HTTP API list a key that does not exist. */
 export function isAbsentKey(members: Members): boolean {
   return members['found'] === 'false' || members['version'] === '0';
 }

@@ -7,7 +7,7 @@ import { quote } from './entry.ts';
 
 const LABEL =
   /^\W*(?:(?:grand|sub)[ -]?)?(?:totals?|totale|totaal|totalt|sum|summa|summe|gesamt\w*|somme|suma|итого|合計|合计|总计)(?:\W*$| )|\S (?:sub)?total\W*$/iu;
-/** With fewer rows, a value is often their sum by chance, as in 1, 2, 3. */
+/** The fewest rows whose sum counts as a total. With fewer, a value is often their sum by chance, as in 1, 2, 3. */
 const SUMMANDS_MIN = 3;
 const NAMED_MAX = 3;
 

@@ -71,7 +71,7 @@ const TEXT_FRAME_REASON = 'protocol error: the server sent a text frame';
 
 const clock = new SystemClock();
 const records = new PartialRecords(clock, CLIENT_RECORD_POLL_MS);
-/** All clients of the process share one resolver, because they share the threads that run the lookups. */
+/** The resolver of host names. All clients of the process share it, because they share the threads that run the lookups. */
 const resolver = new HostResolver(clock, (host, options, done) => dns.lookup(host, options, done));
 
 /** The `Dialer` port, implemented with WebSockets. */

@@ -86,7 +86,7 @@ export function checkLimit(limit: unknown = Infinity): number {
 
 /** Holds the copies of keys and values while their operations are in flight. */
 const arena = new Arena();
-/** Text up to this length is faster to copy in a loop than to encode with Buffer. */
+/** The length up to which text is faster to copy in a loop than to encode with Buffer. */
 const SHORT_TEXT = 48;
 
 /** Converts a key or value to bytes. It copies an array, because the caller may change it while the operation is in flight. */
@@ -103,7 +103,7 @@ function toBytes(value: unknown, what: string): Uint8Array {
   throw badArgument(`${what} must be a string or a Uint8Array`, value);
 }
 
-/** Returns undefined unless the text is all ASCII. */
+/** Encodes ASCII text. Returns undefined for any other. */
 function asciiBytes(text: string): Uint8Array | undefined {
   const bytes = arena.allocate(text.length);
   for (let i = 0; i < text.length; i += 1) {
@@ -196,7 +196,7 @@ export function checkSeeds(servers: unknown = DEFAULT_SERVER): Seed[] {
   });
 }
 
-/** A `URL` omits the default port of its scheme. */
+/** Returns a URL as text, with the default port of its scheme, which `href` omits. */
 function textOfUrl({ href, origin, port, protocol }: URL): string {
   if (port !== '' || href !== `${origin}/`) return href;
   return `${origin}:${protocol === 'wss:' || protocol === 'https:' ? 443 : 80}`;

@@ -14,7 +14,7 @@ export { ALL_GROUPS, type BackupEntry, type Block, encodeBlock } from '../core/b
 const TEXT_SAMPLE_BYTES = 256;
 const WHITESPACE = [0x09, 0x0a, 0x0d];
 
-/** Throws a KvorumError, which names the offset, if the input is not a backup or is corrupt. */
+/** Yields the blocks of a backup. Throws a KvorumError, which names the offset, if the input is not a backup or is corrupt. */
 export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Block, void, undefined> {
   let rest: Uint8Array = new Uint8Array();
   let offset = 0;

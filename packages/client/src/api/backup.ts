@@ -76,7 +76,7 @@ interface Settings extends ExportSettings {
 type Blocks<Result> = AsyncGenerator<Uint8Array, Result, undefined>;
 
 /**
- * An attempt that ends in `conflict` has paused the writers for nothing, so a backup stops after a few of them. A lost cluster snapshot
+ * The limit on a backup's attempts that end in `conflict`, each of which has paused the writers for nothing. A lost cluster snapshot
  * gets the usual number of attempts, because a rolling restart may lose one with each node.
  */
 const CONFLICTS_MAX = 3;
@@ -177,7 +177,10 @@ function isObstacle(error: unknown): error is KvorumError {
   return error instanceof KvorumError && error.code !== 'cancelled' && (error.retryable || hasNoInstant(error));
 }
 
-/** A node that has not yet learned of a finalize refuses like an older cluster. */
+/**
+ * Whether the error means that the cluster has no cluster snapshots. A node that has not yet learned of a finalize refuses like an
+ * older cluster.
+ */
 function hasNoSnapshots({ code }: KvorumError, layout: Layout): boolean {
   return code === 'unsupported' || (code === 'unsupported-version' && !hasDistributed(layout));
 }
@@ -213,7 +216,7 @@ export interface BackupFacts {
   readonly keys: number;
   /** Present if a key has a TTL. */
   readonly hasTtls?: true;
-  /** Present if a key is hidden. */
+  /** Whether the backup has a hidden key. */
   readonly hasHiddenKeys?: true;
   /** The keys whose links have no pages. Present if there is one. */
   readonly missing?: readonly Uint8Array[];

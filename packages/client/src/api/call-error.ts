@@ -14,13 +14,13 @@ const SHOWN_KEY_LENGTH_MAX = 100;
 /** Control characters that JSON leaves unescaped, line separators and bidirectional overrides. */
 const INVISIBLE = /[\x7f-\x9f\u2028-\u202e\u2066-\u2069]/g;
 
-/** Capturing a stack costs more than a call. When many calls fail in one turn, as in an outage, those beyond this number get no stack. */
+/** The most errors that get a stack in one turn. Capturing a stack costs more than a call, and many calls fail at once in an outage. */
 const STACKS_PER_TURN_MAX = 1024;
 let stacksInTurn = 0;
 /** The copies that already have a stack. A call of several steps copies its error at each step, but counts only once against the limit. */
 const copiesWithStack = new WeakSet<object>();
 
-/** The errors of these calls already name a server and its state, and are displayed as that server's status. */
+/** The calls whose errors already name a server and its state, and are displayed as that server's status. */
 const ABOUT_SERVERS = new Set(['connect', 'ready', 'inspect']);
 
 /** Errors that a function of the application has thrown. */

@@ -25,7 +25,7 @@ export interface Boundary {
   iterate<Items extends AsyncIterator<unknown>>(operation: string, key: unknown, items: Items, kind?: CallKind): Items;
 }
 
-/** `close` treats an iterator as abandoned if its consumer has not asked for another item within this time. */
+/** How long a consumer may take to ask for another item before `close` treats its iterator as abandoned. */
 const READING_PAUSE_MS_MAX = 250;
 
 /** A boundary that does nothing, for the steps of a call that has already been admitted. */
@@ -58,7 +58,10 @@ export class Calls implements Boundary {
     return this.#isDraining;
   }
 
-  /** Calls from a body of `run` are still admitted, so that it can finish. So are calls from the listeners of a signal that a drain hook aborts. */
+  /**
+   * Whether a new call is refused because the client is closing. Calls from a body of `run` are still admitted, so that it can finish.
+   * So are calls from the listeners of a signal that a drain hook aborts.
+   */
   get isRefusing(): boolean {
     return this.#isDraining && !this.#isInHooks && enclosingBodies(this).length === 0;
   }

@@ -12,7 +12,7 @@ import { EventStream } from './event-stream.ts';
 import { lastingFailure } from './seed-failure.ts';
 import type { OpenTransport, Transport } from './transport.ts';
 
-/** If the seeds fail differently, the first of these describes the error. */
+/** The symptoms of failed dials, by precedence. If the seeds fail differently, the first of these describes the error. */
 const SYMPTOMS = ['connection-limit', 'local-port', 'no-server'] as const;
 
 export class Connections {

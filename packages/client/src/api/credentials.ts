@@ -102,8 +102,8 @@ function fromVariable({ noun, parse }: Kind, variable: string, env: Environment)
 }
 
 /**
- * Builds a new TLS context only when a file has changed. A certificate and its key are replaced one after the other, so while they
- * mismatch, the last context stays in use.
+ * Returns a source of TLS contexts, which builds a new one only when a file has changed. A certificate and its key are replaced one
+ * after the other, so while they mismatch, the last context stays in use.
  */
 function secureContextOf(ca?: Source, cert?: Source, key?: Source): () => SecureContext {
   let current: { readonly pems: string; readonly context: SecureContext } | undefined;

@@ -15,7 +15,7 @@ export const FROM_CONSUL = 'consul kv export | kvorum client import -';
 const SIGNATURE_BYTES = 300;
 const DECOMPRESS = 'decompress it first';
 
-/** The patterns match hexadecimal digits. */
+/** The known kinds of file. Each pattern matches the first bytes as hexadecimal digits. */
 const kinds: readonly (readonly [RegExp, name: string, remedy: string])[] = [
   [/^1f8b/, 'a gzip file', `${DECOMPRESS}, for example with "gunzip < FILE"`],
   [/^28b52ffd/, 'a Zstandard file', `${DECOMPRESS}, for example with "zstd -d < FILE"`],

@@ -15,7 +15,7 @@ const REMEMBERED_TURNS = 32;
 export interface Turn {
   readonly holder: Holder;
   readonly onStart: () => void;
-  /** Undefined while the turn waits. */
+  /** When the slot was granted; undefined while the request waits. */
   startMs?: number;
 }
 
@@ -23,7 +23,7 @@ export interface Turn {
 export class Gate {
   readonly #subject: string;
   readonly #waiting = new Set<Turn>();
-  /** The durations of the recent turns, keyed by turn number and summed by holder. */
+  /** How long the recent slots were held, keyed by their number and summed by holder. */
   readonly #usedMs = new Shares<number>();
   #turns = 0;
   readonly #running = new Set<Turn>();
@@ -31,8 +31,8 @@ export class Gate {
   readonly #spares: readonly number[];
 
   /**
-   * `subject` names the requests in a refusal. A turn is not interrupted, so a holder that runs none may exceed the places: by `spares[0]`
-   * if its token runs none, and so on for each level.
+   * `subject` names the requests in a refusal. A request is not interrupted, so a holder that runs none may exceed `capacity`: by
+   * `spares[0]` if its token runs none, and so on for each level.
    */
   constructor(places: number, subject: string, spares: readonly number[] = []) {
     this.#places = places;
@@ -44,7 +44,7 @@ export class Gate {
     return this.#waiting.size > 0;
   }
 
-  /** Rejects with `busy` if the work does not get a slot within `waitMs`. */
+  /** Runs `work` in a slot. Rejects with `busy` if it gets none within `waitMs`. */
   async run<Result>(account: ClientAccount, waitMs: number, work: () => Result | Promise<Result>): Promise<Result> {
     let turn: Turn | undefined;
     let timer: NodeJS.Timeout | undefined;
@@ -65,7 +65,7 @@ export class Gate {
     }
   }
 
-  /** Calls `onStart` when the turn gets a slot, which may be at once. The caller must call `leave` exactly once. */
+  /** Asks for a slot, and calls `onStart` when it is granted, which may be at once. The caller must call `leave` exactly once. */
   enter(holder: Holder, onStart: () => void): Turn {
     const turn = { holder, onStart };
     if (this.#hasPlaceFor(turn)) this.#start(turn);
@@ -73,7 +73,7 @@ export class Gate {
     return turn;
   }
 
-  /** Frees the turn's slot, or stops waiting for one. */
+  /** Frees the slot, or stops waiting for it. */
   leave(turn: Turn): void {
     if (turn.startMs === undefined) return void this.#waiting.delete(turn);
     this.#running.delete(turn);

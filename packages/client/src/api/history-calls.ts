@@ -45,7 +45,7 @@ export interface HistoryEntry {
    * Always false for a change before cluster version 4.
    */
   readonly isPreviousMissing: boolean;
-  /** Pass it as `cursor`, with the same key or prefix, to get the entries after this one. */
+  /** The entry's position in the history. Pass it as `cursor`, with the same key or prefix, to get the entries after this one. */
   readonly cursor: string;
 }
 
@@ -57,7 +57,7 @@ export interface RevertOptions extends CallOptions, IdempotencyOptions {
 }
 
 export interface RevertResult {
-  /** `delete` if the version that was reverted to is a deletion or an expiry. */
+  /** The kind of the new change: `delete` if the version that was reverted to is a deletion or an expiry. */
   readonly type: 'put' | 'delete';
   /** The version of the new change. */
   readonly version: Version;

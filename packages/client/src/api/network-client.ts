@@ -252,7 +252,7 @@ export class NetworkClient implements Client {
     return traceCall(method, (this.#send<Result>).bind(this, method, key, create, options, convert));
   }
 
-  /** The context counts a single operation and names its error, without a second promise. */
+  /** Sends a single operation. The context counts it and names its error, without a second promise. */
   #send<Result>(
     method: string,
     key: Bytes,

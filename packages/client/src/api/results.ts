@@ -70,7 +70,10 @@ export function servedBy(
   return ageMs === undefined ? by : { ageMs, ...by };
 }
 
-/** All results share this getter. V8 gives each object with its own getter function a new hidden class, which outlives the object for long. */
+/**
+ * The getter of `text`, which all results share. V8 gives each object with its own getter function a new hidden class, which outlives
+ * the object for long.
+ */
 function text(this: { readonly value: Uint8Array | undefined }): string | undefined {
   return this.value && textDecoder.decode(this.value);
 }
@@ -92,10 +95,10 @@ export function withCounterJson<T extends { readonly value: bigint }>(result: T)
   return Object.defineProperty(result, 'toJSON', counterJson);
 }
 
-/** A value need not be text. Invalid UTF-8 is decoded as U+FFFD. */
+/** The decoder of `text`. A value need not be text, so invalid UTF-8 becomes U+FFFD. */
 export const textDecoder: { decode(bytes: Uint8Array): string } = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** Decoding this many bytes costs about as much as defining a getter. */
+/** The longest value that is decoded at once, which costs about as much as defining a getter. */
 const SHORT_BYTES_MAX = 128;
 const SHOWN_TEXT_LENGTH_MAX = 1000;
 

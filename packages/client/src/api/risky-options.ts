@@ -72,7 +72,7 @@ const isOtherAddress: Test = (value) =>
 const UNIT = '(?:in)?(?:ms|millis|milliseconds|s|secs?|seconds|minutes|hours|days)?';
 const COMPARED = '(?:version|versionstamp|value|rev|revision|etag|index)';
 
-/** Each pattern lists whole names, in lowercase and without punctuation. */
+/** The rules that recognize risky options. Each pattern lists whole names, in lowercase and without punctuation. */
 const RULES = (
   [
     ['lifetime', `(?:p?ttl|timetolive|maxage|life(?:time|span)|validfor|deleteafter)${UNIT}`, isSet],
@@ -133,10 +133,10 @@ const RULES = (
   ] satisfies [Risk, string, Test][]
 ).map(([risk, names, asks]) => ({ risk, pattern: new RegExp(`^(?:${names.replaceAll(' ', '|')})$`), asks }));
 
-/** A name that is one typing error away from one of these counts as that one. */
+/** The names whose misspellings are recognized, up to one typing error. */
 const SPELLINGS = ['ttlms', 'keepttl', 'lease', 'guard', 'expectedversion', 'idempotencykey', 'servers', 'tokenfile'];
 
-/** These are no typing errors. */
+/** The words that are close to one of `SPELLINGS`, but are no typing errors. */
 const WORDS = /^(?:leases|leash|least|leave|guards)$/;
 
 /** Returns the one of `risks` that ignoring the option would run. `follows` tells which options the call has and honours. */

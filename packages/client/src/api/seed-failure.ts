@@ -5,7 +5,7 @@ import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import type { DialTrouble } from '../adapters/dial-trouble.ts';
 
-/** Returns undefined while any seed has not failed, or if all failures may be transient. */
+/** Returns the failure of the seeds that waiting will not fix; undefined while any seed has not failed, or if all failures may be transient. */
 export function lastingFailure(
   seeds: readonly Address[],
   troubleAt: (seed: Address) => DialTrouble | undefined,

@@ -8,9 +8,9 @@ import type { Seen } from '../core/index.ts';
 import { badRequest } from './arguments.ts';
 
 const FORMAT = 1;
-/** Formats are numbered consecutively. A first byte above this indicates arbitrary text, not a token of a newer release. */
+/** The highest first byte that counts as the format of a newer release. A higher one indicates arbitrary text. */
 const NEWER_FORMAT_MAX = 15;
-/** No group reaches a revision this high. */
+/** The bound on a session token's revisions, which no group reaches. */
 const REVISION_MAX = 2 ** 52;
 const CLUSTER_ID_BYTES_MAX = 64;
 const TOKEN_CHARACTERS_MAX = 32 * 1024;
@@ -22,7 +22,7 @@ export function formatToken({ clusterId, revisions }: Seen): string {
   return Buffer.from(writer.finish()).toString('base64url');
 }
 
-/** Throws a KvorumError if the argument is not a valid session token. @internal */
+/** Decodes a session token. Throws a KvorumError if it is not valid. @internal */
 export function parseToken(token: unknown): Seen {
   if (typeof token !== 'string' || token.length > TOKEN_CHARACTERS_MAX || !/^[\w-]+$/.test(token)) throw noToken();
   try {

@@ -46,7 +46,7 @@ export function traceCall<Result>(operation: string, start: () => Promise<Result
   return begin(operation, (trace) => step(trace, start, () => true));
 }
 
-/** An iteration is one call, from its first `next` until it ends or its consumer leaves it. */
+/** Traces an iteration as one call, from its first `next` until it ends or its consumer leaves it. */
 export function traceIteration(operation: string, items: AsyncIterator<unknown>): void {
   type Read = () => Promise<IteratorResult<unknown>>;
   const isLast = ({ done }: IteratorResult<unknown>): boolean => done === true;
@@ -80,7 +80,7 @@ export class TracedCore extends ClientCore {
     return pending === 0 ? action : AsyncLocalStorage.bind(action);
   }
 
-  /** Separate from `submit`, so that the hot path allocates no closure context. */
+  /** Submits an operation of a traced call. It is separate from `submit`, so that the hot path allocates no closure context. */
   #submitTraced(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, group?: GroupId): Call {
     const trace = current.getStore();
     // The core may call back before it returns the call.
@@ -111,7 +111,10 @@ function begin<Result>(operation: string, start: (trace: Trace) => Result): Resu
   });
 }
 
-/** The promises form a single chain, so that an error keeps its caller's stack and an unhandled rejection stays unhandled. */
+/**
+ * Runs one step of a traced call. The promises form a single chain, so that an error keeps its caller's stack and an unhandled
+ * rejection stays unhandled.
+ */
 function step<Result>(
   trace: Trace,
   start: () => Promise<Result>,

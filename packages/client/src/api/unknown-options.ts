@@ -122,7 +122,7 @@ function listOf(names: object): string {
   return listed.length === 0 ? 'it takes no options' : `its options are ${listed.join(', ')}`;
 }
 
-/** The checks of the TTL and the guard refuse `ttl` and `lock` with better messages. */
+/** Whether another check refuses the option with a better message, as for `ttl` and `lock`. */
 function hasOwnRefusal(names: object, name: string): boolean {
   return (name === 'ttl' && 'ttlMs' in names) || (name === 'lock' && 'guard' in names);
 }

@@ -17,7 +17,7 @@ import type { Freshness } from './levels.ts';
 import type { Block, Call } from './task.ts';
 import type { ClientTimings } from './timings.ts';
 
-/** With few callers, commands linger only if their deadlines are at least this many times the longest delay away. */
+/** The least ratio of the commands' remaining time to the longest delay at which the commands of few callers linger. */
 const DEADLINE_MARGIN = 10;
 
 export class Batcher {

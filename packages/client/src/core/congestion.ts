@@ -5,7 +5,7 @@
  * State: an estimate of each link's minimum latency. It drifts towards recent samples, so that an outlier is forgotten.
  */
 const FACTOR = 3;
-/** A latency below this never counts as congestion, because short ones vary by that factor without any queue. */
+/** The lowest latency that can count as congestion. Shorter ones vary by that factor without any queue. */
 const LATENCY_MS_MIN = 10;
 const DRIFT = 1 / 256;
 /** Congestion can last for minutes, but a server that has become permanently slower must cease to count. */

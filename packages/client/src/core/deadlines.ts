@@ -24,7 +24,7 @@ const KEY_WRITES = new Set(['put', 'add', 'delete', 'atomic', 'distributed', 'en
 export type WriteFilter = (keys: readonly Uint8Array[], ageMs: number) => boolean;
 
 export class Deadlines {
-  /** A write that may have been applied outlasts its deadline until it is this old. Its session deduplicates the retries. */
+  /** The age up to which a write that may have been applied outlasts its deadline. Its session deduplicates the retries. */
   outcomeWaitMs = 0;
   readonly #ports: ClientPorts;
   readonly #routes: Routes;

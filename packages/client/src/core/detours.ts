@@ -13,7 +13,10 @@ import type { Clock, NodeId } from '@kvorum/common';
 import type { NodeLink } from './node-link.ts';
 import type { ClientTimings } from './timings.ts';
 
-/** A link that loses a third of its packets passes so many by chance once in thousands of tries. */
+/**
+ * The number of prompt pings that end a detour. A link that loses a third of its packets passes so many by chance once in thousands of
+ * tries.
+ */
 const PROMPT_PINGS = 20;
 const SLOWER = 4;
 
@@ -44,7 +47,7 @@ export class Detours {
     this.#timings = timings;
   }
 
-  /** Rule 2. */
+  /** Whether the node is reached by a detour (rule 2). */
   has(node: NodeId): boolean {
     if (this.#detours.size === 0) return false;
     if (this.#detours.get(node)?.via.trouble !== undefined) this.#detours.delete(node);
@@ -70,7 +73,7 @@ export class Detours {
     };
   }
 
-  /** Rule 3. Pings are rate-limited. */
+  /** Pings a node that has a detour, at a limited rate (rule 3). */
   probe(node: NodeId, link: NodeLink): void {
     const detour = this.#detours.get(node);
     if (detour === undefined || this.#clock.monotonicMs() < detour.nextPingMs) return;

@@ -21,7 +21,7 @@ export class GroupChannel {
   leader: NodeId = 0;
   /** The member that serves the reads that need no leader; 0 if none has been chosen. */
   reader: NodeId = 0;
-  /** Until this time, `reader` is kept as long as it answers. */
+  /** The time until which `reader` is kept, as long as it answers. */
   readerEndsMs = 0;
   /** The latest revision that this client has written or read in the group. A read in its session must observe it. */
   seen: Version;
@@ -32,7 +32,7 @@ export class GroupChannel {
   rotation: number;
   /** The commands in flight. */
   readonly window: Window<Task>;
-  /** Reads and renewals have their own window, because writes may wait long for a transaction. */
+  /** The reads and renewals in flight. They have their own window, because writes may wait long for a transaction. */
   readonly readWindow: Window<Task>;
   /** The most bytes of a window that a block of several calls may take. */
   readonly blockBytesMax: number;

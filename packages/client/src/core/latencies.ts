@@ -10,7 +10,7 @@ interface Latency {
   notedMs: number;
 }
 
-/** The client switches to another member only if that is more than twice as fast, by a margin of `SLOWER_MS_MIN`. */
+/** The factor by which another member must be faster, beyond a margin of `SLOWER_MS_MIN`, for the client to switch to it. */
 const SLOWER = 2;
 const SLOWER_MS_MIN = 1;
 

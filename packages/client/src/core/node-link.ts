@@ -63,7 +63,7 @@ export interface LinkHost {
 
 /** A request in flight. */
 export interface PendingRequest {
-  /** Increases with each request on a link. */
+  /** The request's id, which increases with each request on a link. */
   readonly id: number;
   /** Whether it may have reached the node. */
   readonly sent: boolean;
@@ -97,7 +97,7 @@ export interface ReplyStream {
   cancel(): void;
 }
 
-/** A frame is sent once its requests reach this size, and the rest go into the next one. */
+/** The size at which a frame is sent. Further requests go into the next one. */
 const FRAME_BYTES_TARGET = 1024 * 1024;
 
 const NEEDS_TOKEN: ReadonlySet<RequestBody['type'] | undefined> = new Set([
@@ -138,7 +138,7 @@ export class NodeLink {
   #connectMs = 0;
   #measured: { readonly id: number; readonly askedMs: number } | undefined;
   #outstanding = new NumberMap<Outstanding>();
-  /** No request with a lower id is waiting for a reply. */
+  /** A lower bound on the ids of the requests that wait for a reply. */
   #oldest = 1;
   #queue: number[] = [];
   #flushScheduled = false;
@@ -181,7 +181,7 @@ export class NodeLink {
     return this.silentForMs > this.#overdueMs;
   }
 
-  /** See link-progress.ts. @internal */
+  /** How long requests have queued on the connection; see link-progress.ts. @internal */
   get lagMs(): number {
     return this.#progress.lagMs(this.#clock.monotonicMs());
   }

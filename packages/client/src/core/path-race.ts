@@ -19,7 +19,7 @@ export interface Paths {
   /** Returns undefined if no relay is available now. */
   readonly relayed: ((handlers: PathHandlers) => Connection | undefined) | undefined;
   readonly headStartMs: number;
-  /** After this long without an answer, another relayed connection is dialled alongside the last one. */
+  /** How long to wait for an answer before another relayed connection is dialled alongside the last one. */
   readonly relayPatienceMs: number;
   onChosen(identity: NodeIdentity | undefined): void;
   /** The relayed path was chosen, and the direct one has turned out to work too. */

@@ -7,7 +7,7 @@
 import type { CommandResult, TransactionCheck } from '@kvorum/common';
 import type { Operation } from './task.ts';
 
-/** Returns undefined if the refusal is final without one. */
+/** Returns the stand-in for a refused write; undefined if the refusal is final without one. */
 export function standInFor(write: Operation, maybeApplied: boolean): Operation | undefined {
   const checks = checksOf(write);
   if (checks.some((check) => check.type !== 'version' || check.version === 0))
@@ -26,7 +26,10 @@ export function resultFor(write: Operation, answer: CommandResult): CommandResul
   return failed === undefined ? answer : { type: 'mismatch', version: failed.version, value: failed.value };
 }
 
-/** A write with an idempotency key counts as having none, because a stand-in cannot store its result under that key. */
+/**
+ * Returns a write's conditions as checks. A write with an idempotency key counts as having none, because a stand-in cannot store its
+ * result under that key.
+ */
 export function checksOf(write: Operation): readonly TransactionCheck[] {
   const { key } = write;
   if (write.type === 'atomic' || write.type === 'distributed') return write.checks;

@@ -46,7 +46,10 @@ export type OperationResult =
           | 'record';
       }
     > & {
-      /** Set if the first member could not serve the level, so that the leader answered instead, or a member with its possibly stale state. */
+      /**
+       * The fallback that was taken if the first member could not serve the level: the leader answered instead, or a member with its
+       * possibly stale state.
+       */
       readonly fellBack?: FellBack | undefined;
     });
 
@@ -105,7 +108,7 @@ export interface Hedge {
 }
 
 export interface Task {
-  /** Increases with each task of this client. */
+  /** The task's id, which increases with each task of this client. */
   readonly id: number;
   /** The task's calls. Every open call has been part of all attempts, so all of them share one `maybeApplied`. */
   calls: readonly Call[];
@@ -138,7 +141,7 @@ export interface Task {
   /** The hedge of a read that any member may serve. */
   hedge: Hedge | undefined;
   fellBack: FellBack | undefined;
-  /** From this time on, a failed attempt triggers the read's `weaker` or `refuse` fallback instead of a retry. */
+  /** The time from which a failed attempt triggers the read's `weaker` or `refuse` fallback instead of a retry. */
   readonly settlesFromMs: number;
   /** When the read falls back to an eventual read; Infinity if it has no such fallback or has already taken it. */
   weakerAtMs: number;

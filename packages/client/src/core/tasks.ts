@@ -190,7 +190,10 @@ export class Tasks {
     for (const task of this.#tasks.values(({ attempts }) => attempts === 0)) task.lastError = trouble;
   }
 
-  /** A layout has arrived, so earlier trouble must not explain a later timeout. A task that waits for more, such as a session, keeps its reason. */
+  /**
+   * Forgets earlier trouble when a layout arrives, so that it does not explain a later timeout. A task that waits for more, such as a
+   * session, keeps its reason.
+   */
   clearTrouble(): void {
     if (this.#lastError === NO_ANSWER) return;
     this.#lastError = NO_ANSWER;

@@ -65,7 +65,10 @@ export class WritePath {
     );
   }
 
-  /** Uses the wall clock, because the monotonic one may stop while the machine is suspended. */
+  /**
+   * Fails the calls whose idempotency keys have expired. It uses the wall clock, because the monotonic one may stop while the machine is
+   * suspended.
+   */
   #failExpiredKeys({ calls }: Task): void {
     for (const call of calls) {
       const { operation } = call;
@@ -132,7 +135,7 @@ export class WritePath {
       this.#retries.onRefused(task, channel, node, answer.body);
   }
 
-  /** Returns false if the refusal needs no stand-in. */
+  /** Sends the stand-in for a refused write. Returns false if the refusal needs none. */
   #sendStandIn(task: Task, call: Call, { message }: Refused): boolean {
     const standIn = message.startsWith(QUOTA_REFUSAL) ? standInFor(call.operation, task.maybeApplied) : undefined;
     if (standIn === undefined) return false;

@@ -10,7 +10,10 @@ import { fromBytes, Refusal, toBytes } from '@kvorum/redis/internal';
 import { Redis } from 'ioredis';
 import type { RedisUrl } from './url.ts';
 
-/** Hosted servers close idle connections, and this one idles while a large collection is written. The shortest `timeout` of Redis is 1 s. */
+/**
+ * The longest time that the connection stays idle, as while a large collection is written. Hosted servers close idle connections,
+ * after 1 s at the earliest.
+ */
 const IDLE_MS_MAX = 500;
 
 export class Connection {

@@ -11,7 +11,7 @@ import { failToSpool, openSpoolFile } from '../../spool.ts';
 const RUN_BYTES = 4 * 1024 * 1024;
 const BLOCK_BYTES = 16 * 1024;
 const ENTRY_OVERHEAD_BYTES = 96;
-/** A prefix of a block's first key is a lower bound too. */
+/** The most bytes of a block's first key that are kept as its lower bound. */
 const BOUND_BYTES_MAX = 1024;
 
 export class FileSorter implements Sorter {

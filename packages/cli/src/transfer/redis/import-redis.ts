@@ -128,7 +128,7 @@ function stateOf(found: Found): [digest: string, earliestMs: number, latestMs: n
   return found instanceof LeftOut ? ['unread', 0, 0] : [found.content.digest, ...found.expiryMs];
 }
 
-/** `former` is empty for a key that the first listing lacked. An expiry is no change. */
+/** Whether a key differs from its `former` state, which is empty if the first listing lacked it. An expiry is no change. */
 function hasChanged(former: string, found: Found): boolean {
   const [formerDigest, from, to] = former.split(' ');
   if (found === undefined) return Number(from) > Date.now() + DRIFT_MS;

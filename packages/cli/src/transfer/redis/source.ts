@@ -23,7 +23,7 @@ export interface Listed {
   readonly entry: Entry;
 }
 
-/** Undefined if the key is gone. */
+/** The result of reading a key; undefined if the key is gone. */
 export type Found = (Description & { readonly content: Content }) | LeftOut | undefined;
 
 export class Source {
@@ -97,7 +97,7 @@ export class Source {
     return { key, bytes: description.bytes, read };
   }
 
-  /** A user with only the right to read may not call INFO. */
+  /** Returns the databases to list, even for a user who may not call INFO. */
   async #databases(): Promise<number[]> {
     const info = (await this.#connection.in(0)<string>('info').catch(unlessRefused)) ?? '';
     for (const [sign, warning] of infoWarnings) if (sign.test(info)) this.warnings.add(warning);

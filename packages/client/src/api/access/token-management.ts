@@ -82,7 +82,7 @@ function checkGrant(request: unknown): Omit<TokenInfo, 'createdAtMs'> {
   return grant;
 }
 
-/** Token names are logged, so a secret must never be accepted as a name. */
+/** Validates a token's name. Names are logged, so a secret must never be accepted as one. */
 function checkName(name: unknown): void {
   if (typeof name === 'string' && hideTokens(name) !== name)
     throw badRequest('give the name of the token, not its secret; "kvorum token list" shows the names');

@@ -29,7 +29,10 @@ export function json<Value = unknown>(): Codec<Value> {
   };
 }
 
-/** `JSON.stringify` writes no space after a colon, so nothing that `json()` has stored begins like this. */
+/**
+ * The start of a value that is stored with its types. `JSON.stringify` writes no space after a colon, so nothing that `json()` has
+ * stored begins like this.
+ */
 const ENVELOPE_START = '{"$types": ';
 
 type RichType = 'date' | 'bigint' | 'undefined';
@@ -87,7 +90,7 @@ function richTypeOf(value: unknown): RichType | undefined {
   return typeof value === 'object' && types.isDate(value) && Object.keys(value).length === 0 ? 'date' : undefined;
 }
 
-/** Reads the property again, because `JSON.stringify` passes what a `toJSON` method has made of it. */
+/** The replacer of `richJson`. It reads the property again, because `JSON.stringify` passes what a `toJSON` method has made of it. */
 function replaceRich(this: Record<string, unknown>, key: string): unknown {
   const value = this[key];
   if (typeof value === 'bigint') return value.toString();
@@ -95,7 +98,7 @@ function replaceRich(this: Record<string, unknown>, key: string): unknown {
   return Number.isNaN(value.getTime()) ? null : Date.prototype.toISOString.call(value);
 }
 
-/** Changes only own properties of the parsed value, so a key such as `__proto__` is data like any other. */
+/** Restores the types in a parsed value. It changes only own properties, so a key such as `__proto__` is data like any other. */
 function revive(value: unknown, type: unknown): unknown {
   if (type === 'undefined' && value === null) return undefined;
   if (type === 'bigint' && typeof value === 'string' && /^-?\d+$/.test(value)) return BigInt(value);

@@ -12,10 +12,13 @@ import type { ClusterContext, Survey } from './survey.ts';
 import { survey } from './survey.ts';
 
 const POLLS = { pauseMsMin: 64, pauseMsMax: 500 };
-/** Long enough for a scan to close its cluster snapshot, or for a node to restart. */
+/** How long to wait without progress: enough for a scan to close its cluster snapshot, or for a node to restart. */
 const PATIENCE_MS = 3000;
 
-/** `revisions` has each group's revision after the purge. Resolves with the holders that waiting does not remove. */
+/**
+ * Waits for the erasure of a purge. `revisions` has each group's revision after the purge. Resolves with the holders that waiting does
+ * not remove.
+ */
 export function awaitErasure(
   context: ClusterContext,
   revisions: ReadonlyMap<GroupId, Version>,
@@ -36,7 +39,10 @@ export function awaitErasure(
   });
 }
 
-/** No node erases a purge that was sent before cluster version 4, even if the upgrade is finalized a moment later. */
+/**
+ * Returns every node as a holder. No node erases a purge that was sent before cluster version 4, even if the upgrade is finalized a
+ * moment later.
+ */
 export function unsupportedHolders({ nodes }: Layout): PurgeHolder[] {
   const reason = 'it erases its files only after the upgrade is finalized; then purge again';
   return nodes.map((node) => holderOn(node, 'unsupported', reason));

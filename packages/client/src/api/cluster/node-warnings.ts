@@ -8,7 +8,7 @@ import type { NodeAnswer } from './survey.ts';
 
 type Answers = readonly Pick<NodeAnswer, 'id' | 'status'>[];
 
-/** More clocks than this are counted instead of described. */
+/** The most clocks that a warning describes. More are only counted. */
 const CLOCKS_NAMED_MAX = 3;
 
 /** The faults that the nodes foresee. Nodes that say the same share a sentence. The text is the nodes' own, and is not escaped. */

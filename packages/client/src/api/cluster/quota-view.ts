@@ -5,7 +5,10 @@ import type { NodeStatus, QuotaStatus } from '@kvorum/common/internal';
 import { fieldsOf } from '@kvorum/common/internal';
 import type { NodeAnswer } from './survey.ts';
 
-/** Each node reports the use of the whole cluster. This takes the one with the latest layout, the fewest estimates, and then the most bytes. */
+/**
+ * Returns the quotas and their use. Each node reports the whole cluster's; this takes the report with the latest layout, the fewest
+ * estimates, and then the most bytes.
+ */
 export function viewQuotas(answers: readonly Pick<NodeAnswer, 'status'>[]): QuotaStatus[] {
   const reports = answers.map(({ status }) => {
     const quotas = [fieldsOf<NodeStatus>(status?.raw).quotas].flat().filter(isQuota);

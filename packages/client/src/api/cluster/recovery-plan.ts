@@ -14,7 +14,7 @@ export type Recovery = Extract<ClusterChange, { type: 'recover' }>;
 
 type Report = GroupStatus & { readonly node: NodeId };
 
-/** The survey must have at least one answer. */
+/** Returns what a recovery would abandon. The survey must have at least one answer. */
 export function planRecovery(survey: Survey): RecoveryPlan {
   const { layout, statuses } = survey;
   return {

@@ -10,7 +10,7 @@ import { ask, survey } from './survey.ts';
 
 /** @internal */
 export interface ClientsRequest {
-  /** A name such as "n3", or an address. Default: every member. */
+  /** The node to ask, as a name such as "n3" or an address. Default: every member. */
   readonly node?: string | undefined;
   readonly filter?: ClientFilter;
   readonly disconnect?: boolean;
@@ -20,7 +20,7 @@ export interface ClientsRequest {
 export interface NodeClients extends ClientList {
   readonly node: string;
   readonly address: string;
-  /** The list is empty unless the state is `ok`. A node of a release before 0.4 keeps no list. */
+  /** How the node answered. The list is empty unless the state is `ok`. A node of a release before 0.4 keeps no list. */
   readonly state: 'ok' | 'older-release' | 'no-answer';
 }
 

@@ -59,7 +59,7 @@ interface Inspector {
 
 const STATUS_TIMEOUT_MS = 1000;
 
-/** `firstAttemptMs` is how long to wait for a node that its peers suspect. */
+/** Surveys the cluster's nodes. `firstAttemptMs` is how long to wait for a node that its peers suspect. */
 export async function survey(context: ClusterContext, firstAttemptMs?: number): Promise<Survey> {
   const { core } = context;
   const surveyor: Surveyor = {

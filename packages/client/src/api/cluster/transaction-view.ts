@@ -21,9 +21,9 @@ export interface OpenIntent {
   readonly ageMs: number;
 }
 
-/** An intent older than this is stuck: an election followed by a `resolve` takes less time. */
+/** The age from which an intent counts as stuck. An election followed by a `resolve` takes less time. */
 const STUCK_MS = 5000;
-/** A large transaction may last two minutes, and then has to finish. */
+/** The same age for a part of a large transaction, which may last two minutes and then has to finish. */
 const PART_STUCK_MS = 150_000;
 
 export function viewTransactions(answers: readonly NodeAnswer[], groups: readonly GroupView[]): TransactionView {

@@ -63,7 +63,10 @@ export function historyAdministration(
   };
 }
 
-/** Returns undefined for the whole history. A key or prefix that is given as `undefined` is refused, so that a mistake cannot widen the purge. */
+/**
+ * Returns the range to purge; undefined for the whole history. A key or prefix that is given as `undefined` is refused, so that a
+ * mistake cannot widen the purge.
+ */
 function purgedRange(options: PurgeOptions): KeyRange | undefined {
   if ('key' in options && 'prefix' in options) throw badRequest('purgeHistory() takes a key or a prefix, not both');
   if ('key' in options) {
@@ -108,7 +111,7 @@ async function latestLayout(context: ClientContext, options: ClusterOptions): Pr
   return currentLayout(context, context.core.layout ?? (await context.ready(options)), options, 'undo');
 }
 
-/** Asks for the excluded prefixes too, if the cluster can have any. */
+/** Returns the command in the form that asks for the excluded prefixes too, if the cluster can have any. */
 async function detailed(
   context: ClientContext,
   command: HistorySetCommand | PurgeCommand,

@@ -17,7 +17,7 @@ const SLICE_BYTES_MAX = 16 * 1024 * 1024;
 const TRACE_BYTES = 800;
 
 export interface KeyState {
-  /** Undefined if the key is absent. */
+  /** The key's value; undefined if it is absent. */
   readonly value: Uint8Array | undefined;
   readonly expiry: PastExpiry;
 }
@@ -28,7 +28,7 @@ export interface Write {
   readonly expiry: Expiry;
   /** The version that the key must still have; 0 if it must be absent. */
   readonly version: Version;
-  /** Undefined if the key is absent. */
+  /** The key's current value; undefined if it is absent. */
   readonly present: Uint8Array | undefined;
 }
 
@@ -91,7 +91,10 @@ export async function* differencesIn(plan: RevertPlan, group: GroupId): AsyncGen
   }
 }
 
-/** The earlier writes of an interrupted revert leave no difference, so they do not count as changes after the preview. */
+/**
+ * Returns the write that reverts a key, or why it is skipped; undefined if it needs none. The earlier writes of an interrupted revert
+ * leave no difference, so they do not count as changes after the preview.
+ */
 function differenceOf(plan: RevertPlan, name: string, trace: Trace, previewed: Version): Write | Skip | undefined {
   const { present, target, lastRevision } = trace;
   const key = mapKeyToBytes(name);
@@ -107,7 +110,10 @@ function differenceOf(plan: RevertPlan, name: string, trace: Trace, previewed: V
   return { key, target, expiry, version: present.value ? lastRevision : 0, present: present.value };
 }
 
-/** A permanent value always becomes permanent again. Otherwise a wrong TTL or lease would remove it after the revert. */
+/**
+ * Returns the expiry of a restored key. A permanent value always becomes permanent again. Otherwise a wrong TTL or lease would remove
+ * it after the revert.
+ */
 function expiryFor({ expiry }: KeyState, restoreTtl: boolean): Expiry {
   if (expiry === undefined) return NO_EXPIRY;
   return restoreTtl && typeof expiry === 'number' ? { type: 'ttl', ttlMs: expiry } : KEEP_EXPIRY;
@@ -177,7 +183,7 @@ function isCompleteAfter({ floor, gaps }: HistoryReach, name: string, revision: 
   );
 }
 
-/** The values are copied, so that a trace does not keep its page in memory. */
+/** Returns a key's state after a change. The values are copied, so that a trace does not keep its page in memory. */
 function stateAfter({ value, details }: PastChange): KeyState {
   if (value === undefined) return ABSENT;
   return { value: copyBytes(value), expiry: details?.decidedAt ? details.expiry : 'unknown' };
@@ -188,7 +194,7 @@ function stateBefore({ previous, details }: PastChange): KeyState | undefined {
   return details?.wasAbsent === true ? ABSENT : undefined;
 }
 
-/** A target that is still unknown is taken to be as large as the present value. */
+/** Estimates a trace's memory. A target that is still unknown is taken to be as large as the present value. */
 function bytesOf(name: string, { present, target = present }: Trace): number {
   return TRACE_BYTES + name.length + (present.value?.length ?? 0) + (target.value?.length ?? 0);
 }

@@ -33,7 +33,7 @@ export interface HistorySettings {
 }
 
 export interface PurgeResult extends HistorySettings {
-  /** Present with the option `wait`. Empty if the values are erased on all nodes. */
+  /** What may still hold the purged values. Present with the option `wait`. Empty if the values are erased on all nodes. */
   readonly holders?: readonly PurgeHolder[];
 }
 

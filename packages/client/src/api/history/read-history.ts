@@ -119,7 +119,7 @@ export function withChecksum(subject: string, text: string): string {
   return `${text}-${fnv1a(encodeUtf8(`${subject} ${text}`)).toString(36)}`;
 }
 
-/** A cursor lists `group.segment.offset` for each group that has changes left. */
+/** Returns where to start in each group. A cursor lists `group.segment.offset` for each group that has changes left. */
 function startsOf(layout: Layout, key: Uint8Array | undefined, subject: string, cursor: unknown): readonly Start[] {
   const groups = key === undefined ? dataGroups(layout) : [groupOfKey(layout, key)];
   if (cursor === undefined) return groups.map((group) => ({ group }));

@@ -14,10 +14,13 @@ import { atomicCommand, commit } from '../writes/commit.ts';
 import { commitLarge } from '../writes/commit-large.ts';
 import type { Skip, Write } from './differences.ts';
 
-/** The history records every value that a transaction replaces, as long as the transaction's changes stay below this size. */
+/** The size of a transaction's changes below which the history records every value that it replaces. */
 const RECORDED_BYTES_MAX = 2 * 1024 * 1024;
 
-/** `keyCopies` is how often a key counts against `bytes`. In an ordinary transaction, the check and the operation each name it. */
+/**
+ * The limits of a batch, by kind of transaction. `keyCopies` is how often a key counts against `bytes`. In an ordinary transaction,
+ * the check and the operation each name it.
+ */
 const LIMITS = {
   ordinary: { keys: TRANSACTION_OPERATIONS_MAX, bytes: TRANSACTION_BYTES_MAX, keyCopies: 2 },
   large: { keys: 128_000, bytes: 16 * 1024 * 1024, keyCopies: 1 },
@@ -34,7 +37,7 @@ export class RevertBatch {
     this.#limits = LIMITS[size];
   }
 
-  /** Returns false if the batch is full. An empty batch takes any write. */
+  /** Adds a write. Returns false if the batch is full. An empty batch takes any write. */
   add(write: Write, group: GroupId): boolean {
     const bytes = this.#bytes + this.#limits.keyCopies * write.key.length + (write.target.value?.length ?? 0);
     // The check and the operation each read the value.

@@ -14,7 +14,7 @@ import type { CallOptions } from '../key-value.ts';
 import { unexpected } from '../results.ts';
 import { filterOf, withChecksum } from './read-history.ts';
 
-/** An aborted or failed revert ends its holds too, and should not wait long for that. */
+/** The options of the requests that end a hold. An aborted or failed revert ends its holds too, and should not wait long for that. */
 const RELEASE: CallOptions = { timeoutMs: 2000 };
 
 /** What the caller chooses. A plan's text also has the `revisions`. */
@@ -80,7 +80,7 @@ export class RevertPlan {
     this.#revisions ??= pages.map(({ revision }) => revision);
   }
 
-  /** The first page of a range waits for the transactions that are writing to it. */
+  /** Reads a page of a group's history. The first page of a range waits for the transactions that are writing to it. */
   async page(group: GroupId, query: Partial<HistoryQuery>): Promise<Page> {
     const page = await this.#read(group, query);
     if (page.revision > 0) this.#requireMoment([page.reach]);

@@ -114,7 +114,7 @@ class PrefixRevert {
     };
   }
 
-  /** Full batches wait as long as one large transaction could hold them all. */
+  /** Reverts the keys of all groups in batches. Full batches wait as long as one large transaction could hold them all. */
   async #revertGroups(): Promise<void> {
     let whole = this.#plan.mayBeLarge ? new RevertBatch('large') : undefined;
     let batch = new RevertBatch('ordinary');
@@ -139,7 +139,10 @@ class PrefixRevert {
     if (batch.writes.length > 0) await this.#commit(batch.writes, this.#batches === 0);
   }
 
-  /** Splits a batch whose replaced values the history would not all record, unless it is the whole revert, which must stay atomic. */
+  /**
+   * Commits a batch. Splits a batch whose replaced values the history would not all record, unless it is the whole revert, which must
+   * stay atomic.
+   */
   async #commit(writes: readonly Write[], isWhole = false): Promise<void> {
     if ((isWhole || keepsPreviousValues(writes)) && (await this.#tryCommit(writes, commitWrites))) return;
     const half = Math.ceil(writes.length / 2);
@@ -147,7 +150,7 @@ class PrefixRevert {
     await this.#commit(writes.slice(half));
   }
 
-  /** Returns false if the writes are too large for one transaction. */
+  /** Commits the writes. Returns false if they are too large for one transaction. */
   async #tryCommit(writes: readonly Write[], commit: typeof commitWrites): Promise<boolean> {
     await this.#hold();
     const outcomes = this.#options.dryRun === true ? writes : await this.#write(writes, commit);
@@ -158,7 +161,10 @@ class PrefixRevert {
     return true;
   }
 
-  /** Returns undefined if the writes exceed the nodes' memory, or if the present values have grown or a purge has hidden their size. */
+  /**
+   * Sends one transaction, and returns the outcome for each key. Returns undefined if the writes exceed the nodes' memory, or if the
+   * present values have grown or a purge has hidden their size.
+   */
   async #write(writes: readonly Write[], commit: typeof commitWrites): Promise<(Write | Skip)[] | undefined> {
     try {
       const outcomes = await commit(this.#context, writes, this.#call);
@@ -202,7 +208,7 @@ class PrefixRevert {
     if (this.#heldAtMs > -Infinity) await this.#plan.hold(false).catch(() => undefined);
   }
 
-  /** An exception of the caller's own callback passes unchanged. */
+  /** Adds the revert's progress and the remedy to an error. An exception of the caller's own callback passes unchanged. */
   #interruption(error: unknown): unknown {
     if (!(error instanceof KvorumError)) return error;
     const { restored, deleted, plan } = this.#progress;

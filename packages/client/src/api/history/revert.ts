@@ -21,7 +21,7 @@ const LISTED_MAX = 10;
 
 interface Target {
   readonly currentVersion: Version;
-  /** Undefined if the version is a removal. */
+  /** The version's value; undefined if it is a removal. */
   readonly value: Uint8Array | undefined;
   /** The TTL to give the key, or `keep` for its present TTL or lease. */
   readonly ttlMs: number | undefined | 'keep';
@@ -89,7 +89,7 @@ export async function revert(
   throw new KvorumError('conflict', message);
 }
 
-/** Returns undefined if the history lacks the version. */
+/** Finds a version of a key in the history. Returns undefined if it is not there. */
 async function lookUp(
   context: ClientContext,
   key: Uint8Array,

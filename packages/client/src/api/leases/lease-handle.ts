@@ -63,7 +63,10 @@ export class LeaseHandle implements Lease {
     this.#context.engine.handOver(this.#lease.id);
   }
 
-  /** Never throws, because that would hide an error of the `using` block. The engine keeps retrying, and the lease expires in any case. */
+  /**
+   * Revokes the lease. Never throws, because that would hide an error of the `using` block. The engine keeps retrying, and the lease
+   * expires in any case.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.end({}).catch(() => undefined);
   }

@@ -79,7 +79,10 @@ export class LockHandle implements Leadership {
     return this.release(options);
   }
 
-  /** Never throws, because that would hide an error of the `using` block. The engine keeps retrying, and the claim expires in any case. */
+  /**
+   * Releases the lock. Never throws, because that would hide an error of the `using` block. The engine keeps retrying, and the claim
+   * expires in any case.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release().catch(() => undefined);
   }

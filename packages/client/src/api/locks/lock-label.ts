@@ -4,7 +4,7 @@ import { KvorumError } from '@kvorum/common';
 import { lockLabelProblem } from '@kvorum/common/internal';
 import { badArgument } from '../arguments.ts';
 
-/** Leaves space for the pid within the label's limit, even at three bytes per character. */
+/** The longest host name in a label. It leaves space for the pid, even at three bytes per character. */
 const HOST_LENGTH_MAX = 80;
 
 let processLabel: string | undefined;
@@ -18,7 +18,10 @@ export function checkLabel(label: unknown): string {
   return label;
 }
 
-/** Never throws, so that a claim cannot fail here: a sandbox may deny the call, and Linux allows any bytes in a host name. */
+/**
+ * Returns the host name for a label. Never throws, so that a claim cannot fail here: a sandbox may deny the call, and Linux allows any
+ * bytes in a host name.
+ */
 function hostName(): string {
   try {
     const name = hostname().slice(0, HOST_LENGTH_MAX);

@@ -31,12 +31,12 @@ interface TransactionScope<Result> {
 }
 
 /**
- * `returned`: the body has returned, and its pending reads are awaited. The run then has `ended` and may commit, or has `failed`.
- * `thrown`: the body has thrown.
+ * The phase of a run. `returned`: the body has returned, and its pending reads are awaited. The run then has `ended` and may commit,
+ * or has `failed`. `thrown`: the body has thrown.
  */
 type Phase = 'running' | 'returned' | 'ended' | 'failed' | 'thrown';
 
-/** Stops a loop of reads that outlives the body. */
+/** The most reads after the body has ended. It stops a loop of reads that outlives the body. */
 const LATE_READS_MAX = 10_000;
 
 export class Attempt<Result> implements Transaction, BodyRun<Result> {
@@ -49,7 +49,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   readonly #fetches = new Map<string, Promise<KeyRead>>();
   readonly #writesByKey = new Map<string, TransactionOperation[]>();
   readonly #validations: Promise<unknown>[] = [];
-  /** These promises never reject. */
+  /** The reads in flight, as promises that never reject. */
   readonly #pendingReads = new Set<Promise<unknown>>();
   #phase: Phase = 'running';
   #lateReadCount = 0;
@@ -124,7 +124,10 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     });
   }
 
-  /** After the body has returned, a failed read fails the transaction unless the application handles the failure. */
+  /**
+   * Starts a read and records it as pending. After the body has returned, a failed read fails the transaction unless the application
+   * handles the failure.
+   */
   #track<Value>(read: () => Promise<Value>): Promise<Value> {
     if (this.#phase === 'ended') return Promise.reject(hasEnded());
     if (this.#phase !== 'running') this.#lateReadCount += 1;

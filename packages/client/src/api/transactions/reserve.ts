@@ -5,7 +5,7 @@ import { run } from '../../core/procedures/steps.ts';
 import { toPromise } from '../bridge.ts';
 import type { ClientContext } from '../context.ts';
 
-/** Never rejects: the attempt that follows reports a cancellation or a missed deadline. */
+/** Acquires the reservation. Never rejects: the attempt that follows reports a cancellation or a missed deadline. */
 export function reserve(
   { clock }: ClientContext,
   reservation: Reservation,

@@ -26,9 +26,9 @@ import { reserve } from './reserve.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
 
 const DEFAULT_ATTEMPTS = 100;
-/** A transaction's turn in the client's key queue ends after this time, in case its body hangs or waits for another transaction. */
+/** How long a transaction stays first in the client's key queue without progress, in case its body hangs or waits for another transaction. */
 const TURN_MS_MAX = 1000;
-/** After a conflict during a turn, this many later turns of the client begin with a reservation. */
+/** How many of the client's later transactions reserve, once a queued one has had a conflict. */
 const RESERVING_TURNS = 32;
 
 /** An internal option: called when the cluster answers a request for a reservation, which `onServed` does not report. */
@@ -132,7 +132,7 @@ export async function runTransaction<Result>(
 
 interface OwnTurn {
   extend(): void;
-  /** Ends the turn, or the wait for it. */
+  /** Leaves the queue. */
   end(): void;
 }
 

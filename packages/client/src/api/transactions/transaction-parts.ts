@@ -104,7 +104,7 @@ export class TransactionParts {
     return result.prefixes;
   }
 
-  /** See `ClientCore.awaitOutcomes`. It applies to all calls of the client. */
+  /** Calls `ClientCore.awaitOutcomes`, which applies to all calls of the client. */
   awaitOutcomes(waitMs: number): void {
     this.#context.core.awaitOutcomes(waitMs);
   }

@@ -28,7 +28,7 @@ interface Source {
 const DATABASES = 16;
 const LIMIT = { default: 100, max: 10_000 };
 const HEADS_AT_ONCE = 8;
-/** Every key begins with the empty separator. */
+/** The segmentation that sums a range into one row: every key begins with the empty separator. */
 const ONE_ROW: Segments = { offset: 0, separators: [new Uint8Array(0)] };
 
 export async function du(context: ClientContext, options: UsageOptions): Promise<UsageReport> {
@@ -88,7 +88,7 @@ class UsageReader {
     this.#options = options;
   }
 
-  /** The prefix itself, or else those of the token that begin with it. None of them begins with another. */
+  /** Returns the prefixes to count: `prefix` itself, or else those of the token that begin with it. None of them begins with another. */
   async readablePrefixes(prefix: Uint8Array): Promise<string[]> {
     const asked = bytesToMapKey(prefix);
     const { allowed } = await this.#ask(1, keysWith(prefix), ONE_ROW);

@@ -74,7 +74,7 @@ export async function prepareQuotaRestore(
   }
 }
 
-/** The cached layout may lack the latest change, so this asks a majority of the nodes. */
+/** Returns the layout with the current quotas. The cached one may lack the latest change, so this asks a majority of the nodes. */
 export async function layoutWithQuotas(context: ClientContext, options: ClusterOptions): Promise<Layout> {
   return refreshLayout(context, context.core.layout ?? (await context.ready(options)), options);
 }
@@ -86,7 +86,7 @@ function checkLimits(limits: QuotaLimits): void {
   for (const name of ['bytes', 'keys'] as const) checkInteger(name, limits[name] ?? 0, 0, LIMIT_MAX);
 }
 
-/** Undefined stands for a group that does not answer. */
+/** A group's use of the quotas; undefined if it does not answer. */
 type Answer = readonly GroupUse[] | undefined;
 
 /** Waits until every leader has the layout and has counted these quotas, or a group does not answer. Returns the stored use. */

@@ -4,7 +4,7 @@ import type { Bytes, CallOptions } from '../key-value.ts';
 
 /** Options of `du`. `timeoutMs` applies to each page. */
 export interface UsageOptions extends CallOptions {
-  /** Only the keys that begin with it. Default: all. */
+  /** Counts only the keys that begin with this prefix. Default: all. */
   readonly prefix?: Bytes | undefined;
   /** What ends a segment of a name. Default: both `/` and `:`. */
   readonly separator?: Bytes | readonly Bytes[] | undefined;

@@ -12,7 +12,7 @@ import { currentLayout } from '../current-layout.ts';
 import type { CallOptions } from '../key-value.ts';
 import { forEachInSlices } from '../time-slices.ts';
 
-/** The timeout of `options` applies to each part. */
+/** Commits the steps as one large transaction. The timeout of `options` applies to each part. */
 export async function commitLarge(
   context: ClientContext,
   steps: Iterable<KeyStep>,

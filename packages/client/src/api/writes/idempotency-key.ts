@@ -18,9 +18,9 @@ import { backgroundClock } from '../../adapters/system-clock.ts';
 import { badArgument, badRequest } from '../arguments.ts';
 import type { IdempotencyOptions } from '../key-value.ts';
 
-/** A key is valid for half the retention. The other half covers a retry that the network delays, and clocks that disagree. */
+/** How long a key is valid: half the retention. The other half covers a retry that the network delays, and clocks that disagree. */
 const LIFETIME_MS = IDEMPOTENCY_RETENTION_MS / 2;
-/** A key from further in the future would outlive its result. */
+/** How far in the future a key's time may be. A later key would outlive its result. */
 const CLOCK_SKEW_MS_MAX = 60_000;
 const KEY = /^(\d{10})-[!-~]{1,200}$/;
 
@@ -54,7 +54,10 @@ export function hasIdempotencyKeys(layout: Layout): boolean {
   return supports(layout, 'idempotencyKeys') && layout.groups.every(({ protocol }) => hasLeader(protocol));
 }
 
-/** `request` is the command, or the arguments of a call whose command depends on what it has read. */
+/**
+ * Returns the digests of a write's idempotency key and request, if it has a key. `request` is the command, or the arguments of a call
+ * whose command depends on what it has read.
+ */
 export function idempotencyOf(
   { idempotency, idempotencyKey, isFirstAttempt }: IdempotencyOptions,
   request: Command | readonly Uint8Array[],

@@ -18,7 +18,7 @@ import type { Steps } from '../procedures/steps.ts';
 
 const RENEWALS_PER_TTL = 3;
 const RETRIES_PER_TTL = 30;
-/** The core retries a background renewal for this long. The keeper then starts a new one, whose later send time extends the lease further. */
+/** How long the core retries a background renewal. The keeper then starts a new one, whose later send time extends the lease further. */
 const RENEWAL_TIMEOUT_MS = 3000;
 /** A grid point within this share of an interval is skipped. Otherwise a timer that fires early would renew twice. */
 const GRID_SLACK = 0.1;

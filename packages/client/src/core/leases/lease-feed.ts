@@ -33,7 +33,7 @@ interface Followed {
 interface Stream {
   close(): void;
   state: 'live' | 'stale' | 'refused';
-  /** The changes up to this revision have arrived, or were reported as a gap. */
+  /** The revision up to which the changes have arrived, or were reported as missed. */
   through: Version;
   /** A lease that joins from an earlier revision may have missed a change. */
   joinsFrom: Version;

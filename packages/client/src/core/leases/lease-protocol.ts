@@ -106,7 +106,7 @@ function areIntact(listed: readonly LeasePart[], found: readonly (RenewedLease |
   return listed.every(({ grantedAt }, index) => found[index]?.grantedAt === grantedAt);
 }
 
-/** Without `part`, the command only reads the lease's status. */
+/** Links a part to a lease in its home group. Without `part`, the command only reads the lease's status. */
 function link(requests: Requests, lease: LeaseId, part?: LeasePart): Action<LeaseStatus> {
   return requests.send({ type: 'lease-link', key: NO_KEY, lease, part }, 'lease', homeOfLease(lease));
 }

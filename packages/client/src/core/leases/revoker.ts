@@ -22,7 +22,7 @@ const DENIALS = {
   pauseMsMax: 2000,
   mayRetry: ({ code }) => code === 'unauthenticated',
 } satisfies RetryPolicy;
-/** Bounds the memory of a client that is asked to revoke more and more ids during an outage. */
+/** The most revocations that are retried. It bounds the client's memory during an outage. */
 const RETRIED_MAX = 500_000;
 /** How long a caller that has no use for the result waits for it: enough for a healthy cluster. */
 const DISCARD_WAIT_MS = 250;

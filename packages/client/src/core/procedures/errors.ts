@@ -10,7 +10,7 @@ export function deadlinePassed(): KvorumError {
   return new KvorumError('timeout', 'the deadline passed', { symptom: 'deadline' });
 }
 
-/** For a deadline that passed before anything was written. */
+/** Returns the error for a deadline that passed before anything was written. */
 export function deadlineMissed(when: string): KvorumError {
   return new KvorumError('unavailable', `the deadline passed ${when}`, { symptom: 'deadline' });
 }

@@ -44,13 +44,13 @@ export interface LargeOptions {
 type Ports = Pick<ClientPorts, 'clock' | 'random'>;
 type Part = readonly KeyStep[];
 
-/** A replica applies such a part in a few milliseconds. */
+/** The most keys in a part. A replica applies such a part in a few milliseconds. */
 const PART_KEYS_MAX = 400;
 const PART_BYTES_MAX = 256 * 1024;
 const POLL_MS = 50;
-/** Longer than two turns can take. */
+/** The longest wait for other large transactions, which is more than two of them can take. */
 const WAIT_MS_MAX = 300_000;
-/** A turn is lost when a leader fails. */
+/** The limit on attempts. An attempt is lost when a leader fails. */
 const TURNS_MAX = 8;
 
 export function hasLargeTransactions(layout: Layout): boolean {
@@ -72,7 +72,7 @@ export class LargeTransaction {
     this.#options = options;
   }
 
-  /** Each key may be added once. Throws `too-large`. */
+  /** Adds a key's step. Each key may be added once. Throws `too-large`. */
   add(step: KeyStep): void {
     const { partKeysMax = PART_KEYS_MAX } = this.#options;
     const group = groupOfKey(this.#core.layout as Layout, step.key);
@@ -124,7 +124,7 @@ class Turn {
     this.#key = (parts[0]?.[0] as KeyStep).key;
   }
 
-  /** Returns undefined if the turn was lost, and nothing was written. */
+  /** Prepares and commits the parts. Returns undefined if the attempt was lost, and nothing was written. */
   *run(): Steps<LargeOutcome | undefined> {
     const [outcome, end] = [this.#outcome, { type: 'end-parts', key: this.#key, count: 0 } as const];
     try {
@@ -162,7 +162,10 @@ class Turn {
     }
   }
 
-  /** A part whose stored values are too much to read at once returns to the queue in halves, and a rejected one without its changed keys. */
+  /**
+   * Prepares one part. A part whose stored values are too much to read at once returns to the queue in halves, and a rejected one
+   * without its changed keys.
+   */
   *#prepare(number: number, part: Part): Steps<CommandResult | undefined> {
     let result;
     try {

@@ -26,7 +26,7 @@ interface Share {
   isOpen: boolean;
 }
 
-/** An older grant is renewed before the attempt, which then has most of `RESERVATION_MS` in every group. */
+/** The age from which a grant is renewed before the attempt, which then has most of `RESERVATION_MS` in every group. */
 const FRESH_MS = 100;
 /** The timeout of one request. It outlasts an election. */
 const REQUEST_MS = 2000;
@@ -99,7 +99,7 @@ export class Reservation {
     return layout !== undefined && hasLargeTransactions(layout) ? Object.assign(command, { yields: true }) : command;
   }
 
-  /** The commit has been answered, so it has ended the reservation in its groups. */
+  /** Records that the commit has been answered, and so has ended the reservation in its groups. */
   onCommit(command: AtomicCommand): void {
     if (this.#id === undefined) return;
     const groups = groupsOfSteps(this.#core.layout as Layout, command);
@@ -151,7 +151,7 @@ export class Reservation {
     [this.#id, this.#acquiredMs] = [undefined, Infinity];
   }
 
-  /** The result is false if the share cannot be reserved. */
+  /** Asks a group to reserve its share. The result is false if it cannot be reserved. */
   #ask(share: Share, onAnswer?: () => void): Action<boolean> {
     return (timeoutMs, done) => {
       share.isOpen = true;

@@ -49,8 +49,8 @@ export function backOff(host: RetryHost, policy: RetryPolicy, attempt: number, f
 }
 
 /**
- * The ceiling doubles with each failure. The pause is random in its upper half, so that clients do not retry together, and is at
- * least the `hintMs` that a server has asked for.
+ * Returns the pause before a retry. The ceiling doubles with each failure. The pause is random in its upper half, so that clients do
+ * not retry together, and is at least the `hintMs` that a server has asked for.
  */
 export function backoffMs(
   random: Random,

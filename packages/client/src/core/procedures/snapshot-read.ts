@@ -86,12 +86,15 @@ export function* steadyBetween(
   );
 }
 
-/** A restart or a broken connection ends a cluster snapshot. A snapshot read must survive both, so it continues without one. */
+/**
+ * Whether the error means that a cluster snapshot has ended, as by a restart or a broken connection. A snapshot read then continues
+ * without one.
+ */
 export function isLostSnapshot(error: unknown): boolean {
   return error instanceof KvorumError && error.code === 'snapshot-expired';
 }
 
-/** Returns undefined if the cluster snapshot was lost. */
+/** Reads the keys from a cluster snapshot, and releases it. Returns undefined if it was lost. */
 function* readAndRelease(pinned: PinnedReader, keys: readonly Uint8Array[]): Steps<KeyRead[] | undefined> {
   try {
     return yield* pinned.read(keys);

@@ -131,7 +131,7 @@ function* areConsistent(host: TransactionHost, reads: readonly KeyRead[]): Steps
   return !host.hasSnapshots && (yield* commit(host, reads, []));
 }
 
-/** Returns false, and writes nothing, if a key that was read has changed, or the commit has yielded to a reservation. */
+/** Commits an attempt. Returns false, and writes nothing, if a key that was read has changed, or the commit has yielded to a reservation. */
 function* commit(
   host: TransactionHost,
   reads: readonly KeyRead[],

@@ -15,7 +15,7 @@ export class FollowedGroup {
   readonly group: GroupId;
   /** Every change up to here has been received. Undefined until a member has named the starting point. */
   revision: Version | undefined;
-  /** False while `revision` comes only from the caller's cursor, and no member has confirmed it. */
+  /** Whether a member has confirmed `revision`, which may come from the caller's cursor. */
   isAccepted = false;
   /** The latest time at which `revision` is known to have been current; at first, the start of the subscription. */
   freshMs: number;

@@ -18,7 +18,7 @@ import type { WatcherListener, WatcherOwner, WatchSpec } from './watcher.ts';
 import { Watcher } from './watcher.ts';
 import { WriteGate } from './write-gate.ts';
 
-/** The interval between checks grows by one tick for each multiple of this number of subscriptions. */
+/** The number of subscriptions that adds one tick to the interval between checks. */
 const SUBSCRIPTIONS_PER_CHECK = 2000;
 
 export class Watches {
