@@ -67,10 +67,10 @@ async function runScript(input: Readable, options: ScriptOptions, numbered: bool
         // The first one finds the cluster.
         const isAlone = parallel === 1 || client.layout === undefined;
         const keys = isAlone ? undefined : session.keysOf(commands);
-        await lines.begin(keys, async (turn) => {
+        await lines.begin(keys, async (position) => {
           // The line may have waited for earlier ones.
-          const ran = stop.aborted ? notRun : await session.run(commands, { signal, line: first, turn });
-          await turn.comes;
+          const ran = stop.aborted ? notRun : await session.run(commands, { signal, line: first, position });
+          await position.mayPrint;
           note(ran);
         });
       } catch (error) {

@@ -15,7 +15,7 @@ import type { CommandContext, ParsedCommand, SessionState } from './command.ts';
 import { exitStatus, isCutOff, statusOfError } from './exit-status.ts';
 import { explainError } from './explain-error.ts';
 import { curlyQuoteWarning } from './hints.ts';
-import type { Turn } from './overlap.ts';
+import type { LinePosition } from './overlap.ts';
 import type { Report, Timing } from './report.ts';
 import { printError, printMessage } from './report.ts';
 import { showBytes } from './show-bytes.ts';
@@ -43,7 +43,7 @@ export interface RunOptions {
   readonly keyboard?: EventEmitter;
   /** The line of a script, for messages. */
   readonly line?: number | undefined;
-  readonly turn?: Turn;
+  readonly position?: LinePosition;
 }
 
 export interface Ran {
@@ -144,7 +144,7 @@ export class Session {
       await transaction.add(command);
       return { status: exitStatus.done, exit: false };
     } catch (error) {
-      await options.turn?.comes;
+      await options.position?.mayPrint;
       return { status: this.showError(error, command, options.line), exit: false };
     }
   }
@@ -169,7 +169,7 @@ export class Session {
     const context = this.#contextOf(command, options);
     const { output, signal } = context;
     const report: Report & { timing?: Timing } = await (command.mode === undefined
-      ? this.#request(command, context, options.turn)
+      ? this.#request(command, context, options.position)
       : command.run(context));
     if (report.key !== undefined) this.#noteKey(report.key);
     printMessage(context, report, report.timing);
@@ -183,14 +183,14 @@ export class Session {
 
   #contextOf(command: ParsedCommand, options: RunOptions): CommandContext {
     const { client, input, output, values, json, timeoutMs } = this.#context;
-    const { signal, keyboard, turn } = options;
+    const { signal, keyboard, position } = options;
     const isJson = json || command.json;
     return {
       client,
       session: this.#state,
       signal: command.mode === 'foreground' ? AbortSignal.any([signal, output.broken]) : signal,
       keyboard,
-      timeoutMs: (command.timeoutMs ?? timeoutMs) * (1 + (turn?.ahead ?? 0)),
+      timeoutMs: (command.timeoutMs ?? timeoutMs) * (1 + (position?.ahead ?? 0)),
       input,
       values,
       program: this.#context.program,
@@ -202,8 +202,8 @@ export class Session {
     };
   }
 
-  /** Runs a command under a spinner, waits for its turn to print, and adds its timing where that is wanted. */
-  async #request(command: ParsedCommand, context: CommandContext, turn: Turn | undefined) {
+  /** Runs a command under a spinner, waits until it may print, and adds its timing where that is wanted. */
+  async #request(command: ParsedCommand, context: CommandContext, position: LinePosition | undefined) {
     const { output, isJson } = context;
     const startedMs = performance.now();
     const asked = 'level' in command ? (command.level ?? this.#state.level) : undefined;
@@ -215,8 +215,8 @@ export class Session {
     };
     const work = async (onProgress = context.onProgress) => command.run({ ...context, onServed, onProgress });
     // Of several lines at a time none says that it takes long.
-    const report = await (turn?.comes === undefined ? withSpinner(output, `${command.name} ...`, work) : work());
-    await turn?.comes;
+    const report = await (position?.mayPrint === undefined ? withSpinner(output, `${command.name} ...`, work) : work());
+    await position?.mayPrint;
     if (isWeaker) output.notice('no leader is reachable: this value comes from another member and may be stale');
     // Who asks for a level is told what came of it, where that disturbs nobody.
     const isTimed = report.stream === undefined && (this.#state.timing || (asked !== undefined && isJson));

@@ -8,7 +8,7 @@ export { stuckIntentText, viewTransactions } from './api/cluster/transaction-vie
 export { checkBackup, warningOf } from './api/backup.ts';
 export type { Caller, PooledClient } from './api/client-pool.ts';
 export { ClientPool } from './api/client-pool.ts';
-export type { Turn } from './api/gate.ts';
+export type { Slot } from './api/gate.ts';
 export { Gate } from './api/gate.ts';
 export type { NodeClients } from './api/cluster/survey-clients.ts';
 export { accessTokenOf, clientsOf, scanWholeOf, transactionPartsOf } from './api/connect.ts';

@@ -4,7 +4,7 @@
  *
  * State: the turn. Invariant: a turn that has started has a timer, which ends it if the client is slow to send.
  */
-import type { Gate, Turn } from '@kvorum/client/internal';
+import type { Gate, Slot } from '@kvorum/client/internal';
 import type { Holder } from '@kvorum/common/internal';
 
 const SEND_MS_MAX = 1000;
@@ -13,7 +13,7 @@ export class InputTurn {
   readonly #gate: Gate;
   readonly #onStart: () => void;
   readonly #isExecuting: () => boolean;
-  #turn: Turn | undefined;
+  #turn: Slot | undefined;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(gate: Gate, onStart: () => void, isExecuting: () => boolean) {

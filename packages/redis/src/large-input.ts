@@ -3,7 +3,7 @@
  *
  * State: the turn, and the size of the input at the last check. Invariant: a sender that stalls while others wait loses its connection.
  */
-import type { Gate, Turn } from '@kvorum/client/internal';
+import type { Gate, Slot } from '@kvorum/client/internal';
 import type { Holder } from '@kvorum/common/internal';
 import { STALL_MS_MAX } from './limits.ts';
 
@@ -20,7 +20,7 @@ interface Sender {
 export class LargeInput {
   readonly #gate: Gate;
   readonly #sender: Sender;
-  #turn: Turn | undefined;
+  #turn: Slot | undefined;
   #timer: NodeJS.Timeout | undefined;
   #checkedBytes = 0;
   /** Whether the gateway has paused the sender since the last check, to execute its commands. */

@@ -71,9 +71,9 @@ export class ClientContext {
   /**
    * The queue of this client's transactions that have had a conflict. Only the first at a key reserves it, so a client takes one place in the leader's queue.
    */
-  readonly turns = new KeyQueue();
+  readonly keyQueue = new KeyQueue();
   /** How many more transactions reserve instead of only queueing. It is reset when another writer causes a conflict for a queued one. */
-  reservingTurns = 0;
+  reservingTransactions = 0;
   readonly #giveUpRefusedMs: number;
   readonly #closeHooks = new Set<CloseHook>();
   /** Runs from the first layout until `close`, and never keeps the process alive. */

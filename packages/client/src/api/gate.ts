@@ -1,18 +1,18 @@
 /**
  * Limits how many requests of one kind a gateway runs at once. A free slot goes to the holder that has recently used the least time, so a
- * client with one request does not wait behind hundreds from another. A `Turn` is one request's use of a slot.
+ * client with one request does not wait behind hundreds from another. A `Slot` is one request's, granted or awaited.
  *
- * State: the running turns, the waiting ones in order of arrival, and the durations of the last turns that made others wait. Invariant: no
- * turn waits while a slot is free.
+ * State: the granted slots, the awaited ones in order of arrival, and the durations of the last slots that made others wait. Invariant: no
+ * request waits while a slot is free.
  */
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount, Holder } from '@kvorum/common/internal';
 import { Shares } from '@kvorum/common/internal';
 
-const REMEMBERED_TURNS = 32;
+const REMEMBERED_SLOTS = 32;
 
 /** @internal */
-export interface Turn {
+export interface Slot {
   readonly holder: Holder;
   readonly onStart: () => void;
   /** When the slot was granted; undefined while the request waits. */
@@ -22,20 +22,20 @@ export interface Turn {
 /** @internal */
 export class Gate {
   readonly #subject: string;
-  readonly #waiting = new Set<Turn>();
+  readonly #waiting = new Set<Slot>();
   /** How long the recent slots were held, keyed by their number and summed by holder. */
   readonly #usedMs = new Shares<number>();
-  #turns = 0;
-  readonly #running = new Set<Turn>();
-  readonly #places: number;
+  #releases = 0;
+  readonly #running = new Set<Slot>();
+  readonly #capacity: number;
   readonly #spares: readonly number[];
 
   /**
    * `subject` names the requests in a refusal. A request is not interrupted, so a holder that runs none may exceed `capacity`: by
    * `spares[0]` if its token runs none, and so on for each level.
    */
-  constructor(places: number, subject: string, spares: readonly number[] = []) {
-    this.#places = places;
+  constructor(capacity: number, subject: string, spares: readonly number[] = []) {
+    this.#capacity = capacity;
     this.#spares = spares;
     this.#subject = subject;
   }
@@ -46,7 +46,7 @@ export class Gate {
 
   /** Runs `work` in a slot. Rejects with `busy` if it gets none within `waitMs`. */
   async run<Result>(account: ClientAccount, waitMs: number, work: () => Result | Promise<Result>): Promise<Result> {
-    let turn: Turn | undefined;
+    let slot: Slot | undefined;
     let timer: NodeJS.Timeout | undefined;
     try {
       await new Promise<void>((resolve, reject) => {
@@ -55,55 +55,55 @@ export class Gate {
           reject(new KvorumError('busy', `this node is serving too many ${this.#subject}; retry later`));
         };
         if (waitMs <= 0) return refuse();
-        turn = this.enter(account.holder, resolve);
-        if (turn.startMs === undefined && waitMs < Infinity) timer = setTimeout(refuse, waitMs);
+        slot = this.enter(account.holder, resolve);
+        if (slot.startMs === undefined && waitMs < Infinity) timer = setTimeout(refuse, waitMs);
       });
       clearTimeout(timer);
       return await work();
     } finally {
-      if (turn !== undefined) this.leave(turn);
+      if (slot !== undefined) this.leave(slot);
     }
   }
 
   /** Asks for a slot, and calls `onStart` when it is granted, which may be at once. The caller must call `leave` exactly once. */
-  enter(holder: Holder, onStart: () => void): Turn {
-    const turn = { holder, onStart };
-    if (this.#hasPlaceFor(turn)) this.#start(turn);
-    else this.#waiting.add(turn);
-    return turn;
+  enter(holder: Holder, onStart: () => void): Slot {
+    const slot = { holder, onStart };
+    if (this.#hasCapacityFor(slot)) this.#start(slot);
+    else this.#waiting.add(slot);
+    return slot;
   }
 
   /** Frees the slot, or stops waiting for it. */
-  leave(turn: Turn): void {
-    if (turn.startMs === undefined) return void this.#waiting.delete(turn);
-    this.#running.delete(turn);
+  leave(slot: Slot): void {
+    if (slot.startMs === undefined) return void this.#waiting.delete(slot);
+    this.#running.delete(slot);
     if (this.#waiting.size === 0) return;
-    this.#usedMs.set((this.#turns += 1), turn.holder, 1 + Math.floor(performance.now() - turn.startMs));
-    this.#usedMs.delete(this.#turns - REMEMBERED_TURNS);
+    this.#usedMs.set((this.#releases += 1), slot.holder, 1 + Math.floor(performance.now() - slot.startMs));
+    this.#usedMs.delete(this.#releases - REMEMBERED_SLOTS);
     this.#startNext();
   }
 
-  #hasPlaceFor({ holder }: Turn): boolean {
-    const excess = this.#running.size - this.#places;
+  #hasCapacityFor({ holder }: Slot): boolean {
+    const excess = this.#running.size - this.#capacity;
     const runsNone = (level: number): boolean =>
-      [...this.#running].every((turn) => holder.some((key, at) => at <= level && key !== turn.holder[at]));
+      [...this.#running].every((slot) => holder.some((key, at) => at <= level && key !== slot.holder[at]));
     return excess < 0 || this.#spares.some((spares, level) => excess < spares && runsNone(level));
   }
 
   #startNext(): void {
-    let next: Turn | undefined;
-    for (const turn of this.#waiting) {
+    let next: Slot | undefined;
+    for (const slot of this.#waiting) {
       const isBefore =
-        next === undefined || (turn.holder !== next.holder && this.#usedMs.holdsMore(next.holder, turn.holder));
-      if (isBefore && this.#hasPlaceFor(turn)) next = turn;
+        next === undefined || (slot.holder !== next.holder && this.#usedMs.holdsMore(next.holder, slot.holder));
+      if (isBefore && this.#hasCapacityFor(slot)) next = slot;
     }
     if (next !== undefined) this.#start(next);
   }
 
-  #start(turn: Turn): void {
-    this.#waiting.delete(turn);
-    this.#running.add(turn);
-    turn.startMs = performance.now();
-    turn.onStart();
+  #start(slot: Slot): void {
+    this.#waiting.delete(slot);
+    this.#running.add(slot);
+    slot.startMs = performance.now();
+    slot.onStart();
   }
 }

@@ -33,7 +33,7 @@ export class RestoreMarkers {
   /** The groups that have a marker; undefined below cluster version 2, where none can. */
   async read(): Promise<MarkedGroups | undefined> {
     try {
-      // This probes for a marker: clearing an absent one changes nothing, and a present one is returned as a mismatch.
+      // This tests for a marker: clearing an absent one changes nothing, and a present one is returned as a mismatch.
       return await this.#collect(async (group) => markedIn(await this.#swap(group, 0, NO_MARKER)));
     } catch (error) {
       // Servers of b16603c refuse the empty key as a bad request.

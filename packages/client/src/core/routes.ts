@@ -89,7 +89,7 @@ export class Routes {
   /** When a node last returned the layout. */
   #layoutMs = 0;
   /** Selects the next address to ask for the layout, round-robin. */
-  #turn = 0;
+  #addressRotation = 0;
   #nearestConnectMs = 0;
   #closed = false;
 
@@ -429,8 +429,8 @@ export class Routes {
   #askForLayout(attempt: number): void {
     if (this.#closed) return;
     const addresses = [...this.#seeds, ...(this.#layout?.nodes.map((node) => node.address) ?? [])];
-    const address = addresses[this.#turn % addresses.length] as Address;
-    this.#turn += 1;
+    const address = addresses[this.#addressRotation % addresses.length] as Address;
+    this.#addressRotation += 1;
     this.ask(address, { type: 'layout' }, this.patienceMs(address), (reply) => {
       if (this.#onLayout(address, reply)) this.#refreshing = false;
       else if (attempt >= addresses.length && !this.#host.isAwaited()) {

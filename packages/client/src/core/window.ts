@@ -1,6 +1,6 @@
 /**
  * Bounds the bytes that a client has in flight to one group. The excess waits here, in order, where it costs nothing. In a server's queue
- * it would time out before its turn and be sent again, which leads to congestion collapse.
+ * it would time out before it is served and be sent again, which leads to congestion collapse.
  *
  * Invariant: an item waits only while another is in flight.
  */

@@ -6,7 +6,7 @@ import { FileSorter } from './file-sorter.ts';
 
 const KEYS_AT_ONCE = 1000;
 const BYTES_AT_ONCE = 4 * 1024 * 1024;
-const PROBED_DATABASES_MAX = 256;
+const TRIED_DATABASES_MAX = 256;
 const FIELD_TTLS = /(?:subexpiry|keys_with_volatile_items)=[1-9]/;
 
 const infoWarnings = [
@@ -105,7 +105,7 @@ export class Source {
     if (info === '') this.warnings.add('the source refuses INFO, so other shards and functions go unnoticed');
     const databases = Array.from(info.matchAll(/^db(\d+):/gm), ([, number]) => Number(number));
     if (databases.length > 0) return databases;
-    for (let database = 0; database < PROBED_DATABASES_MAX; database += 1)
+    for (let database = 0; database < TRIED_DATABASES_MAX; database += 1)
       try {
         const [cursor, names] = await this.#connection.in(database)<[string, string[]]>('scan', 0);
         if (cursor !== '0' || names.length > 0) databases.push(database);

@@ -27,9 +27,9 @@ import type { Transaction, TransactionOptions } from './transactions.ts';
 
 const DEFAULT_ATTEMPTS = 100;
 /** How long a transaction stays first in the client's key queue without progress, in case its body hangs or waits for another transaction. */
-const TURN_MS_MAX = 1000;
+const POSITION_MS_MAX = 1000;
 /** How many of the client's later transactions reserve, once a queued one has had a conflict. */
-const RESERVING_TURNS = 32;
+const RESERVING_TRANSACTIONS = 32;
 
 /** An internal option: called when the cluster answers a request for a reservation, which `onServed` does not report. */
 export const ON_PROGRESS = Symbol('onProgress');
@@ -40,7 +40,7 @@ export async function runTransaction<Result>(
   options: TransactionOptions & { readonly [ON_PROGRESS]?: () => void },
 ): Promise<Result> {
   if (typeof body !== 'function') throw badArgument('transaction takes a function', body);
-  const { clock, random, turns } = context;
+  const { clock, random, keyQueue } = context;
   const signal = checkSignal(options);
   const attemptsMax = checkAttempts(options.attempts ?? DEFAULT_ATTEMPTS);
   const deadlineMs = options.timeoutMs === undefined ? Infinity : clock.monotonicMs() + checkTimeout(options.timeoutMs);
@@ -78,19 +78,19 @@ export async function runTransaction<Result>(
   const sleep = (delayMs: number) =>
     waiting<void>((finish) => [clock.setTimer(delayMs, finish), context.failOnClose(finish)]);
   const nextTurn = () => new Promise<void>((resolve) => clock.defer(resolve));
-  let turn: OwnTurn | undefined;
-  const awaitTurn = (keys: readonly Uint8Array[]) =>
+  let position: OwnPosition | undefined;
+  const waitInQueue = (keys: readonly Uint8Array[]) =>
     waiting<void>((finish) => {
-      turn = takeTurn(context, keys.map(bytesToMapKey), finish);
+      position = takePosition(context, keys.map(bytesToMapKey), finish);
       return [setDeadline(clock, leftMs, finish), context.failOnClose(finish)];
     });
-  const isQueuedFor = (key: Uint8Array): boolean => turns.firstAt(bytesToMapKey(key)) !== undefined;
+  const isQueuedFor = (key: Uint8Array): boolean => keyQueue.firstAt(bytesToMapKey(key)) !== undefined;
   // A first attempt that may be repeated yields to the transactions that have had a conflict already.
   const mustYield = ({ reads, writes }: Attempt<Result>): boolean =>
-    turn === undefined && attemptsMax > 1 && reads.length > 0 && writes.some(({ key }) => isQueuedFor(key));
+    position === undefined && attemptsMax > 1 && reads.length > 0 && writes.some(({ key }) => isQueuedFor(key));
   // A wait at a leader is progress, for the transactions and updates that queue behind this one.
   const onAnswer = (): void => {
-    turn?.extend();
+    position?.extend();
     options[ON_PROGRESS]?.();
   };
   // Each step observes the signal itself, and the body cannot be stopped.
@@ -100,8 +100,8 @@ export async function runTransaction<Result>(
     attemptsMax,
     leftMs,
     reservation,
-    hasOwnRival: (keys) => keys.some(isQueuedFor) && (context.reservingTurns -= 1) < 0,
-    queue: (keys) => awaiting(() => toPromise(awaitTurn(keys), signal, 'the transaction')),
+    hasOwnRival: (keys) => keys.some(isQueuedFor) && (context.reservingTransactions -= 1) < 0,
+    queue: (keys) => awaiting(() => toPromise(waitInQueue(keys), signal, 'the transaction')),
     reserve: () => awaiting(() => reserve(context, reservation, leftMs(), onAnswer, signal)),
     hasSnapshots: hasDistributed(layout),
     read: (keys) => awaiting(() => Promise.all(keys.map(get))),
@@ -115,8 +115,8 @@ export async function runTransaction<Result>(
       ),
     pause: (delayMs) =>
       awaiting(async () => {
-        if (turn !== undefined) context.reservingTurns = RESERVING_TURNS;
-        turn?.end();
+        if (position !== undefined) context.reservingTransactions = RESERVING_TRANSACTIONS;
+        position?.end();
         await toPromise(sleep(delayMs), signal, 'the transaction');
       }),
   };
@@ -127,29 +127,29 @@ export async function runTransaction<Result>(
     latest = new Attempt({ guard, body, nextTurn, read: (key, firstKey) => read(reader, key, firstKey) }, number);
     return latest;
   });
-  return runProcedure(steps).finally(() => turn?.end());
+  return runProcedure(steps).finally(() => position?.end());
 }
 
-interface OwnTurn {
+interface OwnPosition {
   extend(): void;
   /** Leaves the queue. */
   end(): void;
 }
 
-function takeTurn({ clock, turns }: ClientContext, keys: readonly string[], onTurn: () => void): OwnTurn {
-  const turn = { keys };
+function takePosition({ clock, keyQueue }: ClientContext, keys: readonly string[], onBegin: () => void): OwnPosition {
+  const position = { keys };
   let cancelTimer: (() => void) | undefined;
   const extend = (): void => {
     cancelTimer?.();
-    cancelTimer = clock.setTimer(TURN_MS_MAX, () => turns.leave(turn));
+    cancelTimer = clock.setTimer(POSITION_MS_MAX, () => keyQueue.leave(position));
   };
-  turns.join(turn, () => {
+  keyQueue.join(position, () => {
     extend();
-    onTurn();
+    onBegin();
   });
   const end = (): void => {
     cancelTimer?.();
-    turns.leave(turn);
+    keyQueue.leave(position);
   };
   return { extend, end };
 }

@@ -32,7 +32,7 @@ interface Update extends QueuePosition {
 
 /** What the queued updates of one key share. */
 interface Line {
-  /** When the cluster last answered an update of the key, or a callback last ended or lost its turn. */
+  /** When the cluster last answered an update of the key, or a callback last ended or lost its position. */
   progressMs: number;
   /** True during the synchronous part of a callback. */
   isInCallback: boolean;
@@ -85,7 +85,7 @@ export class UpdateQueue {
     const startMs = clock.monotonicMs();
     const leftMs = (): number =>
       (update.deadlineMs ?? Math.max(startMs, update.line.progressMs) + context.timeoutMs) - clock.monotonicMs();
-    const turn = waiting<void>((finish) => {
+    const wait = waiting<void>((finish) => {
       this.#queue.join(update, finish);
       const expire = (): void => {
         if (update.deadlineMs !== undefined) finish(timedOut('waited for earlier updates of the key'));
@@ -93,7 +93,7 @@ export class UpdateQueue {
       };
       return [setDeadline(clock, leftMs, expire), context.failOnClose(finish)];
     });
-    return toPromise(turn, update.signal, 'the update');
+    return toPromise(wait, update.signal, 'the update');
   }
 
   async #supervise<Value>(update: Update, callback: () => Value | Promise<Value>): Promise<Value> {

@@ -44,7 +44,7 @@ export class ClaimWaits {
     if (this.#ownWatches < (hasLeaseFeed ? OWN_WATCHES_MAX : OWN_WATCHES_WITHOUT_FEED_MAX))
       return this.#watch(claim, finish);
     if (!hasLeaseFeed) return clock.setTimer(POLL_MS, read);
-    const listener = { onChange: finish, onGap: read, onUnavailable: read };
+    const listener = { onChange: finish, onMissed: read, onUnavailable: read };
     return this.#keeper.feedOf(claim.group).follow(claim.token, claim.from, listener);
   }
 

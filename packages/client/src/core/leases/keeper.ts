@@ -75,7 +75,7 @@ export class Keeper {
       onChange: ({ type }) => {
         if (type === 'released') this.lose(lease);
       },
-      onGap: () => {
+      onMissed: () => {
         if (this.#entries.get(lease.id)?.tenure === 'tracked') return;
         this.#requests.run(this.renew(lease.id), RENEWAL_TIMEOUT_MS, () => undefined);
       },

@@ -2,7 +2,7 @@
  * Follows the lease feed of one group (see `WatchTarget`), which tells a holder that its lease has ended and a waiter that it has its
  * lock. A few leases get a subscription each, so the client hears nothing of other leases. Many share one subscription to the whole feed.
  *
- * State: the followed leases by token, and the subscriptions. Invariants: a listener gets every change above its `from`, or `onGap`,
+ * State: the followed leases by token, and the subscriptions. Invariants: a listener gets every change above its `from`, or `onMissed`,
  * unless the feed is unavailable; no listener is called before `follow` has returned; without leases there is no subscription or timer.
  */
 import type { CancelTimer, Change, GroupId, Version } from '@kvorum/common';
@@ -19,7 +19,7 @@ const REVIEW_MS = 5000;
 export interface FeedListener {
   onChange(change: Change): void;
   /** Changes were lost. Those from now on will arrive. */
-  onGap(): void;
+  onMissed(): void;
   /** Changes may be overdue. */
   onUnavailable?(): void;
 }
@@ -60,7 +60,7 @@ export class LeaseFeed {
     this.#followed.set(token, followed);
     if (from < (this.#shared?.joinsFrom ?? 0))
       this.#requests.clock.defer(() => {
-        if (isFollowed()) listener.onGap();
+        if (isFollowed()) listener.onMissed();
       });
     this.#updateSoon();
     return () => {
@@ -120,18 +120,18 @@ export class LeaseFeed {
   }
 
   #subscribe(token: Version | undefined, start: Version): Stream {
-    let hasGap = false;
+    let hasMissed = false;
     const stream: Stream = { close: () => subscription.close(), state: 'live', through: start, joinsFrom: start };
     const subscription = this.#requests.subscribe(
       { type: 'lock', name: NO_KEY, token },
       { group: this.#group, from: start },
       {
         onProgress: (_group, from, to, changes) => {
-          if (hasGap) {
-            hasGap = false;
+          if (hasMissed) {
+            hasMissed = false;
             stream.joinsFrom = from;
             const affected = token === undefined ? [...this.#followed.values()] : [this.#followed.get(token)];
-            for (const each of affected) each?.listener.onGap();
+            for (const each of affected) each?.listener.onMissed();
           }
           for (const change of changes) {
             stream.joinsFrom = change.revision;
@@ -139,7 +139,7 @@ export class LeaseFeed {
           }
           stream.through = to;
         },
-        onReset: () => (hasGap = true),
+        onReset: () => (hasMissed = true),
         onStale: () => (stream.state = 'stale'),
         onResumed: () => (stream.state = 'live'),
         onError: () => (stream.state = 'refused'),

@@ -51,7 +51,7 @@ const POLL_MS = 50;
 /** The longest wait for other large transactions, which is more than two of them can take. */
 const WAIT_MS_MAX = 300_000;
 /** The limit on attempts. An attempt is lost when a leader fails. */
-const TURNS_MAX = 8;
+const ATTEMPTS_MAX = 8;
 
 export function hasLargeTransactions(layout: Layout): boolean {
   return supports(layout, 'largeTransactions') && hasDistributed(layout);
@@ -93,19 +93,19 @@ export class LargeTransaction {
 
   *commit(): Steps<LargeOutcome> {
     if (this.#parts.size === 0) return { isCommitted: true, changed: new Map(), deleted: 0 };
-    for (let turn = 0; turn < TURNS_MAX; turn += 1) {
-      const outcome = yield* new Turn(this.#ports, this.#core, this.#options, [...this.#parts]).run();
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+      const outcome = yield* new LargeAttempt(this.#ports, this.#core, this.#options, [...this.#parts]).run();
       if (outcome !== undefined) return outcome;
     }
     throw new KvorumError(
       'unavailable',
-      `the transaction lost a leader ${TURNS_MAX} times; check "kvorum cluster status"`,
+      `the transaction lost a leader ${ATTEMPTS_MAX} times; check "kvorum cluster status"`,
     );
   }
 }
 
 /** One attempt to commit the parts. */
-class Turn {
+class LargeAttempt {
   readonly #ports: Ports;
   readonly #core: RequestCore;
   readonly #options: LargeOptions;
@@ -138,11 +138,11 @@ class Turn {
     }
   }
 
-  *#awaitTurn(): Steps<void> {
+  *#awaitSlot(): Steps<void> {
     const { clock } = this.#ports;
     for (const endMs = clock.monotonicMs() + WAIT_MS_MAX; clock.monotonicMs() < endMs;) {
-      const turn = yield* this.#sendPart(0, []);
-      if (turn.type !== 'reserved' || turn.state !== 'waiting') return;
+      const answer = yield* this.#sendPart(0, []);
+      if (answer.type !== 'reserved' || answer.state !== 'waiting') return;
       yield* perform(pause(clock, POLL_MS));
     }
     throw new KvorumError('busy', `other large transactions have run for ${WAIT_MS_MAX / 1000} s; retry later`);
@@ -150,7 +150,7 @@ class Turn {
 
   *#prepareAll(): Steps<'prepared' | 'rejected' | 'lost'> {
     try {
-      yield* this.#awaitTurn();
+      yield* this.#awaitSlot();
       for (let number = 1; this.#unsent.length > 0; number += 1) {
         const result = yield* this.#prepare(number, this.#unsent.shift() as Part);
         if (result?.type === 'reserved') return 'lost';

@@ -33,7 +33,7 @@ export class Pacer {
     return this.hasBacklog || this.#weight >= this.#weightMax;
   }
 
-  /** Calls `start` at once if there is capacity, and otherwise in its turn. A function that already waits keeps its place. */
+  /** Calls `start` at once if there is capacity, and otherwise in order of arrival. A function that already waits keeps its place. */
   run(start: () => void): void {
     if (this.#mustWait) this.#waiting.add(start);
     else start();
@@ -59,7 +59,7 @@ export class Pacer {
   }
 
   /**
-   * Makes an action of weight 1 wait for its turn. `strict`: the wait counts against its timeout. `patient`: it waits until no action
+   * Makes an action of weight 1 wait for capacity. `strict`: the wait counts against its timeout. `patient`: it waits until no action
    * has succeeded for its timeout, and has the whole timeout once it starts.
    */
   pace<Result>(action: Action<Result>, timing: 'strict' | 'patient'): Action<Result> {

@@ -4,8 +4,9 @@
  * Every watcher starts with a subscription of its own. Subscriptions of one target merge when they have reached the same revisions,
  * and a watcher that pauses leaves with a new subscription at those revisions.
  *
- * State: the shares of each target. Invariants: the watchers of a share have received exactly the same parts since they merged;
- * only a share with one watcher is paused, so a slow consumer delays no other.
+ * State: the cohorts of each target. A cohort is the watchers of one subscription.
+ * Invariants: the watchers of a cohort have received exactly the same parts since they merged;
+ * only a cohort with one watcher is paused, so a slow consumer delays no other.
  */
 import type { Clock, GroupId, WatchStart, WatchTarget } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
@@ -21,10 +22,10 @@ type Subscribe = (target: WatchTarget, starts: readonly WatchStart[], listener: 
 interface Topic {
   readonly name: string;
   readonly target: WatchTarget;
-  readonly shares: Set<Share>;
+  readonly cohorts: Set<Cohort>;
 }
 
-interface Share {
+interface Cohort {
   readonly topic: Topic;
   readonly subscription: Subscription;
   readonly members: Set<Member>;
@@ -32,14 +33,14 @@ interface Share {
 
 interface Member {
   readonly listener: SubscriptionListener;
-  share: Share | undefined;
+  cohort: Cohort | undefined;
 }
 
 export class SharedSubscriptions {
   readonly #clock: Pick<Clock, 'defer'>;
   readonly #subscribe: Subscribe;
   readonly #topics = new Map<string, Topic>();
-  /** The topics that have more than one share, and so may be merged. */
+  /** The topics that have more than one cohort, and so may be merged. */
   readonly #divided = new Set<Topic>();
   #isMergeDue = false;
 
@@ -50,15 +51,15 @@ export class SharedSubscriptions {
 
   join(keys: KeySelection, starts: readonly WatchStart[], listener: SubscriptionListener): Seat {
     const name = `${keys.type} ${bytesToMapKey(keys.bytes)}`;
-    const topic = this.#topics.get(name) ?? { name, target: targetOf(keys), shares: new Set() };
+    const topic = this.#topics.get(name) ?? { name, target: targetOf(keys), cohorts: new Set() };
     this.#topics.set(name, topic);
-    const member: Member = { listener, share: undefined };
+    const member: Member = { listener, cohort: undefined };
     this.#open(topic, starts, member);
     return {
       pause: () => this.#pause(member),
-      resume: () => member.share?.subscription.resume(),
-      markStale: () => member.share?.subscription.markStale(),
-      requestProgress: (groups: ReadonlySet<GroupId>) => member.share?.subscription.requestProgress(groups),
+      resume: () => member.cohort?.subscription.resume(),
+      markStale: () => member.cohort?.subscription.markStale(),
+      requestProgress: (groups: ReadonlySet<GroupId>) => member.cohort?.subscription.requestProgress(groups),
       close: () => this.#leave(member),
     };
   }
@@ -73,19 +74,19 @@ export class SharedSubscriptions {
     });
   }
 
-  #merge({ shares }: Topic): void {
-    const byRevisions = new Map<string, Share>();
-    for (const share of shares) {
-      if (!share.subscription.isSteady) continue;
-      const revisions = share.subscription.positions.map(({ from }) => from).join();
+  #merge({ cohorts }: Topic): void {
+    const byRevisions = new Map<string, Cohort>();
+    for (const cohort of cohorts) {
+      if (!cohort.subscription.isSteady) continue;
+      const revisions = cohort.subscription.positions.map(({ from }) => from).join();
       const older = byRevisions.get(revisions);
       if (older === undefined) {
-        byRevisions.set(revisions, share);
+        byRevisions.set(revisions, cohort);
         continue;
       }
-      for (const member of share.members) {
+      for (const member of cohort.members) {
         this.#leave(member);
-        member.share = older;
+        member.cohort = older;
         older.members.add(member);
       }
     }
@@ -93,32 +94,32 @@ export class SharedSubscriptions {
 
   /** A watcher pauses only between parts, or when it has taken the current one, so the subscription's revisions are its own. */
   #pause(member: Member): void {
-    const { share } = member;
-    if (share !== undefined && share.members.size > 1) {
+    const { cohort } = member;
+    if (cohort !== undefined && cohort.members.size > 1) {
       this.#leave(member);
-      this.#open(share.topic, share.subscription.positions, member).continueFrom(share.subscription);
+      this.#open(cohort.topic, cohort.subscription.positions, member).continueFrom(cohort.subscription);
     }
-    member.share?.subscription.pause();
+    member.cohort?.subscription.pause();
   }
 
   #open(topic: Topic, starts: readonly WatchStart[], member: Member): Subscription {
     const members = new Set([member]);
     const subscription = this.#subscribe(topic.target, starts, fanOut(members));
-    member.share = { topic, subscription, members };
-    topic.shares.add(member.share);
-    if (topic.shares.size > 1) this.#divided.add(topic);
+    member.cohort = { topic, subscription, members };
+    topic.cohorts.add(member.cohort);
+    if (topic.cohorts.size > 1) this.#divided.add(topic);
     return subscription;
   }
 
   #leave(member: Member): void {
-    const { share } = member;
-    member.share = undefined;
-    if (share === undefined || !share.members.delete(member) || share.members.size > 0) return;
-    const { topic, subscription } = share;
+    const { cohort } = member;
+    member.cohort = undefined;
+    if (cohort === undefined || !cohort.members.delete(member) || cohort.members.size > 0) return;
+    const { topic, subscription } = cohort;
     subscription.close();
-    topic.shares.delete(share);
-    if (topic.shares.size <= 1) this.#divided.delete(topic);
-    if (topic.shares.size === 0) this.#topics.delete(topic.name);
+    topic.cohorts.delete(cohort);
+    if (topic.cohorts.size <= 1) this.#divided.delete(topic);
+    if (topic.cohorts.size === 0) this.#topics.delete(topic.name);
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * Follows one target in some groups, across failures of members and changes of the layout.
  *
- * State: each group is served by a stream, waits for its retry, is queued for its turn to open a stream, or is parked while the
+ * State: each group is served by a stream, waits for its retry, is queued to open a stream, or is parked while the
  * subscription is paused. A stream serves the groups that were placed on one node at the same time, and has their share of the credit.
  *
  * Invariants:
@@ -126,7 +126,7 @@ export class Subscription {
     if (other.#stale.size > 0) this.markStale();
   }
 
-  /** True if the group has never had a starting point, and waits for its turn to ask for one, or has asked in vain for a while. */
+  /** True if the group has never had a starting point, and waits to ask for one, or has asked in vain for a while. */
   awaitsStart(group: GroupId): boolean {
     const followed = this.#groups.find((each) => each.group === group);
     if (followed === undefined || followed.revision !== undefined || followed.isAccepted || this.#isClosed)
