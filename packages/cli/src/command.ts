@@ -12,7 +12,6 @@ import type { CommandSpec } from './command-spec.ts';
 import { usageOf } from './command-spec.ts';
 import type { Message, Report } from './report.ts';
 import { withSpinner } from './spinner.ts';
-import type { TransactionBlock } from './transactions/transaction-block.ts';
 import type { ValueSource } from './value-source.ts';
 import type { Word } from './words.ts';
 
@@ -91,12 +90,27 @@ export function defineCommand<Args extends KnownArguments & object>(definition: 
   };
 }
 
+/** The arguments of `txn`. */
+export interface Txn extends CommonArguments {
+  /** The steps of the one-shot form; undefined if they follow as commands. */
+  readonly steps: readonly (readonly Word[])[] | undefined;
+  readonly guard?: Guard;
+}
+
+/** What commands use of their session's `TransactionBlock`. */
+export interface SessionTransaction {
+  readonly isOpen: boolean;
+  begin(txn: Txn): Promise<ParsedCommand | undefined>;
+  commit(flags: CommonFlags): ParsedCommand;
+  close(name: string): void;
+}
+
 /** What lasts from one command to the next. */
 export interface SessionState {
   /** Of reads that name none; undefined for what the protocol promises, which is linearizable with nearly all. */
   level: ReadLevel | undefined;
   timing: boolean;
-  readonly transaction: TransactionBlock;
+  readonly transaction: SessionTransaction;
   /** The link to the dashboard. */
   readonly dashboard?: string | undefined;
   /** The commands of this and earlier sessions, newest last. */

@@ -3,7 +3,7 @@
  */
 import type { RestoreStatus } from '@kvorum/client';
 import type { GroupView } from './cluster-view.ts';
-import { counted } from './cluster/change-text.ts';
+import { counted } from './counted.ts';
 
 /** Sums up the groups; undefined if none has a marker. */
 export function viewRestore(groups: readonly GroupView[]): RestoreStatus | undefined {

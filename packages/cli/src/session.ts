@@ -57,7 +57,7 @@ const KEYS_SEEN_MAX = 500;
 
 export class Session {
   readonly #context: SessionContext;
-  readonly #state: SessionState;
+  readonly #state: SessionState & { readonly transaction: TransactionBlock };
   readonly #keysSeen = new Set<string>();
 
   constructor(context: SessionContext) {

@@ -9,7 +9,8 @@ import type { Report } from '../report.ts';
 import { ok } from '../report.ts';
 import { withSpinner } from '../spinner.ts';
 import { isCapable } from '../style.ts';
-import { counted, planLines, progressLine, recoveryLines } from './change-text.ts';
+import { counted } from '../counted.ts';
+import { planLines, progressLine, recoveryLines } from './change-text.ts';
 import { confirmChange, confirmRecovery } from './confirm.ts';
 import type { ClusterCommandContext } from './run-command.ts';
 

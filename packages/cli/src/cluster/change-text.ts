@@ -12,6 +12,7 @@ import type {
 } from '@kvorum/client';
 import type { NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
+import { counted } from '../counted.ts';
 import { alignColumns } from '../table.ts';
 
 /** A longer list of moves is cut off; --json has all of them. */
@@ -97,10 +98,6 @@ export function progressTable(moves: readonly MoveProgress[]): string[] {
     `${move.state}${received(move.copiedBytes)}${move.blockedBy === undefined ? '' : `, blocked: ${move.blockedBy}`}`,
   ]);
   return movesTable(['GROUP', 'MEMBERS', 'MOVE', 'STATE'], rows);
-}
-
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 function movesTable(titles: readonly string[], rows: readonly string[][]): string[] {

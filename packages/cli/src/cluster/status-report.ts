@@ -12,7 +12,7 @@ import { restoreRows, viewRestore } from '../restore-view.ts';
 import type { Paint } from '../style.ts';
 import { alignColumns } from '../table.ts';
 import { versionRows } from '../version-view.ts';
-import { counted } from './change-text.ts';
+import { counted } from '../counted.ts';
 
 /** Of a cluster that is still being formed there is no layout, but its nodes answer. Undefined once there is a layout. */
 export async function reportForming({ client, signal: outer, timeoutMs }: Caller): Promise<Report | undefined> {

@@ -9,7 +9,7 @@ import { writeNewFile } from '@kvorum/client/new-file';
 import { KvorumError, nodeName } from '@kvorum/common';
 import { SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
 import { tokenCounts, tokenNotices } from '../access/token-report.ts';
-import { counted } from '../cluster/change-text.ts';
+import { counted } from '../counted.ts';
 import type { Given } from '../command-arguments.ts';
 import { sections } from '../command-spec.ts';
 import type { CommandContext } from '../command.ts';

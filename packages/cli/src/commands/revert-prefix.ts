@@ -7,7 +7,7 @@ import type { RevertedKey, RevertPrefixResult, RevertProgress } from '@kvorum/cl
 import { hideTokens } from '@kvorum/client';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import { DRY_RUN } from '../cluster/change-commands.ts';
-import { counted } from '../cluster/change-text.ts';
+import { counted } from '../counted.ts';
 import { confirmChange } from '../cluster/confirm.ts';
 import type { Given } from '../command-arguments.ts';
 import { atMostOne } from '../command-arguments.ts';

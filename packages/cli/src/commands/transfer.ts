@@ -7,33 +7,11 @@ import { prefixArgument, sections } from '../command-spec.ts';
 import { defineCommand } from '../command.ts';
 import { ownDetail } from '../explain-error.ts';
 import { fileNameOf } from '../file-name.ts';
+import type { ImportCommand } from '../transfer/options.ts';
+import { formats } from '../transfer/options.ts';
 import { isRedisUrl } from '../transfer/redis/url.ts';
 import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
-
-const formats = ['jsonl', 'json', 'csv', 'tsv', 'etcd', 'consul'] as const;
-
-export type Format = (typeof formats)[number];
-
-/** What the user has said about the input. Everything else is detected. */
-export interface InputOptions {
-  readonly format?: Format | undefined;
-  readonly keyColumn?: string | undefined;
-  readonly valueColumn?: string | undefined;
-  readonly noHeader?: boolean;
-}
-
-export interface ExportCommand {
-  readonly prefix: Uint8Array | undefined;
-  readonly snapshot: boolean;
-}
-
-export interface ImportCommand extends InputOptions {
-  readonly file: string;
-  readonly keyPrefix: Uint8Array;
-  readonly overwrite: boolean;
-  readonly dryRun: boolean;
-}
 
 const exportCommand = defineCommand({
   name: 'export',

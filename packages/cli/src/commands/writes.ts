@@ -2,7 +2,7 @@
  * The commands that write keys: `put`, `cas`, `delete` and `add`.
  */
 import type { Atomic, Expectation } from '@kvorum/client';
-import { counted } from '../cluster/change-text.ts';
+import { counted } from '../counted.ts';
 import type { Flags, Given } from '../command-arguments.ts';
 import { checkCount, numberFlag } from '../command-arguments.ts';
 import type { ArgumentSpec } from '../command-spec.ts';

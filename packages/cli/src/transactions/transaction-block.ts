@@ -5,24 +5,18 @@
  * Invariant: a script continues after an error, so a block with any error, also in its `txn` line, stays open and applies
  * nothing. Otherwise its remaining steps would be committed without the failed one, or run one by one.
  */
-import type { Client, Guard } from '@kvorum/client';
+import type { Client } from '@kvorum/client';
 import { findCommand, parseCommand } from '../command-table.ts';
-import type { CommonArguments, CommonFlags, ParsedCommand } from '../command.ts';
+import type { CommonArguments, CommonFlags, ParsedCommand, SessionTransaction, Txn } from '../command.ts';
 import { ONE_SHOT_EXAMPLE } from '../commands/transactions.ts';
 import type { ValueSource } from '../value-source.ts';
 import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
 import { stepNames, Transaction } from './transaction.ts';
 
-interface Txn extends CommonArguments {
-  /** The steps of the one-shot form; undefined if they follow as commands. */
-  readonly steps: readonly (readonly Word[])[] | undefined;
-  readonly guard?: Guard;
-}
-
 type Block = { readonly txn: Txn; readonly transaction: Transaction } | 'failed';
 
-export class TransactionBlock {
+export class TransactionBlock implements SessionTransaction {
   readonly #client: Client;
   readonly #values: ValueSource;
   #block: Block | undefined;

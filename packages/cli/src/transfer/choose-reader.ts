@@ -1,7 +1,7 @@
 /**
  * Detects from the start of an input what holds its records: a table, JSON Lines, an array, a listing, or one object.
  */
-import type { InputOptions } from '../commands/transfer.ts';
+import type { InputOptions } from './options.ts';
 import { JsonScan } from '../json-word.ts';
 import { isEncodedText } from './base64-evidence.ts';
 import { countLineEnds } from './decode-text.ts';

@@ -1,7 +1,7 @@
 /**
  * Parses an input: bytes become text, a reader finds the records in it, and the decoder makes entries of them.
  */
-import type { Format, InputOptions } from '../commands/transfer.ts';
+import type { Format, InputOptions } from './options.ts';
 import type { Choice } from './choose-reader.ts';
 import { chooseReader } from './choose-reader.ts';
 import { decodeText } from './decode-text.ts';

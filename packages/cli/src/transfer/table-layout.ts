@@ -2,8 +2,8 @@
  * Finds the delimiter, the header and the columns of a CSV or TSV file in its first lines. What is ambiguous is refused.
  */
 import Papa from 'papaparse';
-import type { InputOptions } from '../commands/transfer.ts';
-import { counted } from '../cluster/change-text.ts';
+import type { InputOptions } from './options.ts';
+import { counted } from '../counted.ts';
 import type { Fields } from './entry.ts';
 import { BadInput, optionalFields, quote, quoteAll } from './entry.ts';
 

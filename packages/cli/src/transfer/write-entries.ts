@@ -6,7 +6,7 @@
 import type { Client } from '@kvorum/client';
 import { KvorumError } from '@kvorum/common';
 import { attachmentIdOf, linkOf } from '@kvorum/common/internal';
-import type { ImportCommand } from '../commands/transfer.ts';
+import type { ImportCommand } from './options.ts';
 import type { Entry } from './entry.ts';
 import { quote } from './entry.ts';
 import { anchorOf } from './relink.ts';

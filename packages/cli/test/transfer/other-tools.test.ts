@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
-import type { Format } from '../../src/commands/transfer.ts';
+import type { Format } from '../../src/transfer/options.ts';
 import { parse } from './parse.ts';
 
 const json = JSON.stringify;

@@ -1,6 +1,6 @@
 /** Runs the readers of `import` on a text, without a cluster. */
 import { Readable } from 'node:stream';
-import type { InputOptions } from '../../src/commands/transfer.ts';
+import type { InputOptions } from '../../src/transfer/options.ts';
 import type { Entry } from '../../src/transfer/entry.ts';
 import { readEntries } from '../../src/transfer/read-entries.ts';
 

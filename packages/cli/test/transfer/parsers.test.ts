@@ -8,7 +8,7 @@ import { EntrySpool } from '../../src/transfer/entry-spool.ts';
 import { BadInput } from '../../src/transfer/entry.ts';
 import { findDuplicates } from '../../src/transfer/find-duplicates.ts';
 import { readEntries } from '../../src/transfer/read-entries.ts';
-import type { InputOptions } from '../../src/commands/transfer.ts';
+import type { InputOptions } from '../../src/transfer/options.ts';
 import { parse } from './parse.ts';
 
 const RUNS = { seed: 1, numRuns: runsOf(150) };

@@ -3,11 +3,14 @@
  *
  * Invariant: once the task has ended or the signal is aborted, every command is settled and no further one is sent.
  */
+import type { Command, CommandResult, GroupId } from '@kvorum/common';
 import type { ClientCore } from '../core/index.ts';
 import { submitting } from '../core/procedures/requests.ts';
 import { throwIfAborted, toPromise, withScope } from './bridge.ts';
-import type { Execute } from './restore-markers.ts';
 import { resultIn } from './results.ts';
+
+/** Executes a command in `group`, or else in the group of its key. */
+export type Execute = (command: Command, group?: GroupId) => Promise<CommandResult>;
 
 export function withCommands<T>(
   core: Pick<ClientCore, 'submit' | 'cancel'>,

@@ -24,7 +24,6 @@ import { NetworkClient } from './network-client.ts';
 import type { Risk } from './risky-options.ts';
 import { isDefaultAddress } from './risky-options.ts';
 import { parseToken } from './session-token.ts';
-import type { TransactionParts } from './transactions/transaction-parts.ts';
 import type { OpenTransport } from './transport.ts';
 import { dialerTransport, webSocketTransport } from './transport.ts';
 import { refuseRiskyOptions } from './unknown-options.ts';
@@ -90,11 +89,6 @@ export function catchUpWith(
   options: CallOptions,
 ): Promise<void> {
   return (client as NetworkClient).catchUp(after, groups, options);
-}
-
-/** `client` is a result of `createClientOver`. */
-export function transactionPartsOf(client: Client): TransactionParts {
-  return (client as NetworkClient).transactionParts();
 }
 
 /** @internal */

@@ -69,7 +69,6 @@ import { statusEvents } from './status-events.ts';
 import { isTracing, traceCall } from './tracing.ts';
 import { AtomicBuilder } from './transactions/atomic-builder.ts';
 import { runTransaction } from './transactions/run-transaction.ts';
-import { TransactionParts } from './transactions/transaction-parts.ts';
 import type { Atomic, Transaction, TransactionOptions } from './transactions/transactions.ts';
 import { UpdateQueue } from './transactions/update-queue.ts';
 import { known, refuseExtra, refuseUnknownOptions, warnOfUnknownOptions } from './unknown-options.ts';
@@ -398,8 +397,8 @@ export class NetworkClient implements Client {
     return catchUp(this.#context, after, groups, options);
   }
 
-  transactionParts(): TransactionParts {
-    return new TransactionParts(this.#context);
+  context(): ClientContext {
+    return this.#context;
   }
 
   scanWhole(options: RangeOptions): AsyncIterableIterator<ScanResult> {

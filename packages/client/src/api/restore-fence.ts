@@ -5,7 +5,7 @@
 import type { GroupId, Version } from '@kvorum/common';
 import { KvorumError, NO_KEY } from '@kvorum/common';
 import type { BackupFacts } from './backup.ts';
-import type { Execute } from './restore-markers.ts';
+import type { Execute } from './command-scope.ts';
 
 /**
  * A restore's first revision rises by this much per millisecond. No group advances that fast, so a later restore of the same backup

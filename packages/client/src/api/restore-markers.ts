@@ -4,12 +4,10 @@
  * Invariant: the first group's marker tells what a rerun has left to do. It is set before the others, and all are set before any key is
  * written. It is cleared before the others, after all keys are written. So without it, only markers remain to be cleared.
  */
-import type { Command, CommandResult, GroupId, RestoreMarker, Version } from '@kvorum/common';
+import type { CommandResult, GroupId, RestoreMarker, Version } from '@kvorum/common';
 import { decodeRestoreMarker, encodeRestoreMarker, KvorumError, RESTORE_MARKER_KEY } from '@kvorum/common';
 import { badRequest } from './arguments.ts';
-
-/** Executes a command in `group`, or else in the group of its key. */
-export type Execute = (command: Command, group?: GroupId) => Promise<CommandResult>;
+import type { Execute } from './command-scope.ts';
 
 export interface Marked {
   readonly version: Version;

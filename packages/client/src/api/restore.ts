@@ -18,7 +18,8 @@ import type { BackupFacts } from './backup.ts';
 import { checkBackup } from './backup.ts';
 import { throwIfAborted } from './bridge.ts';
 import { isAmong } from './missing-pages.ts';
-import type { Execute, MarkedGroups } from './restore-markers.ts';
+import type { Execute } from './command-scope.ts';
+import type { MarkedGroups } from './restore-markers.ts';
 import { FIRST_GROUP, RestoreMarkers } from './restore-markers.ts';
 
 export interface RestoreTarget {

@@ -6,10 +6,10 @@
 import { KvorumError } from '@kvorum/common';
 import type { Entry } from '@kvorum/redis/internal';
 import { LeftOut, openTarget, Refusal, toBytes, writeKey } from '@kvorum/redis/internal';
-import { counted } from '../../cluster/change-text.ts';
+import { counted } from '../../counted.ts';
 import type { CommandContext } from '../../command.ts';
 import { layoutOf } from '../../command.ts';
-import type { ImportCommand } from '../../commands/transfer.ts';
+import type { ImportCommand } from '../options.ts';
 import type { Report } from '../../report.ts';
 import { escapeControls } from '../../terminal-text.ts';
 import { quote } from '../entry.ts';

@@ -10,7 +10,9 @@ import { Reservation } from '../../core/procedures/reservation.ts';
 import type { KeyRead, ReadHost } from '../../core/procedures/snapshot-read.ts';
 import { readSnapshot } from '../../core/procedures/snapshot-read.ts';
 import { awaiting } from '../bridge.ts';
+import type { Client } from '../client.ts';
 import type { ClientContext } from '../context.ts';
+import type { NetworkClient } from '../network-client.ts';
 import { sourceOf } from '../range-reads.ts';
 import { RestoreMarkers } from '../restore-markers.ts';
 import { resultIn, unexpected } from '../results.ts';
@@ -28,6 +30,11 @@ export interface RecordRead extends KeyRead {
 }
 
 const NO_OPTIONS = {};
+
+/** Returns the transaction parts of a client that `createClientOver` has created. */
+export function transactionPartsOf(client: Client): TransactionParts {
+  return new TransactionParts((client as NetworkClient).context());
+}
 
 export class TransactionParts {
   readonly #context: ClientContext;

@@ -1,0 +1,25 @@
+/** The parsed arguments of `export` and `import`. */
+
+export const formats = ['jsonl', 'json', 'csv', 'tsv', 'etcd', 'consul'] as const;
+
+export type Format = (typeof formats)[number];
+
+/** What the user has said about the input. Everything else is detected. */
+export interface InputOptions {
+  readonly format?: Format | undefined;
+  readonly keyColumn?: string | undefined;
+  readonly valueColumn?: string | undefined;
+  readonly noHeader?: boolean;
+}
+
+export interface ExportCommand {
+  readonly prefix: Uint8Array | undefined;
+  readonly snapshot: boolean;
+}
+
+export interface ImportCommand extends InputOptions {
+  readonly file: string;
+  readonly keyPrefix: Uint8Array;
+  readonly overwrite: boolean;
+  readonly dryRun: boolean;
+}
