@@ -130,7 +130,7 @@ export default tseslint.config(
   },
   {
     files: ['packages/client/src/core/**/*.ts'],
-    rules: forbidImports('node:*', '@kvorum/*', '!@kvorum/common', '**/api/**', '**/adapters/**'),
+    rules: forbidImports('node:*', '@kvorum/*', '!@kvorum/common', '**/api/**', '**/adapters/**', '**/gateway/**'),
   },
   {
     files: ['packages/client/src/**/*.ts'],

@@ -1,10 +1,10 @@
 /**
  * The list of all commands, and the way from words to one of them. Parsing, help and completion all read this list.
  */
-import type { Given } from './command-arguments.ts';
-import { splitFlags, unquoteFlags } from './command-arguments.ts';
-import type { CommandSpec } from './command-spec.ts';
-import { sections, topics } from './command-spec.ts';
+import type { Given } from './arguments/command-arguments.ts';
+import { splitFlags, unquoteFlags } from './arguments/command-arguments.ts';
+import type { CommandSpec } from './arguments/command-spec.ts';
+import { sections, topics } from './arguments/command-spec.ts';
 import type { Command, CommandContext, ParsedCommand } from './command.ts';
 import { defineCommand } from './command.ts';
 import { backupCommands } from './commands/backup.ts';
@@ -21,17 +21,17 @@ import { transferCommands } from './commands/transfer.ts';
 import { ttlCommands } from './commands/ttl.ts';
 import { watch } from './commands/watch.ts';
 import { writeCommands } from './commands/writes.ts';
-import { didYouMean } from './did-you-mean.ts';
-import { parseDuration } from './duration.ts';
-import type { HelpSubject } from './help.ts';
-import { helpText } from './help.ts';
-import { equivalentCommand, explainName } from './hints.ts';
-import type { Report } from './report.ts';
-import { showBytes } from './show-bytes.ts';
-import type { Word } from './words.ts';
-import { UsageError } from './words.ts';
+import { didYouMean } from './text/did-you-mean.ts';
+import { parseDuration } from './arguments/duration.ts';
+import type { HelpSubject } from './arguments/help.ts';
+import { helpText } from './arguments/help.ts';
+import { equivalentCommand, explainName } from './text/hints.ts';
+import type { Report } from './output/report.ts';
+import { showBytes } from './text/show-bytes.ts';
+import type { Word } from './text/words.ts';
+import { UsageError } from './text/words.ts';
 
-export { commonFlags } from './command-spec.ts';
+export { commonFlags } from './arguments/command-spec.ts';
 
 const help = defineCommand({
   name: 'help',

@@ -5,15 +5,15 @@ import type { EventEmitter } from 'node:events';
 import type { Readable } from 'node:stream';
 import type { Atomic, CallOptions, Client, Fallback, Guard, ReadLevel, ServedBy } from '@kvorum/client';
 import type { KvorumError, Layout } from '@kvorum/common';
-import type { ClaimableOutput } from './claimable-output.ts';
-import type { Given } from './command-arguments.ts';
-import { checkCount } from './command-arguments.ts';
-import type { CommandSpec } from './command-spec.ts';
-import { usageOf } from './command-spec.ts';
-import type { Message, Report } from './report.ts';
-import { withSpinner } from './spinner.ts';
-import type { ValueSource } from './value-source.ts';
-import type { Word } from './words.ts';
+import type { ClaimableOutput } from './output/claimable-output.ts';
+import type { Given } from './arguments/command-arguments.ts';
+import { checkCount } from './arguments/command-arguments.ts';
+import type { CommandSpec } from './arguments/command-spec.ts';
+import { usageOf } from './arguments/command-spec.ts';
+import type { Message, Report } from './output/report.ts';
+import { withSpinner } from './output/spinner.ts';
+import type { ValueSource } from './input/value-source.ts';
+import type { Word } from './text/words.ts';
 
 /** How the session treats a command. The definition sets it, and `parse` may override it for one form of the command. */
 interface Behaviour {

@@ -4,9 +4,9 @@
 import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import type { ParsedCommand } from './command.ts';
-import type { ShownError } from './report.ts';
-import { hideRedisPassword } from './transfer/redis/url.ts';
-import { UsageError } from './words.ts';
+import type { ShownError } from './output/report.ts';
+import { hideRedisPassword } from './arguments/redis-url.ts';
+import { UsageError } from './text/words.ts';
 
 type Advice = Pick<ShownError, 'hint' | 'repeat' | 'repeatUntil'>;
 

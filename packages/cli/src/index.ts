@@ -5,20 +5,20 @@
 import type { Readable, Writable } from 'node:stream';
 import type { Client, ReadLevel } from '@kvorum/client';
 import { DEFAULT_TIMEOUT_MS } from '@kvorum/client';
-import { ClaimableOutput } from './claimable-output.ts';
-import { HistoryFile, historyPath } from './history-file.ts';
-import type { Output } from './output.ts';
-import { runLines, runText } from './script.ts';
-import { withNews } from './news.ts';
-import type { SessionContext } from './session.ts';
-import { Session } from './session.ts';
-import type { Environment } from './style.ts';
-import { isTerminal } from './style.ts';
-import { ValueSource } from './value-source.ts';
-import { shellWord } from './words.ts';
+import { ClaimableOutput } from './output/claimable-output.ts';
+import { HistoryFile, historyPath } from './repl/history-file.ts';
+import type { Output } from './output/output.ts';
+import { runLines, runText } from './session/script.ts';
+import { withNews } from './repl/news.ts';
+import type { SessionContext } from './session/session.ts';
+import { Session } from './session/session.ts';
+import type { Environment } from './text/style.ts';
+import { isTerminal } from './text/style.ts';
+import { ValueSource } from './input/value-source.ts';
+import { shellWord } from './text/words.ts';
 
 export { findCommand } from './command-table.ts';
-export { didYouMean } from './did-you-mean.ts';
+export { didYouMean } from './text/did-you-mean.ts';
 
 export interface SessionOptions {
   /** Is not closed by the session. */
@@ -73,7 +73,7 @@ export function runSession(options: SessionOptions): Promise<number> {
     const { client, news, welcome = WELCOME, parallel = 1 } = options;
     if (history !== undefined) {
       // A single command starts sooner without it.
-      const { runRepl } = await import('./repl.ts');
+      const { runRepl } = await import('./repl/repl.ts');
       return runRepl({ ...parts, client, input, history, welcome, news });
     }
     return withNews(

@@ -4,21 +4,21 @@
 import { CommanderError } from 'commander';
 import type { Client } from '@kvorum/client';
 import { createClient } from '@kvorum/client';
-import { ClaimableOutput } from './claimable-output.ts';
-import { exitStatus, SIGNALLED } from './exit-status.ts';
+import { ClaimableOutput } from './output/claimable-output.ts';
+import { exitStatus, SIGNALLED } from './process/exit-status.ts';
 import { runCommands, runSession } from './index.ts';
-import { endByInterrupt } from './interrupt.ts';
-import { explainAlteredArguments } from './process-arguments.ts';
+import { endByInterrupt } from './process/interrupt.ts';
+import { explainAlteredArguments } from './process/process-arguments.ts';
 import type { Invocation } from './program.ts';
 import { parseInvocation } from './program.ts';
-import { Session } from './session.ts';
-import { withSpinner } from './spinner.ts';
-import { guardStandardOutput } from './standard-streams.ts';
-import { isTerminal } from './style.ts';
-import { hideRedisPassword } from './transfer/redis/url.ts';
-import { ValueSource } from './value-source.ts';
+import { Session } from './session/session.ts';
+import { withSpinner } from './output/spinner.ts';
+import { guardStandardOutput } from './process/standard-streams.ts';
+import { isTerminal } from './text/style.ts';
+import { hideRedisPassword } from './arguments/redis-url.ts';
+import { ValueSource } from './input/value-source.ts';
 
-export { clusterMain } from './cluster-program.ts';
+export { clusterMain } from './cluster/cluster-program.ts';
 export { enforceMain } from './access/enforce-program.ts';
 export { tokenMain } from './access/token-program.ts';
 

@@ -5,9 +5,9 @@ import { Command, InvalidArgumentError } from 'commander';
 import type { ReadLevel } from '@kvorum/client';
 import { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, levelNames, parseLevel } from '@kvorum/client';
 import { escapeNotes } from './commands/writes.ts';
-import { collectServers, parseClientName, parseTimeout } from './flag-values.ts';
-import type { SecurityFlags, SecurityOptions } from './security-flags.ts';
-import { addSecurityFlags, securityOptions, securityWords } from './security-flags.ts';
+import { collectServers, parseClientName, parseTimeout } from './arguments/flag-values.ts';
+import type { SecurityFlags, SecurityOptions } from './arguments/security-flags.ts';
+import { addSecurityFlags, securityOptions, securityWords } from './arguments/security-flags.ts';
 import { version } from './version.ts';
 
 export interface Invocation {

@@ -8,9 +8,9 @@ import { createToken, listTokens, revokeToken } from '../src/access/token-progra
 import type { ClusterAction } from '../src/cluster/run-command.ts';
 import { runClusterCommand } from '../src/cluster/run-command.ts';
 import { securityRows, viewSecurity } from '../src/cluster/security-view.ts';
-import { HistoryFile } from '../src/history-file.ts';
-import { Output } from '../src/output.ts';
-import { escapeOutput, toJsonLine } from '../src/terminal-text.ts';
+import { HistoryFile } from '../src/repl/history-file.ts';
+import { Output } from '../src/output/output.ts';
+import { escapeOutput, toJsonLine } from '../src/text/terminal-text.ts';
 import { useCluster } from './cluster-session.ts';
 import { temporaryDirectory } from './temporary-directory.ts';
 import { Streams } from './terminal.ts';

@@ -3,7 +3,7 @@ import { KvorumError } from '@kvorum/client';
 import { expect, it, vi } from 'vitest';
 import { runCanStop } from '../src/cluster/can-stop-command.ts';
 import { runClusterCommand } from '../src/cluster/run-command.ts';
-import { Output } from '../src/output.ts';
+import { Output } from '../src/output/output.ts';
 import { useCluster } from './cluster-session.ts';
 import { Streams } from './terminal.ts';
 

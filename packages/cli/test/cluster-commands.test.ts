@@ -6,7 +6,7 @@ import { runChange, runRecover } from '../src/cluster/change-commands.ts';
 import type { ClusterAction } from '../src/cluster/run-command.ts';
 import { runClusterCommand } from '../src/cluster/run-command.ts';
 import { runStatus } from '../src/cluster/status-command.ts';
-import { Output } from '../src/output.ts';
+import { Output } from '../src/output/output.ts';
 import { useCluster } from './cluster-session.ts';
 import { layout, scriptNodes } from './scripted-nodes.ts';
 import { Streams } from './terminal.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { diskWarnings } from '../src/cluster/disk-warnings.ts';
 import { reportStatus } from '../src/cluster/status-report.ts';
-import { viewCluster } from '../src/cluster-view.ts';
+import { viewCluster } from '../src/cluster/cluster-view.ts';
 import { runCommands } from '../src/index.ts';
 import { useCluster } from './cluster-session.ts';
 import type { Answers } from './scripted-nodes.ts';

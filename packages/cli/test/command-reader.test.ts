@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { CommandReader } from '../src/command-reader.ts';
-import type { Word } from '../src/words.ts';
-import { UsageError } from '../src/words.ts';
+import { CommandReader } from '../src/input/command-reader.ts';
+import type { Word } from '../src/text/words.ts';
+import { UsageError } from '../src/text/words.ts';
 
 const read = (...lines: string[]): Word[][] | undefined => {
   const reader = new CommandReader();

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { complete } from '../src/completion.ts';
+import { complete } from '../src/repl/completion.ts';
 import { layout } from './scripted-nodes.ts';
 
 const sources = { client: { layout }, keysSeen: ['city', 'New York', 'cities'] };

@@ -1,10 +1,10 @@
 import { showDuration } from '@kvorum/common';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { CommandReader } from '../src/command-reader.ts';
+import { CommandReader } from '../src/input/command-reader.ts';
 import { parseCommand } from '../src/command-table.ts';
-import { parseDuration } from '../src/duration.ts';
-import { shellWord } from '../src/words.ts';
+import { parseDuration } from '../src/arguments/duration.ts';
+import { shellWord } from '../src/text/words.ts';
 
 const parse = (line: string) => parseCommand(new CommandReader().push(line)?.[0] ?? []);
 const duration = (text: string) => parseDuration('--ttl', shellWord(text));

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { sections, topics, usageOf } from '../src/command-spec.ts';
+import { sections, topics, usageOf } from '../src/arguments/command-spec.ts';
 import { commandTable } from '../src/command-table.ts';
-import { complete } from '../src/completion.ts';
-import { helpText } from '../src/help.ts';
+import { complete } from '../src/repl/completion.ts';
+import { helpText } from '../src/arguments/help.ts';
 import { useCluster } from './cluster-session.ts';
 
 const session = useCluster();

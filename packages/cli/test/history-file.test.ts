@@ -3,8 +3,8 @@ import { chmodSync, existsSync, lstatSync, readFileSync, statSync, symlinkSync, 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from './temporary-directory.ts';
-import { HISTORY_LINES_MAX, HistoryFile, historyPath } from '../src/history-file.ts';
-import { ReverseSearch } from '../src/reverse-search.ts';
+import { HISTORY_LINES_MAX, HistoryFile, historyPath } from '../src/repl/history-file.ts';
+import { ReverseSearch } from '../src/repl/reverse-search.ts';
 
 const newPath = (): string => join(temporaryDirectory(), 'history');
 

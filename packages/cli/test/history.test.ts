@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { HistoryFlags } from '../src/cluster/history-commands.ts';
 import { runPurgeHistory, runSetHistory } from '../src/cluster/history-commands.ts';
 import { runClusterCommand } from '../src/cluster/run-command.ts';
-import { Output } from '../src/output.ts';
+import { Output } from '../src/output/output.ts';
 import { newClient, objectsOf, start, useCluster } from './cluster-session.ts';
 import { Streams } from './terminal.ts';
 

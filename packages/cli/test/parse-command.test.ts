@@ -1,9 +1,9 @@
 import { homedir } from 'node:os';
 import { expect, test } from 'vitest';
-import { IncompleteCommand } from '../src/command-arguments.ts';
-import { CommandReader } from '../src/command-reader.ts';
+import { IncompleteCommand } from '../src/arguments/command-arguments.ts';
+import { CommandReader } from '../src/input/command-reader.ts';
 import { commandTable, parseCommand } from '../src/command-table.ts';
-import { didYouMean } from '../src/did-you-mean.ts';
+import { didYouMean } from '../src/text/did-you-mean.ts';
 
 const parse = (line: string) => parseCommand(new CommandReader().push(line)?.[0] ?? []);
 const error = (line: string): string => {

@@ -5,7 +5,7 @@ import { runSetQuota } from '../src/cluster/quota-commands.ts';
 import type { ClusterAction } from '../src/cluster/run-command.ts';
 import { runClusterCommand } from '../src/cluster/run-command.ts';
 import { runStatus } from '../src/cluster/status-command.ts';
-import { Output } from '../src/output.ts';
+import { Output } from '../src/output/output.ts';
 import type { Ran } from './cluster-session.ts';
 import { objectsOf, useCluster } from './cluster-session.ts';
 import { Streams } from './terminal.ts';

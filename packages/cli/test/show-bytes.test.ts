@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { CommandReader } from '../src/command-reader.ts';
-import { showBytes, textOf } from '../src/show-bytes.ts';
-import { shellWord } from '../src/words.ts';
-import { quoteWord } from '../src/completion.ts';
+import { CommandReader } from '../src/input/command-reader.ts';
+import { showBytes, textOf } from '../src/text/show-bytes.ts';
+import { shellWord } from '../src/text/words.ts';
+import { quoteWord } from '../src/repl/completion.ts';
 
 test.each([
   [Buffer.from('plain text'), 'plain text'],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { Output } from '../src/output.ts';
-import { withSpinner } from '../src/spinner.ts';
+import { Output } from '../src/output/output.ts';
+import { withSpinner } from '../src/output/spinner.ts';
 import { Streams } from './terminal.ts';
 
 test('progress of work that ends before the spinner starts leaves nothing on the terminal', async () => {

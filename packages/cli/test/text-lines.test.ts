@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { TextLine } from '../src/text-lines.ts';
-import { TextLines } from '../src/text-lines.ts';
+import type { TextLine } from '../src/text/text-lines.ts';
+import { TextLines } from '../src/text/text-lines.ts';
 
 function read(bytes: Buffer, chunkBytes = bytes.length, lineLengthMax = 1000): TextLine[] {
   const decoder = new TextLines(lineLengthMax);

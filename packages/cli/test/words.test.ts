@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { CommandReader } from '../src/command-reader.ts';
+import { CommandReader } from '../src/input/command-reader.ts';
 import { parseCommand } from '../src/command-table.ts';
 import type { ParsedCommand } from '../src/command.ts';
-import { shellWord } from '../src/words.ts';
+import { shellWord } from '../src/text/words.ts';
 
 test('of what the shell has split only \\xHH is special', () => {
   expect(Buffer.from(shellWord('a "b" \\n \\x00').bytes).toString()).toBe('a "b" \\n \0');

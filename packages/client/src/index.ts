@@ -21,7 +21,7 @@ export type {
   TlsOptions,
 } from './api/client.ts';
 export { catchUpWith, connect, createClient, createClientOver } from './api/connect.ts';
-export { formatToken, parseToken } from './api/session-token.ts';
+export { formatToken, parseToken } from './api/options/session-token.ts';
 export type { ExpiryOptions, Guard, GuardOptions, IdempotencyOptions, WriteOptions } from './api/key-value.ts';
 export { createIdempotencyKey } from './api/writes/idempotency-key.ts';
 export type { KeyExpiry, TouchResult, TtlResult } from './api/writes/key-expiry.ts';
@@ -94,8 +94,8 @@ export type {
 } from './api/usage/usage.ts';
 export type { HistoryAdministration, HistoryChange, HistorySettings, PurgeResult } from './api/history/history.ts';
 export { handOverLease } from './api/leases/lease-handle.ts';
-export { hideTokens } from './api/secret.ts';
-export type { BackupKind, BackupOptions, BackupTokenOptions, TakeBackupOptions } from './api/backup.ts';
+export { hideTokens } from './api/options/secret.ts';
+export type { BackupKind, BackupOptions, BackupTokenOptions, TakeBackupOptions } from './api/backup/backup.ts';
 export type {
   ChangeOptions,
   ChangePlan,
@@ -116,8 +116,8 @@ export type { GroupState, GroupView } from './api/cluster/group-views.ts';
 export { viewGroups } from './api/cluster/group-views.ts';
 export type { NodeAnswer } from './api/cluster/survey.ts';
 export { askNode } from './api/cluster/survey.ts';
-export type { CallTrace } from './api/tracing.ts';
-export type { Difference, Verification } from './api/verify.ts';
+export type { CallTrace } from './api/calls/tracing.ts';
+export type { Difference, Verification } from './api/backup/verify.ts';
 export type { FinalizeResult } from './api/cluster/cluster.ts';
 export type {
   Mirror,
@@ -140,12 +140,12 @@ export type {
   WatchStatusEvent,
   WatchSyncedEvent,
 } from './api/watch/watch.ts';
-export { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, keyBytes, parseSeed, valueBytes } from './api/arguments.ts';
-export { EventStream } from './api/event-stream.ts';
+export { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, keyBytes, parseSeed, valueBytes } from './api/options/arguments.ts';
+export { EventStream } from './api/connections/event-stream.ts';
 export type { ConnectionEvent, Fallback, ReadLevel } from './core/index.ts';
 export { fallbacks, levelNames, parseLevel } from './core/index.ts';
-export type { GroupStatus, NodeStatus, RestoreStatus } from './api/node-status.ts';
-export { parseNodeStatus } from './api/node-status.ts';
+export type { GroupStatus, NodeStatus, RestoreStatus } from './api/cluster/node-status.ts';
+export { parseNodeStatus } from './api/cluster/node-status.ts';
 export { SystemClock } from './adapters/system-clock.ts';
 export { SystemRandom } from './adapters/system-random.ts';
 export { WsDialer } from './adapters/ws-dialer.ts';

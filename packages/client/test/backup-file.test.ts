@@ -2,9 +2,9 @@
 import { gzipSync } from 'node:zlib';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import type { Block } from '../src/api/backup-file.ts';
-import { ALL_GROUPS, encodeBlock, readBlocks } from '../src/api/backup-file.ts';
-import { checkBackup } from '../src/api/backup.ts';
+import type { Block } from '../src/api/backup/backup-file.ts';
+import { ALL_GROUPS, encodeBlock, readBlocks } from '../src/api/backup/backup-file.ts';
+import { checkBackup } from '../src/api/backup/backup.ts';
 
 const entries = (names: string): Block => ({
   type: 'entries',

@@ -1,6 +1,6 @@
 import type { Client } from '../src/index.ts';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { ClientPool } from '../src/api/client-pool.ts';
+import { ClientPool } from '../src/gateway/client-pool.ts';
 
 const IDLE_MS = 1000;
 

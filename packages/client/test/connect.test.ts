@@ -11,7 +11,7 @@ import {
 } from '@kvorum/common';
 import type { Client, ConnectionEvent, ScanOptions } from '../src/index.ts';
 import { connect, createClient } from '../src/index.ts';
-import { formatToken } from '../src/api/session-token.ts';
+import { formatToken } from '../src/api/options/session-token.ts';
 import { ClientCore, defaultClientTimings } from '../src/core/index.ts';
 import { FakeServer } from './fake-server.ts';
 import { until } from './until.ts';

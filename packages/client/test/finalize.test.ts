@@ -2,7 +2,7 @@ import type { Layout, ReplyBody } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import type { ClusterContext } from '../src/api/cluster/survey.ts';
-import { finalizeUpgrade } from '../src/api/finalize.ts';
+import { finalizeUpgrade } from '../src/api/cluster/finalize.ts';
 
 const layout: Layout = {
   clusterId: 'c',

@@ -3,8 +3,8 @@ import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SystemClock } from '../src/adapters/system-clock.ts';
-import { encodeBlock, readBlocks } from '../src/api/backup-file.ts';
-import { EventStream } from '../src/api/event-stream.ts';
+import { encodeBlock, readBlocks } from '../src/api/backup/backup-file.ts';
+import { EventStream } from '../src/api/connections/event-stream.ts';
 import { collect, sharedCluster } from './shared-cluster.ts';
 import { until } from './until.ts';
 

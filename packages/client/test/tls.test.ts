@@ -6,7 +6,7 @@ import { inspect } from 'node:util';
 import type { CertificateOptions } from '@kvorum/security';
 import { createAuthority, issueCertificate } from '@kvorum/security';
 import { afterAll, afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { generateToken } from '../src/api/secret.ts';
+import { generateToken } from '../src/api/options/secret.ts';
 import type { Client, ConnectOptions, TokenRequest } from '../src/index.ts';
 import { connect, createClient } from '../src/index.ts';
 import type { FakeServerOptions } from './fake-server.ts';

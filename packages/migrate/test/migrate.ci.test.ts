@@ -4,7 +4,7 @@ import { claimDirectory } from '@kvorum/server';
 import { Noise } from '@kvorum/testing';
 import { beforeEach, expect, it } from 'vitest';
 import { temporaryDirectory } from '../../cli/test/temporary-directory.ts';
-import { readBlocks } from '../../client/src/api/backup-file.ts';
+import { readBlocks } from '../../client/src/api/backup/backup-file.ts';
 import { migrate, MigrationError } from '../src/index.ts';
 import type { StoppedNode } from '../src/stopped-cluster.ts';
 import { assembleCluster } from '../src/stopped-cluster.ts';

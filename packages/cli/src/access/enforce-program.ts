@@ -2,11 +2,11 @@
  * The program `kvorum security enforce`.
  */
 import type { Command } from 'commander';
-import type { RunAction } from '../admin-program.ts';
-import { runAdminProgram } from '../admin-program.ts';
+import type { RunAction } from '../cluster/admin-program.ts';
+import { runAdminProgram } from '../cluster/admin-program.ts';
 import type { ClusterCommandContext } from '../cluster/run-command.ts';
-import type { Report } from '../report.ts';
-import { ok } from '../report.ts';
+import type { Report } from '../output/report.ts';
+import { ok } from '../output/report.ts';
 
 const moreHelp = `
 Run it when every node has been restarted with --security-dir, and every client has a token. It needs the role admin, and

@@ -2,7 +2,7 @@
  * What `backup`, `restore` and `token revoke` say about the tokens that they have handled.
  */
 import type { SkippedToken, TokenReport } from '@kvorum/client';
-import { counted } from '../counted.ts';
+import { counted } from '../text/counted.ts';
 
 /** The name under which a cluster holds the token whose hash is in the host folders. */
 export const FIRST_ADMIN = 'admin';

@@ -5,9 +5,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { StopVerdict } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
 import { nodeName } from '@kvorum/common';
-import { exitStatus } from '../exit-status.ts';
-import type { Report } from '../report.ts';
-import { ok } from '../report.ts';
+import { exitStatus } from '../process/exit-status.ts';
+import type { Report } from '../output/report.ts';
+import { ok } from '../output/report.ts';
 import type { ClusterCommandContext } from './run-command.ts';
 
 const RETRY_MS = 500;

@@ -5,11 +5,11 @@
  */
 import type { ChangeOptions, ChangePlan, ChangeProgress, ChangeRequest, Client } from '@kvorum/client';
 import { nodeName } from '@kvorum/common';
-import type { Report } from '../report.ts';
-import { ok } from '../report.ts';
-import { withSpinner } from '../spinner.ts';
-import { isCapable } from '../style.ts';
-import { counted } from '../counted.ts';
+import type { Report } from '../output/report.ts';
+import { ok } from '../output/report.ts';
+import { withSpinner } from '../output/spinner.ts';
+import { isCapable } from '../text/style.ts';
+import { counted } from '../text/counted.ts';
 import { planLines, progressLine, recoveryLines } from './change-text.ts';
 import { confirmChange, confirmRecovery } from './confirm.ts';
 import type { ClusterCommandContext } from './run-command.ts';

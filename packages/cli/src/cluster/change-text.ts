@@ -12,8 +12,8 @@ import type {
 } from '@kvorum/client';
 import type { NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
-import { counted } from '../counted.ts';
-import { alignColumns } from '../table.ts';
+import { counted } from '../text/counted.ts';
+import { alignColumns } from '../text/table.ts';
 
 /** A longer list of moves is cut off; --json has all of them. */
 const MOVES_SHOWN_MAX = 40;

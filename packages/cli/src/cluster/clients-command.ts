@@ -6,12 +6,12 @@ import { clientsOf } from '@kvorum/client/internal';
 import { showDuration } from '@kvorum/common';
 import { showSize } from '@kvorum/common/internal';
 import type { ClientGroup } from '@kvorum/common/internal';
-import { exitStatus } from '../exit-status.ts';
-import type { Report } from '../report.ts';
-import { ok } from '../report.ts';
-import { titled } from '../table.ts';
-import { escapeControls } from '../terminal-text.ts';
-import { UsageError } from '../words.ts';
+import { exitStatus } from '../process/exit-status.ts';
+import type { Report } from '../output/report.ts';
+import { ok } from '../output/report.ts';
+import { titled } from '../text/table.ts';
+import { escapeControls } from '../text/terminal-text.ts';
+import { UsageError } from '../text/words.ts';
 import type { ClusterCommandContext } from './run-command.ts';
 
 export interface ClientsFlags {

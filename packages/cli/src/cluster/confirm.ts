@@ -4,10 +4,10 @@
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { KvorumError } from '@kvorum/client';
-import type { Output } from '../output.ts';
-import { isTerminal } from '../style.ts';
-import { escapeControls } from '../terminal-text.ts';
-import { UsageError } from '../words.ts';
+import type { Output } from '../output/output.ts';
+import { isTerminal } from '../text/style.ts';
+import { escapeControls } from '../text/terminal-text.ts';
+import { UsageError } from '../text/words.ts';
 
 export interface Dialog {
   readonly input: Readable;

@@ -2,7 +2,7 @@
 import type { QuotaUsage } from '@kvorum/client';
 import { encodeUtf8 } from '@kvorum/common';
 import { filledShareOf, QUOTA_WARNING_SHARE } from '@kvorum/common/internal';
-import { showBytes } from '../show-bytes.ts';
+import { showBytes } from '../text/show-bytes.ts';
 
 export function quotaWarnings(quotas: readonly QuotaUsage[]): string[] {
   return quotas.flatMap((quota) => {

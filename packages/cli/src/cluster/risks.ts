@@ -6,7 +6,7 @@ import type { GroupView, NodeAnswer } from '@kvorum/client';
 import type { Layout, NodeId } from '@kvorum/common';
 import { METADATA_PROTOCOL, nodeName } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
-import { counted } from '../counted.ts';
+import { counted } from '../text/counted.ts';
 
 interface Voting {
   readonly size: number;

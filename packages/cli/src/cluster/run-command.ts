@@ -3,10 +3,10 @@
  */
 import { KvorumError } from '@kvorum/client';
 import type { Caller } from '../command.ts';
-import { exitStatus, statusOfError } from '../exit-status.ts';
+import { exitStatus, statusOfError } from '../process/exit-status.ts';
 import { explainError } from '../explain-error.ts';
-import type { Destination, Report } from '../report.ts';
-import { printError, printMessage } from '../report.ts';
+import type { Destination, Report } from '../output/report.ts';
+import { printError, printMessage } from '../output/report.ts';
 import type { Dialog } from './confirm.ts';
 
 export type ClusterCommandContext = Caller & Destination & Dialog;

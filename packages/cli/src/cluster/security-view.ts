@@ -3,8 +3,8 @@
  */
 import type { SecurityStatus } from '@kvorum/client';
 import { nodeName } from '@kvorum/common';
-import type { NodeView } from '../cluster-view.ts';
-import type { Paint } from '../style.ts';
+import type { NodeView } from './cluster-view.ts';
+import type { Paint } from '../text/style.ts';
 
 export interface SecurityView {
   /** `partial`: only some members have certificates. `unenforced`: all that answer do, and `enforce` is still to be run. */

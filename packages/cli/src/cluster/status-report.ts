@@ -4,15 +4,15 @@
 import type { TransactionView } from '@kvorum/client/internal';
 import type { KvorumError } from '@kvorum/common';
 import { formatAddress, METADATA_GROUP } from '@kvorum/common';
-import type { ClusterView } from '../cluster-view.ts';
-import { countLed, groupTroubles } from '../cluster-view.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { countLed, groupTroubles } from './cluster-view.ts';
 import type { Caller } from '../command.ts';
-import type { Report } from '../report.ts';
-import { restoreRows, viewRestore } from '../restore-view.ts';
-import type { Paint } from '../style.ts';
-import { alignColumns } from '../table.ts';
-import { versionRows } from '../version-view.ts';
-import { counted } from '../counted.ts';
+import type { Report } from '../output/report.ts';
+import { restoreRows, viewRestore } from './restore-view.ts';
+import type { Paint } from '../text/style.ts';
+import { alignColumns } from '../text/table.ts';
+import { versionRows } from './version-view.ts';
+import { counted } from '../text/counted.ts';
 
 /** Of a cluster that is still being formed there is no layout, but its nodes answer. Undefined once there is a layout. */
 export async function reportForming({ client, signal: outer, timeoutMs }: Caller): Promise<Report | undefined> {

@@ -5,18 +5,18 @@ import type { GroupStatus } from '@kvorum/client';
 import { keyBytes } from '@kvorum/client';
 import { groupOfKey, keyHash, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { nodeNames } from '@kvorum/common/internal';
-import type { ClusterView, GroupView, NodeView } from '../cluster-view.ts';
-import { viewCluster } from '../cluster-view.ts';
+import type { ClusterView, GroupView, NodeView } from '../cluster/cluster-view.ts';
+import { viewCluster } from '../cluster/cluster-view.ts';
 import { LOW_DISK } from '../cluster/disk-warnings.ts';
 import { reportForming, reportStatus } from '../cluster/status-report.ts';
-import { keyArgument, sections } from '../command-spec.ts';
+import { keyArgument, sections } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { defineCommand, layoutOf } from '../command.ts';
-import { bytesToJson, showBytes } from '../show-bytes.ts';
-import type { Paint } from '../style.ts';
-import { alignColumns, titled } from '../table.ts';
-import type { Word } from '../words.ts';
-import { UsageError } from '../words.ts';
+import { bytesToJson, showBytes } from '../text/show-bytes.ts';
+import type { Paint } from '../text/style.ts';
+import { alignColumns, titled } from '../text/table.ts';
+import type { Word } from '../text/words.ts';
+import { UsageError } from '../text/words.ts';
 
 const where = defineCommand({
   name: 'where',

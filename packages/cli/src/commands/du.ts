@@ -1,12 +1,12 @@
 /** The command `du`, which tells what takes the space. */
 import type { Usage } from '@kvorum/client';
 import { showSize } from '@kvorum/common/internal';
-import { numberFlag } from '../command-arguments.ts';
-import { prefixArgument, sections } from '../command-spec.ts';
+import { numberFlag } from '../arguments/command-arguments.ts';
+import { prefixArgument, sections } from '../arguments/command-spec.ts';
 import { connect, defineCommand } from '../command.ts';
-import { patternHint } from '../hints.ts';
-import { bytesToJson, showBytes } from '../show-bytes.ts';
-import { alignColumns } from '../table.ts';
+import { patternHint } from '../text/hints.ts';
+import { bytesToJson, showBytes } from '../text/show-bytes.ts';
+import { alignColumns } from '../text/table.ts';
 
 export const du = defineCommand({
   name: 'du',

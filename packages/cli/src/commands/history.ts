@@ -3,22 +3,22 @@
  */
 import type { HistoryEntry } from '@kvorum/client';
 import { encodeUtf8 } from '@kvorum/common';
-import type { Given } from '../command-arguments.ts';
-import { checkCount, numberFlag, wholeNumber } from '../command-arguments.ts';
-import { keyArgument, sections, usageOf } from '../command-spec.ts';
+import type { Given } from '../arguments/command-arguments.ts';
+import { checkCount, numberFlag, wholeNumber } from '../arguments/command-arguments.ts';
+import { keyArgument, sections, usageOf } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { connect, connectOnce, defineCommand } from '../command.ts';
-import { parseDuration } from '../duration.ts';
-import { patternHint } from '../hints.ts';
-import { writeOnce } from '../repeat/write-once.ts';
-import type { Message, Report } from '../report.ts';
-import { ok } from '../report.ts';
-import { bytesToJson, showBytes } from '../show-bytes.ts';
-import type { Word } from '../words.ts';
-import { UsageError } from '../words.ts';
+import { parseDuration } from '../arguments/duration.ts';
+import { patternHint } from '../text/hints.ts';
+import { writeOnce } from '../writes/write-once.ts';
+import type { Message, Report } from '../output/report.ts';
+import { ok } from '../output/report.ts';
+import { bytesToJson, showBytes } from '../text/show-bytes.ts';
+import type { Word } from '../text/words.ts';
+import { UsageError } from '../text/words.ts';
 import type { PrefixRevert } from './revert-prefix.ts';
 import { parsePrefixRevert, prefixRevertFlags, revertPrefix } from './revert-prefix.ts';
-import { idempotencyFlag } from './write-flags.ts';
+import { idempotencyFlag } from '../arguments/write-flags.ts';
 
 const history = defineCommand({
   name: 'history',

@@ -3,17 +3,17 @@
  */
 import type { Client, LockHolderInfo, LockInfo, RequestOptions } from '@kvorum/client';
 import { PAGE_KEYS_MAX, showDuration } from '@kvorum/common';
-import type { Given } from '../command-arguments.ts';
-import { numberFlag } from '../command-arguments.ts';
-import { sections } from '../command-spec.ts';
+import type { Given } from '../arguments/command-arguments.ts';
+import { numberFlag } from '../arguments/command-arguments.ts';
+import { sections } from '../arguments/command-spec.ts';
 import { defineCommand, layoutOf } from '../command.ts';
-import { exitStatus } from '../exit-status.ts';
+import { exitStatus } from '../process/exit-status.ts';
 import { ownDetail, unknownOutcome } from '../explain-error.ts';
-import type { Report } from '../report.ts';
-import { bytesToJson, showBytes } from '../show-bytes.ts';
-import { alignColumns } from '../table.ts';
-import { escapeControls } from '../terminal-text.ts';
-import { UsageError } from '../words.ts';
+import type { Report } from '../output/report.ts';
+import { bytesToJson, showBytes } from '../text/show-bytes.ts';
+import { alignColumns } from '../text/table.ts';
+import { escapeControls } from '../text/terminal-text.ts';
+import { UsageError } from '../text/words.ts';
 
 const forms = {
   list: { usage: 'locks list [PREFIX] [--limit N] [--cursor NAME]', flags: ['--limit', '--cursor'] },

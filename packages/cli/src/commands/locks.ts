@@ -2,21 +2,21 @@
  * `lock` and `elect`.
  */
 import { LOCK_PERMITS_MAX } from '@kvorum/common';
-import type { Given } from '../command-arguments.ts';
-import { atMostOne, numberFlag } from '../command-arguments.ts';
-import type { FlagSpec } from '../command-spec.ts';
-import { sections, usageOf } from '../command-spec.ts';
+import type { Given } from '../arguments/command-arguments.ts';
+import { atMostOne, numberFlag } from '../arguments/command-arguments.ts';
+import type { FlagSpec } from '../arguments/command-spec.ts';
+import { sections, usageOf } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { connectOnce, defineCommand, isWritten } from '../command.ts';
-import type { DurationRange } from '../duration.ts';
-import { leaseTtlRange, parseDuration } from '../duration.ts';
-import { exitStatus } from '../exit-status.ts';
+import type { DurationRange } from '../arguments/duration.ts';
+import { leaseTtlRange, parseDuration } from '../arguments/duration.ts';
+import { exitStatus } from '../process/exit-status.ts';
 import type { Claim, HoldCommand } from '../locks/hold-lock.ts';
 import { holdLock } from '../locks/hold-lock.ts';
-import type { Report } from '../report.ts';
-import { bytesToJson, showBytes, textOf } from '../show-bytes.ts';
-import type { Word } from '../words.ts';
-import { UsageError } from '../words.ts';
+import type { Report } from '../output/report.ts';
+import { bytesToJson, showBytes, textOf } from '../text/show-bytes.ts';
+import type { Word } from '../text/words.ts';
+import { UsageError } from '../text/words.ts';
 
 const TTL_MS = 10_000;
 /** A holder gives up its lock this share of the TTL before it can expire, so by default SIGKILL precedes the next holder. */

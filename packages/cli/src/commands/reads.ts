@@ -3,19 +3,19 @@
  */
 import type { Fallback, GetOptions, GetResult, KeyResult, ReadLevel, ScanOptions } from '@kvorum/client';
 import { fallbacks, levelNames, parseLevel } from '@kvorum/client';
-import type { Flags, Given } from '../command-arguments.ts';
-import { numberFlag } from '../command-arguments.ts';
-import type { FlagSpec } from '../command-spec.ts';
-import { keyArgument, prefixArgument, sections } from '../command-spec.ts';
+import type { Flags, Given } from '../arguments/command-arguments.ts';
+import { numberFlag } from '../arguments/command-arguments.ts';
+import type { FlagSpec } from '../arguments/command-spec.ts';
+import { keyArgument, prefixArgument, sections } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { connect, defineCommand } from '../command.ts';
-import { exitStatus } from '../exit-status.ts';
-import { patternHint } from '../hints.ts';
-import type { Message, Report } from '../report.ts';
-import { notFound } from '../report.ts';
-import { bytesToJson, showBytes, showEntry } from '../show-bytes.ts';
-import type { Word } from '../words.ts';
-import { UsageError } from '../words.ts';
+import { exitStatus } from '../process/exit-status.ts';
+import { patternHint } from '../text/hints.ts';
+import type { Message, Report } from '../output/report.ts';
+import { notFound } from '../output/report.ts';
+import { bytesToJson, showBytes, showEntry } from '../text/show-bytes.ts';
+import type { Word } from '../text/words.ts';
+import { UsageError } from '../text/words.ts';
 
 const readFlags: readonly FlagSpec[] = [
   { name: '--level', value: 'LEVEL', summary: 'consistency level of this read: see "help level"' },

@@ -7,24 +7,24 @@ import type { RevertedKey, RevertPrefixResult, RevertProgress } from '@kvorum/cl
 import { hideTokens } from '@kvorum/client';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import { DRY_RUN } from '../cluster/change-commands.ts';
-import { counted } from '../counted.ts';
+import { counted } from '../text/counted.ts';
 import { confirmChange } from '../cluster/confirm.ts';
-import type { Given } from '../command-arguments.ts';
-import { atMostOne } from '../command-arguments.ts';
-import type { FlagSpec } from '../command-spec.ts';
+import type { Given } from '../arguments/command-arguments.ts';
+import { atMostOne } from '../arguments/command-arguments.ts';
+import type { FlagSpec } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { connect, connectOnce } from '../command.ts';
-import { exitStatus } from '../exit-status.ts';
+import { exitStatus } from '../process/exit-status.ts';
 import { ownDetail } from '../explain-error.ts';
-import { patternHint } from '../hints.ts';
-import { programOf } from '../repeat/write-once.ts';
-import { quoteForShell } from '../repeat/write-request.ts';
-import type { Message, Report } from '../report.ts';
-import { ok } from '../report.ts';
-import { bytesToJson, showBytes } from '../show-bytes.ts';
-import { isTerminal } from '../style.ts';
-import { UsageError } from '../words.ts';
-import { idempotencyFlag } from './write-flags.ts';
+import { patternHint } from '../text/hints.ts';
+import { programOf } from '../writes/write-once.ts';
+import { quoteForShell } from '../writes/write-request.ts';
+import type { Message, Report } from '../output/report.ts';
+import { ok } from '../output/report.ts';
+import { bytesToJson, showBytes } from '../text/show-bytes.ts';
+import { isTerminal } from '../text/style.ts';
+import { UsageError } from '../text/words.ts';
+import { idempotencyFlag } from '../arguments/write-flags.ts';
 
 /** The most keys that a preview lists. Only a dry run lists more of the keys that it would write. */
 const SHOWN_KEYS_MAX = 50;

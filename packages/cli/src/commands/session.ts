@@ -1,10 +1,10 @@
 /**
  * The commands about the session itself.
  */
-import { sections } from '../command-spec.ts';
+import { sections } from '../arguments/command-spec.ts';
 import { defineCommand } from '../command.ts';
-import type { Word } from '../words.ts';
-import { UsageError } from '../words.ts';
+import type { Word } from '../text/words.ts';
+import { UsageError } from '../text/words.ts';
 import { levelOf } from './reads.ts';
 
 const dashboard = defineCommand({

@@ -1,16 +1,16 @@
 /**
  * `txn`, `check`, `commit` and `discard`.
  */
-import type { Given } from '../command-arguments.ts';
-import { atMostOne, wholeNumber } from '../command-arguments.ts';
-import { CommandReader } from '../command-reader.ts';
-import { keyArgument, sections } from '../command-spec.ts';
+import type { Given } from '../arguments/command-arguments.ts';
+import { atMostOne, wholeNumber } from '../arguments/command-arguments.ts';
+import { CommandReader } from '../input/command-reader.ts';
+import { keyArgument, sections } from '../arguments/command-spec.ts';
 import { defineCommand } from '../command.ts';
-import type { Condition } from '../transactions/transaction.ts';
-import { checkOf } from '../transactions/transaction.ts';
-import type { Word } from '../words.ts';
-import { UsageError } from '../words.ts';
-import { guardFlags, idempotencyFlag, parseGuardFlags } from './write-flags.ts';
+import type { Condition } from '../writes/transaction.ts';
+import { checkOf } from '../writes/transaction.ts';
+import type { Word } from '../text/words.ts';
+import { UsageError } from '../text/words.ts';
+import { guardFlags, idempotencyFlag, parseGuardFlags } from '../arguments/write-flags.ts';
 
 export const ONE_SHOT_EXAMPLE = `kvorum client txn 'check x 3' 'put x 1' 'add n'`;
 

@@ -1,17 +1,17 @@
 /**
  * `export` and `import`. The code behind them is loaded only when they run.
  */
-import type { Given } from '../command-arguments.ts';
-import { atMostOne } from '../command-arguments.ts';
-import { prefixArgument, sections } from '../command-spec.ts';
+import type { Given } from '../arguments/command-arguments.ts';
+import { atMostOne } from '../arguments/command-arguments.ts';
+import { prefixArgument, sections } from '../arguments/command-spec.ts';
 import { defineCommand } from '../command.ts';
 import { ownDetail } from '../explain-error.ts';
-import { fileNameOf } from '../file-name.ts';
+import { fileNameOf } from '../input/file-name.ts';
 import type { ImportCommand } from '../transfer/options.ts';
 import { formats } from '../transfer/options.ts';
-import { isRedisUrl } from '../transfer/redis/url.ts';
-import type { Word } from '../words.ts';
-import { UsageError } from '../words.ts';
+import { isRedisUrl } from '../arguments/redis-url.ts';
+import type { Word } from '../text/words.ts';
+import { UsageError } from '../text/words.ts';
 
 const exportCommand = defineCommand({
   name: 'export',

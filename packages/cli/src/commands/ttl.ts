@@ -3,15 +3,15 @@
  */
 import type { TouchResult } from '@kvorum/client';
 import { showDuration } from '@kvorum/common';
-import { keyArgument, sections } from '../command-spec.ts';
+import { keyArgument, sections } from '../arguments/command-spec.ts';
 import { connect, defineCommand } from '../command.ts';
-import { keyTtlRange, parseDuration } from '../duration.ts';
-import { writeOnce } from '../repeat/write-once.ts';
-import type { Report } from '../report.ts';
-import { notFound } from '../report.ts';
-import { bytesToJson } from '../show-bytes.ts';
-import type { Word } from '../words.ts';
-import { guardFlags, guardOption, idempotencyFlag, parseGuardFlags } from './write-flags.ts';
+import { keyTtlRange, parseDuration } from '../arguments/duration.ts';
+import { writeOnce } from '../writes/write-once.ts';
+import type { Report } from '../output/report.ts';
+import { notFound } from '../output/report.ts';
+import { bytesToJson } from '../text/show-bytes.ts';
+import type { Word } from '../text/words.ts';
+import { guardFlags, guardOption, idempotencyFlag, parseGuardFlags } from '../arguments/write-flags.ts';
 
 const ttl = defineCommand({
   name: 'ttl',

@@ -5,14 +5,14 @@
  */
 import type { WatchEvent } from '@kvorum/client';
 import { showDuration } from '@kvorum/common';
-import type { Given } from '../command-arguments.ts';
-import { checkCount } from '../command-arguments.ts';
-import { keyArgument, sections } from '../command-spec.ts';
+import type { Given } from '../arguments/command-arguments.ts';
+import { checkCount } from '../arguments/command-arguments.ts';
+import { keyArgument, sections } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { connectOnce, defineCommand, isWritten } from '../command.ts';
-import { exitStatus } from '../exit-status.ts';
-import type { Message, Report } from '../report.ts';
-import { bytesToJson, showBytes } from '../show-bytes.ts';
+import { exitStatus } from '../process/exit-status.ts';
+import type { Message, Report } from '../output/report.ts';
+import { bytesToJson, showBytes } from '../text/show-bytes.ts';
 
 export const watch = defineCommand({
   name: 'watch',

@@ -2,26 +2,26 @@
  * The commands that write keys: `put`, `cas`, `delete` and `add`.
  */
 import type { Atomic, Expectation } from '@kvorum/client';
-import { counted } from '../counted.ts';
-import type { Flags, Given } from '../command-arguments.ts';
-import { checkCount, numberFlag } from '../command-arguments.ts';
-import type { ArgumentSpec } from '../command-spec.ts';
-import { keyArgument, sections, usageOf } from '../command-spec.ts';
+import { counted } from '../text/counted.ts';
+import type { Flags, Given } from '../arguments/command-arguments.ts';
+import { checkCount, numberFlag } from '../arguments/command-arguments.ts';
+import type { ArgumentSpec } from '../arguments/command-spec.ts';
+import { keyArgument, sections, usageOf } from '../arguments/command-spec.ts';
 import type { CommandContext, CommonArguments } from '../command.ts';
 import { connect, defineCommand } from '../command.ts';
-import { exitStatus } from '../exit-status.ts';
+import { exitStatus } from '../process/exit-status.ts';
 import { ownDetail } from '../explain-error.ts';
-import { patternHint } from '../hints.ts';
-import { writeOnce } from '../repeat/write-once.ts';
-import type { Report } from '../report.ts';
-import { notFound, ok } from '../report.ts';
-import { bytesToJson, showBytes } from '../show-bytes.ts';
-import type { Expected } from '../transactions/transaction.ts';
-import { checkOf } from '../transactions/transaction.ts';
-import type { ValueSource } from '../value-source.ts';
-import type { Word } from '../words.ts';
-import { UsageError } from '../words.ts';
-import type { Expiry, Guarded } from './write-flags.ts';
+import { patternHint } from '../text/hints.ts';
+import { writeOnce } from '../writes/write-once.ts';
+import type { Report } from '../output/report.ts';
+import { notFound, ok } from '../output/report.ts';
+import { bytesToJson, showBytes } from '../text/show-bytes.ts';
+import type { Expected } from '../writes/transaction.ts';
+import { checkOf } from '../writes/transaction.ts';
+import type { ValueSource } from '../input/value-source.ts';
+import type { Word } from '../text/words.ts';
+import { UsageError } from '../text/words.ts';
+import type { Expiry, Guarded } from '../arguments/write-flags.ts';
 import {
   expiryFlags,
   guardFlags,
@@ -29,7 +29,7 @@ import {
   idempotencyFlag,
   parseExpiryFlags,
   parseGuardFlags,
-} from './write-flags.ts';
+} from '../arguments/write-flags.ts';
 
 const text = (name: string): ArgumentSpec => ({ name, kind: 'value' });
 

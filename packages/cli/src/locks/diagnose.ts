@@ -5,7 +5,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
-import { escapeControls } from '../terminal-text.ts';
+import { escapeControls } from '../text/terminal-text.ts';
 
 const READ_TIMEOUT_MS = 2000;
 const FIRST_READ_MS = 500;

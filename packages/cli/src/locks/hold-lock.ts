@@ -9,12 +9,12 @@ import { KvorumError } from '@kvorum/client';
 import { showDuration } from '@kvorum/common';
 import type { CommandContext } from '../command.ts';
 import { connectOnce, isWritten } from '../command.ts';
-import { exitStatus } from '../exit-status.ts';
-import type { Report } from '../report.ts';
-import { bytesToJson, showBytes } from '../show-bytes.ts';
-import { withSpinner } from '../spinner.ts';
-import { escapeControls } from '../terminal-text.ts';
-import type { Word } from '../words.ts';
+import { exitStatus } from '../process/exit-status.ts';
+import type { Report } from '../output/report.ts';
+import { bytesToJson, showBytes } from '../text/show-bytes.ts';
+import { withSpinner } from '../output/spinner.ts';
+import { escapeControls } from '../text/terminal-text.ts';
+import type { Word } from '../text/words.ts';
 import { diagnose, HELD, reportOutages } from './diagnose.ts';
 import { runProgram } from './run-program.ts';
 

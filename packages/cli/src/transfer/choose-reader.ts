@@ -2,7 +2,7 @@
  * Detects from the start of an input what holds its records: a table, JSON Lines, an array, a listing, or one object.
  */
 import type { InputOptions } from './options.ts';
-import { JsonScan } from '../json-word.ts';
+import { JsonScan } from '../text/json-word.ts';
 import { isEncodedText } from './base64-evidence.ts';
 import { countLineEnds } from './decode-text.ts';
 import type { OnRecord, RecordReader } from './entry.ts';

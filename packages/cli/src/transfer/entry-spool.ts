@@ -9,7 +9,7 @@ import type { FileHandle } from 'node:fs/promises';
 import type { Bytes } from '@kvorum/client';
 import { defaultLimits } from '@kvorum/common';
 import { isHidden } from '@kvorum/common/internal';
-import { failToSpool, openSpoolFile } from '../spool.ts';
+import { failToSpool, openSpoolFile } from '../input/spool.ts';
 import type { Entry } from './entry.ts';
 import { BadInput, quote } from './entry.ts';
 

@@ -3,7 +3,7 @@
  */
 import type { Bytes } from '@kvorum/client';
 import { defaultLimits, KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '@kvorum/common';
-import { showBytes } from '../show-bytes.ts';
+import { showBytes } from '../text/show-bytes.ts';
 
 export interface Entry<Data extends Bytes = Bytes> {
   /** The line of the input on which the entry begins. */

@@ -2,7 +2,7 @@
  * Finds the records in JSON: in lines, in arrays, in a listing of etcd or Kvorum, or as the members of one object.
  */
 import { FROM_ETCD } from '@kvorum/client/internal';
-import { counted } from '../counted.ts';
+import { counted } from '../text/counted.ts';
 import type { Members, OnRecord, RecordReader } from './entry.ts';
 import { BadInput, ENTRY_TEXT_MAX, quote } from './entry.ts';
 import type { Visitor } from './json-walker.ts';

@@ -5,7 +5,7 @@
  * State: whether each tool's records are still encoded, the evidence of base64 in what was taken as text, and counts of what was left out.
  * Invariant: each member of a record is used, is a tool's bookkeeping, or is named in a warning.
  */
-import { counted } from '../counted.ts';
+import { counted } from '../text/counted.ts';
 import type { Format } from './options.ts';
 import { Base64Evidence, isEncodedText, isLikelyWord, isPaddedBase64 } from './base64-evidence.ts';
 import type { Fields, Members, OnEntry } from './entry.ts';

@@ -3,7 +3,7 @@
  */
 import Papa from 'papaparse';
 import type { InputOptions } from './options.ts';
-import { counted } from '../counted.ts';
+import { counted } from '../text/counted.ts';
 import type { Fields } from './entry.ts';
 import { BadInput, optionalFields, quote, quoteAll } from './entry.ts';
 

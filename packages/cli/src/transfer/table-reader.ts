@@ -4,7 +4,7 @@
  * State: the text of the unfinished row, and its line.
  */
 import Papa from 'papaparse';
-import { counted } from '../counted.ts';
+import { counted } from '../text/counted.ts';
 import { countLineEnds } from './decode-text.ts';
 import type { OnRecord, RecordReader } from './entry.ts';
 import { BadInput, ENTRY_TEXT_MAX, quote, quoteAll } from './entry.ts';

@@ -1,6 +1,6 @@
 /** Implements a bucket: forwards each call to the client, with keys and values translated by its `BucketFormat`. */
 import type { Version } from '@kvorum/common';
-import { badArgument, badRequest, checkLimit, checkOptions } from './arguments.ts';
+import { badArgument, badRequest, checkLimit, checkOptions } from './options/arguments.ts';
 import type { Client } from './client.ts';
 import type { RevertOptions, RevertResult } from './history-calls.ts';
 import type { BucketRevertOptions } from './history/revert.ts';
@@ -19,7 +19,7 @@ import type {
   WriteOptions,
 } from './key-value.ts';
 import type { UpdateQueue } from './transactions/update-queue.ts';
-import { known, refuseUnknownOptions } from './unknown-options.ts';
+import { known, refuseUnknownOptions } from './options/unknown-options.ts';
 import type { MirrorOptions, Watch } from './watch/watch.ts';
 import type { TouchResult, TtlResult } from './writes/key-expiry.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from './writes/prefix-deletion.ts';

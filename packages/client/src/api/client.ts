@@ -4,10 +4,10 @@
  */
 import type { Address, GroupId, Layout, NodeId } from '@kvorum/common';
 import type { EnforceResult, Tokens } from './access/access.ts';
-import type { BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup.ts';
+import type { BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup/backup.ts';
 import type { Buckets } from './buckets/buckets.ts';
 import type { ClusterChanges, ClusterOptions, FinalizeResult } from './cluster/cluster.ts';
-import type { Verification } from './verify.ts';
+import type { Verification } from './backup/verify.ts';
 import type { ConnectionEvent } from '../core/index.ts';
 import type { History } from './history-calls.ts';
 import type { HistoryAdministration } from './history/history.ts';
@@ -31,7 +31,7 @@ import type {
 } from './key-value.ts';
 import type { LeaseClient } from './leases/leases.ts';
 import type { LockClient } from './locks/locks.ts';
-import type { NodeStatus } from './node-status.ts';
+import type { NodeStatus } from './cluster/node-status.ts';
 import type { Transactions } from './transactions/transactions.ts';
 import type { Watching } from './watch/watch.ts';
 import type { KeyExpiry } from './writes/key-expiry.ts';

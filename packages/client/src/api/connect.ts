@@ -13,20 +13,20 @@ import {
   checkTimeout,
   DEFAULT_TIMEOUT_MS,
   parseSeed,
-} from './arguments.ts';
-import { callError } from './call-error.ts';
+} from './options/arguments.ts';
+import { callError } from './calls/call-error.ts';
 import type { CallOptions, Client, ConnectOptions, Servers } from './client.ts';
 import type { ClientsRequest, NodeClients } from './cluster/survey-clients.ts';
 import { ClientContext } from './context.ts';
 import { resolveCredentials } from './credentials.ts';
 import type { RangeOptions, ScanResult } from './key-value.ts';
 import { NetworkClient } from './network-client.ts';
-import type { Risk } from './risky-options.ts';
-import { isDefaultAddress } from './risky-options.ts';
-import { parseToken } from './session-token.ts';
-import type { OpenTransport } from './transport.ts';
-import { dialerTransport, webSocketTransport } from './transport.ts';
-import { refuseRiskyOptions } from './unknown-options.ts';
+import type { Risk } from './options/risky-options.ts';
+import { isDefaultAddress } from './options/risky-options.ts';
+import { parseToken } from './options/session-token.ts';
+import type { OpenTransport } from './connections/transport.ts';
+import { dialerTransport, webSocketTransport } from './connections/transport.ts';
+import { refuseRiskyOptions } from './options/unknown-options.ts';
 
 /** Connects to the cluster at an address, a URL, or a list of them. */
 export function connect(servers: Servers, options?: Omit<ConnectOptions, 'servers'>): Promise<Client>;

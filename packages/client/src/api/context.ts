@@ -19,22 +19,22 @@ import type {
   Seen,
 } from '../core/index.ts';
 import { defaultClientTimings } from '../core/index.ts';
-import { clientClosed } from '../core/procedures/errors.ts';
+import { clientClosed } from '../core/steps/errors.ts';
 import type { Submitted } from '../core/procedures/requests.ts';
 import { submitting } from '../core/procedures/requests.ts';
-import type { Action, Stop } from '../core/procedures/steps.ts';
-import { waiting } from '../core/procedures/steps.ts';
-import { checkLevel, checkSignal, checkTimeout } from './arguments.ts';
-import { toPromise } from './bridge.ts';
-import { callError, namingCounter, rejectInCaller } from './call-error.ts';
-import { Calls } from './calls.ts';
-import { Connections } from './connections.ts';
+import type { Action, Stop } from '../core/steps/steps.ts';
+import { waiting } from '../core/steps/steps.ts';
+import { checkLevel, checkSignal, checkTimeout } from './options/arguments.ts';
+import { toPromise } from './calls/bridge.ts';
+import { callError, namingCounter, rejectInCaller } from './calls/call-error.ts';
+import { Calls } from './calls/calls.ts';
+import { Connections } from './connections/connections.ts';
 import { KeyQueue } from './key-queue.ts';
 import type { CallOptions, GetOptions, ServedBy } from './key-value.ts';
-import type { Convert } from './results.ts';
-import { servedBy } from './results.ts';
-import { TracedCore } from './tracing.ts';
-import type { OpenTransport } from './transport.ts';
+import type { Convert } from './calls/results.ts';
+import { servedBy } from './calls/results.ts';
+import { TracedCore } from './calls/tracing.ts';
+import type { OpenTransport } from './connections/transport.ts';
 
 export interface ContextOptions {
   readonly servers: readonly Address[];

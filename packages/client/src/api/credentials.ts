@@ -10,10 +10,10 @@ import { createSecureContext } from 'node:tls';
 import type { Parse } from '../adapters/credential-file.ts';
 import { watchCredentialFile } from '../adapters/credential-file.ts';
 import type { DialCredentials } from '../adapters/ws-dialer.ts';
-import { badRequest } from './arguments.ts';
-import type { Scheme } from './arguments.ts';
+import { badRequest } from './options/arguments.ts';
+import type { Scheme } from './options/arguments.ts';
 import type { ConnectOptions, TlsOptions } from './client.ts';
-import { hideTokens } from './secret.ts';
+import { hideTokens } from './options/secret.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 type Source = () => string;

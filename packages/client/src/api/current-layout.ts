@@ -3,9 +3,9 @@ import type { Layout } from '@kvorum/common';
 import { clusterVersionOf, hasLeader, KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import type { FeatureName } from '@kvorum/common/internal';
 import { SINCE, supports } from '@kvorum/common/internal';
-import { waiting } from '../core/procedures/steps.ts';
-import { checkSignal } from './arguments.ts';
-import { toPromise } from './bridge.ts';
+import { waiting } from '../core/steps/steps.ts';
+import { checkSignal } from './options/arguments.ts';
+import { toPromise } from './calls/bridge.ts';
 import type { ClientContext } from './context.ts';
 import type { CallOptions } from './key-value.ts';
 

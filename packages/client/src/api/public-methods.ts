@@ -2,11 +2,11 @@
  * Puts the methods of buckets, locks and the client's namespaces behind the call boundary of calls.ts. Stateless.
  */
 import type { Bucket } from './buckets/buckets.ts';
-import { keepingErrors } from './call-error.ts';
-import type { Boundary, CallKind } from './calls.ts';
+import { keepingErrors } from './calls/call-error.ts';
+import type { Boundary, CallKind } from './calls/calls.ts';
 import type { Bytes } from './key-value.ts';
 import type { Atomic } from './transactions/transactions.ts';
-import { refuseExtra } from './unknown-options.ts';
+import { refuseExtra } from './options/unknown-options.ts';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 type KeyOf = (first: unknown) => unknown;

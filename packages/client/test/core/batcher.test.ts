@@ -1,8 +1,8 @@
 import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
-import type { Block } from '../../src/core/task.ts';
-import { Batcher } from '../../src/core/batcher.ts';
-import { Congestion } from '../../src/core/congestion.ts';
+import type { Block } from '../../src/core/state/task.ts';
+import { Batcher } from '../../src/core/data-path/batcher.ts';
+import { Congestion } from '../../src/core/data-path/congestion.ts';
 import { defaultClientTimings } from '../../src/core/timings.ts';
 
 class Rig {

@@ -2,7 +2,7 @@ import type { Address, ConnectionHandlers, Layout, NodeIdentity } from '@kvorum/
 import { decodeRequests, encodeReplies } from '@kvorum/common';
 import { FakeConnection, ManualClock } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { NodeDialer } from '../../src/core/node-dialer.ts';
+import { NodeDialer } from '../../src/core/links/node-dialer.ts';
 import { defaultClientTimings as timings } from '../../src/core/timings.ts';
 
 const seed = { host: 'tunnel', port: 1 };

@@ -2,7 +2,7 @@
 import type { ConnectionHandlers, Reply, ReplyBody, Request } from '@kvorum/common';
 import { decodeRequests, encodeReplies } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import { NodeLink } from '../../src/core/node-link.ts';
+import { NodeLink } from '../../src/core/links/node-link.ts';
 import { defaultClientTimings } from '../../src/core/timings.ts';
 
 /** A link to a node in the test's hands; everything deferred runs at once. */

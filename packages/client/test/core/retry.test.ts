@@ -1,8 +1,8 @@
 import { KvorumError } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import type { RetryPolicy } from '../../src/core/procedures/retry.ts';
-import { AGAIN, retry } from '../../src/core/procedures/retry.ts';
-import { perform, run } from '../../src/core/procedures/steps.ts';
+import type { RetryPolicy } from '../../src/core/steps/retry.ts';
+import { AGAIN, retry } from '../../src/core/steps/retry.ts';
+import { perform, run } from '../../src/core/steps/steps.ts';
 
 const busy = new KvorumError('busy', '');
 

@@ -2,10 +2,10 @@
 import { encodeReplies } from '@kvorum/common';
 import { FakeDialer, ManualClock } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
-import { LinkProgress } from '../../src/core/link-progress.ts';
-import type { Answer } from '../../src/core/node-link.ts';
-import { NodeLink } from '../../src/core/node-link.ts';
-import { Routes } from '../../src/core/routes.ts';
+import { LinkProgress } from '../../src/core/links/link-progress.ts';
+import type { Answer } from '../../src/core/links/node-link.ts';
+import { NodeLink } from '../../src/core/links/node-link.ts';
+import { Routes } from '../../src/core/routing/routes.ts';
 import { defaultClientTimings as timings } from '../../src/core/timings.ts';
 
 const doNothing = (): void => undefined;

@@ -7,8 +7,8 @@ import { expect, it, vi } from 'vitest';
 import { Reservation } from '../../src/core/procedures/reservation.ts';
 import type { KeyRead, ReadHost } from '../../src/core/procedures/snapshot-read.ts';
 import { readSnapshot } from '../../src/core/procedures/snapshot-read.ts';
-import type { Steps } from '../../src/core/procedures/steps.ts';
-import { perform, run } from '../../src/core/procedures/steps.ts';
+import type { Steps } from '../../src/core/steps/steps.ts';
+import { perform, run } from '../../src/core/steps/steps.ts';
 import { transact } from '../../src/core/procedures/transaction.ts';
 
 class Store implements ReadHost {

@@ -1,7 +1,7 @@
 import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import { defaultClientTimings } from '../../src/core/timings.ts';
-import { Backlog, Window } from '../../src/core/window.ts';
+import { Backlog, Window } from '../../src/core/state/window.ts';
 
 const timings = { ...defaultClientTimings, backlogMax: 100, backlogMsMax: 500 };
 

@@ -4,8 +4,8 @@ import { KvorumError } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { claimIdempotently } from '../../src/core/leases/idempotent-protocol.ts';
 import type { ClaimContext } from '../../src/core/leases/lock-protocol.ts';
-import type { Action } from '../../src/core/procedures/steps.ts';
-import { perform, run } from '../../src/core/procedures/steps.ts';
+import type { Action } from '../../src/core/steps/steps.ts';
+import { perform, run } from '../../src/core/steps/steps.ts';
 
 const groups = [0, 1].map((id) => ({ id, members: [1], protocol: 'sequence-paxos' }));
 const layout: Layout = { clusterId: 'c', epoch: 1, routing: 'tag', nodes: [], groups };

@@ -8,7 +8,7 @@ import { b } from '../../../server/test/core/values.ts';
 import type { Holder, KeptLease } from '../../src/core/index.ts';
 import { OWN_WATCHES_MAX } from '../../src/core/leases/claim-waits.ts';
 import { SHARING } from '../../src/core/leases/lease-feed.ts';
-import { Pacer } from '../../src/core/procedures/pacer.ts';
+import { Pacer } from '../../src/core/steps/pacer.ts';
 import { REQUESTS_PER_GROUP_MAX } from '../../src/core/procedures/requests.ts';
 import { EngineClient, TIMEOUT_MS, TTL_MS } from './engine-client.ts';
 

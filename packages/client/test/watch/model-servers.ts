@@ -15,7 +15,7 @@ import type {
 } from '@kvorum/common';
 import { decodeUtf8, encodeChanges, encodeUtf8, KvorumError } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
-import type { Answer, OnPushed, ReplyStream } from '../../src/core/node-link.ts';
+import type { Answer, OnPushed, ReplyStream } from '../../src/core/links/node-link.ts';
 import type { ClientTimings } from '../../src/core/timings.ts';
 import { defaultClientTimings } from '../../src/core/timings.ts';
 import type { PageAt, WatchHost } from '../../src/core/watch/watch-host.ts';

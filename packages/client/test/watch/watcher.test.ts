@@ -1,6 +1,6 @@
 import { decodeUtf8, KvorumError } from '@kvorum/common';
 import { describe, expect, it, vi } from 'vitest';
-import type { Denial } from '../../src/core/denial.ts';
+import type { Denial } from '../../src/core/routing/denial.ts';
 import type { Cursor, Watcher, WatchItem, WatchSpec } from '../../src/core/index.ts';
 import { Watches } from '../../src/core/watch/watches.ts';
 import { GROUPS, ModelServers, NODES } from './model-servers.ts';

@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import type { BackupKind, Client } from '@kvorum/client';
 import { beforeAll, expect, it } from 'vitest';
-import { readBlocks } from '../../../client/src/api/backup-file.ts';
+import { readBlocks } from '../../../client/src/api/backup/backup-file.ts';
 import { testBench } from '../process/support/bench.ts';
 import { Cluster } from '../process/support/cluster.ts';
 import { WAIT_MS_MAX } from '../process/support/deadline.ts';

@@ -8,7 +8,7 @@ import { KvorumError } from '@kvorum/common';
 import type { Call } from '@kvorum/redis/internal';
 import { fromBytes, Refusal, toBytes } from '@kvorum/redis/internal';
 import { Redis } from 'ioredis';
-import type { RedisUrl } from './url.ts';
+import type { RedisUrl } from '../../arguments/redis-url.ts';
 
 /**
  * The longest time that the connection stays idle, as while a large collection is written. Hosted servers close idle connections,

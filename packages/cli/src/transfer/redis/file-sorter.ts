@@ -6,7 +6,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import type { Entry, Sorter } from '@kvorum/redis/internal';
 import { encodeItems, fromBytes, parseItems, toBytes } from '@kvorum/redis/internal';
-import { failToSpool, openSpoolFile } from '../../spool.ts';
+import { failToSpool, openSpoolFile } from '../../input/spool.ts';
 
 const RUN_BYTES = 4 * 1024 * 1024;
 const BLOCK_BYTES = 16 * 1024;

@@ -6,12 +6,12 @@
 import { KvorumError } from '@kvorum/common';
 import type { Entry } from '@kvorum/redis/internal';
 import { LeftOut, openTarget, Refusal, toBytes, writeKey } from '@kvorum/redis/internal';
-import { counted } from '../../counted.ts';
+import { counted } from '../../text/counted.ts';
 import type { CommandContext } from '../../command.ts';
 import { layoutOf } from '../../command.ts';
 import type { ImportCommand } from '../options.ts';
-import type { Report } from '../../report.ts';
-import { escapeControls } from '../../terminal-text.ts';
+import type { Report } from '../../output/report.ts';
+import { escapeControls } from '../../text/terminal-text.ts';
 import { quote } from '../entry.ts';
 import { explainPartial, report, requireHiddenKeys } from '../import-keys.ts';
 import { Tally } from '../write-entries.ts';
@@ -19,7 +19,7 @@ import { Connection } from './connection.ts';
 import { FileSorter } from './file-sorter.ts';
 import type { Found, Listed } from './source.ts';
 import { Source } from './source.ts';
-import { parseRedisUrl } from './url.ts';
+import { parseRedisUrl } from '../../arguments/redis-url.ts';
 
 const NAMED_KEYS_MAX = 20;
 /** How far the source's clock may drift from ours during an import. */

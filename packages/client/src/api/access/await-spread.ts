@@ -2,12 +2,12 @@
 import { performance } from 'node:perf_hooks';
 import type { Address } from '@kvorum/common';
 import { KvorumError, nodeName } from '@kvorum/common';
-import { AGAIN } from '../../core/procedures/retry.ts';
-import { retryAsync } from '../bridge.ts';
+import { AGAIN } from '../../core/steps/retry.ts';
+import { retryAsync } from '../calls/bridge.ts';
 import { membersOf } from '../cluster/submit.ts';
 import type { ClusterContext } from '../cluster/survey.ts';
 import { statusAt } from '../cluster/survey.ts';
-import type { NodeStatus } from '../node-status.ts';
+import type { NodeStatus } from '../cluster/node-status.ts';
 
 const POLLS = { pauseMsMin: 25, pauseMsMax: 100 };
 /** A node that takes longer to learn a change is cut off from the metadata group. */

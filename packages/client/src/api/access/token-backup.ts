@@ -10,7 +10,7 @@ import { revocationsOf } from '@kvorum/common/internal';
 import { submitAccess } from '../cluster/submit.ts';
 import type { ClusterContext } from '../cluster/survey.ts';
 import { ask } from '../cluster/survey.ts';
-import { parseNodeStatus } from '../node-status.ts';
+import { parseNodeStatus } from '../cluster/node-status.ts';
 import type { TokenReport } from './access.ts';
 import { awaitSpread } from './await-spread.ts';
 

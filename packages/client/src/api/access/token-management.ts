@@ -5,12 +5,12 @@
  */
 import type { TokenInfo } from '@kvorum/common';
 import { isTokenName, limits, tokenProblem } from '@kvorum/common';
-import { badArgument, badRequest, describe, valueBytes } from '../arguments.ts';
+import { badArgument, badRequest, describe, valueBytes } from '../options/arguments.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 import { submitAccess } from '../cluster/submit.ts';
 import type { ClusterContext } from '../cluster/survey.ts';
-import { generateToken, hideTokens } from '../secret.ts';
-import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../unknown-options.ts';
+import { generateToken, hideTokens } from '../options/secret.ts';
+import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../options/unknown-options.ts';
 import type { EnforceResult, TokenRequest, Tokens } from './access.ts';
 import { awaitEnforced, awaitSpread } from './await-spread.ts';
 

@@ -5,7 +5,7 @@
  */
 import type { Expiry, Versioned } from '@kvorum/common';
 import { NO_EXPIRY } from '@kvorum/common';
-import { badArgument, checkOptions, keyBytes, valueBytes } from '../arguments.ts';
+import { badArgument, checkOptions, keyBytes, valueBytes } from '../options/arguments.ts';
 import { checkExpiry } from '../writes/write-options.ts';
 import type { Bucket, BucketEntry, BucketOptions } from './buckets.ts';
 import type { Codec } from './codecs.ts';

@@ -5,8 +5,8 @@
  * all waiting changes and shows them at once, so it never splits a transaction or a reload; at most one change per key waits.
  */
 import type { KvorumError } from '@kvorum/common';
-import { callReporting, Listeners } from '../listeners.ts';
-import { forEachInSlices } from '../time-slices.ts';
+import { callReporting, Listeners } from '../watch/listeners.ts';
+import { forEachInSlices } from '../calls/time-slices.ts';
 import type { OpenMirror } from '../watch/open-mirror.ts';
 import type { Mirror, MirrorChange } from '../watch/watch.ts';
 import type { BucketFormat } from './bucket-format.ts';

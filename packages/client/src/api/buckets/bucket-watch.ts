@@ -4,7 +4,7 @@
  * State: the last call of `next`, and the last position returned. Invariants: events keep their order, however long a validator
  * takes; `cursor` does not pass an event that is still being validated.
  */
-import { timeSlice } from '../time-slices.ts';
+import { timeSlice } from '../calls/time-slices.ts';
 import { WatchIterator } from '../watch/watch-iterator.ts';
 import type { Watch, WatchEvent, WatchKeyEvent } from '../watch/watch.ts';
 import type { BucketFormat } from './bucket-format.ts';

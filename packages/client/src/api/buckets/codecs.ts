@@ -3,7 +3,7 @@
  */
 import { types } from 'node:util';
 import { KvorumError } from '@kvorum/common';
-import { describe } from '../arguments.ts';
+import { describe } from '../options/arguments.ts';
 import type { Bytes } from '../key-value.ts';
 
 /** Converts between values and stored bytes. An exception of either method becomes an `invalid-value` error. */

@@ -5,7 +5,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import type { NodeId } from '@kvorum/common';
-import type { NodeStatus } from '../node-status.ts';
+import type { NodeStatus } from './node-status.ts';
 
 /** Healthy nodes nearby answer well within this time. */
 const FIRST_ATTEMPT_MS = 1000;

@@ -4,8 +4,8 @@
 import { performance } from 'node:perf_hooks';
 import type { ClusterChange, GroupLayout, Layout } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { AGAIN } from '../../core/procedures/retry.ts';
-import { retryAsync } from '../bridge.ts';
+import { AGAIN } from '../../core/steps/retry.ts';
+import { retryAsync } from '../calls/bridge.ts';
 import { hasNode } from './change-plan.ts';
 import { describeProgress, isChanging } from './change-progress.ts';
 import type { ChangeOptions } from './cluster.ts';

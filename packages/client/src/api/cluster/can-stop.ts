@@ -7,7 +7,7 @@
 import type { Layout, NodeId } from '@kvorum/common';
 import { formatAddress, isSameAddress, KvorumError, nodeName } from '@kvorum/common';
 import { delay } from '../../adapters/system-clock.ts';
-import { badRequest, parseSeed } from '../arguments.ts';
+import { badRequest, parseSeed } from '../options/arguments.ts';
 import type { StopBlocker, StopVerdict } from './cluster.ts';
 import { stopBlockers } from './stop-blockers.ts';
 import type { ClusterContext, Survey } from './survey.ts';

@@ -5,8 +5,8 @@
 import type { GroupLayout, NodeId } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { nodeNames } from '@kvorum/common/internal';
-import { badRequest } from '../arguments.ts';
-import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../unknown-options.ts';
+import { badRequest } from '../options/arguments.ts';
+import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../options/unknown-options.ts';
 import { awaitChange } from './await-change.ts';
 import { canStop } from './can-stop.ts';
 import { describePlan, hasNode } from './change-plan.ts';

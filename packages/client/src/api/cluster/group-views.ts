@@ -4,7 +4,7 @@
 import type { GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { hasLeader, METADATA_GROUP } from '@kvorum/common';
 import { rangeOf } from '@kvorum/common/internal';
-import type { GroupStatus, NodeStatus } from '../node-status.ts';
+import type { GroupStatus, NodeStatus } from './node-status.ts';
 import type { NodeAnswer } from './survey.ts';
 import { statusesOf } from './survey.ts';
 

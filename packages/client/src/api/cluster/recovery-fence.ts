@@ -5,7 +5,7 @@
 import type { GroupId, Version } from '@kvorum/common';
 import { KvorumError, NO_KEY } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
-import { withCommands } from '../command-scope.ts';
+import { withCommands } from '../calls/command-scope.ts';
 import type { Recovery } from './recovery-plan.ts';
 import type { ClusterContext } from './survey.ts';
 

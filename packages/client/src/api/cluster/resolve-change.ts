@@ -3,7 +3,7 @@
  */
 import type { Address, ClusterChange, Layout, NodeId } from '@kvorum/common';
 import { formatAddress, isSameAddress, nodeName, NODES_MAX } from '@kvorum/common';
-import { badRequest, parseSeed } from '../arguments.ts';
+import { badRequest, parseSeed } from '../options/arguments.ts';
 import type { ChangeRequest } from './cluster.ts';
 import type { ClusterContext } from './survey.ts';
 import { statusAt } from './survey.ts';

@@ -7,7 +7,7 @@
 import type { GroupId, GroupLayout, NodeId } from '@kvorum/common';
 import { hostsOf, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { newcomersOf, nodeNames } from '@kvorum/common/internal';
-import type { GroupStatus } from '../node-status.ts';
+import type { GroupStatus } from './node-status.ts';
 import type { Survey } from './survey.ts';
 
 const STALLED_MS = 5000;

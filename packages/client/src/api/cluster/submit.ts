@@ -7,12 +7,12 @@
 import { performance } from 'node:perf_hooks';
 import type { AccessRequest, Address, ClusterChange, Layout, NodeLayout, ReplyBody, RequestBody } from '@kvorum/common';
 import { formatAddress, isSameAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
-import { withOutcome } from '../../core/procedures/errors.ts';
+import { withOutcome } from '../../core/steps/errors.ts';
 import { asking } from '../../core/procedures/requests.ts';
-import { retry } from '../../core/procedures/retry.ts';
-import type { Action, Steps } from '../../core/procedures/steps.ts';
-import { perform, performAll } from '../../core/procedures/steps.ts';
-import { runProcedure, systemHost, throwIfAborted } from '../bridge.ts';
+import { retry } from '../../core/steps/retry.ts';
+import type { Action, Steps } from '../../core/steps/steps.ts';
+import { perform, performAll } from '../../core/steps/steps.ts';
+import { runProcedure, systemHost, throwIfAborted } from '../calls/bridge.ts';
 import type { ClusterContext, Survey } from './survey.ts';
 import { attemptMsAt } from './survey.ts';
 

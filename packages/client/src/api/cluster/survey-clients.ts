@@ -4,7 +4,7 @@
 import type { NodeLayout } from '@kvorum/common';
 import { formatAddress, KvorumError, nodeName } from '@kvorum/common';
 import type { ClientFilter, ClientList } from '@kvorum/common/internal';
-import { badRequest } from '../arguments.ts';
+import { badRequest } from '../options/arguments.ts';
 import type { ClusterContext } from './survey.ts';
 import { ask, survey } from './survey.ts';
 

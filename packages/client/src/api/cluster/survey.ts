@@ -7,10 +7,10 @@ import type { Address, Layout, NodeId, NodeLayout, ReplyBody, RequestBody } from
 import { formatAddress, isSameAddress, KvorumError, nodeName } from '@kvorum/common';
 import type { ClientCore } from '../../core/index.ts';
 import { asking } from '../../core/procedures/requests.ts';
-import { throwIfAborted, toPromise } from '../bridge.ts';
+import { throwIfAborted, toPromise } from '../calls/bridge.ts';
 import type { CallOptions } from '../key-value.ts';
-import type { NodeStatus } from '../node-status.ts';
-import { parseNodeStatus } from '../node-status.ts';
+import type { NodeStatus } from './node-status.ts';
+import { parseNodeStatus } from './node-status.ts';
 import { askAll } from './ask-all.ts';
 
 export interface ClusterContext {

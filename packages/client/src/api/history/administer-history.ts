@@ -10,9 +10,9 @@ import {
   READ_HISTORY_POLICY,
   supports,
 } from '@kvorum/common/internal';
-import { withOutcome } from '../../core/procedures/errors.ts';
+import { withOutcome } from '../../core/steps/errors.ts';
 import type { Submitted } from '../../core/procedures/requests.ts';
-import { badArgument, badRequest, checkFlag, checkInteger, keyBytes, rangeBytes } from '../arguments.ts';
+import { badArgument, badRequest, checkFlag, checkInteger, keyBytes, rangeBytes } from '../options/arguments.ts';
 import { awaitErasure, unsupportedHolders } from '../cluster/await-erasure.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 import type { PurgeOptions } from '../cluster/purge.ts';
@@ -20,8 +20,8 @@ import type { ClusterContext } from '../cluster/survey.ts';
 import type { ClientContext } from '../context.ts';
 import { currentLayout, requireFeature } from '../current-layout.ts';
 import type { Bytes } from '../key-value.ts';
-import { resultIn, textDecoder, unexpected } from '../results.ts';
-import { known, refuseUnknownOptions } from '../unknown-options.ts';
+import { resultIn, textDecoder, unexpected } from '../calls/results.ts';
+import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
 
 export function historyAdministration(

@@ -1,6 +1,6 @@
 /** Parses the moment that a revert returns to. Stateless. */
 import { readDuration } from '@kvorum/common';
-import { badArgument } from '../arguments.ts';
+import { badArgument } from '../options/arguments.ts';
 
 /**
  * Matches a time of RFC 3339, with optional seconds. The zone is required, because a bare time could mean local time or the UTC that

@@ -3,12 +3,12 @@ import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { encodeUtf8, fnv1a, groupOfKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
 import { dataGroups, keyAfter, supports } from '@kvorum/common/internal';
-import { badArgument, badRequest, checkLimit, keyBytes, keyRange } from '../arguments.ts';
+import { badArgument, badRequest, checkLimit, keyBytes, keyRange } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
-import { unexpected, withGetter, withKeyText, withText } from '../results.ts';
-import { timeSlice } from '../time-slices.ts';
-import { known, refuseUnknownOptions } from '../unknown-options.ts';
+import { unexpected, withGetter, withKeyText, withText } from '../calls/results.ts';
+import { timeSlice } from '../calls/time-slices.ts';
+import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { HistoryEntry, HistoryOptions } from '../history-calls.ts';
 
 /** The position before which a group's remaining changes lie. */

@@ -9,7 +9,7 @@ import {
 } from '@kvorum/common';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
-import { unexpected } from '../results.ts';
+import { unexpected } from '../calls/results.ts';
 import { atomicCommand, commit } from '../writes/commit.ts';
 import { commitLarge } from '../writes/commit-large.ts';
 import type { Skip, Write } from './differences.ts';

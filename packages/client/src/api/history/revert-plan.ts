@@ -8,10 +8,10 @@ import { bytesToMapKey, encodeUtf8, fnv1a, groupsOfPrefix, KvorumError } from '@
 import type { HistoryAnswer, HistoryQuery, HistoryReach } from '@kvorum/common/internal';
 import { NEVER } from '@kvorum/common/internal';
 import { hasLargeTransactions } from '../../core/procedures/large-transaction.ts';
-import { badArgument, badRequest } from '../arguments.ts';
+import { badArgument, badRequest } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
-import { unexpected } from '../results.ts';
+import { unexpected } from '../calls/results.ts';
 import { filterOf, withChecksum } from './read-history.ts';
 
 /** The options of the requests that end a hold. An aborted or failed revert ends its holds too, and should not wait long for that. */

@@ -6,14 +6,14 @@
  */
 import { keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
 import { HISTORY_HOLD_MS, isSpaceRefusal } from '@kvorum/common/internal';
-import { throwAsNotApplied } from '../../core/procedures/errors.ts';
-import { badArgument, badRequest, checkFlag, rangeBytes } from '../arguments.ts';
+import { throwAsNotApplied } from '../../core/steps/errors.ts';
+import { badArgument, badRequest, checkFlag, rangeBytes } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
 import { requireFeature } from '../current-layout.ts';
 import type { Bytes, CallOptions } from '../key-value.ts';
-import { textDecoder, withKeyText, withText } from '../results.ts';
-import { timeSlice } from '../time-slices.ts';
-import { known, refuseUnknownOptions } from '../unknown-options.ts';
+import { textDecoder, withKeyText, withText } from '../calls/results.ts';
+import { timeSlice } from '../calls/time-slices.ts';
+import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { Skip, Write } from './differences.ts';
 import { differencesIn } from './differences.ts';
 import type { RevertedKey, RevertPrefixOptions, RevertPrefixResult, RevertProgress } from '../history-calls.ts';

@@ -1,7 +1,7 @@
 /** Validates the arguments of leases and locks. Stateless. */
 import type { LeaseId } from '@kvorum/common';
 import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, parseLeaseId } from '@kvorum/common';
-import { badArgument, badRequest, checkInteger, checkSignal } from '../arguments.ts';
+import { badArgument, badRequest, checkInteger, checkSignal } from '../options/arguments.ts';
 
 export function checkLeaseId(id: unknown): LeaseId {
   const lease = typeof id === 'string' ? parseLeaseId(id) : undefined;

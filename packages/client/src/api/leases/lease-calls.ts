@@ -2,9 +2,9 @@
 import type { LeaseStatus } from '@kvorum/common';
 import { formatLeaseId, KvorumError } from '@kvorum/common';
 import { describeLease, listLeases } from '../../core/leases/lease-protocol.ts';
-import { throwAsNotApplied } from '../../core/procedures/errors.ts';
-import { badArgument } from '../arguments.ts';
-import { known, refuseUnknownOptions } from '../unknown-options.ts';
+import { throwAsNotApplied } from '../../core/steps/errors.ts';
+import { badArgument } from '../options/arguments.ts';
+import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import { checkLeaseId, checkLeaseTtl } from './lease-arguments.ts';
 import type { LeaseContext } from './lease-context.ts';
 import { LeaseHandle } from './lease-handle.ts';

@@ -6,12 +6,12 @@
 import type { GroupId, LeaseId } from '@kvorum/common';
 import type { KeptLease } from '../../core/index.ts';
 import { LeaseEngine } from '../../core/index.ts';
-import { clientClosed, withOutcome } from '../../core/procedures/errors.ts';
-import { Pacer } from '../../core/procedures/pacer.ts';
-import type { Action, Stop } from '../../core/procedures/steps.ts';
-import { checkSignal } from '../arguments.ts';
-import { throwIfAborted, toPromise } from '../bridge.ts';
-import type { Calls } from '../calls.ts';
+import { clientClosed, withOutcome } from '../../core/steps/errors.ts';
+import { Pacer } from '../../core/steps/pacer.ts';
+import type { Action, Stop } from '../../core/steps/steps.ts';
+import { checkSignal } from '../options/arguments.ts';
+import { throwIfAborted, toPromise } from '../calls/bridge.ts';
+import type { Calls } from '../calls/calls.ts';
 import type { ClientContext } from '../context.ts';
 import type { RequestOptions } from './leases.ts';
 

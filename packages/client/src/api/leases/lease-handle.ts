@@ -5,8 +5,8 @@
  */
 import { formatLeaseId } from '@kvorum/common';
 import type { KeptLease } from '../../core/index.ts';
-import { checkSignal } from '../arguments.ts';
-import { known, refuseUnknownOptions } from '../unknown-options.ts';
+import { checkSignal } from '../options/arguments.ts';
+import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { LeaseContext } from './lease-context.ts';
 import type { Lease, RequestOptions } from './leases.ts';
 import { lossSignal } from './loss-signal.ts';

@@ -4,9 +4,9 @@
  */
 import type { KvorumError } from '@kvorum/common';
 import type { KeptLease } from '../../core/index.ts';
-import { clientClosed } from '../../core/procedures/errors.ts';
-import { withoutListenerLimit } from '../bridge.ts';
-import type { Calls } from '../calls.ts';
+import { clientClosed } from '../../core/steps/errors.ts';
+import { withoutListenerLimit } from '../calls/bridge.ts';
+import type { Calls } from '../calls/calls.ts';
 
 /**
  * `reasonFor` turns the end of the lease into the signal's reason. If it returns undefined, the signal never aborts. The signal also

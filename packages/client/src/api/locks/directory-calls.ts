@@ -2,13 +2,13 @@
 import { formatLeaseId, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ListedHolder, ListedLock } from '@kvorum/common/internal';
 import { breakClaim, describeLock, listLocks } from '../../core/leases/lock-listing.ts';
-import { throwAsNotApplied } from '../../core/procedures/errors.ts';
-import { badRequest, checkInteger, keyBytes, scanRange } from '../arguments.ts';
+import { throwAsNotApplied } from '../../core/steps/errors.ts';
+import { badRequest, checkInteger, keyBytes, scanRange } from '../options/arguments.ts';
 import type { Bytes } from '../key-value.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import type { RequestOptions } from '../leases/leases.ts';
-import { textDecoder } from '../results.ts';
-import { known, refuseUnknownOptions } from '../unknown-options.ts';
+import { textDecoder } from '../calls/results.ts';
+import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import { holderOf } from './leader-observer.ts';
 import type { LockHolderInfo, LockInfo, Locks } from './lock-directory.ts';
 

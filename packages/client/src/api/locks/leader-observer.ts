@@ -6,9 +6,9 @@
  */
 import type { KvorumError } from '@kvorum/common';
 import type { Holder, LeaseEngine, Stop } from '../../core/index.ts';
-import { cancelled, onAbort } from '../bridge.ts';
-import { textDecoder } from '../results.ts';
-import { timeSlice } from '../time-slices.ts';
+import { cancelled, onAbort } from '../calls/bridge.ts';
+import { textDecoder } from '../calls/results.ts';
+import { timeSlice } from '../calls/time-slices.ts';
 import type { LockHolder } from './locks.ts';
 
 export function holderOf({ token, value }: Holder): LockHolder {

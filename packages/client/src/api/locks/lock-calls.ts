@@ -1,12 +1,12 @@
 /** Implements `client.mutex`, `client.semaphore` and `client.election`. A lock object has no state: each acquisition is a claim. */
 import { defaultLimits, KvorumError, LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '@kvorum/common';
-import { badArgument, badRequest, checkInteger, checkSignal, checkSize, valueBytes } from '../arguments.ts';
+import { badArgument, badRequest, checkInteger, checkSignal, checkSize, valueBytes } from '../options/arguments.ts';
 import type { Bytes } from '../key-value.ts';
 import { checkLeaseTtl } from '../leases/lease-arguments.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import type { RequestOptions } from '../leases/leases.ts';
-import { runBody, warnIfNested } from '../nested-runs.ts';
-import { known, refuseUnknownOptions } from '../unknown-options.ts';
+import { runBody, warnIfNested } from '../calls/nested-runs.ts';
+import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import { holderOf, observeLeader } from './leader-observer.ts';
 import { LockHandle } from './lock-handle.ts';
 import { checkLabel } from './lock-label.ts';

@@ -6,15 +6,15 @@
  */
 import { KvorumError } from '@kvorum/common';
 import type { HeldClaim, KeptLease } from '../../core/index.ts';
-import { clientClosed } from '../../core/procedures/errors.ts';
-import type { Boundary } from '../calls.ts';
-import { withinCall } from '../calls.ts';
+import { clientClosed } from '../../core/steps/errors.ts';
+import type { Boundary } from '../calls/calls.ts';
+import { withinCall } from '../calls/calls.ts';
 import type { Bytes } from '../key-value.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import { LeaseHandle } from '../leases/lease-handle.ts';
 import type { RequestOptions } from '../leases/leases.ts';
 import { lossSignal } from '../leases/loss-signal.ts';
-import { known, refuseUnknownOptions } from '../unknown-options.ts';
+import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { Leadership } from './locks.ts';
 
 export class LockHandle implements Leadership {

@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import { KvorumError } from '@kvorum/common';
 import { lockLabelProblem } from '@kvorum/common/internal';
-import { badArgument } from '../arguments.ts';
+import { badArgument } from '../options/arguments.ts';
 
 /** The longest host name in a label. It leaves space for the pid, even at three bytes per character. */
 const HOST_LENGTH_MAX = 80;

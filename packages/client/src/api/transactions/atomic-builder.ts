@@ -5,14 +5,14 @@
  * sent at most once, and do not change after `commit`.
  */
 import type { AtomicCommand, StepResult, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
-import { throwAsNotApplied } from '../../core/procedures/errors.ts';
-import { badRequest, checkOptions, keyBytes } from '../arguments.ts';
+import { throwAsNotApplied } from '../../core/steps/errors.ts';
+import { badRequest, checkOptions, keyBytes } from '../options/arguments.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
 import type { Bucket } from '../buckets/buckets.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes, ExpiryOptions, Guard, GuardOptions, ServedBy } from '../key-value.ts';
-import { unexpected, withCounterJson, withKeyText, withText } from '../results.ts';
-import { known, refuseExtra, refuseUnknownOptions } from '../unknown-options.ts';
+import { unexpected, withCounterJson, withKeyText, withText } from '../calls/results.ts';
+import { known, refuseExtra, refuseUnknownOptions } from '../options/unknown-options.ts';
 import { guardCheck } from '../writes/write-options.ts';
 import type { Verdict } from '../writes/commit.ts';
 import { atomicCommand, commit } from '../writes/commit.ts';

@@ -1,8 +1,8 @@
 /** Waits for a transaction's reservation. Stateless. */
 import type { Reservation } from '../../core/procedures/reservation.ts';
-import type { Action } from '../../core/procedures/steps.ts';
-import { run } from '../../core/procedures/steps.ts';
-import { toPromise } from '../bridge.ts';
+import type { Action } from '../../core/steps/steps.ts';
+import { run } from '../../core/steps/steps.ts';
+import { toPromise } from '../calls/bridge.ts';
 import type { ClientContext } from '../context.ts';
 
 /** Acquires the reservation. Never rejects: the attempt that follows reports a cancellation or a missed deadline. */

@@ -2,23 +2,23 @@
  * Implements `client.transaction()`: checks the arguments, and runs core/procedures/transaction.ts with the client's requests.
  */
 import { bytesToMapKey, crossPartition, KvorumError, sharePartition } from '@kvorum/common';
-import { hasDistributed } from '../../core/admission.ts';
-import { clientClosed, deadlineMissed } from '../../core/procedures/errors.ts';
+import { hasDistributed } from '../../core/data-path/admission.ts';
+import { clientClosed, deadlineMissed } from '../../core/steps/errors.ts';
 import { readHost } from '../../core/procedures/read-host.ts';
 import { Reservation } from '../../core/procedures/reservation.ts';
 import type { KeyRead, KeyReader } from '../../core/procedures/snapshot-read.ts';
-import type { Steps } from '../../core/procedures/steps.ts';
-import { setDeadline, waiting } from '../../core/procedures/steps.ts';
+import type { Steps } from '../../core/steps/steps.ts';
+import { setDeadline, waiting } from '../../core/steps/steps.ts';
 import type { TransactionHost } from '../../core/procedures/transaction.ts';
 import { transact } from '../../core/procedures/transaction.ts';
-import { badArgument, checkSignal, checkTimeout } from '../arguments.ts';
-import { awaiting, runProcedure, throwIfAborted, toPromise } from '../bridge.ts';
+import { badArgument, checkSignal, checkTimeout } from '../options/arguments.ts';
+import { awaiting, runProcedure, throwIfAborted, toPromise } from '../calls/bridge.ts';
 import type { ClientContext } from '../context.ts';
 import { currentLayout, requireLog } from '../current-layout.ts';
 import type { CallOptions } from '../key-value.ts';
-import { getResult } from '../results.ts';
-import { runReads } from '../snapshot-reads.ts';
-import { traceAttempt } from '../tracing.ts';
+import { getResult } from '../calls/results.ts';
+import { runReads } from '../reads/snapshot-reads.ts';
+import { traceAttempt } from '../calls/tracing.ts';
 import { commit } from '../writes/commit.ts';
 import { guardOf } from '../writes/write-options.ts';
 import { Attempt } from './attempt.ts';

@@ -3,9 +3,9 @@
  */
 import type { Expiry, TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { NO_EXPIRY } from '@kvorum/common';
-import { badRequest, checkVersion, counterDelta, keyBytes, valueBytes } from '../arguments.ts';
+import { badRequest, checkVersion, counterDelta, keyBytes, valueBytes } from '../options/arguments.ts';
 import type { Bytes, ExpiryOptions } from '../key-value.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
+import { refuseUnknownOptions } from '../options/unknown-options.ts';
 import { checkCounterExpiry, checkExpiry } from '../writes/write-options.ts';
 import type { Check, CounterOptions } from './transactions.ts';
 

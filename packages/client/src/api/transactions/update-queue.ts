@@ -7,10 +7,10 @@
  * State: the queue of each key that is being updated. Invariant: every wait is bounded.
  */
 import { KvorumError } from '@kvorum/common';
-import { deadlineMissed } from '../../core/procedures/errors.ts';
-import { setDeadline, waiting } from '../../core/procedures/steps.ts';
-import { checkSignal } from '../arguments.ts';
-import { toPromise } from '../bridge.ts';
+import { deadlineMissed } from '../../core/steps/errors.ts';
+import { setDeadline, waiting } from '../../core/steps/steps.ts';
+import { checkSignal } from '../options/arguments.ts';
+import { toPromise } from '../calls/bridge.ts';
 import type { ClientContext } from '../context.ts';
 import type { QueuePosition } from '../key-queue.ts';
 import { KeyQueue } from '../key-queue.ts';

@@ -7,11 +7,11 @@ import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, defaultLimits, groupOfKey, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
 import type { UsageAnswer, UsageQuery, UsageRow, Use } from '@kvorum/common/internal';
 import { addUse, dataGroups, hiddenKinds, noUse, SEPARATOR_BYTES_MAX, SEPARATORS_MAX } from '@kvorum/common/internal';
-import { checkInteger, rangeBytes } from '../arguments.ts';
+import { checkInteger, rangeBytes } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
 import { requireFeature } from '../current-layout.ts';
-import { textDecoder, unexpected } from '../results.ts';
-import { known, refuseUnknownOptions } from '../unknown-options.ts';
+import { textDecoder, unexpected } from '../calls/results.ts';
+import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { UsageOptions, UsageReport } from './usage.ts';
 
 type Segments = Pick<UsageQuery, 'offset' | 'separators'>;

@@ -3,15 +3,15 @@ import type { Layout } from '@kvorum/common';
 import { KvorumError, NO_KEY } from '@kvorum/common';
 import type { GroupUse, Quota } from '@kvorum/common/internal';
 import { addUse, dataGroups, noUse } from '@kvorum/common/internal';
-import { badArgument, badRequest, checkInteger, rangeBytes } from '../arguments.ts';
+import { badArgument, badRequest, checkInteger, rangeBytes } from '../options/arguments.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 import { submitChange } from '../cluster/submit.ts';
 import type { ClusterContext } from '../cluster/survey.ts';
 import { survey } from '../cluster/survey.ts';
 import type { ClientContext } from '../context.ts';
 import { refreshLayout, requireFeature } from '../current-layout.ts';
-import { textDecoder, unexpected } from '../results.ts';
-import { known, refuseUnknownOptions } from '../unknown-options.ts';
+import { textDecoder, unexpected } from '../calls/results.ts';
+import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { QuotaAdministration, QuotaLimits, QuotaUsage } from './usage.ts';
 
 const POLL_MS_MAX = 50;

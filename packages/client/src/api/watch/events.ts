@@ -7,7 +7,7 @@
 import { inspect } from 'node:util';
 import type { Change, GroupId, Version } from '@kvorum/common';
 import type { ChangeItem, Trail, WatchItem } from '../../core/index.ts';
-import { shown, textDecoder, withGetter } from '../results.ts';
+import { shown, textDecoder, withGetter } from '../calls/results.ts';
 import type { WatchEvent, WatchKeyEvent, WatchPutEvent, WatchRemoveEvent } from './watch.ts';
 
 export type FormatTrail = (trail: Trail) => string;

@@ -4,12 +4,12 @@
  * State: the keys, the listeners, and whether the watch has ended.
  */
 import { bytesToMapKey, KvorumError } from '@kvorum/common';
-import { setStallDeadline } from '../../core/procedures/steps.ts';
-import { badRequest, checkSignal, keyBytes } from '../arguments.ts';
+import { setStallDeadline } from '../../core/steps/steps.ts';
+import { badRequest, checkSignal, keyBytes } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes } from '../key-value.ts';
-import { Listeners } from '../listeners.ts';
-import { forEachInSlices } from '../time-slices.ts';
+import { Listeners } from './listeners.ts';
+import { forEachInSlices } from '../calls/time-slices.ts';
 import { MirroredKeys } from './mirrored-keys.ts';
 import { OpenWatch } from './open-watch.ts';
 import type { Mirror, MirrorChange, MirrorEntry, MirrorOptions, Watch } from './watch.ts';

@@ -7,12 +7,12 @@
  */
 import { KvorumError } from '@kvorum/common';
 import type { KeySelection, Watcher, WatchItem } from '../../core/index.ts';
-import { clientClosed } from '../../core/procedures/errors.ts';
-import { checkSignal } from '../arguments.ts';
-import { cancelled, onAbort } from '../bridge.ts';
-import { rejectInCaller } from '../call-error.ts';
+import { clientClosed } from '../../core/steps/errors.ts';
+import { checkSignal } from '../options/arguments.ts';
+import { cancelled, onAbort } from '../calls/bridge.ts';
+import { rejectInCaller } from '../calls/call-error.ts';
 import type { ClientContext } from '../context.ts';
-import { runInSlice } from '../time-slices.ts';
+import { runInSlice } from '../calls/time-slices.ts';
 import { formatCursor } from './cursor-text.ts';
 import type { FormatTrail } from './events.ts';
 import { batchEventOf, eventOf, withOwnFields } from './events.ts';

@@ -2,9 +2,9 @@
  * Waits until a key satisfies a predicate, by watching the key from its current state.
  */
 import { KvorumError } from '@kvorum/common';
-import { waiting } from '../../core/procedures/steps.ts';
-import { badArgument, checkSignal, checkTimeout, keyBytes } from '../arguments.ts';
-import { toPromise } from '../bridge.ts';
+import { waiting } from '../../core/steps/steps.ts';
+import { badArgument, checkSignal, checkTimeout, keyBytes } from '../options/arguments.ts';
+import { toPromise } from '../calls/bridge.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes } from '../key-value.ts';
 import { entryOf } from './mirror-entry.ts';

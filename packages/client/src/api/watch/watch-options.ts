@@ -2,7 +2,7 @@
  * Validates the options of a watch.
  */
 import type { KeySelection, WatchSpec } from '../../core/index.ts';
-import { badArgument, badRequest, keyBytes, rangeBytes } from '../arguments.ts';
+import { badArgument, badRequest, keyBytes, rangeBytes } from '../options/arguments.ts';
 import { parseCursor } from './cursor-text.ts';
 import type { WatchOptions } from './watch.ts';
 

@@ -4,13 +4,13 @@ import { SINCE } from '@kvorum/common/internal';
 import type { KeyStep, LargeOutcome } from '../../core/procedures/large-transaction.ts';
 import { hasLargeTransactions, LargeTransaction } from '../../core/procedures/large-transaction.ts';
 import type { Submitted } from '../../core/procedures/requests.ts';
-import type { Action } from '../../core/procedures/steps.ts';
-import { run } from '../../core/procedures/steps.ts';
-import { toPromise } from '../bridge.ts';
+import type { Action } from '../../core/steps/steps.ts';
+import { run } from '../../core/steps/steps.ts';
+import { toPromise } from '../calls/bridge.ts';
 import type { ClientContext } from '../context.ts';
 import { currentLayout } from '../current-layout.ts';
 import type { CallOptions } from '../key-value.ts';
-import { forEachInSlices } from '../time-slices.ts';
+import { forEachInSlices } from '../calls/time-slices.ts';
 
 /** Commits the steps as one large transaction. The timeout of `options` applies to each part. */
 export async function commitLarge(

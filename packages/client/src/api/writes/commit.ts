@@ -12,14 +12,14 @@ import type {
   TransactionOperation,
 } from '@kvorum/common';
 import { drawLeaseId, groupOfKey, KvorumError, tagProblem, withIdempotency } from '@kvorum/common';
-import { admissionProblem, hasDistributed, homeKey } from '../../core/admission.ts';
-import { throwAsNotApplied } from '../../core/procedures/errors.ts';
-import { badRequest, checkSignal } from '../arguments.ts';
+import { admissionProblem, hasDistributed, homeKey } from '../../core/data-path/admission.ts';
+import { throwAsNotApplied } from '../../core/steps/errors.ts';
+import { badRequest, checkSignal } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
 import { currentLayout } from '../current-layout.ts';
 import type { CallOptions, GuardOptions, ServedBy } from '../key-value.ts';
-import type { Convert } from '../results.ts';
-import { resultIn, unexpected } from '../results.ts';
+import type { Convert } from '../calls/results.ts';
+import { resultIn, unexpected } from '../calls/results.ts';
 import { idempotencyOf } from './idempotency-key.ts';
 import { guardOf } from './write-options.ts';
 

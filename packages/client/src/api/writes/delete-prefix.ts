@@ -8,12 +8,12 @@
  */
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { DELETE_RANGE_KEYS_MAX, groupsOfPrefix, keysWith, KvorumError } from '@kvorum/common';
-import { badArgument, badRequest, checkOptions, rangeBytes } from '../arguments.ts';
+import { badArgument, badRequest, checkOptions, rangeBytes } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes, CallOptions } from '../key-value.ts';
-import { resultIn, unexpected } from '../results.ts';
+import { resultIn, unexpected } from '../calls/results.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from './prefix-deletion.ts';
-import { known, refuseUnknownOptions } from '../unknown-options.ts';
+import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 
 const GROUPS_AT_ONCE = 8;
 

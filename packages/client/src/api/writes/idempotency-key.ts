@@ -15,7 +15,7 @@ import {
 } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
 import { backgroundClock } from '../../adapters/system-clock.ts';
-import { badArgument, badRequest } from '../arguments.ts';
+import { badArgument, badRequest } from '../options/arguments.ts';
 import type { IdempotencyOptions } from '../key-value.ts';
 
 /** How long a key is valid: half the retention. The other half covers a retry that the network delays, and clocks that disagree. */

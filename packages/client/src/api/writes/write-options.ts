@@ -11,7 +11,7 @@ import {
   NO_EXPIRY,
   parseLeaseId,
 } from '@kvorum/common';
-import { badArgument, badRequest, checkFlag, checkOptions, describe, keyBytes } from '../arguments.ts';
+import { badArgument, badRequest, checkFlag, checkOptions, describe, keyBytes } from '../options/arguments.ts';
 import type { ExpiryOptions, Guard, GuardOptions, WriteOptions } from '../key-value.ts';
 
 /** `ttl` has no unit. It is refused rather than ignored, because the key would silently never expire. */

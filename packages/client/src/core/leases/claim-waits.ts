@@ -7,8 +7,8 @@
 import type { Change, GroupId, Version } from '@kvorum/common';
 import type { Keeper } from './keeper.ts';
 import type { Requests } from '../procedures/requests.ts';
-import type { Action, Callback } from '../procedures/steps.ts';
-import { waiting } from '../procedures/steps.ts';
+import type { Action, Callback } from '../steps/steps.ts';
+import { waiting } from '../steps/steps.ts';
 
 export const OWN_WATCHES_MAX = 128;
 /** Without a lease feed, the waiters beyond this number poll. */

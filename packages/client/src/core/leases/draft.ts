@@ -8,8 +8,8 @@ import type { LeaseId } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { Keeper } from './keeper.ts';
 import type { Revocable, Revoker } from './revoker.ts';
-import type { Action, Steps } from '../procedures/steps.ts';
-import { perform } from '../procedures/steps.ts';
+import type { Action, Steps } from '../steps/steps.ts';
+import { perform } from '../steps/steps.ts';
 
 export class Draft {
   readonly #keeper: Keeper;

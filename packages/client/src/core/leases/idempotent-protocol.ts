@@ -12,9 +12,9 @@ import type { KeptLease } from './kept-lease.ts';
 import type { ClaimContext, ClaimSpec, HeldClaim } from './lock-protocol.ts';
 import { claimCommand, LOCK_RETRIES, readLock } from './lock-protocol.ts';
 import type { ReplyOf } from '../procedures/requests.ts';
-import { retry } from '../procedures/retry.ts';
-import type { Action, Steps } from '../procedures/steps.ts';
-import { perform } from '../procedures/steps.ts';
+import { retry } from '../steps/retry.ts';
+import type { Action, Steps } from '../steps/steps.ts';
+import { perform } from '../steps/steps.ts';
 
 /** A waiter repeats its command this often. That renews its claim, and tells it if another request with its key has the lock. */
 const REPEAT_MS_MAX = 1000;

@@ -7,14 +7,14 @@
  */
 import type { CancelTimer, GroupId, LeaseId, Version } from '@kvorum/common';
 import { formatLeaseId, homeOfLease, KvorumError } from '@kvorum/common';
-import { failure } from '../tasks.ts';
+import { failure } from '../data-path/tasks.ts';
 import { KeptLease } from './kept-lease.ts';
 import { LeaseFeed } from './lease-feed.ts';
 import { leaseExpired, renewLease } from './lease-protocol.ts';
 import { Renewals } from './renewals.ts';
 import type { Requests } from '../procedures/requests.ts';
 import type { Revocable, Revoker } from './revoker.ts';
-import type { Steps } from '../procedures/steps.ts';
+import type { Steps } from '../steps/steps.ts';
 
 const RENEWALS_PER_TTL = 3;
 const RETRIES_PER_TTL = 30;

@@ -6,7 +6,7 @@
  */
 import type { CancelTimer, Clock, GroupId, LeaseId, Version } from '@kvorum/common';
 import { formatLeaseId, KvorumError } from '@kvorum/common';
-import { setDeadline } from '../procedures/steps.ts';
+import { setDeadline } from '../steps/steps.ts';
 
 /** The share of the TTL that the holder relies on. The rest covers clocks whose rates differ by 5 % in either direction. */
 const HELD_SHARE = 0.9;

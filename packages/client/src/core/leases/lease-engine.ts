@@ -8,7 +8,7 @@
 import type { GroupId, Idempotency, LeaseId, LockStateAnswer } from '@kvorum/common';
 import { drawLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
-import type { ClientPorts } from '../routes.ts';
+import type { ClientPorts } from '../routing/routes.ts';
 import { ClaimWaits } from './claim-waits.ts';
 import { Draft } from './draft.ts';
 import { claimIdempotently, grantIdempotently } from './idempotent-protocol.ts';
@@ -20,9 +20,9 @@ import { claimLock, LOCK_RETRIES, observeLock, readHolders } from './lock-protoc
 import type { RequestCore } from '../procedures/requests.ts';
 import { Requests } from '../procedures/requests.ts';
 import { Revoker } from './revoker.ts';
-import { clientClosed } from '../procedures/errors.ts';
-import { retry } from '../procedures/retry.ts';
-import type { Action, Callback, Steps, Stop } from '../procedures/steps.ts';
+import { clientClosed } from '../steps/errors.ts';
+import { retry } from '../steps/retry.ts';
+import type { Action, Callback, Steps, Stop } from '../steps/steps.ts';
 
 /** `close` waits at least this long for its revocations. */
 const CLOSE_WAIT_MS = 1000;

@@ -10,8 +10,8 @@ import type { GroupId, LeaseId, LeasePart, LeaseStatus, RenewedLease } from '@kv
 import { formatLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
 import type { Requests } from '../procedures/requests.ts';
-import type { Action, Steps } from '../procedures/steps.ts';
-import { perform, performAll } from '../procedures/steps.ts';
+import type { Action, Steps } from '../steps/steps.ts';
+import { perform, performAll } from '../steps/steps.ts';
 
 /** Renews the lease's part in a group. The result is undefined if the part is gone. */
 export type RenewPart = (lease: LeaseId, group: GroupId) => Action<RenewedLease | undefined>;

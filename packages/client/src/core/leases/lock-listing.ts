@@ -9,8 +9,8 @@ import type { ListedLock } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
 import { revokeLease } from './lease-protocol.ts';
 import type { Requests } from '../procedures/requests.ts';
-import type { Steps } from '../procedures/steps.ts';
-import { perform, performAll } from '../procedures/steps.ts';
+import type { Steps } from '../steps/steps.ts';
+import { perform, performAll } from '../steps/steps.ts';
 
 export interface ListedLocks {
   readonly locks: readonly ListedLock[];

@@ -17,11 +17,11 @@ import type { Keeper } from './keeper.ts';
 import type { KeptLease } from './kept-lease.ts';
 import { leaseExpired } from './lease-protocol.ts';
 import type { ReplyOf, Requests } from '../procedures/requests.ts';
-import type { RetryPolicy } from '../procedures/retry.ts';
-import { AGAIN, retry } from '../procedures/retry.ts';
+import type { RetryPolicy } from '../steps/retry.ts';
+import { AGAIN, retry } from '../steps/retry.ts';
 import type { Revoker } from './revoker.ts';
-import type { Action, Steps } from '../procedures/steps.ts';
-import { perform } from '../procedures/steps.ts';
+import type { Action, Steps } from '../steps/steps.ts';
+import { perform } from '../steps/steps.ts';
 
 /** @internal */
 export interface ClaimSpec {

@@ -8,7 +8,7 @@ import type { CancelTimer, GroupId, LeaseId, RenewedLease } from '@kvorum/common
 import { KvorumError, LEASES_PER_COMMAND_MAX, NO_KEY } from '@kvorum/common';
 import type { RenewPart } from './lease-protocol.ts';
 import type { Requests } from '../procedures/requests.ts';
-import type { Callback } from '../procedures/steps.ts';
+import type { Callback } from '../steps/steps.ts';
 
 /** A renewal whose timeout is this close to that of its batch needs no timer of its own. */
 const SHARED_TIMEOUT_MS = 100;

@@ -8,11 +8,11 @@ import type { GroupId, LeaseId, Version } from '@kvorum/common';
 import { homeOfLease, KvorumError } from '@kvorum/common';
 import { revokeLease } from './lease-protocol.ts';
 import type { Requests } from '../procedures/requests.ts';
-import type { RetryPolicy } from '../procedures/retry.ts';
-import { retry } from '../procedures/retry.ts';
-import type { Callback, Steps, Stop } from '../procedures/steps.ts';
-import { waiting } from '../procedures/steps.ts';
-import { withOutcome } from '../procedures/errors.ts';
+import type { RetryPolicy } from '../steps/retry.ts';
+import { retry } from '../steps/retry.ts';
+import type { Callback, Steps, Stop } from '../steps/steps.ts';
+import { waiting } from '../steps/steps.ts';
+import { withOutcome } from '../steps/errors.ts';
 
 /** The pauses stay short, because others may be waiting for the lock. */
 const OUTAGES = { pauseMsMin: 125, pauseMsMax: 330, mayRetry: ({ retryable }) => retryable } satisfies RetryPolicy;

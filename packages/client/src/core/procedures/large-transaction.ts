@@ -7,13 +7,13 @@ import type { CommandResult, FailedCheck, GroupId, Layout, TransactionOperation,
 import { failureText, groupOfKey, KvorumError, TRANSACTION_PARTITIONS_MAX } from '@kvorum/common';
 import type { EndPartsCommand, PartCommand } from '@kvorum/common/internal';
 import { PARTS_HOME, supports } from '@kvorum/common/internal';
-import { hasDistributed } from '../admission.ts';
-import type { ClientPorts } from '../routes.ts';
-import { throwAsNotApplied } from './errors.ts';
+import { hasDistributed } from '../data-path/admission.ts';
+import type { ClientPorts } from '../routing/routes.ts';
+import { throwAsNotApplied } from '../steps/errors.ts';
 import type { RequestCore, Submitted } from './requests.ts';
 import { submitting, unexpectedReply } from './requests.ts';
-import type { Action, Steps } from './steps.ts';
-import { pause, perform } from './steps.ts';
+import type { Action, Steps } from '../steps/steps.ts';
+import { pause, perform } from '../steps/steps.ts';
 
 /** All that a transaction does with one key. */
 export interface KeyStep {

@@ -1,13 +1,13 @@
 /** The requests of snapshot reads and transactions, on a client core that has its layout. Stateless. */
 import type { Layout, PageEntry, Versioned } from '@kvorum/common';
 import { ANY_PAGE, groupOfKey } from '@kvorum/common';
-import { hasDistributed } from '../admission.ts';
+import { hasDistributed } from '../data-path/admission.ts';
 import type { ClientCore } from '../client-core.ts';
 import { submitting, unexpectedReply } from './requests.ts';
 import type { KeyRead, PinnedReader, ReadHost } from './snapshot-read.ts';
 import type { ClusterSnapshot } from './snapshot.ts';
 import { hasNoInstant, openSnapshot } from './snapshot.ts';
-import { performAll } from './steps.ts';
+import { performAll } from '../steps/steps.ts';
 
 export type PinnedRead = KeyRead & Pick<PageEntry, 'expiresInMs' | 'lease'>;
 

@@ -17,13 +17,13 @@ import { groupOfKey, KvorumError } from '@kvorum/common';
 import { definitionOf, supports } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
 import type { Freshness } from '../levels.ts';
-import type { ClientPorts } from '../routes.ts';
-import type { Done, Operation, OperationResult } from '../task.ts';
+import type { ClientPorts } from '../routing/routes.ts';
+import type { Done, Operation, OperationResult } from '../state/task.ts';
 import type { Subscription, SubscriptionListener } from '../watch/subscription.ts';
-import { deadlinePassed, withOutcome } from './errors.ts';
-import { Pacer } from './pacer.ts';
-import type { Action, Callback, Steps, Stop } from './steps.ts';
-import { pause, perform, run, waiting } from './steps.ts';
+import { deadlinePassed, withOutcome } from '../steps/errors.ts';
+import { Pacer } from '../steps/pacer.ts';
+import type { Action, Callback, Steps, Stop } from '../steps/steps.ts';
+import { pause, perform, run, waiting } from '../steps/steps.ts';
 
 export type RequestCore = Pick<ClientCore, 'submit' | 'cancel' | 'whenReady' | 'watches' | 'layout'> & {
   /** Wraps an action that may start later, so that the host can still tell which call it belongs to. */

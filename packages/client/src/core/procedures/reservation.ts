@@ -9,13 +9,13 @@ import type { AtomicCommand, GroupId, Layout } from '@kvorum/common';
 import { bytesToMapKey, groupOfKey, KvorumError } from '@kvorum/common';
 import type { ReserveCommand } from '@kvorum/common/internal';
 import { groupsOfSteps, RESERVATION_MS, RESERVED_KEYS_MAX, supports } from '@kvorum/common/internal';
-import type { ClientPorts } from '../routes.ts';
-import type { Operation } from '../task.ts';
+import type { ClientPorts } from '../routing/routes.ts';
+import type { Operation } from '../state/task.ts';
 import { hasLargeTransactions } from './large-transaction.ts';
 import type { RequestCore } from './requests.ts';
 import { submitting } from './requests.ts';
-import type { Action, Steps } from './steps.ts';
-import { performAll } from './steps.ts';
+import type { Action, Steps } from '../steps/steps.ts';
+import { performAll } from '../steps/steps.ts';
 
 interface Share {
   readonly group: GroupId;

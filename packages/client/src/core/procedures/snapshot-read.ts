@@ -10,8 +10,8 @@
  */
 import type { GroupId, Served, Version, Versioned } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import type { Steps } from './steps.ts';
-import { timeLeft } from './steps.ts';
+import type { Steps } from '../steps/steps.ts';
+import { timeLeft } from '../steps/steps.ts';
 
 export interface KeyRead {
   readonly key: Uint8Array;

@@ -8,13 +8,13 @@ import type { GroupId, Layout, Page, Query, ScanQuery, Served, Versioned } from 
 import { groupOfKey, KvorumError } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
-import type { Answer } from '../node-link.ts';
-import type { SnapshotStream, Streams } from '../streams.ts';
-import { deadlinePassed } from './errors.ts';
-import type { RetryPolicy } from './retry.ts';
-import { retry } from './retry.ts';
-import type { Action, Steps, Stop } from './steps.ts';
-import { pause, perform, run, setStallDeadline, waiting } from './steps.ts';
+import type { Answer } from '../links/node-link.ts';
+import type { SnapshotStream, Streams } from '../routing/streams.ts';
+import { deadlinePassed } from '../steps/errors.ts';
+import type { RetryPolicy } from '../steps/retry.ts';
+import { retry } from '../steps/retry.ts';
+import type { Action, Steps, Stop } from '../steps/steps.ts';
+import { pause, perform, run, setStallDeadline, waiting } from '../steps/steps.ts';
 
 export interface ClusterSnapshot {
   /** The data groups. */

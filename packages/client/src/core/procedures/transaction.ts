@@ -12,13 +12,13 @@ import type { AtomicCommand, TransactionCheck, TransactionOperation } from '@kvo
 import { KvorumError } from '@kvorum/common';
 import type { NextAction } from './contention.ts';
 import { nextAction } from './contention.ts';
-import { throwAsNotApplied } from './errors.ts';
+import { throwAsNotApplied } from '../steps/errors.ts';
 import type { Reservation } from './reservation.ts';
-import type { RetryHost, RetryPolicy } from './retry.ts';
-import { backoffMs } from './retry.ts';
+import type { RetryHost, RetryPolicy } from '../steps/retry.ts';
+import { backoffMs } from '../steps/retry.ts';
 import type { KeyRead, KeyReader, PinnedReader, ReadHost } from './snapshot-read.ts';
 import { isLostSnapshot, isSnapshot, steadyBetween } from './snapshot-read.ts';
-import type { Steps } from './steps.ts';
+import type { Steps } from '../steps/steps.ts';
 
 /** One run of the body, which fills in the other fields. */
 export interface BodyRun<Result> {

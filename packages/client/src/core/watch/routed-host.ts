@@ -3,9 +3,9 @@
  */
 import type { GroupId, ScanQuery } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import type { Channels } from '../channels.ts';
-import type { ClientPorts, Routes } from '../routes.ts';
-import type { Call, Done } from '../task.ts';
+import type { Channels } from '../routing/channels.ts';
+import type { ClientPorts, Routes } from '../routing/routes.ts';
+import type { Call, Done } from '../state/task.ts';
 import type { WatchHost } from './watch-host.ts';
 
 export interface PageReader {

@@ -26,7 +26,7 @@ import type {
 } from '@kvorum/common';
 import { copyBytes, decodeChanges, KvorumError } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
-import type { Answer, ReplyStream } from '../node-link.ts';
+import type { Answer, ReplyStream } from '../links/node-link.ts';
 import type { ResetReason } from './followed-group.ts';
 import { FollowedGroup } from './followed-group.ts';
 import type { WatchHost } from './watch-host.ts';

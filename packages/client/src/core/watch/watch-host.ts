@@ -13,8 +13,8 @@ import type {
   Version,
   WatchRequest,
 } from '@kvorum/common';
-import { backoffMs } from '../procedures/retry.ts';
-import type { Answer, OnPushed, ReplyStream } from '../node-link.ts';
+import { backoffMs } from '../steps/retry.ts';
+import type { Answer, OnPushed, ReplyStream } from '../links/node-link.ts';
 import type { ClientTimings } from '../timings.ts';
 
 export interface PageAt extends Page {

@@ -5,7 +5,7 @@
  * State: the pacers, and what each connection has delivered for each group.
  */
 import type { GroupId, NodeId } from '@kvorum/common';
-import { Pacer } from '../procedures/pacer.ts';
+import { Pacer } from '../steps/pacer.ts';
 import type { WatchHost } from './watch-host.ts';
 
 /** The groups of the streams that are being opened. A stream itself costs about as much as `STREAM_WEIGHT` groups. */

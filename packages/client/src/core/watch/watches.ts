@@ -6,8 +6,8 @@
  */
 import type { CancelTimer, Layout, WatchStart, WatchTarget } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import type { Denial } from '../denial.ts';
-import { clientClosed } from '../procedures/errors.ts';
+import type { Denial } from '../routing/denial.ts';
+import { clientClosed } from '../steps/errors.ts';
 import { SharedSubscriptions } from './shared-subscriptions.ts';
 import { StartingPoints } from './starting-points.ts';
 import type { SubscriptionListener } from './subscription.ts';

@@ -1,0 +1,168 @@
+/**
+ * The program `kvorum cluster`: the commands, flags and help for administering a running cluster.
+ */
+import type { Command } from 'commander';
+import { Argument, InvalidArgumentError } from 'commander';
+import type { ChangeRequest } from '@kvorum/client';
+import type { RunAction } from './admin-program.ts';
+import { runAdminProgram } from './admin-program.ts';
+import { runCanStop } from './can-stop-command.ts';
+import type { ChangeFlags } from './change-commands.ts';
+import { runChange, runRecover } from './change-commands.ts';
+import type { ClientsFlags } from './clients-command.ts';
+import { runClients } from './clients-command.ts';
+import type { HistoryFlags, PurgeFlags } from './history-commands.ts';
+import { runPurgeHistory, runSetHistory } from './history-commands.ts';
+import type { QuotaFlags } from './quota-commands.ts';
+import { runSetQuota } from './quota-commands.ts';
+import type { ClusterCommandContext } from './run-command.ts';
+import { runStatus } from './status-command.ts';
+import { collectServers, parseClientName } from '../arguments/flag-values.ts';
+import type { Report } from '../output/report.ts';
+import { ok } from '../output/report.ts';
+
+const moreHelp = `
+A change prints its plan, asks for confirmation, shows its progress, and returns when it is complete. --yes skips the question,
+and --dry-run only prints the plan. Ctrl-C detaches: the change continues in the cluster. Repeating a command is safe, and
+resumes waiting. --timeout does not limit moves.
+
+To upgrade a cluster, restart one node at a time with the new release, then finalize. Until then, any node can return to the
+previous release. After finalizing, rollback is not possible. Changes of the members need cluster version 2 or higher.
+
+Exit status: 0 success; 1 usage error, the change is refused or not confirmed, or the output cannot be written; 2 a node or a
+quorum that the command needs does not answer, or runs an older release; 3 the change was cancelled or rolled back, the node
+cannot be stopped, a node still has purged values, or there is no client to disconnect; 4 the outcome is unknown, so repeat the
+command; 5 access denied; 130 interrupted or detached.
+
+Examples:
+  kvorum cluster status -s 10.0.0.1:45678
+  kvorum cluster clients --token-name shop --disconnect
+  kvorum cluster add 10.0.0.4:45678 10.0.0.5:45678 -s 10.0.0.1:45678
+  kvorum cluster set replication 5 --dry-run
+  kvorum cluster set history --age 7d --size 4GiB --keep-previous config/
+  kvorum cluster set quota logs/ --size 16GiB
+  kvorum cluster purge history secrets/ --prefix
+  kvorum cluster drain n2 --yes
+  kvorum cluster can-stop n3 --wait
+  kvorum cluster finalize -s 10.0.0.1:45678
+`;
+
+const REPEAT = 'Some partitions may have applied the command; repeat it.';
+
+export function clusterMain(argv: readonly string[]): Promise<number> {
+  const description = 'Administers a running Kvorum cluster.';
+  return runAdminProgram({ name: 'kvorum cluster', description, moreHelp, addCommands }, argv);
+}
+
+function addCommands(program: Command, run: RunAction): void {
+  const changeCommand = (name: string, description: string, yes = 'apply the plan without asking'): Command =>
+    program
+      .command(name)
+      .description(description)
+      .option('-y, --yes', yes)
+      .option('--dry-run', 'print the plan and change nothing');
+  const change = (request: ChangeRequest, flags: ChangeFlags): Promise<void> =>
+    run((context) => runChange(context, request, flags));
+
+  program
+    .command('status')
+    .description('show health, versions, security, nodes, spares and the change in progress')
+    .action(() => run(runStatus));
+  program
+    .command('clients')
+    .description("list each node's connections by token, address and client name, or disconnect some")
+    .option('--node <NODE>', 'only at this node: a name such as n3, or an address')
+    .option('--token-name <NAME>', 'only the clients that use this token', parseClientName)
+    .option('--address <IP>', 'only the clients at this address, or behind a proxy there', parseClientName)
+    .option('--name <NAME>', 'only the clients with this name; "" selects those without one', parseClientName)
+    .option('--disconnect', 'close the selected connections; needs the role admin')
+    .action((flags: ClientsFlags) => run((context) => runClients(context, flags)));
+  program
+    .command('can-stop')
+    .description('succeed only if every group keeps a caught-up majority without the node')
+    .argument('<NODE>', 'a name such as n3, or an address')
+    .option('--wait', 'wait until that is so, without a time limit')
+    .action((node: string, { wait = false }: { wait?: boolean }) => run((context) => runCanStop(context, node, wait)));
+  changeCommand('add', 'make members of waiting spares, and move replicas onto them')
+    .argument('<HOST:PORT...>', 'the address of a spare: a server that was started with -s MEMBER', collectServers)
+    .action((addresses: string[], flags: ChangeFlags) => change({ type: 'add', addresses }, flags));
+  changeCommand('drain', 'move all replicas off nodes, alive or dead, and remove the nodes')
+    .argument('<NODE...>', 'a name such as n3, or an address')
+    .action((nodes: string[], flags: ChangeFlags) =>
+      change({ type: 'drain', nodes: nodes.flatMap((list) => list.split(',')) }, flags),
+    );
+  changeCommand('rebalance', 'even out replicas and leaders, and spread each group over the zones').action(
+    (flags: ChangeFlags) => change({ type: 'rebalance' }, flags),
+  );
+  const set = changeCommand('set', 'change a setting: "set replication N", "set history" or "set quota"');
+  set
+    .command('replication')
+    .description('give every group N replicas')
+    .argument('<N>', 'an odd number, at most the number of nodes', parseFactor)
+    .action((factor: number) => change({ type: 'replication', factor }, set.opts()));
+  set
+    .command('history')
+    .description('show or change how many past changes the cluster keeps; asks first if that can drop some')
+    .addArgument(new Argument('[STATE]', '"off" stops recording and drops the history').choices(['on', 'off']))
+    .option('--age <DURATION>', 'how long a change is kept, such as 12h or 7d (initially 24h)')
+    .option('--size <SIZE>', 'the size for all partitions together, such as 512MiB or 10GB (initially 1GiB)')
+    .option(
+      '--keep-previous <PREFIX>',
+      'under this prefix, a Redis collection stays one value up to 1MiB, so that it can be reverted; repeatable; replaces the list; \\xHH is a byte',
+      (text, before?: string[] | false) => [...(before || []), text],
+    )
+    .option('--no-keep-previous', 'clear the list of those prefixes')
+    .option(
+      '--exclude <PREFIX>',
+      'record no changes under this prefix; repeatable; replaces the list; \\xHH is a byte',
+      (text, before?: string[] | false) => [...(before || []), text],
+    )
+    .option('--no-exclude', 'clear the list of excluded prefixes')
+    .action((state: HistoryFlags['state'], flags: HistoryFlags) =>
+      run((context) => runSetHistory(context, { ...set.opts(), ...flags, state }), REPEAT),
+    );
+  set
+    .command('quota')
+    .description('limit what the keys under a prefix may take; without a prefix, list the quotas and their use')
+    .argument('[PREFIX]', 'the keys that begin with it, in every database of the Redis port too')
+    .addArgument(new Argument('[STATE]', '"off" removes the quota').choices(['off']))
+    .option('--size <SIZE>', 'the limit on their names and values, such as 512MiB or 16GiB, or "off"')
+    .option('--keys <N>', 'the limit on their number, or "off"')
+    .action((prefix: string | undefined, state: QuotaFlags['state'], flags: QuotaFlags) =>
+      run((context) => runSetQuota(context, { ...set.opts(), ...flags, prefix, state })),
+    );
+  changeCommand('purge', '"purge history" drops past changes, and erases their values from all files')
+    .addArgument(new Argument('<WHAT>', 'what to purge').choices(['history']))
+    .argument('[KEY]', 'only the changes of this key; \\xHH is a byte')
+    .option('--prefix', 'take KEY as a prefix')
+    .option('--wait', 'exit with status 3 if a node still has the values; the default with KEY')
+    .option('--no-wait', 'return before the nodes have erased the values from their files')
+    .action((_what: string, key: string | undefined, flags: PurgeFlags) =>
+      run((context) => runPurgeHistory(context, { ...flags, key }), REPEAT),
+    );
+  changeCommand('cancel', 'stop the change in progress; completed moves stay').action((flags: ChangeFlags) =>
+    change({ type: 'cancel' }, flags),
+  );
+  changeCommand(
+    'recover',
+    'restart groups that have permanently lost their majority; may lose writes and tear transactions',
+    'has no effect: type the cluster id, or use --confirm',
+  )
+    .option('--confirm <CLUSTER_ID>', 'accept the loss of data without being asked')
+    .action((flags: ChangeFlags) => run((context) => runRecover(context, flags)));
+  program
+    .command('finalize')
+    .description('finish an upgrade: raise the cluster version, which rules out a rollback')
+    .action(() => run(finalize));
+}
+
+async function finalize({ client, output, signal }: ClusterCommandContext): Promise<Report> {
+  const { clusterVersion, changed } = await client.cluster.finalize({ signal });
+  const line = ok(output, `the cluster version is ${changed ? 'now' : 'already'} ${clusterVersion}`);
+  return { json: { command: 'finalize', clusterVersion, changed }, lines: [line] };
+}
+
+function parseFactor(text: string): number {
+  if (/^[1-9]\d{0,5}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('A replication factor is an odd number from 1, such as 3.');
+}

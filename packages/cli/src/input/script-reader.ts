@@ -1,0 +1,74 @@
+/**
+ * Turns the bytes of a script into commands, and knows the line where each one began.
+ */
+import { defaultLimits } from '@kvorum/common';
+import { UnsupportedEncoding } from '@kvorum/common/internal';
+import type { Open } from './command-reader.ts';
+import { CommandReader } from './command-reader.ts';
+import type { TextLine } from '../text/text-lines.ts';
+import { TextLines } from '../text/text-lines.ts';
+import type { Word } from '../text/words.ts';
+import { UsageError } from '../text/words.ts';
+
+/** Room for two values with every byte written as \xHH. */
+const LINE_BYTES_MAX = 10 * defaultLimits.valueBytesMax;
+
+/** Throws a UsageError if the script as a whole cannot be read. */
+export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<TextLine, void, undefined> {
+  const lines = new TextLines(LINE_BYTES_MAX);
+  try {
+    for await (const chunk of chunks) yield* lines.push(chunk);
+    yield* lines.end();
+  } catch (error) {
+    throw error instanceof UnsupportedEncoding ? new UsageError(`the script ${error.message}`) : error;
+  }
+}
+
+export class ScriptReader {
+  readonly #reader = new CommandReader();
+  #number = 0;
+  #length = 0;
+  /** The previous command ended with a bare CR. In other scripts, a bare CR inside quotes is part of the value. */
+  #endsLinesWithCr = false;
+  /** The line where the command that was read last began. */
+  first = 1;
+  /** A line inside a quote cannot be read: what follows may be commands or the rest of a value. */
+  lost = false;
+
+  get open(): Open | undefined {
+    return this.#reader.open;
+  }
+
+  /** The commands that end with this line; undefined while something is open. */
+  push({ text, afterBareCr, fault }: TextLine): Word[][] | undefined {
+    this.#number += 1;
+    const continues = this.open !== undefined;
+    if (!continues) {
+      this.first = this.#number;
+      this.#length = 0;
+      this.#endsLinesWithCr = afterBareCr;
+    }
+    this.#length += Buffer.byteLength(text) + 1;
+    this.lost = continues;
+    if (fault === 'too-long' || this.#length > LINE_BYTES_MAX) {
+      throw new UsageError(`the line is longer than ${LINE_BYTES_MAX} bytes`);
+    }
+    if (fault !== undefined && (continues || !/^\s*#/.test(text))) {
+      this.lost ||= opensQuote(text);
+      throw new UsageError(`the line is ${fault}; save the script as UTF-8, and write other bytes as \\xHH`);
+    }
+    this.lost = false;
+    if (continues) return this.#reader.push(text, afterBareCr && !this.#endsLinesWithCr ? '\r' : '\n');
+    // Concatenated files have a byte order mark each, and DOS ends a file with Ctrl-Z.
+    return text === '\x1a' ? [] : this.#reader.push(text.replace(/^\ufeff+/, ''));
+  }
+}
+
+function opensQuote(line: string): boolean {
+  try {
+    return new CommandReader().push(line) === undefined;
+  } catch (error) {
+    if (error instanceof UsageError) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * Sends a write with an idempotency key, and says how to repeat it after an unknown outcome. Stateless.
+ *
+ * Invariants: a repeat has the key of the first attempt, and so its expiry; a repeat that gets no answer leaves the outcome unknown.
+ */
+import type { CallOptions, IdempotencyOptions } from '@kvorum/client';
+import { createIdempotencyKey, DEFAULT_TIMEOUT_MS, hideTokens, KvorumError } from '@kvorum/client';
+import { accessTokenOf, hasIdempotencyKeys, idempotencyKeyExpiryMs } from '@kvorum/client/internal';
+import type { Layout } from '@kvorum/common';
+import { formatAddress, showDuration } from '@kvorum/common';
+import type { CommandContext } from '../command.ts';
+import { connect, layoutOf } from '../command.ts';
+import { idempotencyFlag } from '../arguments/write-flags.ts';
+import { exitStatus, statusOfError } from '../process/exit-status.ts';
+import { UnknownWrite } from '../explain-error.ts';
+import { UsageError } from '../text/words.ts';
+import type { WriteRequest } from './write-request.ts';
+import { argumentsOf, checksumOf, promptLineOf, quoteForShell, readsInput } from './write-request.ts';
+
+/**
+ * Matches a printed idempotency key. It ends with a checksum, because the cluster cannot compare a repeat with an attempt that it has
+ * not received.
+ */
+const WITH_CHECKSUM = /^(.*)\+([\da-f]{8})$/;
+
+const MAY_APPLY_TWICE = 'Running the original command again may apply it twice, even if a read shows no change.';
+const NO_KEYS = 'this cluster has no idempotency keys, which need cluster version 2 and a protocol with a log';
+
+export async function writeOnce<Result>(
+  request: WriteRequest,
+  context: CommandContext,
+  send: (options: CallOptions & IdempotencyOptions) => Promise<Result>,
+): Promise<Result> {
+  const given = request.given.flags.get(idempotencyFlag.name)?.text;
+  if (given !== undefined) return repeat(request, context, given, send);
+  const layout = await layoutOf(context);
+  const scope = scopeOf(layout, context);
+  const idempotencyKey = hasIdempotencyKeys(layout) ? createIdempotencyKey() : undefined;
+  try {
+    return await send({ ...(await connect(context)), idempotencyKey, isFirstAttempt: true });
+  } catch (error) {
+    if (!(error instanceof KvorumError) || error.outcome !== 'unknown') throw error;
+    if (idempotencyKey === undefined)
+      throw new UnknownWrite(error, { hint: `It cannot be repeated safely: ${NO_KEYS}. ${MAY_APPLY_TWICE}` });
+    const key = `${idempotencyKey}+${checksumOf(request, context.values, scope)}`;
+    throw withRepeat(error, request, context, key);
+  }
+}
+
+async function repeat<Result>(
+  request: WriteRequest,
+  context: CommandContext,
+  key: string,
+  send: (options: CallOptions & IdempotencyOptions) => Promise<Result>,
+): Promise<Result> {
+  const [, idempotencyKey = key, checksum] = WITH_CHECKSUM.exec(key) ?? [];
+  try {
+    if (idempotencyKeyExpiryMs(idempotencyKey) <= Date.now())
+      throw new KvorumError('idempotency-expired', 'the idempotency key has expired, so this repeat was refused');
+    const layout = await layoutOf(context);
+    if (!hasIdempotencyKeys(layout)) throw new UsageError(`${NO_KEYS}; nothing was sent`);
+    if (checksum !== undefined && checksum !== checksumOf(request, context.values, scopeOf(layout, context))) {
+      const remedy = 'a repeat needs the same arguments, files, standard input, cluster and token as the first attempt';
+      throw new KvorumError(
+        'idempotency-conflict',
+        `the idempotency key belongs to a different write, so nothing was sent; ${remedy}`,
+      );
+    }
+    return await send({ ...(await connect(context)), idempotencyKey });
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    const unanswered: number[] = [exitStatus.unknown, exitStatus.unreachable, exitStatus.interrupted];
+    throw unanswered.includes(statusOfError(error)) ? withRepeat(error, request, context, key) : error;
+  }
+}
+
+/** Returns the scope of an idempotency key: the cluster and the access token. A repeat with another token would be a new write. */
+function scopeOf({ clusterId }: Layout, { client }: CommandContext): string {
+  return `${clusterId} ${accessTokenOf(client) ?? ''}`;
+}
+
+function withRepeat(error: KvorumError, request: WriteRequest, context: CommandContext, key: string): UnknownWrite {
+  const expiresAtMs = idempotencyKeyExpiryMs(key);
+  const leftMs = expiresAtMs - Date.now();
+  if (leftMs <= 0) return new UnknownWrite(error, { hint: `It can no longer be repeated safely. ${MAY_APPLY_TWICE}` });
+  const command = commandOf(request, context, key);
+  const shown = hideTokens(command);
+  const needs = [
+    ...(readsInput(request, context.values) ? [' Give it the same standard input.'] : []),
+    ...(shown === command ? [] : [' Put the hidden token back first.']),
+  ];
+  const period = showDuration(Math.ceil(leftMs / 1000) * 1000);
+  return new UnknownWrite(error, {
+    hint: `For the next ${period}, this command repeats the write without applying it twice.${needs.join('')}`,
+    repeat: shown,
+    repeatUntil: new Date(expiresAtMs).toISOString(),
+  });
+}
+
+/** The words that start `kvorum client` for this session's cluster. */
+export function programOf({ program, client }: CommandContext): readonly string[] {
+  return program ?? ['kvorum', 'client', '-s', client.servers.map(formatAddress).join(',')];
+}
+
+function commandOf(request: WriteRequest, context: CommandContext, key: string): string {
+  const { values, isJson, timeoutMs, keyboard } = context;
+  const flags = [
+    ...(isJson ? ['--json'] : []),
+    ...(timeoutMs > DEFAULT_TIMEOUT_MS ? ['--timeout', String(timeoutMs)] : []),
+    idempotencyFlag.name,
+    key,
+  ];
+  if (keyboard !== undefined) return [promptLineOf(request, values), ...flags.map(quoteForShell)].join(' ');
+  return [...programOf(context), ...argumentsOf(request, values), ...flags].map(quoteForShell).join(' ');
+}

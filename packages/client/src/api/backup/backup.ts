@@ -1,0 +1,296 @@
+/**
+ * Writes and checks backups. A backup is a cluster snapshot. On request, or if the cluster cannot take snapshots, it exports the groups one
+ * after another instead. A key is saved with its remaining TTL, and leased keys are left out. The tokens are read last, so that a
+ * revocation during the backup is included.
+ */
+import type { GroupId, Layout, Version } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import type { Quota, TokenSet } from '@kvorum/common/internal';
+import { dataGroups, isHidden, supports } from '@kvorum/common/internal';
+import { hasDistributed } from '../../core/data-path/admission.ts';
+import type { ClientCore } from '../../core/index.ts';
+import type { RetryPolicy } from '../../core/steps/retry.ts';
+import { backOff } from '../../core/steps/retry.ts';
+import type { ClusterSnapshot } from '../../core/procedures/snapshot.ts';
+import { hasNoInstant, openSnapshot } from '../../core/procedures/snapshot.ts';
+import type { Action } from '../../core/steps/steps.ts';
+import { run } from '../../core/steps/steps.ts';
+import { badRequest } from '../options/arguments.ts';
+import type { TokenReport } from '../access/access.ts';
+import type { BackupEntry, Block } from './backup-file.ts';
+import { ALL_GROUPS, encodeBlock, readBlocks } from './backup-file.ts';
+import { runProcedure, systemHost, toPromise } from '../calls/bridge.ts';
+import type { ExportSettings, Part } from './export-group.ts';
+import { exportGroup, exportRetries, exportSnapshotGroup } from './export-group.ts';
+import { MissingPages } from './missing-pages.ts';
+
+/**
+ * A `snapshot` is one instant of the whole cluster, and never holds part of a transaction. A `per-partition` backup holds each partition
+ * as it was at a different moment.
+ */
+export type BackupKind = 'snapshot' | 'per-partition';
+
+/** Options of `backup`, `restore` and `verify`. */
+export interface BackupOptions {
+  /** Cancels the call, which rejects with the code `cancelled`. */
+  readonly signal?: AbortSignal | undefined;
+  /** The timeout of each reply, not of the whole call, in milliseconds. Default: the client's `timeoutMs`. */
+  readonly timeoutMs?: number | undefined;
+  /** Called with the number of keys processed so far. */
+  readonly onProgress?: ((keys: number) => void) | undefined;
+}
+
+/** Options of `backup` and `restore`. */
+export interface BackupTokenOptions extends BackupOptions {
+  /** Whether to include the tokens and revocations, which needs the role `admin` or a node certificate. Default: true. */
+  readonly tokens?: boolean | undefined;
+  /**
+   * Called once, near the end, with what was done about tokens, unless neither the cluster nor the backup has any. Default: emits a process
+   * warning if tokens were left out although `tokens` was not `false`.
+   */
+  readonly onTokens?: ((report: TokenReport) => void) | undefined;
+  /**
+   * Called once with the kind of the backup, and with a warning unless that is `snapshot`. Default: `backup` emits the warning as a
+   * process warning.
+   */
+  readonly onKind?: ((kind: BackupKind, warning?: string) => void) | undefined;
+}
+
+/** Options of `backup`. */
+export interface TakeBackupOptions extends BackupTokenOptions {
+  /**
+   * What to do if no cluster snapshot can be taken: with `true` the backup fails, and with `false` it saves the partitions one by one. By
+   * default it fails, unless the cluster does not support cluster snapshots at all, as before cluster version 3.
+   */
+  readonly snapshot?: boolean | undefined;
+}
+
+/** The options, with their defaults filled in. */
+interface Settings extends ExportSettings {
+  readonly needsSnapshot: boolean | undefined;
+  readonly onProgress: (keys: number) => void;
+  readonly onKind: (kind: BackupKind, warning?: string) => void;
+}
+
+/** Yields encoded blocks. */
+type Blocks<Result> = AsyncGenerator<Uint8Array, Result, undefined>;
+
+/**
+ * The limit on a backup's attempts that end in `conflict`, each of which has paused the writers for nothing. A lost cluster snapshot
+ * gets the usual number of attempts, because a rolling restart may lose one with each node.
+ */
+const CONFLICTS_MAX = 3;
+
+const NO_SNAPSHOT =
+  'the backup is not a snapshot: its partitions are of different moments, so it may hold a later write without an earlier one';
+
+export async function* backupOf(
+  core: ClientCore,
+  layout: Layout,
+  settings: Settings,
+  readTokens: () => Promise<TokenSet | undefined>,
+): Blocks<void> {
+  yield encodeBlock({ type: 'begin', clusterId: layout.clusterId, madeMs: Date.now() });
+  const groups = dataGroups(layout);
+  let totals: { readonly groups: number; readonly keys: number } | undefined;
+  let obstacle: KvorumError | undefined;
+  try {
+    // With a single data group, its export is already consistent, whatever the server's release.
+    if (groups.length > 1)
+      totals = {
+        groups: 1,
+        keys: yield* snapshotSection(core, settings, supports(layout, 'hiddenKeys')),
+      };
+  } catch (error) {
+    if (!isObstacle(error)) throw error;
+    if (settings.needsSnapshot ?? !hasNoSnapshots(error, core.layout ?? layout)) throw noSnapshot(error);
+    obstacle = error;
+  }
+  totals ??= { groups: groups.length, keys: yield* groupSections(core, groups, settings) };
+  yield encodeBlock({ type: 'end', ...totals, tokens: await readTokens(), quotas: layout.quotas });
+  if (obstacle === undefined) settings.onKind('snapshot');
+  else settings.onKind('per-partition', fallbackWarning(obstacle, core.layout ?? layout));
+}
+
+/** Returns the number of keys. */
+function snapshotSection(core: ClientCore, settings: Settings, hasHiddenKeys: boolean): Blocks<number> {
+  async function* read(): AsyncGenerator<Part, void, undefined> {
+    const { clock, signal, timeoutMs } = settings;
+    const opening: Action<ClusterSnapshot> = (ms, done) => run(openSnapshot(core), () => clock.monotonicMs(), ms, done);
+    const snapshot = await toPromise(opening, signal, undefined, timeoutMs);
+    try {
+      for (const group of snapshot.groups) yield* exportSnapshotGroup(snapshot, group, settings, hasHiddenKeys);
+    } finally {
+      snapshot.release();
+    }
+  }
+  const usual = exportRetries(settings);
+  let conflicts = 0;
+  const mayRetry: RetryPolicy['mayRetry'] = (error, ...rest) =>
+    error.code === 'conflict' ? (conflicts += 1) < CONFLICTS_MAX : usual.mayRetry?.(error, ...rest) === true;
+  return section(ALL_GROUPS, read, { ...usual, mayRetry }, settings);
+}
+
+/** Returns the number of keys. */
+async function* groupSections(core: ClientCore, groups: readonly GroupId[], settings: Settings): Blocks<number> {
+  let keys = 0;
+  const onProgress = (ofGroup: number): void => settings.onProgress(keys + ofGroup);
+  for (const group of groups) {
+    const read = () => exportGroup(core, group, settings);
+    keys += yield* section(group, read, exportRetries(settings), { ...settings, onProgress });
+  }
+  return keys;
+}
+
+/** Starts a new section for each attempt. Returns the number of keys in the complete one. */
+async function* section(
+  group: GroupId,
+  read: () => AsyncIterable<Part>,
+  policy: RetryPolicy,
+  { signal, onProgress }: Settings,
+): Blocks<number> {
+  // `retry` cannot run an attempt that yields blocks, so this loop calls its `backOff`.
+  for (let attempt = 1; ; attempt += 1) {
+    let keys = 0;
+    let revision = 0;
+    try {
+      yield encodeBlock({ type: 'group', group });
+      for await (const part of read()) {
+        revision = Math.max(revision, part.revision);
+        if (part.type === 'entries') {
+          const entries = part.entries.filter(isWorthSaving);
+          keys += entries.length;
+          yield encodeBlock({ type: 'entries', entries });
+        }
+        onProgress(keys);
+      }
+      yield encodeBlock({ type: 'group-end', revision, keys });
+      return keys;
+    } catch (error) {
+      await runProcedure(backOff(systemHost, policy, attempt, error), signal);
+    }
+  }
+}
+
+/** Whether a failed cluster snapshot allows a fallback to exporting the groups one by one. Very slow links can look like an outage. */
+function isObstacle(error: unknown): error is KvorumError {
+  return error instanceof KvorumError && error.code !== 'cancelled' && (error.retryable || hasNoInstant(error));
+}
+
+/**
+ * Whether the error means that the cluster has no cluster snapshots. A node that has not yet learned of a finalize refuses like an
+ * older cluster.
+ */
+function hasNoSnapshots({ code }: KvorumError, layout: Layout): boolean {
+  return code === 'unsupported' || (code === 'unsupported-version' && !hasDistributed(layout));
+}
+
+function noSnapshot(cause: KvorumError): KvorumError {
+  const remedy =
+    'no backup was made. With --allow-per-partition (snapshot: false), a backup saves the partitions one by one instead, ' +
+    'and may hold part of a transaction';
+  return new KvorumError(cause.code, `${cause.detail}; ${remedy}`, { cause, symptom: cause.symptom });
+}
+
+function fallbackWarning({ detail }: KvorumError, layout: Layout): string {
+  return `${NO_SNAPSHOT}${hasDistributed(layout) ? ', and part of a transaction' : ''}. Cause: ${detail}`;
+}
+
+/** Returns the warning for a stored backup of this kind. The file does not record whether its cluster had transactions across partitions. */
+export function warningOf(kind: BackupKind): string | undefined {
+  return kind === 'snapshot'
+    ? undefined
+    : `${NO_SNAPSHOT}, and part of a transaction if the cluster had any across partitions`;
+}
+
+/** No lease survives a restore, and a key whose TTL has run out is about to be removed. */
+function isWorthSaving({ lease, expiresInMs }: BackupEntry): boolean {
+  return lease === undefined && expiresInMs !== 0;
+}
+
+export interface BackupFacts {
+  /** The cluster that was backed up. */
+  readonly clusterId: string;
+  readonly madeMs: number;
+  readonly kind: BackupKind;
+  readonly keys: number;
+  /** Present if a key has a TTL. */
+  readonly hasTtls?: true;
+  /** Whether the backup has a hidden key. */
+  readonly hasHiddenKeys?: true;
+  /** The keys whose links have no pages. Present if there is one. */
+  readonly missing?: readonly Uint8Array[];
+  readonly tokens?: TokenSet;
+  readonly quotas?: readonly Quota[];
+  /** The highest revision of all groups. Versions after a restore must be above it. */
+  readonly revision: Version;
+  /** The numbers, from 1, of the `group` blocks whose section is complete. The others belong to failed attempts. */
+  readonly sections: ReadonlySet<number>;
+}
+
+/** Reads a backup to its end. Throws a KvorumError unless it is intact. */
+export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<BackupFacts> {
+  const refuse = (why: string): never => {
+    throw badRequest(`invalid or corrupt backup: ${why}; use another backup`);
+  };
+  const sections = new Set<number>();
+  let begin: Extract<Block, { type: 'begin' }> | undefined;
+  let end: Extract<Block, { type: 'end' }> | undefined;
+  let section = 0;
+  let keys = 0;
+  let ofSection = 0;
+  let revision = 0;
+  let hasTtls = false;
+  let hasHiddenKeys = false;
+  const pages = new MissingPages();
+  let ofAttempt = new MissingPages();
+  for await (const block of readBlocks(chunks)) {
+    if (end !== undefined) refuse('data after the end marker');
+    if (begin === undefined && block.type !== 'begin') refuse('missing header');
+    switch (block.type) {
+      case 'begin':
+        begin = begin === undefined ? block : refuse('duplicate header');
+        break;
+      case 'group':
+        section += 1;
+        ofSection = 0;
+        ofAttempt = new MissingPages();
+        break;
+      case 'entries':
+        ofSection += block.entries.length;
+        hasTtls ||= block.entries.some(({ expiresInMs }) => expiresInMs !== undefined);
+        hasHiddenKeys ||= block.entries.some(({ key }) => isHidden(key));
+        for (const { key, value } of block.entries) ofAttempt.add(key, value);
+        break;
+      case 'group-end':
+        if (ofSection !== block.keys) refuse(`a group has ${ofSection} keys, expected ${block.keys}`);
+        sections.add(section);
+        pages.addAll(ofAttempt);
+        keys += ofSection;
+        revision = Math.max(revision, block.revision);
+        break;
+      case 'end':
+        end = block;
+        break;
+    }
+  }
+  if (begin === undefined || end === undefined)
+    return refuse(begin === undefined ? 'the file is empty' : 'the file is truncated');
+  if (end.keys !== keys || end.groups !== sections.size)
+    refuse(`found ${keys} keys in ${sections.size} groups, expected ${end.keys} in ${end.groups}`);
+  const { clusterId, madeMs } = begin;
+  const missing = pages.keys;
+  return {
+    clusterId,
+    madeMs,
+    kind: sections.size > 1 ? 'per-partition' : 'snapshot',
+    keys,
+    revision,
+    sections,
+    ...(hasTtls && { hasTtls }),
+    ...(hasHiddenKeys && { hasHiddenKeys }),
+    ...(missing.length > 0 && { missing }),
+    ...(end.tokens && { tokens: end.tokens }),
+    ...(end.quotas && { quotas: end.quotas }),
+  };
+}

@@ -1,0 +1,43 @@
+/**
+ * How a client reaches the servers: over WebSockets, or through a dialer that its host provides.
+ */
+import type { Address, Dialer } from '@kvorum/common';
+import type { DialTrouble } from '../../adapters/dial-trouble.ts';
+import type { WsDialerOptions } from '../../adapters/ws-dialer.ts';
+import { WsDialer } from '../../adapters/ws-dialer.ts';
+import { defaultClientTimings } from '../../core/index.ts';
+
+export interface Transport {
+  readonly dialer: Dialer;
+  readonly connectTimeoutMs: number;
+  /** The access token that a new connection presents. */
+  token?(): string | undefined;
+  /** Why the last connection to the address failed, if that is known. */
+  trouble(address: Address): DialTrouble | undefined;
+  /** Resolves once every connection has closed, or was cut off after `timeoutMs`. */
+  closed(timeoutMs?: number): Promise<void>;
+}
+
+/** The transport calls `onTrouble` whenever a connection attempt has failed. */
+export type OpenTransport = (onTrouble: () => void, dialMsMax: number) => Transport;
+
+export function webSocketTransport(
+  options: Pick<WsDialerOptions, 'credentials' | 'localPort' | 'name'>,
+): OpenTransport {
+  const { connectTimeoutMs, tlsConnectTimeoutMs } = defaultClientTimings;
+  return (onTrouble, dialMsMax) => {
+    const dialer = new WsDialer({ ...defaultClientTimings, ...options, handshakeTimeoutMs: dialMsMax, onTrouble });
+    return {
+      dialer,
+      connectTimeoutMs: options.credentials ? tlsConnectTimeoutMs : connectTimeoutMs,
+      token: () => options.credentials?.().token,
+      trouble: (address) => dialer.trouble(address),
+      closed: (timeoutMs) => dialer.closed(timeoutMs),
+    };
+  };
+}
+
+export function dialerTransport(dialer: Dialer): OpenTransport {
+  const { connectTimeoutMs } = defaultClientTimings;
+  return () => ({ dialer, connectTimeoutMs, trouble: () => undefined, closed: () => Promise.resolve() });
+}

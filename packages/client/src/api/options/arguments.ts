@@ -1,0 +1,240 @@
+/**
+ * Validates the arguments of calls, so that the core sees only bytes within the limits.
+ */
+import type { Address, KeyRange } from '@kvorum/common';
+import type { Bytes, CallOptions, GetOptions, RangeOptions, ScanOptions } from '../key-value.ts';
+import type { Freshness } from '../../core/index.ts';
+import { fallbacks, levelNames, parseLevel } from '../../core/index.ts';
+import { hideTokens } from './secret.ts';
+import {
+  Arena,
+  bytesToMapKey,
+  defaultLimits as limits,
+  keysWith,
+  KvorumError,
+  parseAddress,
+  rangeEndBytesMax,
+} from '@kvorum/common';
+
+/** The default of the `servers` option. */
+export const DEFAULT_SERVER = '127.0.0.1:45678';
+/** The default of the `timeoutMs` option. */
+export const DEFAULT_TIMEOUT_MS = 5000;
+
+/**
+ * Validates a key and returns a copy of its bytes.
+ *
+ * @param what - The name of the argument in error messages.
+ * @throws `bad-request` if it is empty, not a string or Uint8Array, or has a lone surrogate; `too-large` above
+ *   `limits.keyBytesMax`.
+ */
+export function keyBytes(key: Bytes, what = 'the key'): Uint8Array {
+  const bytes = toBytes(key, what);
+  if (bytes.length === 0) throw badRequest(`${what} is empty; a key has at least one byte`);
+  return checkSize(bytes, what, limits.keyBytesMax);
+}
+
+/**
+ * Validates a value and returns a copy of its bytes.
+ *
+ * @param what - The name of the argument in error messages.
+ * @throws `bad-request` if it is not a string or Uint8Array, or has a lone surrogate; `too-large` above
+ *   `limits.valueBytesMax`.
+ */
+export function valueBytes(value: Bytes, what = 'the value'): Uint8Array {
+  return checkSize(toBytes(value, what), what, limits.valueBytesMax);
+}
+
+/** Returns the range of the keys in [from, to) that begin with `prefix`. */
+export function keyRange({ prefix = '', from = '', to }: RangeOptions): KeyRange {
+  const named = keysWith(rangeBytes(prefix, 'the prefix'));
+  const start = rangeBytes(from, 'from');
+  const end = to === undefined ? undefined : rangeBytes(to, 'to');
+  return {
+    start: isBelow(named.start, start) ? start : named.start,
+    end: end !== undefined && (named.end === undefined || isBelow(end, named.end)) ? end : named.end,
+  };
+}
+
+/** Returns the part of the range that follows the cursor, in the direction of the scan. */
+export function scanRange({ cursor, reverse, ...options }: ScanOptions): KeyRange {
+  const range = keyRange(options);
+  if (cursor === undefined) return range;
+  const key = keyBytes(cursor);
+  if (reverse === true) return { start: range.start, end: range.end && isBelow(range.end, key) ? range.end : key };
+  const next = Uint8Array.of(...key, 0);
+  return { start: isBelow(range.start, next) ? next : range.start, end: range.end };
+}
+
+export function rangeBytes(value: Bytes, what: string): Uint8Array {
+  return checkSize(toBytes(value, what), what, rangeEndBytesMax(limits));
+}
+
+export function checkSize(bytes: Uint8Array, what: string, limit: number): Uint8Array {
+  if (bytes.length <= limit) return bytes;
+  throw new KvorumError('too-large', `${what} has ${bytes.length} bytes; the limit is ${limit} bytes`);
+}
+
+function isBelow(a: Uint8Array, b: Uint8Array): boolean {
+  return bytesToMapKey(a) < bytesToMapKey(b);
+}
+
+export function checkLimit(limit: unknown = Infinity): number {
+  if (limit === Infinity || (typeof limit === 'number' && Number.isSafeInteger(limit) && limit >= 0)) return limit;
+  throw badArgument('limit must be a non-negative integer', limit);
+}
+
+/** Holds the copies of keys and values while their operations are in flight. */
+const arena = new Arena();
+/** The length up to which text is faster to copy in a loop than to encode with Buffer. */
+const SHORT_TEXT = 48;
+
+/** Converts a key or value to bytes. It copies an array, because the caller may change it while the operation is in flight. */
+function toBytes(value: unknown, what: string): Uint8Array {
+  if (typeof value === 'string') {
+    const ascii = value.length <= SHORT_TEXT ? asciiBytes(value) : undefined;
+    if (ascii !== undefined) return ascii;
+    // Different strings with lone surrogates would encode to the same bytes.
+    if ((value as { isWellFormed?(): boolean }).isWellFormed?.() === false)
+      throw badRequest(`${what} contains a lone surrogate, which UTF-8 cannot encode; pass a Uint8Array`);
+    return plain(Buffer.from(value, 'utf8'));
+  }
+  if (value instanceof Uint8Array) return arena.copy(value);
+  throw badArgument(`${what} must be a string or a Uint8Array`, value);
+}
+
+/** Encodes ASCII text. Returns undefined for any other. */
+function asciiBytes(text: string): Uint8Array | undefined {
+  const bytes = arena.allocate(text.length);
+  for (let i = 0; i < text.length; i += 1) {
+    const unit = text.charCodeAt(i);
+    if (unit > 0x7f) return undefined;
+    bytes[i] = unit;
+  }
+  return bytes;
+}
+
+/** Returns a plain Uint8Array view of a Buffer. Buffers come from a pool; a separate allocation per key or value would dominate a call's cost. */
+function plain({ buffer, byteOffset, length }: Buffer): Uint8Array {
+  return new Uint8Array(buffer, byteOffset, length);
+}
+
+export function checkOptions<Options>(options: Options): Options {
+  if (typeof options === 'object' && options !== null) return options;
+  throw badArgument('options must be an object', options);
+}
+
+/** Validates a call's options and returns their signal. Null counts as no signal, as in `fetch`. */
+export function checkSignal(options: unknown): AbortSignal | undefined {
+  const signal: unknown = (checkOptions(options) as CallOptions).signal ?? undefined;
+  if (signal === undefined || signal instanceof AbortSignal) return signal;
+  throw badRequest('signal must be an AbortSignal');
+}
+
+/** Accepts Infinity, and returns a finite number so that deadlines can be subtracted. */
+export function checkTimeout(timeoutMs: unknown): number {
+  if (typeof timeoutMs === 'number' && timeoutMs > 0) return Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
+  throw badArgument('timeoutMs must be a number above 0', timeoutMs);
+}
+
+/** Validates `level` and `fallback`. Returns undefined for a linearizable read from the leader. */
+export function checkLevel({ level = 'linearizable', fallback }: GetOptions): Freshness | undefined {
+  if (fallback !== undefined && !fallbacks.includes(fallback))
+    throw badArgument(`fallback must be one of ${fallbacks.join(', ')}`, fallback);
+  const parsed = typeof level === 'string' ? parseLevel(level) : undefined;
+  if (parsed === 'linearizable') {
+    if (fallback === undefined) return undefined;
+    throw badRequest('the level linearizable has no fallback, because the leader serves it; use linearizable:any');
+  }
+  if (parsed !== undefined) return fallback === undefined ? parsed : { ...parsed, fallback };
+  throw badArgument(`level must be one of ${levelNames.join(', ')} (MS in milliseconds, at most one day)`, level);
+}
+
+export function checkVersion(version: unknown): number {
+  if (typeof version === 'number' && Number.isSafeInteger(version) && version >= 0) return version;
+  throw badArgument('a version must be a non-negative integer', version);
+}
+
+export function checkLocalPort(port: unknown): number | undefined {
+  if (port === undefined) return undefined;
+  if (typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65535) return port;
+  throw badArgument('localPort must be a port from 1 to 65535', port);
+}
+
+export type Scheme = 'ws' | 'wss';
+
+export interface Seed {
+  readonly address: Address;
+  readonly scheme: Scheme | undefined;
+}
+
+/** Parses "HOST:PORT", alone or after ws://, wss://, http:// or https://. A node serves them all on one port. @internal */
+export function parseSeed(text: string): Seed | undefined {
+  const [, scheme, rest = text] = /^(wss?|https?):\/\/(.*?)\/?$/i.exec(text) ?? [];
+  const address = parseAddress(rest);
+  return address && { address, scheme: scheme?.toLowerCase().replace('http', 'ws') as Scheme | undefined };
+}
+
+/** Parses the `servers` option: an array of addresses, or one comma-separated string. */
+export function checkSeeds(servers: unknown = DEFAULT_SERVER): Seed[] {
+  const names: unknown[] = Array.isArray(servers) ? servers : [servers];
+  const texts = names.flatMap((name) => {
+    if (name instanceof URL) return textOfUrl(name);
+    if (typeof name === 'string') return name.split(',').map((part) => part.trim());
+    throw badArgument('a server must be a "HOST:PORT" string or a URL', name);
+  });
+  if (texts.length === 0) throw badRequest('servers is empty; give at least one "HOST:PORT"');
+  return texts.map((text) => {
+    const seed = parseSeed(text);
+    if (seed !== undefined) return seed;
+    const remedy = `write HOST:PORT, like ${DEFAULT_SERVER}, or wss://HOST:PORT for TLS`;
+    const limits = /@|\?|#|[^/:]\/./.test(text) ? '; an address has no credentials, path or query' : '';
+    const shown = hideTokens(text)
+      .replace(/:[^/]*@/, ':...@')
+      .replace(/\?.*/, '?...');
+    throw badRequest(`"${shown}" is not an address; ${remedy}${limits}`);
+  });
+}
+
+/** Returns a URL as text, with the default port of its scheme, which `href` omits. */
+function textOfUrl({ href, origin, port, protocol }: URL): string {
+  if (port !== '' || href !== `${origin}/`) return href;
+  return `${origin}:${protocol === 'wss:' || protocol === 'https:' ? 443 : 80}`;
+}
+
+export function checkFlag(name: string, value: unknown): boolean | undefined {
+  if (value === undefined || typeof value === 'boolean') return value;
+  throw badArgument(`${name} must be true or false`, value);
+}
+
+export function badRequest(message: string): KvorumError {
+  return new KvorumError('bad-request', message);
+}
+
+export function badArgument(rule: string, given: unknown): KvorumError {
+  return badRequest(`${rule}; got ${describe(given)}`);
+}
+
+export function describe(value: unknown): string {
+  if (value === null || value === undefined) return String(value);
+  if (typeof value === 'number') return `the number ${value}`;
+  if (typeof value === 'string') return `the string "${hideTokens(value).slice(0, 40)}"`;
+  if (typeof value === 'object') return `an instance of ${value.constructor?.name ?? 'Object'}`;
+  return `a ${typeof value}`;
+}
+
+/** Validates a signed 64-bit integer, and returns it as a bigint. */
+export function counterDelta(delta: number | bigint, what = 'delta'): bigint {
+  const isWhole = typeof delta === 'bigint' || Number.isSafeInteger(delta);
+  if (!isWhole) throw badArgument(`${what} must be a safe integer or a bigint`, delta);
+  const exact = BigInt(delta);
+  if (BigInt.asIntN(64, exact) !== exact) {
+    throw badRequest(`${what} ${delta} is outside the signed 64-bit range`);
+  }
+  return exact;
+}
+
+export function checkInteger(name: string, value: unknown, min: number, max: number): number {
+  if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value;
+  throw badArgument(`${name} must be an integer from ${min} to ${max}`, value);
+}

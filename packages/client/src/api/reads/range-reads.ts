@@ -1,0 +1,93 @@
+/** `scan`, `keys` and `count`: validates their options and reads pages from every group, or from a cluster snapshot. */
+import type { GroupId, ScanDetail } from '@kvorum/common';
+import type { ClusterSnapshot } from '../../core/procedures/snapshot.ts';
+import { openSnapshot } from '../../core/procedures/snapshot.ts';
+import { checkLevel, checkLimit, keyRange, scanRange } from '../options/arguments.ts';
+import { toPromise } from '../calls/bridge.ts';
+import type { ClientContext } from '../context.ts';
+import type { CallOptions, KeyResult, RangeOptions, ScanOptions, ScanResult } from '../key-value.ts';
+import { unexpected, withKeyText, withText } from '../calls/results.ts';
+import type { AskForPage, Scanned } from './scan.ts';
+import { countGroups, scanGroups } from './scan.ts';
+import { runReads, wantsSnapshot } from './snapshot-reads.ts';
+import { known, warnOfUnknownOptions } from '../options/unknown-options.ts';
+
+export async function* scanValues(
+  context: ClientContext,
+  options: ScanOptions,
+): AsyncGenerator<ScanResult, void, undefined> {
+  warnOfUnknownOptions('scan', options, known.scan);
+  for await (const entry of scan(context, options, 'values')) yield scanResultOf(entry);
+}
+
+export function scanResultOf({ key, version, value, served, expiresInMs, lease }: Scanned): ScanResult {
+  if (value === undefined) throw unexpected({ type: 'page without values' });
+  const entry = { key: new Uint8Array(key), value: new Uint8Array(value), version, served };
+  const hasLifetime = (expiresInMs ?? lease) !== undefined;
+  return withKeyText(withText(hasLifetime ? { ...entry, lifetime: { expiresInMs, lease } } : entry));
+}
+
+export async function* scanKeys(
+  context: ClientContext,
+  options: ScanOptions,
+): AsyncGenerator<KeyResult, void, undefined> {
+  warnOfUnknownOptions('keys', options, known.scan);
+  for await (const { key, version, served } of scan(context, options, 'keys'))
+    yield withKeyText({ key: new Uint8Array(key), version, served });
+}
+
+export async function countKeys(context: ClientContext, options: RangeOptions): Promise<number> {
+  warnOfUnknownOptions('count', options, known.range);
+  const wanted = { range: keyRange(options), reverse: false, limit: Infinity };
+  const { groups, ask, snapshot } = await sourceOf(context, options);
+  try {
+    return await countGroups(groups, ask, wanted);
+  } finally {
+    snapshot?.release();
+  }
+}
+
+async function* scan(
+  context: ClientContext,
+  options: ScanOptions,
+  detail: ScanDetail,
+): AsyncGenerator<Scanned, void, undefined> {
+  const wanted = { range: scanRange(options), reverse: options.reverse === true, limit: checkLimit(options.limit) };
+  const { groups, ask, snapshot } = await sourceOf(context, options);
+  try {
+    for await (const entry of scanGroups(groups, ask, wanted, detail)) {
+      // A slow consumer may take longer over the buffered pages than a cluster snapshot may stay idle.
+      snapshot?.keepAlive();
+      yield entry;
+    }
+  } finally {
+    snapshot?.release();
+  }
+}
+
+export interface Source {
+  readonly groups: readonly GroupId[];
+  readonly ask: AskForPage;
+  readonly snapshot?: ClusterSnapshot;
+}
+
+export async function sourceOf(context: ClientContext, options: RangeOptions): Promise<Source> {
+  if (wantsSnapshot(options)) return snapshotSource(context, options);
+  const freshness = checkLevel(options);
+  const ask: AskForPage = async (group, query) => {
+    const { reply } = await context.submit(query, options, freshness, group);
+    if (reply.type !== 'page') throw unexpected(reply);
+    return { ...reply, served: context.servedBy(reply, group, options) };
+  };
+  return { groups: await context.dataGroups(options), ask };
+}
+
+async function snapshotSource(context: ClientContext, options: CallOptions): Promise<Source> {
+  if (context.core.layout === undefined) await context.ready(options);
+  const snapshot = await runReads(context, openSnapshot(context.core), options);
+  const ask: AskForPage = async (group, query) => {
+    const page = await toPromise(snapshot.page(group, query), options.signal, 'the read', context.timeoutOf(options));
+    return { ...page, served: context.servedBy({ ...page, type: 'page' }, group, options) };
+  };
+  return { groups: snapshot.groups, ask, snapshot };
+}

@@ -1,0 +1,41 @@
+/**
+ * The checks that an operation passes before it is sent. An operation that cannot be encoded, or that no server would accept,
+ * fails alone instead of disturbing its batch.
+ */
+import type { Layout, Problem } from '@kvorum/common';
+import { defaultLimits, hasLeader, operationProblem, operationTypes, tagProblem, unwrapped } from '@kvorum/common';
+import type { Steps } from '@kvorum/common/internal';
+import { groupsOfSteps, supports } from '@kvorum/common/internal';
+import type { Call, Operation } from '../state/task.ts';
+
+/** Basic operations pass unchecked: the API has validated their arguments, and they are the hot path. */
+export function admissionProblem(
+  { operation, group }: Pick<Call, 'operation' | 'group'>,
+  layout: Layout,
+): Problem | undefined {
+  if (operationTypes.has(operation.type)) return undefined;
+  if (group >= layout.groups.length) return { code: 'bad-request', message: `the cluster has no group ${group}` };
+  return (
+    operationProblem(operation, defaultLimits) ?? (hasDistributed(layout) ? undefined : tagProblem(layout, operation))
+  );
+}
+
+/** Whether a transaction may name keys in any groups. The protocols with a leader have a log. */
+export function hasDistributed(layout: Layout): boolean {
+  return supports(layout, 'distributedTransactions') && layout.groups.every(({ protocol }) => hasLeader(protocol));
+}
+
+/** Turns an admitted transaction whose keys are in several groups into a `distributed` command. */
+export function routed(operation: Operation, layout: Layout): Operation {
+  const command = unwrapped(operation);
+  if (command.type !== 'atomic' || groupsOfSteps(layout, command).size === 1) return operation;
+  const distributed = { ...command, type: 'distributed', key: homeKey(command) } as const;
+  return operation.type === 'idempotent' ? { ...operation, key: distributed.key, command: distributed } : distributed;
+}
+
+/** The key whose group decides the transaction. The version of the commit is then that of the first key that gets a value. */
+export function homeKey({ key, operations }: Steps): Uint8Array {
+  const written =
+    operations.find(({ type }) => type === 'put' || type === 'add') ?? operations.find(({ type }) => type !== 'get');
+  return written?.key ?? key;
+}

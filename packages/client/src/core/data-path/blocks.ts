@@ -1,0 +1,73 @@
+/** Collects the calls of a turn into the blocks in which they will be sent. Invariant: a group's blocks are in the order of their calls. */
+import type { GroupId } from '@kvorum/common';
+import { COMMAND_BYTES_PER_REQUEST_MAX, COMMANDS_PER_REQUEST_MAX, unwrapped } from '@kvorum/common';
+import type { Freshness } from '../levels.ts';
+import type { Block, Call } from '../state/task.ts';
+import { bytesInWindow } from '../state/window.ts';
+
+export interface Destination {
+  readonly group: GroupId;
+  /** The most bytes of the group's window that a block of several calls may take. */
+  readonly blockBytesMax: number;
+}
+
+export class Blocks {
+  readonly all: Block[] = [];
+  /** The number of calls in all blocks, and their total weight. */
+  calls = 0;
+  weight = 0;
+  /** The latest block of each group, indexed by group id. */
+  readonly #latest: (Block | undefined)[] = [];
+  readonly #sharedDeadlineMsMax: number;
+
+  constructor({ sharedDeadlineMsMax }: { readonly sharedDeadlineMsMax: number }) {
+    this.#sharedDeadlineMsMax = sharedDeadlineMsMax;
+  }
+
+  add(call: Call, { group, blockBytesMax }: Destination, deadlineMs: number, freshness: Freshness | undefined): void {
+    const latest = this.#latest[group];
+    const { weight } = call;
+    if (latest !== undefined && this.#isLike(latest, deadlineMs, freshness) && hasRoom(latest, call, blockBytesMax)) {
+      latest.calls.push(call);
+      latest.earliestMs = Math.min(latest.earliestMs, deadlineMs);
+      latest.deadlineMs = Math.max(latest.deadlineMs, deadlineMs);
+      latest.weight += weight;
+    } else {
+      const block = {
+        calls: [call],
+        freshness,
+        earliestMs: deadlineMs,
+        deadlineMs,
+        weight,
+        leftMs: Infinity,
+        servedOver: undefined,
+      };
+      this.#latest[group] = block;
+      this.all.push(block);
+    }
+    this.calls += 1;
+    this.weight += weight;
+  }
+
+  #isLike(block: Block, deadlineMs: number, freshness: Freshness | undefined): boolean {
+    const apartMs = Math.max(deadlineMs - block.earliestMs, block.deadlineMs - deadlineMs);
+    return apartMs <= this.#sharedDeadlineMsMax && asksTheSame(block.freshness, freshness);
+  }
+}
+
+function asksTheSame(a: Freshness | undefined, b: Freshness | undefined): boolean {
+  return a?.level === b?.level && a?.ageMsMax === b?.ageMsMax && a?.fallback === b?.fallback;
+}
+
+/** Whether the call is a transaction across groups. */
+export function travelsAlone({ operation }: Call): boolean {
+  return unwrapped(operation).type === 'distributed';
+}
+
+function hasRoom(block: Block, call: Call, bytesMax: number): boolean {
+  if (travelsAlone(call) || travelsAlone(block.calls[0] as Call)) return false;
+  const calls = block.calls.length + 1;
+  const weight = block.weight + call.weight;
+  if (calls > COMMANDS_PER_REQUEST_MAX || weight > COMMAND_BYTES_PER_REQUEST_MAX) return false;
+  return bytesInWindow(calls, weight) <= bytesMax;
+}

@@ -1,0 +1,218 @@
+/**
+ * Manages the life cycle of a client's tasks.
+ *
+ * State: the unfinished tasks. Invariants: a call ends once; a task ends with its last call, and then holds no request, sequence number or space in a window.
+ */
+import type { GroupId, NodeId, ReplyBody } from '@kvorum/common';
+import { isQuery, KvorumError, nodeName, NumberMap } from '@kvorum/common';
+import type { Symptom } from '@kvorum/common/internal';
+import type { GroupChannel } from '../state/group-channel.ts';
+import type { Freshness } from '../levels.ts';
+import type { ClientPorts } from '../routing/routes.ts';
+import type { Block, Call, OperationResult, Task } from '../state/task.ts';
+import { isUnderWay, mayBeApplied, openOf, operationOf, reservationOf } from '../state/task.ts';
+import type { Window } from '../state/window.ts';
+import { bytesInWindow } from '../state/window.ts';
+
+/** The share of its remaining time that a task may wait for a window. The rest is left for the reply. */
+const WAITING_SHARE = 0.8;
+
+export const QUEUE_FULL = 'client queue is full; reduce concurrency or retry later';
+
+const doNothing = (): void => undefined;
+
+export interface TasksHost {
+  attempt(task: Task): void;
+  onEnded(task: Task): void;
+}
+
+const NO_ANSWER = 'no node has answered yet';
+
+export class Tasks {
+  readonly #ports: ClientPorts;
+  readonly #host: TasksHost;
+  /** The unfinished tasks, by id. */
+  readonly #tasks = new NumberMap<Task>();
+  #lastTask = 0;
+  #lastError = NO_ANSWER;
+
+  constructor(ports: ClientPorts, host: TasksHost) {
+    this.#ports = ports;
+    this.#host = host;
+  }
+
+  get size(): number {
+    return this.#tasks.size;
+  }
+
+  get lastError(): string {
+    return this.#lastError;
+  }
+
+  values(isWanted?: (task: Task) => boolean): Task[] {
+    return this.#tasks.values(isWanted);
+  }
+
+  add(
+    calls: readonly Call[],
+    timeoutMs: number,
+    block: Block | undefined,
+    wanted: Freshness | undefined,
+    group: GroupId,
+  ): Task {
+    const now = block?.leftMs ?? this.#ports.clock.monotonicMs();
+    const freshness: Freshness | undefined = wanted?.level === 'eventual' ? { level: 'eventual' } : wanted;
+    const task: Task = {
+      id: (this.#lastTask += 1),
+      calls,
+      open: calls.length,
+      block,
+      group,
+      startMs: now,
+      deadlineMs: now + timeoutMs,
+      freshness,
+      minRevision: 0,
+      place: undefined,
+      maybeApplied: false,
+      attempts: 0,
+      atOnce: 0,
+      attemptStartMs: now,
+      attemptEndsMs: Infinity,
+      attempt: undefined,
+      hedge: undefined,
+      fellBack: undefined,
+      settlesFromMs: now + Math.min(this.#ports.timings.leaderlessMsMax, timeoutMs / 2),
+      // Half the timeout leaves a member enough time to answer.
+      weakerAtMs: freshness?.fallback === 'weaker' ? now + timeoutMs / 2 : Infinity,
+      bytes: 0,
+      window: undefined,
+      waitsUntilMs: Infinity,
+      stopWaiting: doNothing,
+      link: undefined,
+      lastError: this.#lastError,
+    };
+    this.#register(task);
+    return task;
+  }
+
+  #register(task: Task): void {
+    this.#tasks.set(task.id, task);
+    for (const call of task.calls) {
+      call.task = task;
+      task.bytes += bytesInWindow(1, call.weight);
+    }
+  }
+
+  /** Returns whether the task may be sent now. Otherwise it waits, and is attempted again when its window has space. */
+  isLetIn(task: Task, channel: GroupChannel): boolean {
+    const operation = operationOf(task);
+    if (task.window !== undefined || reservationOf(operation) !== undefined) return true;
+    const window = isQuery(operation) || operation.type === 'lease-renew' ? channel.readWindow : channel.window;
+    if (window.enter(task, task.bytes, task.open)) {
+      task.window = window;
+      return true;
+    }
+    const nowMs = this.#ports.clock.monotonicMs();
+    task.waitsUntilMs = nowMs + WAITING_SHARE * (task.deadlineMs - nowMs);
+    return false;
+  }
+
+  #leave(window: Window<Task>, bytes: number): void {
+    window.leave(bytes, (task) => {
+      task.window = window;
+      task.waitsUntilMs = Infinity;
+      if (isUnderWay(task)) this.#host.attempt(task);
+      else this.#leave(window, task.bytes);
+    });
+  }
+
+  /** Splits a task into one task per open call. Each keeps its sequence number and its share of the window. */
+  split(task: Task): void {
+    const fresh = {
+      open: 1,
+      block: undefined,
+      bytes: 0,
+      attempt: undefined,
+      attemptEndsMs: Infinity,
+      hedge: undefined,
+    };
+    const parts = openOf(task.calls).map((call) => ({ ...task, ...fresh, id: (this.#lastTask += 1), calls: [call] }));
+    // The old task is not reused, because its back-off timer or its hedge may still call back.
+    task.open = 0;
+    for (const part of parts) {
+      this.#register(part);
+      task.bytes -= part.bytes;
+    }
+    for (const part of parts) this.#host.attempt(part);
+    this.forget(task);
+  }
+
+  end(call: Call, outcome: OperationResult | KvorumError): void {
+    const { done, task } = call;
+    if (done === undefined) return;
+    call.done = undefined;
+    if (task !== undefined) {
+      task.place?.channel.settle(task.place.session, call.sequence);
+      task.open -= 1;
+      if (task.open === 0) this.forget(task);
+    }
+    done(outcome, task?.group ?? 0);
+  }
+
+  forget(task: Task): void {
+    this.#tasks.delete(task.id);
+    task.attempt?.cancel();
+    task.hedge?.pending?.cancel();
+    task.stopWaiting();
+    this.#host.onEnded(task);
+    if (task.window !== undefined) this.#leave(task.window, task.bytes);
+  }
+
+  finish(task: Task, outcome: OperationResult | KvorumError): void {
+    for (const call of task.calls) this.end(call, outcome);
+  }
+
+  fail(task: Task, code: KvorumError['code'], message: string, symptom?: Symptom): void {
+    this.finish(task, failure(code, message, mayBeApplied(task), symptom));
+  }
+
+  failOnUnexpectedReply(task: Task, node: NodeId, { type }: ReplyBody): void {
+    this.fail(
+      task,
+      'bad-request',
+      `${nodeName(node)} sent an unexpected ${type} reply to a ${operationOf(task).type} request`,
+    );
+  }
+
+  /** Records an error as the explanation for the tasks that have not had an attempt yet. */
+  noteTrouble(trouble: string): void {
+    this.#lastError = trouble;
+    for (const task of this.#tasks.values(({ attempts }) => attempts === 0)) task.lastError = trouble;
+  }
+
+  /**
+   * Forgets earlier trouble when a layout arrives, so that it does not explain a later timeout. A task that waits for more, such as a
+   * session, keeps its reason.
+   */
+  clearTrouble(): void {
+    if (this.#lastError === NO_ANSWER) return;
+    this.#lastError = NO_ANSWER;
+    for (const task of this.#tasks.values(({ attempts }) => attempts === 0))
+      if (task.stopWaiting === doNothing) task.lastError = NO_ANSWER;
+  }
+}
+
+/** Creates an error without a stack. The core's stack would tell a caller nothing, and capturing it takes longer than an operation. */
+export function failure(
+  code: KvorumError['code'],
+  message: string,
+  isUnknown: boolean,
+  symptom?: Symptom,
+): KvorumError {
+  const errors = Error as { stackTraceLimit?: number };
+  const { stackTraceLimit = 0 } = errors;
+  errors.stackTraceLimit = 0;
+  const error = new KvorumError(code, message, { outcome: isUnknown ? 'unknown' : 'not-applied', symptom });
+  errors.stackTraceLimit = stackTraceLimit;
+  return error;
+}

@@ -1,0 +1,132 @@
+/**
+ * Verifies that the cluster has reached the revisions of a session token. A client's highest revision advances the revisions of other
+ * groups, so a token that is forged or predates a restore must not be used. Before the first read or write that would use it, the client
+ * checks the group with the token's highest revision. Any member that has reached that revision confirms it, but only the leader can refute
+ * it. For the other groups, each read checks its own revision.
+ *
+ * State: that group, until it is verified; and the error, if the token is refused.
+ */
+import type { GroupId, GroupRequest, ScanQuery, Version } from '@kvorum/common';
+import { ANY_PAGE, KvorumError } from '@kvorum/common';
+import type { Seen } from '../levels.ts';
+import type { Aim, ClientPorts, Routes } from './routes.ts';
+import { resendDelayMs } from './routes.ts';
+
+/** The remedy for a client that has seen revisions which the cluster lacks. */
+export const OLDER_STATE =
+  'if the cluster was recreated or restored from an older state, reconnect without a session token';
+
+/** Reveals a member's revision and no key, so a token that is limited to prefixes may ask for it. */
+export const EMPTY_PAGE: ScanQuery = { ...ANY_PAGE, key: Uint8Array.of(0), end: Uint8Array.of(0) };
+
+export class TokenCheck {
+  readonly #ports: ClientPorts;
+  readonly #routes: Routes;
+  readonly #isAwaited: () => boolean;
+  readonly #groups: readonly GroupId[];
+  #open: { readonly group: GroupId; readonly seen: Version } | undefined;
+  readonly #waiting = new Set<() => void>();
+  #isAsking = false;
+  #refused: KvorumError | undefined;
+
+  /** `isAwaited` tells whether the result is still needed. A closed client sends no more requests. */
+  constructor(ports: ClientPorts, routes: Routes, after: Seen | undefined, isAwaited: () => boolean) {
+    this.#ports = ports;
+    this.#routes = routes;
+    this.#isAwaited = isAwaited;
+    const latestFirst = [...(after?.revisions ?? [])].sort(([, a], [, b]) => b - a);
+    this.#groups = latestFirst.map(([group]) => group);
+    const [latest] = latestFirst;
+    this.#open = latest && { group: latest[0], seen: latest[1] };
+  }
+
+  /** True if the session token is verified, or if there is none. */
+  get isSound(): boolean {
+    return this.#open === undefined;
+  }
+
+  /** The error for a refused session token; otherwise undefined. */
+  get refused(): KvorumError | undefined {
+    return this.#refused;
+  }
+
+  /** Calls `retry` once the session token is verified or refused. Returns a function that cancels the wait. */
+  wait(retry: () => void): () => void {
+    this.#waiting.add(retry);
+    if (!this.#isAsking && this.#open !== undefined) {
+      this.#isAsking = true;
+      this.#ask({ group: this.#open.group, leader: 0, rotation: 0 }, this.#open.seen, 1);
+    }
+    return () => this.#waiting.delete(retry);
+  }
+
+  #ask(aim: Aim, seen: Version, attempt: number): void {
+    if (!this.#isAwaited()) {
+      this.#isAsking = false;
+      return;
+    }
+    const { group } = aim;
+    const unknown = this.#groups.find((each) => this.#routes.layout?.groups[each] === undefined);
+    if (unknown !== undefined) {
+      this.#refuse(`the session token names group ${unknown}, which this cluster does not have`);
+      return;
+    }
+    const again = (): void => {
+      aim.rotation += 1;
+      this.#ports.clock.setTimer(resendDelayMs(this.#ports, attempt), () => this.#ask(aim, seen, attempt + 1));
+    };
+    const target = this.#routes.target(aim);
+    if (target instanceof KvorumError) {
+      again();
+      return;
+    }
+    const isOfLeader = attempt % 2 === 0;
+    const request: GroupRequest = isOfLeader
+      ? { type: 'revision', group, atLeast: 0 }
+      : { type: 'local-read', group, floor: undefined, ageMsMax: undefined, after: undefined, query: EMPTY_PAGE };
+    target.link.request({ type: 'group', forward: isOfLeader, request }, (answer) => {
+      const body = answer.type === 'reply' ? answer.body : undefined;
+      if (body?.type === 'page') {
+        if (body.served.revision >= seen) this.#pass();
+        else this.#ask(aim, seen, attempt + 1);
+      } else if (body?.type === 'revision' && body.served.revision < seen) {
+        this.#refuse(
+          `the session token has seen revision ${seen} of group ${group}, but the group is at revision ${body.served.revision}`,
+        );
+      } else if (body?.type === 'revision') {
+        this.#pass();
+      } else if (body?.type === 'refused' && ['bad-request', 'unsupported'].includes(body.code)) {
+        this.#refuse(`cannot verify the session token against group ${group}: ${body.message}`);
+      } else if (body?.type === 'refused' && body.code === 'forbidden' && isOfLeader) {
+        this.#forbid(body.message);
+      } else {
+        if (body?.type === 'refused') this.#routes.followHint(aim, target.node, body.leader);
+        again();
+      }
+    });
+  }
+
+  #pass(): void {
+    this.#open = undefined;
+    this.#wake();
+  }
+
+  #refuse(why: string): void {
+    this.#refused = new KvorumError('foreign-session', `${why}: ${OLDER_STATE}`);
+    this.#wake();
+  }
+
+  /** Fails only the operations that wait: a later one may have an access token that allows reads. */
+  #forbid(message: string): void {
+    this.#refused = new KvorumError('forbidden', message);
+    this.#wake();
+    this.#refused = undefined;
+    this.#isAsking = false;
+  }
+
+  #wake(): void {
+    const waiting = [...this.#waiting];
+    this.#waiting.clear();
+    for (const retry of waiting) retry();
+  }
+}

@@ -1,0 +1,155 @@
+/** The reads and the commit of an optimistic transaction, for a gateway that decides itself what to batch and when to retry. Stateless. */
+import type { TransactionCheck, TransactionOperation } from '@kvorum/common';
+import { groupOfKey, keysWith, KvorumError } from '@kvorum/common';
+import { READ_HISTORY_POLICY } from '@kvorum/common/internal';
+import type { WriteFilter } from '../core/data-path/deadlines.ts';
+import type { KeyStep, LargeOutcome } from '../core/procedures/large-transaction.ts';
+import type { PinnedRead } from '../core/procedures/read-host.ts';
+import { readHost } from '../core/procedures/read-host.ts';
+import { Reservation } from '../core/procedures/reservation.ts';
+import type { KeyRead, ReadHost } from '../core/procedures/snapshot-read.ts';
+import { readSnapshot } from '../core/procedures/snapshot-read.ts';
+import { awaiting } from '../api/calls/bridge.ts';
+import type { Client } from '../api/client.ts';
+import type { ClientContext } from '../api/context.ts';
+import type { NetworkClient } from '../api/network-client.ts';
+import { sourceOf } from '../api/reads/range-reads.ts';
+import { RestoreMarkers } from '../api/backup/restore-markers.ts';
+import { resultIn, unexpected } from '../api/calls/results.ts';
+import type { Scanned } from '../api/reads/scan.ts';
+import { scanGroups } from '../api/reads/scan.ts';
+import { runReads } from '../api/reads/snapshot-reads.ts';
+import type { Verdict } from '../api/writes/commit.ts';
+import { atomicCommand, commit } from '../api/writes/commit.ts';
+import { commitLarge } from '../api/writes/commit-large.ts';
+import { reserve } from '../api/transactions/reserve.ts';
+
+export interface RecordRead extends KeyRead {
+  /** Undefined if the key never expires, or if its TTL was not read. */
+  readonly expiresInMs?: number | undefined;
+}
+
+const NO_OPTIONS = {};
+
+/** Returns the transaction parts of a client that `createClientOver` has created. */
+export function transactionPartsOf(client: Client): TransactionParts {
+  return new TransactionParts((client as NetworkClient).context());
+}
+
+export class TransactionParts {
+  readonly #context: ClientContext;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+  }
+
+  /** A read without the TTL is cheaper, because the client sends such reads in blocks. */
+  read(key: Uint8Array, withTtl: boolean, reservation?: Reservation): Promise<RecordRead> {
+    const plain = { type: withTtl ? 'record' : 'get', key } as const;
+    const query = reservation?.within(plain) ?? plain;
+    return this.#context.call(
+      () => query,
+      NO_OPTIONS,
+      (reply, served) => {
+        if (reply.type !== 'value' && reply.type !== 'record') throw unexpected(reply);
+        const expiresInMs = reply.type === 'record' ? reply.expiresInMs : undefined;
+        return { key, found: reply.found, expiresInMs, group: served.group, served };
+      },
+    );
+  }
+
+  /** Repeats `readAll` until its results are those of one instant. If the keys keep changing, it pauses the writers or rejects with `conflict`. */
+  async snapshot(
+    keys: readonly Uint8Array[],
+    readAll: (keys: readonly Uint8Array[]) => Promise<RecordRead[]>,
+    { withTtl, mayPause }: { readonly withTtl: boolean; readonly mayPause: boolean },
+  ): Promise<RecordRead[]> {
+    const usual = readHost(this.#context.core, withTtl);
+    const host: ReadHost = {
+      ...usual,
+      read: (each) => awaiting(() => readAll(each)),
+      *pin() {
+        if (!mayPause) throw new KvorumError('conflict', 'the keys keep changing');
+        return yield* usual.pin();
+      },
+    };
+    const reads: (RecordRead & PinnedRead)[] = await runReads(this.#context, readSnapshot(host, keys), NO_OPTIONS);
+    // A cluster snapshot does not record the time that a lease has left.
+    for (const [place, read] of reads.entries())
+      if (read.lease !== undefined)
+        reads[place] = { ...read, expiresInMs: (await this.read(read.key, true)).expiresInMs };
+    return reads;
+  }
+
+  /** The entries under a prefix that contains a whole routing tag, and so lies in one group. */
+  async *scanGroup(prefix: Uint8Array): AsyncGenerator<Scanned, void, undefined> {
+    const context = this.#context;
+    const group = groupOfKey(context.core.layout ?? (await context.ready(NO_OPTIONS)), prefix);
+    const { ask } = await sourceOf(context, NO_OPTIONS);
+    yield* scanGroups([group], ask, { range: keysWith(prefix), reverse: false, limit: Infinity }, 'values');
+  }
+
+  async isRestoring(): Promise<boolean> {
+    const context = this.#context;
+    const markers = new RestoreMarkers(await context.dataGroups(NO_OPTIONS), async (command, group) =>
+      resultIn((await context.submit(command, NO_OPTIONS, undefined, group)).reply),
+    );
+    return ((await markers.read())?.size ?? 0) > 0;
+  }
+
+  /** The prefixes of `--keep-previous`, from the partition with this number modulo their count. Needs the role admin. */
+  async keptPrefixes(partition: number, timeoutMs: number): Promise<readonly Uint8Array[]> {
+    const groups = await this.#context.dataGroups({ timeoutMs });
+    const { reply } = await this.#context.submit(
+      READ_HISTORY_POLICY,
+      { timeoutMs },
+      undefined,
+      groups[partition % groups.length],
+    );
+    const result = resultIn(reply);
+    if (result.type !== 'history-policy') throw unexpected(result);
+    return result.prefixes;
+  }
+
+  /** Calls `ClientCore.awaitOutcomes`, which applies to all calls of the client. */
+  awaitOutcomes(waitMs: number): void {
+    this.#context.core.awaitOutcomes(waitMs);
+  }
+
+  stopAwaiting(matches: WriteFilter): void {
+    this.#context.core.stopAwaiting(matches);
+  }
+
+  newReservation(): Reservation {
+    return new Reservation(this.#context, this.#context.core);
+  }
+
+  reserve(reservation: Reservation, timeoutMs: number, onAnswer: () => void): Promise<void> {
+    return reserve(this.#context, reservation, timeoutMs, onAnswer);
+  }
+
+  widen(reservation: Reservation, keys: readonly Uint8Array[]): Promise<void> {
+    return runReads(this.#context, reservation.widen(keys), NO_OPTIONS);
+  }
+
+  commitLarge(steps: Iterable<KeyStep>): Promise<LargeOutcome> {
+    return commitLarge(this.#context, steps, NO_OPTIONS);
+  }
+
+  async commit(
+    checks: readonly TransactionCheck[],
+    operations: readonly TransactionOperation[],
+    reservation: Reservation,
+    yields = false,
+  ): Promise<Verdict> {
+    const command = reservation.within(atomicCommand(checks, operations, NO_OPTIONS));
+    const verdict = await commit(
+      this.#context,
+      yields ? reservation.yielding(command) : command,
+      NO_OPTIONS,
+      (each) => each,
+    );
+    reservation.onCommit(command);
+    return verdict;
+  }
+}
