@@ -32,7 +32,7 @@ import type { Outlet } from './session/subscriptions.ts';
 import type { Holder } from './shared.ts';
 
 const STEPS_MAX = 512;
-/** A connection with less input is never paused for the sake of others. */
+/** The input below which a connection is never paused for the sake of others. */
 const SMALL_INPUT_BYTES = 16 * 1024;
 
 export class Connection implements Holder, Outlet {
@@ -100,7 +100,7 @@ export class Connection implements Holder, Outlet {
     return this.#outbox.bytes;
   }
 
-  /** Sends what is no reply. Returns false if the client must read before it gets more. */
+  /** Sends text that answers no command. Returns false if the client must read before it gets more. */
   push(text: string): boolean {
     const socket = this.#socket;
     if (!socket.writable) return true;
@@ -228,7 +228,10 @@ export class Connection implements Holder, Outlet {
     session.shared.hold(this, heldBytes);
   }
 
-  /** While the buffers are crowded, a connection with much input first executes what it has, and then reads on in its turn. */
+  /**
+   * Whether reading must pause. While the buffers are crowded, a connection with much input first executes what it has, and then
+   * waits for a slot.
+   */
   #isSlowed(inputBytes: number, isIdle: boolean): boolean {
     const unfinishedBytes = this.#parser.bufferedBytes + this.#session.multi.heldBytes;
     if ((this.#large.hasTurn ? inputBytes : unfinishedBytes) > REQUEST_BYTES_MAX) {

@@ -22,7 +22,7 @@ export class InputTurn {
     this.#isExecuting = isExecuting;
   }
 
-  /** Returns whether the turn has started. */
+  /** Asks for the slot, and returns whether the connection has it. */
   request(holder: Holder): boolean {
     this.#turn ??= this.#gate.enter(holder, () => {
       this.#timer = setInterval(() => this.#isExecuting() || this.end(), SEND_MS_MAX);

@@ -7,7 +7,7 @@ import type { Gate, Slot } from '@kvorum/client/internal';
 import type { Holder } from '@kvorum/common/internal';
 import { STALL_MS_MAX } from './limits.ts';
 
-/** A sender stalls if its request grows by less than this in `STALL_MS_MAX`. */
+/** The growth of a request in `STALL_MS_MAX` below which its sender counts as stalled. */
 const PROGRESS_BYTES_MIN = 256 * 1024;
 
 interface Sender {
@@ -35,7 +35,7 @@ export class LargeInput {
     return this.#turn?.startMs !== undefined;
   }
 
-  /** Returns whether the turn has started. */
+  /** Asks for the slot, and returns whether the connection has it. */
   request(holder: Holder): boolean {
     this.#turn ??= this.#gate.enter(holder, () => {
       [this.#checkedBytes, this.#hasExecuted] = [this.#sender.inputBytes(), false];

@@ -6,12 +6,12 @@ const MIB = 1024 * KIB;
 
 export const { keyBytesMax: KEY_BYTES_MAX, valueBytesMax: VALUE_BYTES_MAX } = defaultLimits;
 
-/** A channel, or a key of a database other than 0. Their stored keys have a prefix. */
+/** The longest name of a channel, or a key of a database other than 0. Their stored keys have a prefix. */
 export const NAME_BYTES_MAX = 1000;
 
 /** About the memory of an argument, besides its bytes. */
 export const ARGUMENT_BYTES = 32;
-/** One command, or all commands of a MULTI, with `ARGUMENT_BYTES` for each argument. Beyond this, the request is large. */
+/** The size of one command, or all commands of a MULTI, with `ARGUMENT_BYTES` for each argument. Beyond this, the request is large. */
 export const REQUEST_BYTES_MAX = 2 * MIB;
 /** An unfinished command of a connection that is not authenticated. */
 export const ANONYMOUS_REQUEST_BYTES_MAX = 16 * KIB;
@@ -26,25 +26,28 @@ export const LISTING_BYTES = MIB;
 /** Requests join a transaction up to these sizes, which the cluster accepts. */
 export const BATCH_KEYS_MAX = 1000;
 export const BATCH_BYTES_MAX = MIB;
-/** A transaction with more checks and changes commits in parts. A longer log entry would delay a replica's heartbeats. */
+/** The most checks and changes of a transaction that does not commit in parts. A longer log entry would delay a replica's heartbeats. */
 export const UNDIVIDED_STEPS_MAX = 8000;
 /** A transaction is retried for so long. */
 export const RETRY_MS_MAX = 10_000;
-/** A large request is retried for so long. */
+/** How long a large request is retried. */
 export const LARGE_RETRY_MS_MAX = 120_000;
 
 /** A connection is not read while so much of its input waits. */
 export const INPUT_BYTES_MAX = MIB;
-/** A connection whose commands wait for its unread replies is closed if it reads nothing for so long. */
+/** How long a connection may read nothing while its commands wait for its unread replies. It is then closed. */
 export const STALL_MS_MAX = 10_000;
 
-/** Subscribers and blocked clients are disconnected if their watch is not current for so long and for `redisWaitMs`, so that they can try another node. */
+/**
+ * How long the watch of subscribers or blocked clients may be stale, unless `redisWaitMs` is longer. They are then disconnected, so
+ * that they can try another node.
+ */
 export const CUT_OFF_MS_MAX = 20_000;
 
 /** What one script or MULTI may take. */
 export interface RunLimits {
   readonly isLarge: boolean;
-  /** Counted like `REQUEST_BYTES_MAX`. */
+  /** The size of the request, counted like `REQUEST_BYTES_MAX`. */
   readonly requestBytesMax: number;
   readonly keysMax: number;
   /** What it reads, and what a script passes to commands. */

@@ -44,7 +44,7 @@ export interface Login {
 }
 
 export interface Holder {
-  /** Undefined before the first login. */
+  /** The connection's resource usage; undefined before the first login. */
   readonly account: ClientAccount | undefined;
   readonly job: RunningJob | undefined;
   evict(reason: 'memory'): void;
@@ -55,7 +55,7 @@ export interface Holder {
 }
 
 const TICK_MS = 1000;
-/** Beyond this share of `redisBufferedBytesMax`, writers are slowed. The rest is for the commands that have begun to arrive. */
+/** The fraction of `redisBufferedBytesMax` beyond which writers are slowed. The rest is for the commands that have begun to arrive. */
 const CROWDED_SHARE = 1 / 4;
 
 export class Shared {
@@ -63,14 +63,14 @@ export class Shared {
   readonly release: string;
   readonly onError: (error: unknown) => void;
   readonly limits: Limits;
-  /** `redisWaitMs`. */
+  /** How long a command waits for the cluster: `redisWaitMs`. */
   readonly waitMs: number;
   readonly services: Services;
   /** With the bytes that each holds. */
   readonly connections = new Map<Holder, number>();
-  /** The turns to read a large command while the buffers are crowded. */
+  /** The slots for reading a large command while the buffers are crowded. */
   readonly inputGate: Gate;
-  /** The turn to read and run a large request, whose bytes do not count among the buffers. */
+  /** The one slot for reading and running a large request, whose bytes do not count among the buffers. */
   readonly largeInputGate = new Gate(1, 'large commands');
   readonly large: LargeRequests;
   readonly #pool: ClientPool;
@@ -130,7 +130,10 @@ export class Shared {
     return { callerId: caller.id, executor, release: () => this.#pool.release(pooled) };
   }
 
-  /** The connection must be `remove`d when it closes. This may evict the largest connection of the largest holder. */
+  /**
+   * Records the bytes that a connection holds. The connection must be `remove`d when it closes. This may evict the largest
+   * connection of the largest holder.
+   */
   hold(holder: Holder, bytes: number): void {
     this.#bufferedBytes += bytes - (this.connections.get(holder) ?? 0);
     this.metrics.connections.set(this.connections.set(holder, bytes).size);

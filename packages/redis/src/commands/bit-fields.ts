@@ -13,10 +13,10 @@ interface Field {
 }
 
 interface Operation extends Field {
-  /** `get`, `set` or `incrby`. */
+  /** The subcommand: `get`, `set` or `incrby`. */
   readonly action: string;
   readonly operand: bigint;
-  /** `wrap`, `sat` or `fail`. */
+  /** The overflow mode: `wrap`, `sat` or `fail`. */
   readonly overflow: string;
 }
 

@@ -45,7 +45,7 @@ function parseUnit(word = 'byte'): number {
   return /^byte$/i.test(word) ? 8 : /^bit$/i.test(word) ? 1 : syntaxError();
 }
 
-/** Unlike in a list, an end before the string stands for its first unit. */
+/** Converts a range of units into one of bits. Unlike in a list, an end before the string stands for its first unit. */
 function bitRange({ length }: string, start: number, end: number, unit: number): [first: number, last: number] {
   const bitAt = (index: number): number => Math.max(0, index * unit + (index < 0 ? 8 * length : 0));
   return [Math.min(bitAt(start), 8 * length), Math.min(bitAt(end) + unit, 8 * length) - 1];

@@ -10,7 +10,7 @@ export type Arguments = readonly [string, string, string, ...string[]];
 export interface Wait {
   readonly type: 'list' | 'zset' | 'stream';
   readonly names: readonly string[];
-  /** Infinity for no limit. */
+  /** The longest wait; Infinity for no limit. */
   readonly timeoutMs: number;
 }
 
@@ -22,9 +22,12 @@ export interface Command {
   readonly subcommands?: readonly string[];
   /** Whether it reads none of its keys. A wrong answer costs only time. */
   readonly isBlind?: (args: Arguments) => boolean;
-  /** The queries that it will ask. */
+  /** Returns the queries that the command will ask. */
   readonly queries?: (args: Arguments) => readonly string[];
-  /** Alone, the command waits for a change of its keys while its reply is null. Returns undefined if these arguments do not wait. */
+  /**
+   * Returns how the command blocks, or undefined if these arguments do not. Alone, it waits for a change of its keys while its reply
+   * is null.
+   */
   readonly wait?: (args: Arguments) => Wait | undefined;
   /** Checks everything before it changes anything. */
   readonly run: (draft: Draft, args: Arguments) => Reply;

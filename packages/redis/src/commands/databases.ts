@@ -1,6 +1,6 @@
 /**
- * Some clients go on after a refused SELECT, and would then use the keys of another program. So a connection cannot access keys until
- * it has selected a database that exists.
+ * The checks of a database number. Some clients go on after a refused SELECT, and would then use the keys of another program. So a
+ * connection cannot access keys until it has selected a database that exists.
  */
 import { DATABASES } from '../data/names.ts';
 import { parseInteger } from '../data/numbers.ts';
@@ -16,7 +16,7 @@ export function isDatabase(text: string): boolean {
   return /^(?:0|[1-9]\d?)$/.test(text) && Number(text) < DATABASES;
 }
 
-/** `selected` is the argument of the latest SELECT. */
+/** Fails unless `selected`, the argument of the latest SELECT, names a database. */
 export function checkDatabase(selected: string): void {
   if (!isDatabase(selected))
     fail(`ERR SELECT ${selected.slice(0, 32)} was refused; select a database from 0 to ${DATABASES - 1}`);

@@ -76,7 +76,7 @@ function copy(draft: Draft, [from, to, ...words]: Arguments): Reply {
   }
 }
 
-/** A tree knows its size, so no page is read and SAMPLES has no effect. */
+/** MEMORY USAGE. A tree knows its size, so no page is read and SAMPLES has no effect. */
 function memoryUsage(draft: Draft, args: Arguments): Reply {
   const [subcommand, key, ...words] = args;
   if (subcommand.toLowerCase() !== 'usage') unknownSubcommand(subcommand);

@@ -11,7 +11,7 @@ import { blockingMultiPop, blockingPop, multiPop, parseTimeout } from './pops.ts
 
 type End = 'left' | 'right';
 
-/** A search reads so many elements at first, and then four times as many at a time. */
+/** The number of elements that a search reads first. Each further read takes four times as many. */
 const SEARCHED_MIN = 64;
 const SEARCHED_MAX = 16_384;
 
@@ -92,7 +92,7 @@ function itemsIn(entries: Tree, start: number, end: number): string[] {
   return entries.slice(start, end).map(([, item]) => item);
 }
 
-/** Undefined for an index outside the list. */
+/** Returns the rank of a list index; undefined for an index outside the list. */
 function rankAt({ size }: Tree, given: string): number | undefined {
   const index = parseInteger(given);
   return index >= size || index < -size ? undefined : (index + size) % size;

@@ -37,7 +37,7 @@ export function multiPop(ends: Readonly<Record<string, Pop>>): Command {
   return writing(-4, run, (args) => args.slice(1, 1 + Math.max(0, Math.min(Number(args[0]) || 0, args.length - 2))));
 }
 
-/** The same with a timeout before the other arguments. */
+/** Like `multiPop`, but blocking, with a timeout before the other arguments. */
 export function blockingMultiPop(type: Wait['type'], ends: Readonly<Record<string, Pop>>): Command {
   const plain = multiPop(Object.fromEntries(Object.entries(ends).map(([end, pop]) => [end, skipping(type, pop)])));
   const rest = (args: Arguments) => args.slice(1) as unknown as Arguments;

@@ -16,7 +16,7 @@ export interface ScanOptions {
 }
 
 export const INVALID_CURSOR = 'ERR invalid cursor';
-/** Each cursor costs a write, so COUNT is raised to this. */
+/** The lowest effective COUNT, because each cursor costs a write. */
 const PAGE_ENTRIES_MIN = 256;
 const PAGE_ENTRIES_MAX = 10_000;
 
@@ -36,7 +36,7 @@ export function parseScanOptions(words: readonly string[], takesType: boolean, c
   return options;
 }
 
-/** A collection that is one value is returned in one page, as Redis does for small ones. */
+/** Builds HSCAN, SSCAN or ZSCAN. A collection that is one value is returned in one page, as Redis does for small ones. */
 export function collectionScan<Type extends 'hash' | 'set' | 'zset'>(
   type: Type,
   dictionaryOf: (collection: Values[Type]) => Dictionary,

@@ -30,7 +30,7 @@ function unknownScript(_: unknown, args: Arguments): never {
 export interface Script {
   readonly sha: string;
   readonly source: string;
-  /** Set for a call by EVAL_RO or EVALSHA_RO. */
+  /** Whether the call is an EVAL_RO or EVALSHA_RO. */
   readonly isReadOnly?: true;
 }
 

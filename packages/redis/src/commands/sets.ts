@@ -52,7 +52,7 @@ function remove(draft: Draft, key: string, members: readonly string[]): number {
   return removed;
 }
 
-/** Of a set in pages it takes neighbours from a random place on, so that the pop changes few pages. */
+/** Returns up to `wanted` random members. In a set in pages they are neighbours, so that a pop changes few pages. */
 function sample(members: Dictionary, wanted: number): string[] {
   const { size } = members;
   const count = Math.min(wanted, size);

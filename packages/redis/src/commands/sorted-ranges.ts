@@ -22,7 +22,7 @@ export function byScore(min: string, max: string): Range {
   return between(scoreBound(min, false), scoreBound(max, true));
 }
 
-/** Redis defines it only for a set whose scores are equal. */
+/** Parses a lexicographic range. Redis defines it only for a set whose scores are equal. */
 export function byMember(min: string, max: string): Range {
   return between(memberBound(min, false), memberBound(max, true));
 }

@@ -7,7 +7,7 @@ export const ID_MAX = 2n ** 128n - 1n;
 
 const scratch = Buffer.alloc(STREAM_ID_BYTES);
 
-/** `sequence` completes an id that has only its milliseconds. */
+/** Parses an entry's id. `sequence` completes an id that has only its milliseconds. */
 export function parseId(text: string, sequence = 0n): bigint {
   const [, ms, given] = /^\+?(\d{1,60})(?:-\+?(\d{1,60}))?$/.exec(text) ?? [];
   const parts = ms === undefined ? [] : [BigInt(ms), given === undefined ? sequence : BigInt(given)];

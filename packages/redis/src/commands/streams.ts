@@ -10,9 +10,9 @@ import type { Arguments, Command, Commands } from './command.ts';
 import { reading, writing } from './command.ts';
 import { decodeId, encodeId, formatId, ID_MAX, parseId, SEQUENCE_MAX } from './stream-ids.ts';
 
-/** As in Redis, `~` trims in steps of so many entries, and at most a hundred steps. */
+/** The entries in one step of an approximate trim. As in Redis, a trim takes at most a hundred steps. */
 const TRIM_STEP = 100;
-/** It also stops at about this size, because each freed page is an operation of the commit. */
+/** About the most that an approximate trim removes, because each freed page is an operation of the commit. */
 const TRIM_BYTES = 2 * 1024 * 1024;
 
 interface Trimming {

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 
 export const RUN_PAGES_MAX = 128;
-/** The cursors of single positions end here, and those of runs lie above. */
+/** The upper bound of the cursors of single positions. Those of runs lie above it. */
 const SINGLE_MAX = 2 ** 52;
 
 /**
@@ -19,7 +19,7 @@ export function runIdOf(scope: string, content: string): number {
   return SINGLE_MAX + RUN_PAGES_MAX * (1 + (Number(cursorOf(scope, content)) % (SINGLE_MAX / RUN_PAGES_MAX - 1)));
 }
 
-/** Undefined for the cursor of a single position. */
+/** Returns the cursor's index in its run; undefined for the cursor of a single position. */
 export function placeInRun(cursor: number): number | undefined {
   return cursor > SINGLE_MAX ? cursor % RUN_PAGES_MAX : undefined;
 }

@@ -8,14 +8,14 @@ import type { ServerClock } from './server-clock.ts';
 export interface Stored {
   readonly value: string;
   readonly version: Version;
-  /** Undefined if the key never expires. If it is `unread`, the key's `ttl` query has it. */
+  /** The remaining TTL; undefined if the key never expires. If it is `unread`, the key's `ttl` query has it. */
   readonly expiresInMs: number | undefined | 'unread';
 }
 
-/** By key or query. Undefined stands for an absent key. */
+/** The results of reads, by key or query. Undefined stands for an absent key. */
 export type Reads = ReadonlyMap<string, Stored | undefined>;
 
-/** Milliseconds from now. `keep` also keeps a lease. */
+/** A TTL to write, in milliseconds from now. `keep` also keeps a lease. */
 export type Ttl = number | 'none' | 'keep';
 
 export type Change =
@@ -45,7 +45,7 @@ export interface DraftHost {
   fetch(needs: readonly string[]): void;
 }
 
-/** A node of an earlier release would misread what the feature stores. */
+/** Fails unless the cluster version has hidden keys. A node of an earlier release would misread what the feature stores. */
 export function requireHiddenKeys(layout: Shape, feature: string): void {
   if (supports(layout, 'hiddenKeys')) return;
   const cause = `${feature} needs cluster version ${SINCE.hiddenKeys}, and the cluster has ${layout.clusterVersion}`;

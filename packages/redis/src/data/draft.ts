@@ -36,7 +36,7 @@ export class Draft {
   readonly filled = new Map<string, number>();
   /** The positions of the scans that have not ended, by cursor. */
   readonly cursors = new Map<string, string>();
-  /** If it is set, it gets each key and each query for receivers that the commands look at. */
+  /** If set, collects each key and each query for receivers that the commands look at. */
   trace: Set<string> | undefined;
   readonly #touched = new Set<string>();
   readonly #writes: Writes;
@@ -56,7 +56,7 @@ export class Draft {
     return [...this.#reportedTtls.keys()].some((key) => this.#storedTtl(key) === 0);
   }
 
-  /** Fails for an invalid name. Throws `too-large`. */
+  /** Returns the stored key of a name, and counts it against the limit. Fails for an invalid name. Throws `too-large`. */
   keyOf(name: string): string {
     if (this.database > 0) requireHiddenKeys(this.host.layout, 'a database other than 0');
     const key = keyOf(this.database, name);
@@ -133,7 +133,7 @@ export class Draft {
     this.#changed.set(key, { isWritten: true, ttl: this.#nextTtl(key, ttl) });
   }
 
-  /** Keeps the TTL. An empty collection is deleted, unless it is a stream. */
+  /** Writes the value, and keeps the TTL. An empty collection is deleted, unless it is a stream. */
   save(name: string, value: Value): void {
     if (typeof value !== 'string' && value.type !== 'stream' && sizeOf(value) === 0) this.delete(name);
     else this.set(name, value, 'keep');
@@ -184,13 +184,13 @@ export class Draft {
     return cursor;
   }
 
-  /** Undefined for an unknown cursor, and for one of another key. */
+  /** Returns the position of a scan's cursor; undefined for an unknown cursor, and for one of another key. */
   positionAt(name: string, cursor: string): string | undefined {
     const position = this.cursors.get(cursor) ?? this.#read(queryOf('cursor', cursor))?.value;
     return position !== undefined && cursorOf(this.keyOf(name), position) === cursor ? position : undefined;
   }
 
-  /** Ends the draft. Throws `too-large`. */
+  /** Ends the draft, and returns the changes to commit. Throws `too-large`. */
   changes(): Change[] {
     for (const [key, { isWritten, ttl }] of this.#changed) {
       if (isWritten) this.#writes.add(key, this.#values.get(key), ttl);
@@ -217,7 +217,7 @@ export class Draft {
     return typeof expiresInMs === 'number' ? expiresInMs : Infinity;
   }
 
-  /** A link without its head counts as absent. */
+  /** Returns the key's stored value, decoded. A link without its head counts as absent. */
   #decode(key: string): Value | undefined {
     const stored = this.#stored(key);
     const link = stored && decodeLink(stored.value);
@@ -227,7 +227,7 @@ export class Draft {
     return head && this.#writes.open(link, key, head.value);
   }
 
-  /** A TTL that is too long for the cluster never ends. */
+  /** Returns the TTL to write for the requested one. A TTL that is too long for the cluster never ends. */
   #nextTtl(key: string, ttl: Ttl): Ttl {
     if (ttl === 'keep') return this.#changed.get(key)?.ttl ?? ttl;
     if (ttl === 'none' || ttl > KEY_TTL_MS_MAX) return 'none';

@@ -75,7 +75,7 @@ function partOf(source: string): Part {
     (known[character] ??= ranges.some(([low, high]) => low <= character && character <= high) !== isNegated);
 }
 
-/** Undefined if the pattern takes too long to match. */
+/** Whether the text matches; undefined if the pattern takes too long to match. */
 export function matches(glob: Glob, text: string): boolean | undefined {
   try {
     return text.startsWith(glob.prefix) && glob.matches(text);

@@ -6,7 +6,7 @@ export function encodeItems(items: Iterable<string>): string {
   return encoded;
 }
 
-/** Returns undefined unless the text from `start` on is such a list. */
+/** Decodes the list that begins at `start`; undefined if the text is not one. */
 export function parseItems(text: string, start = 0): string[] | undefined {
   const items: string[] = [];
   let at = start;

@@ -18,7 +18,7 @@ export function addLongDoubles(stored: string, increment: string, problem: strin
 
 type Fraction = readonly [numerator: bigint, denominator: bigint];
 
-/** Undefined for an infinity. Refuses what lies outside the range of a double. */
+/** Parses a number into a fraction; undefined for an infinity. Refuses what lies outside the range of a double. */
 export function parseLongDouble(text: string, problem = NOT_A_FLOAT): Fraction | undefined {
   if (INFINITY.test(text)) return undefined;
   const value = text.length > 5000 ? NaN : readDouble(text);

@@ -4,7 +4,7 @@ import { KEY_BYTES_MAX, NAME_BYTES_MAX } from '../limits.ts';
 import { fail } from '../resp/reply.ts';
 
 export const DATABASES = 16;
-/** All hidden keys begin with it. */
+/** The prefix of all hidden keys. */
 const HIDDEN = hiddenKinds.named.slice(0, -1);
 
 /** The prefixes of the temporary keys. The subscriber counts have the tag of the events, and so their partition. */
@@ -41,7 +41,10 @@ export function checkChannel({ length }: string): void {
   if (length > NAME_BYTES_MAX) fail(`ERR a channel has at most ${NAME_BYTES_MAX} bytes, not ${length}`);
 }
 
-/** The nonce keeps the messages of concurrent transactions, and those of one, from sharing a key. */
+/**
+ * Returns the key of a published message. The nonce keeps the messages of concurrent transactions, and those of one, from sharing a
+ * key.
+ */
 export function eventKeyOf(nonce: string, channel: string): string {
   return hiddenKinds.event + nonce.padEnd(EVENT_NONCE_BYTES) + channel;
 }
@@ -53,7 +56,7 @@ export function queryOf(kind: QueryKind, argument: string): string {
   return `${HIDDEN}?${kind} ${argument}`;
 }
 
-/** Asks for the prefixes of `--keep-previous`. */
+/** The query for the prefixes of `--keep-previous`. */
 export const KEPT_PREFIXES = queryOf('kept', '');
 
 /** Whether a guess is the key of a name, or asks for the receivers of a channel. */

@@ -26,13 +26,13 @@ const FEW_PAGES = 4;
 
 /** What the collections of one transaction share. */
 export interface PageHost {
-  /** Of the pages that the transaction writes. */
+  /** The stamp of the pages that the transaction writes. */
   readonly stamp: string;
   readonly bytesMax: number;
   loadedBytes: number;
   /** The text of each page, or undefined unless it has that stamp. */
   readPages(pages: readonly (readonly [key: string, stamp: string])[]): (string | undefined)[];
-  /** Undefined deletes the key. */
+  /** Writes a page, or deletes it if `text` is undefined. */
   writePage(key: string, text: string | undefined): void;
 }
 
@@ -75,7 +75,7 @@ export class Pages implements NodeSource {
     return this.#freed.length;
   }
 
-  /** Returns undefined if the head belongs to another key, as it does for a copy of the link. */
+  /** Opens a collection from its head. Returns undefined if the head belongs to another key, as it does for a copy of the link. */
   open({ type }: Link, owner: string, head: string): Collection | undefined {
     const [storedOwner, lastPage, lastId = '', ...tops] = parseItems(head) ?? incomplete();
     if (storedOwner !== owner) return undefined;
@@ -199,7 +199,10 @@ export function decodeNode(height: number, text: string, start: number): Entry[]
   });
 }
 
-/** A concurrent change has the same effect. The transaction then finds that the head has changed, and starts again. */
+/**
+ * Throws the error for a missing page. A concurrent change has the same effect. The transaction then finds that the head has
+ * changed, and starts again.
+ */
 function incomplete(): never {
   throw new KvorumError('bad-request', 'the collection lacks some of its pages; complete its import, or delete it');
 }

@@ -5,10 +5,13 @@
  * wall clock was set back.
  */
 
-/** A thread that receives it shares its memory. */
+/** The clock's last reading. A thread that receives it shares its memory. */
 export type ServerClock = BigInt64Array;
 
-/** The wall clock has only milliseconds. The monotonic clock adds the fraction, and this offset keeps it within the current millisecond. */
+/**
+ * The offset from the monotonic clock to the wall clock. The former adds the fraction that the latter lacks, and the offset keeps it
+ * within the current millisecond.
+ */
 let offsetMs = performance.timeOrigin;
 
 export function createServerClock(): ServerClock {

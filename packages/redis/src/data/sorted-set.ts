@@ -100,7 +100,7 @@ export function encodeScore(score: number): string {
   return scratch.toString('latin1');
 }
 
-/** Ignores what follows the score. */
+/** Decodes the score at the start of the text. */
 export function decodeScore(encoded: string): number {
   scratch.write(encoded, 'latin1');
   flip(encoded.charCodeAt(0) < 0x80);

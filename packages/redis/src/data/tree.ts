@@ -9,17 +9,17 @@
 export type Entry = readonly [key: string, value: string];
 
 export interface Node {
-  /** 0 for a leaf. */
+  /** The number of levels below the node; 0 for a leaf. */
   readonly height: number;
   readonly separator: string;
-  /** 0 until the node has a page. */
+  /** The number of the node's page; 0 until it has one. */
   readonly page: number;
   /** Identifies the stored content. Empty while the node is changed. */
   stamp: string;
   /** The entries below the node, and their size. */
   count: number;
   bytes: number;
-  /** Undefined until the node is loaded. */
+  /** A leaf's entries, or an inner node's children; undefined until the node is loaded. */
   items: Entry[] | Node[] | undefined;
 }
 
@@ -34,12 +34,12 @@ export interface NodeSource {
 
 interface Ranked {
   readonly node: Node;
-  /** Of its first entry. */
+  /** The rank of the node's first entry. */
   readonly rank: number;
 }
 
 interface Place {
-  /** From the top to the leaf. */
+  /** The nodes from the top to the leaf. */
   readonly path: readonly Node[];
   readonly entries: Entry[];
   readonly index: number;
@@ -48,7 +48,10 @@ interface Place {
 
 /** About the stored size of an entry, besides its key and value. */
 const ENTRY_BYTES = 4;
-/** An insertion moves the later entries of its leaf, so many insertions into one leaf would take quadratic time. */
+/**
+ * The entries beyond which a leaf is divided in memory. An insertion moves the later entries of its leaf, so many insertions into
+ * one leaf would take quadratic time.
+ */
 const LEAF_ENTRIES_MAX = 2048;
 
 export function bytesOfEntry([key, value]: Entry): number {
@@ -116,7 +119,7 @@ export class Tree {
     }
   }
 
-  /** For lists. Replaces the entry at the rank if `replaces` is set. */
+  /** Inserts entries into a list at the rank. They replace the entry there if `replaces` is set. */
   insert(rank: number, added: readonly Entry[], replaces = false): void {
     const path = [this.top];
     let index = rank;
@@ -151,7 +154,7 @@ export class Tree {
     return Math.min(start + count, last === undefined ? this.size : last.rank + last.node.count);
   }
 
-  /** Reads only the leaves at the two ends. */
+  /** Deletes the entries from rank `start` up to `end`. Reads only the leaves at the two ends. */
   deleteRanks(start: number, end: number): void {
     if (start >= end) return;
     const cutLeaves = this.#leavesIn(start, end).filter(({ node, rank }) => rank < start || rank + node.count > end);
@@ -160,7 +163,7 @@ export class Tree {
     if (this.size === 0) this.top = nodeOf(0, []);
   }
 
-  /** The path must be changed. */
+  /** Divides the leaf of the path if it has too many entries. The path must be marked as changed. */
   #divideLeaf(path: readonly Node[]): void {
     const [leaf, parent] = [path.at(-1) as Node, path.at(-2)];
     if (leaf.count <= LEAF_ENTRIES_MAX) return;
@@ -187,7 +190,7 @@ export class Tree {
     return { path, entries, index, rank: rank + index };
   }
 
-  /** Loads the nodes above those leaves. */
+  /** Returns the leaves that overlap these ranks. It loads only the nodes above them. */
   #leavesIn(start: number, end: number): Ranked[] {
     let level: Ranked[] = [{ node: this.top, rank: 0 }];
     for (let { height } = this.top; height > 0; height -= 1) {
@@ -205,7 +208,7 @@ export class Tree {
     return level;
   }
 
-  /** The ranks are relative to the node, and may lie outside it. */
+  /** Removes a range of entries below the node. The ranks are relative to the node, and may lie outside it. */
   #cut(node: Node, start: number, end: number): void {
     node.stamp = '';
     if (node.height === 0 && start <= 0 && end >= node.count) [node.count, node.bytes] = [0, 0];
@@ -242,7 +245,7 @@ function childIndex(node: Node, key: string): number {
   return countWhile(children.length - 1, (at) => (children[at + 1] as Node).separator <= key);
 }
 
-/** A call with many more arguments would overflow the stack. */
+/** The most items to spread into one call. Many more would overflow the stack. */
 const ARGUMENTS_MAX = 32_768;
 
 function splice({ path, entries, index }: Place, count: number, added: readonly Entry[]): void {

@@ -14,12 +14,12 @@ import { nodeOf, Tree } from './tree.ts';
 export interface Values {
   string: string;
   hash: { readonly type: 'hash'; readonly fields: Dictionary };
-  /** The values are empty. */
+  /** A set, as a dictionary with empty values. */
   set: { readonly type: 'set'; readonly fields: Dictionary };
   zset: SortedSet;
-  /** The keys are empty. */
+  /** A list, as a tree with empty keys. */
   list: { readonly type: 'list'; readonly entries: Tree };
-  /** An id has `STREAM_ID_BYTES`, and compares as a string. A value is an encoded list of fields and values. */
+  /** A stream, as a tree by id. An id has `STREAM_ID_BYTES`, and compares as a string. A value is an encoded list of fields and values. */
   stream: { readonly type: 'stream'; readonly entries: Tree; lastId: string };
 }
 
@@ -44,7 +44,7 @@ export function typeOf(value: Value): ValueType {
   return typeof value === 'string' ? 'string' : value.type;
 }
 
-/** Needs none of the pages. */
+/** Returns the type of a stored value, without reading its pages. */
 export function storedTypeOf(stored: string): ValueType {
   return decodeLink(stored)?.type ?? typeOf(decodeValue(stored));
 }
@@ -68,7 +68,7 @@ export function encodeValue(value: Value): string {
   return `${MARKER}${typeOf(value)}:${encodeItems(itemsOf(value))}`;
 }
 
-/** Takes a link for a string. */
+/** Decodes a value that is stored whole. A link decodes as a string. */
 export function decodeValue(stored: string): Value {
   if (!stored.startsWith(MARKER)) return stored;
   const start = stored.indexOf(':', MARKER.length) + 1;

@@ -20,10 +20,13 @@ import { PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from './pages.ts';
 import type { Collection, Link, Value } from './value.ts';
 import { decodeValue, encodeLink, encodeValue, typeOf } from './value.ts';
 
-/** Redis keeps the order of insertion in a small hash, and programs come to rely on it. */
+/** The most fields of a hash that keeps its order of insertion. Redis keeps it in a small hash, and programs come to rely on that. */
 const ORDERED_FIELDS_MAX = 128;
 const ORDERED_ITEM_BYTES_MAX = 64;
-/** Pages take up to three times the bytes of one value, and several keys. Beyond these amounts they could exceed a transaction. */
+/**
+ * The bounds on what one transaction moves into pages. Pages take up to three times the bytes of one value, and several keys, so
+ * more might not fit.
+ */
 const MOVED_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 const CHANGES_BEFORE_MOVE_MAX = 2000;
 const FREED_PAGES_MAX = 2048;
@@ -37,7 +40,7 @@ export class Writes implements PageHost {
   readonly #pages = new Map<Collection, Pages>();
   readonly #messages: Change[] = [];
   #stamp: string | undefined;
-  /** The messages' keys have it, with a counter of two bytes. */
+  /** The nonce in the keys of the messages, to which each adds a counter of two bytes. */
   #nonce = '';
   /** The size in pages of the collections that were one value and are due to move. */
   #movedBytes = 0;
@@ -108,7 +111,10 @@ export class Writes implements PageHost {
     return this.changes.concat(this.#messages);
   }
 
-  /** If a trim has freed more pages than it has left, the rest gets new pages, and the sweeper frees all the old ones. */
+  /**
+   * Returns the collection, or a copy if a trim has freed many pages and left little. The copy gets new pages, and the sweeper frees
+   * the old ones.
+   */
   #withoutTrimmedPages(collection: Collection): Collection {
     const isTrimmed = (this.#pages.get(collection)?.freedCount ?? 0) > FREED_PAGES_MAX;
     return isTrimmed && bytesOf(collection) <= MOVED_BYTES_MAX
@@ -116,7 +122,7 @@ export class Writes implements PageHost {
       : collection;
   }
 
-  /** Undefined if the value belongs into pages. */
+  /** Encodes the value whole; undefined if it belongs in pages. */
   #asOneValue(key: string, value: Value): string | undefined {
     if (typeof value === 'string') return encodeValue(value);
     const { layout, reads } = this.#host;

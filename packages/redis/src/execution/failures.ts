@@ -35,12 +35,12 @@ export function failAfterDeleting(deleted: number, cause: unknown): never {
   throw new KvorumError(cause.code, `only some keys were deleted: ${cause.detail}`, { outcome: 'unknown' });
 }
 
-/** Not for the reply of a script. */
+/** Whether the reply is TRYAGAIN. Not for the reply of a script, which can return any error. */
 export function isRetryable(reply: string): boolean {
   return reply.startsWith('-TRYAGAIN ');
 }
 
-/** Not for the reply of a script. */
+/** Whether the reply is UNKNOWN. Not for the reply of a script, which can return any error. */
 export function isUnknown(reply: string): boolean {
   return reply.startsWith('-UNKNOWN ');
 }

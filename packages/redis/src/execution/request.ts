@@ -13,11 +13,11 @@ import { bytesOf } from '../resp/request-parser.ts';
 
 export interface RequestContext {
   readonly protocol: Protocol;
-  /** The one that the request begins in. */
+  /** The database that the request begins in. */
   readonly database: number;
-  /** Those that its EVALSHAs name. Requests share these objects, so a thread gets each source once. */
+  /** The scripts that its EVALSHAs name. Requests share these objects, so a thread gets each source once. */
   readonly scripts?: readonly Script[] | undefined;
-  /** Only a MULTI has it. It runs if these keys still have these versions. */
+  /** The watched keys of a MULTI, which runs only if they still have these versions. Other requests lack the field. */
   readonly watched?: ReadonlyMap<string, Version> | undefined;
 }
 
@@ -30,9 +30,9 @@ export interface Request extends RequestContext {
   readonly needed: readonly string[];
   readonly writes: boolean;
   readonly bytes: number;
-  /** A blocked command is tried again. */
+  /** Whether this is a retry of a blocked command. */
   isWoken?: true;
-  /** Its client has gone, so it must not commit. */
+  /** Whether its client has gone, so that it must not commit. */
   isWithdrawn?: true;
 }
 
@@ -98,7 +98,7 @@ export function hasScript(steps: readonly Step[]): boolean {
   return hasCommand(steps, isEval) || steps.some((step) => isRequest(step) && step.scripts?.[0]);
 }
 
-/** Undefined unless the command is an EVAL, or an EVALSHA of a known script. */
+/** Returns the command's script; undefined unless the command is an EVAL, or an EVALSHA of a known script. */
 export function scriptIn({ scripts }: Request, words: Words): Script | undefined {
   const [name, given = ''] = words;
   const known = isEvalSha(name) ? scripts?.find(({ sha }) => sha === given.toLowerCase()) : undefined;

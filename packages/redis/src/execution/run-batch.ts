@@ -18,7 +18,7 @@ export interface Batch extends Omit<DraftHost, 'fetch' | 'pageCache'>, RunLimits
   readonly steps: readonly Step[];
 }
 
-/** The replies hold if the changes are committed while the `used` keys are as they were read. */
+/** The outcome of a run that has completed. The replies hold if the changes are committed while the `used` keys are as they were read. */
 export interface Done {
   readonly type: 'done';
   readonly replies: string[];
@@ -30,7 +30,7 @@ export interface Done {
   readonly hasReportedOverdue: boolean;
 }
 
-/** Without `used`, any key that was read may be the cause. */
+/** An outcome that ends the attempt. Without `used`, any key that was read may be the cause. */
 export type Ending =
   | Done
   | { readonly type: 'failed'; readonly code: ErrorCode; readonly message: string; readonly used?: string[] }
@@ -48,11 +48,14 @@ export interface Runner {
   evaluate?(draft: Draft, script: Script, args: Arguments): Reply;
 }
 
-/** Several steps are split at this share of the limit, because all connections may get such replies in one turn. */
+/** The fraction of the reply limit at which a batch of several steps is split, because all connections may get such replies in one turn. */
 const JOINED_SHARE = 1 / 4;
 const UNREAD = new Error('the draft lacks a read');
 
-/** A runner that cannot wait goes on after a command that lacks a read, to find what the later commands lack. */
+/**
+ * Runs the steps on a new draft. A runner that cannot wait goes on after a command that lacks a read, to find what the later
+ * commands lack.
+ */
 export function runBatch(batch: Batch, runner: Runner): Outcome {
   const { steps, resultBytesMax } = batch;
   const isJoined = steps.length > 1 && !batch.isLarge;

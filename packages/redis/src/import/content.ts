@@ -17,17 +17,17 @@ export interface Sorter {
 
 export interface Content {
   readonly type: ValueType;
-  /** Empty except in a stream. */
+  /** A stream's last id; empty for the other types. */
   readonly lastId: string;
   /** The stored form as one value, if it fits into one. */
   readonly whole: string | undefined;
   /** The entries of the collection's first tree, in order. */
   readonly read: () => Blocks;
-  /** Equal for equal values, whatever their stored form. */
+  /** The value's digest, which is equal for equal values, whatever their stored form. */
   readonly digest: string;
 }
 
-/** The key cannot be copied. The message is the reason, and is the same for all such keys. */
+/** Thrown when the key cannot be copied. The message is the reason, and is the same for all such keys. */
 export class LeftOut extends Error {}
 
 export function checkSize(bytes: number): void {

@@ -24,10 +24,10 @@ export interface Description {
   readonly length: number;
   /** An estimate of the memory that the whole value takes here. */
   readonly bytes: number;
-  /** The key expires between these times of `Date.now`. Both are Infinity without a TTL. */
+  /** The times of `Date.now` between which the key expires. Both are Infinity without a TTL. */
   readonly expiryMs: readonly [earliest: number, latest: number];
   readonly lastId: bigint;
-  /** Undefined if the server does not tell. */
+  /** Whether the key is a stream with consumer groups; undefined if the server does not tell. */
   readonly hasConsumerGroups: boolean | undefined;
 }
 
@@ -39,12 +39,12 @@ const ELEMENT_OVERHEAD_BYTES = 64;
 const UNKNOWN_ELEMENT_BYTES = 16 * 1024;
 const RANK_DIGITS = 8;
 
-/** For the commands that a hosted server may lack. */
+/** Swallows a refusal and rethrows other errors, for the commands that a hosted server may lack. */
 export function unlessRefused(error: unknown): undefined {
   if (!(error instanceof Refusal)) throw error;
 }
 
-/** Undefined if the key is gone. */
+/** Reads the key's type, size and expiry; undefined if the key is gone. */
 export async function describeKey(call: Call, name: string): Promise<Description | undefined> {
   const askedMs = Date.now();
   const [type, ttl] = await Promise.all([call<ValueType | 'none'>('type', name), call<number>('pttl', name)]);
@@ -72,7 +72,7 @@ async function describeStream(call: Call, name: string): Promise<Pick<Descriptio
   return { lastId: parseId(lastId), hasConsumerGroups: Number(groups) > 0 };
 }
 
-/** Undefined if the key is gone. The content can be read until `sorter` is closed. */
+/** Reads the key's content; undefined if the key is gone. The content can be read until `sorter` is closed. */
 export async function readKey(
   call: Call,
   key: Description,
@@ -124,7 +124,10 @@ async function readString(call: Call, { name, length }: Description): Promise<Co
   return { type: 'string', lastId: '', whole, read: () => [], digest: await digestOfValue(value) };
 }
 
-/** A list or stream ends where it did at its description, so that a producer cannot prolong the copy. */
+/**
+ * Yields the entries of a collection in pieces. A list or stream ends where it did at its description, so that a producer cannot
+ * prolong the copy.
+ */
 async function* piecesOf(call: Call, { name, type, length, bytes, lastId }: Description): AsyncIterable<Entry[]> {
   if (length === 0) return;
   const count = Math.min(PIECE_ELEMENTS_MAX, Math.ceil((PIECE_BYTES * length) / bytes));

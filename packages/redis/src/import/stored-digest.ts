@@ -5,7 +5,7 @@ import type { Entry, Node } from '../data/tree.ts';
 import { decodeLink, decodeValue } from '../data/value.ts';
 import { digestOf, digestOfValue } from './content.ts';
 
-/** Undefined for a void link, which counts as absent. */
+/** Returns the digest of a stored value; undefined for a void link, which counts as absent. */
 export async function storedDigest(
   key: string,
   stored: string,

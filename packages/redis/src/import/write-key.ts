@@ -28,7 +28,7 @@ import { storedDigest } from './stored-digest.ts';
 
 const STAGING_SPACE = `${hiddenKinds.named}i`;
 const STAGING_TTL_MS = 60_000;
-/** Each page counts `PAGE_BYTES` more, which bounds their number. */
+/** The size at which a transaction of staged pages is committed. Each page counts `PAGE_BYTES` more, which bounds their number. */
 const STAGED_BYTES_MAX = 512 * PAGE_BYTES;
 
 interface Options {
@@ -49,7 +49,7 @@ interface Copy {
 }
 
 type Target = Awaited<ReturnType<typeof openTarget>>;
-/** Only a dry run tells `replaced` from `written`. */
+/** What the import did with a key. Only a dry run tells `replaced` from `written`. */
 type Outcome = 'written' | 'replaced' | 'unchanged' | 'kept' | 'expired';
 
 export async function openTarget(layout: Layout, options: Options) {
@@ -133,7 +133,7 @@ async function writePages(target: Target, copy: Copy, key: string, version: Vers
   }
 }
 
-/** As at the Redis port, a TTL that is too long for the cluster never ends. */
+/** Returns the TTL to write, if any. As at the Redis port, a TTL that is too long for the cluster never ends. */
 function ttlOf({ expiryMs }: Copy): number | undefined {
   const ttlMs = Math.max(KEY_TTL_MS_MIN, expiryMs - Date.now());
   return ttlMs > KEY_TTL_MS_MAX ? undefined : ttlMs;

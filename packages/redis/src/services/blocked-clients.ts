@@ -26,9 +26,9 @@ interface Line {
   staleSinceMs?: number | undefined;
 }
 
-/** Node.js fires a longer timer at once. */
+/** The longest delay of a timer. Node.js fires a longer timer at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
-/** The watches share one client, whose connection may have 10,000. */
+/** The most lines of a node, each with a watch. The watches share one client, whose connection may have 10,000. */
 const LINES_MAX = 9000;
 const FULL = `ERR clients are blocked on ${LINES_MAX} keys at this node; block on fewer keys, or use another node`;
 
@@ -44,7 +44,10 @@ export class BlockedClients {
     this.#cutOffMs = Math.max(CUT_OFF_MS_MAX, waitMs);
   }
 
-  /** Precedes the first attempt. `Place.leave` must follow. Fails if the node has no room for the keys. */
+  /**
+   * Adds a client to the lines of its keys, before its first attempt. `Place.leave` must follow. Fails if the node has no room for
+   * the keys.
+   */
   enter(type: Wait['type'], keys: readonly string[], account: ClientAccount): Place {
     if (this.#lines.size + keys.length > LINES_MAX)
       this.#makeRoom(
@@ -100,7 +103,10 @@ export class BlockedClients {
     return lines.flatMap((line) => [...(line?.places ?? [])].filter(({ isWaiting }) => isWaiting));
   }
 
-  /** A watch outlasts its last client until the next tick, because most clients block again at once. */
+  /**
+   * Cancels the clients that are cut off, and closes the unused watches. A watch outlasts its last client until the next tick,
+   * because most clients block again at once.
+   */
   tick(nowMs: number): void {
     for (const { places, staleSinceMs = nowMs } of this.#lines.values())
       if (nowMs - staleSinceMs > this.#cutOffMs) for (const place of places) place.cancel();
@@ -177,7 +183,7 @@ function wake({ places, wakesAll }: Line): void {
 
 /** One client's place in the lines of its keys. */
 export class Place {
-  /** Its client has gone, or the node is cut off from one of its keys. */
+  /** Whether its client has gone, or the node is cut off from one of its keys. */
   isCancelled = false;
   readonly account: ClientAccount;
   readonly #lines: readonly Line[];
@@ -214,7 +220,7 @@ export class Place {
     return new Promise((resolve) => this.#pushes.push(resolve));
   }
 
-  /** No push waits for this client, until it waits again. */
+  /** Releases the pushes that wait for this client. None waits for it until it blocks again. */
   passOver(): void {
     this.#isPassedOver = true;
     for (const resume of this.#pushes.splice(0)) resume(true);

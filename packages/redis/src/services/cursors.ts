@@ -11,9 +11,9 @@ import { bytesOf } from '../resp/request-parser.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 
-/** A cursor lasts at least this long, and is stored for twice as long. */
+/** The least lifetime of a cursor. It is stored for twice as long. */
 const CURSOR_MS = 60 * 60 * 1000;
-/** Outlasts an election. */
+/** The timeout for storing a cursor. It outlasts an election. */
 const WRITE_MS = 3000;
 const ENTRY_BYTES = 256;
 /** How long a page that was read ahead is served. */

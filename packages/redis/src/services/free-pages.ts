@@ -7,20 +7,20 @@ import { headKeyOf, ownerKeyOf, PAGE_BYTES } from '../data/pages.ts';
 import { KEY_BYTES_MAX } from '../limits.ts';
 import { toBytes } from '../resp/reply.ts';
 
-/** One transaction frees pages up to this size. Each counts `PAGE_BYTES` more, which bounds their number. */
+/** The size of the pages that one transaction frees. Each counts `PAGE_BYTES` more, which bounds their number. */
 const FREED_BYTES_MAX = 512 * PAGE_BYTES;
 
 /** The keys that show, while they have these versions, that nothing links to the pages. */
 type Evidence = readonly Pick<ScanResult, 'key' | 'version'>[];
 
-/** Returns undefined if `owner` links to the pages. Only a user's key can own any. */
+/** Returns the evidence that `owner` does not link to the pages; undefined if it does. Only a user's key can own any. */
 export async function proveUnlinked(client: Client, id: string, owner: Uint8Array): Promise<Evidence | undefined> {
   if (owner.length === 0 || owner.length > KEY_BYTES_MAX || nameStartOf(owner) === undefined) return [];
   const found = await client.get(owner);
   return found && linkOf(found.value) === id ? undefined : [{ key: owner, version: found?.version ?? 0 }];
 }
 
-/** Rules 2 and 3. Returns false if a write has interfered. */
+/** Deletes the pages of a collection, by rules 2 and 3. Returns false if a write has interfered. */
 export async function freePages(
   client: Client,
   id: string,

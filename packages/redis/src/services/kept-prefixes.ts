@@ -17,7 +17,7 @@ export class KeptPrefixes {
   #encoded = '';
   #validUntilMs = 0;
   #reading: Promise<string> | undefined;
-  /** Every partition has the settings, so a failure moves on to the next. */
+  /** The partition to ask. Every partition has the settings, so a failure moves on to the next. */
   #partition = 0;
 
   constructor(cluster: OwnCluster) {

@@ -10,14 +10,14 @@ import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 
 const PAUSE_MS_MIN = 5000;
-/** The pause grows with the keys, so that counting them takes little of the cluster's time. */
+/** The pause between counts for each key, so that counting takes little of the cluster's time. */
 const PAUSE_MS_PER_KEY = 0.5;
 
 export class KeyCounts {
   /** The number of keys, by database. Empty until the first count has ended. */
   latest: readonly number[] = [];
   readonly #cluster: OwnCluster;
-  /** Infinity during a count. */
+  /** When the next count starts; Infinity during a count. */
   #dueMs = 0;
 
   constructor(cluster: OwnCluster) {
@@ -39,7 +39,7 @@ export class KeyCounts {
     return counts;
   }
 
-  /** Skips the empty databases with one read. Returns `DATABASES` if all from this one on are empty. */
+  /** Returns the first database from this one on that has a key, or else `DATABASES`. It takes one read. */
   async #firstInUse(from: number): Promise<number> {
     if (from === DATABASES) return from;
     const options = { prefix: toBytes(hiddenKinds.named), cursor: toBytes(databasePrefix(from)), limit: 1 };

@@ -25,7 +25,7 @@ export interface Subscriber {
   readonly protocol: Protocol;
   /** The size of what it has not read. */
   readonly backlogBytes: number;
-  /** Returns false if the hub must wait until the client has read. */
+  /** Sends a message. Returns false if the hub must wait until the client has read. */
   push(text: string): boolean;
   evict(reason: 'stalled' | 'memory' | 'missed'): void;
 }
@@ -37,10 +37,10 @@ interface Barrier {
   readonly onReached: () => void;
 }
 
-/** The nonce of a message never begins with it. */
+/** The key of the barrier events. No message's nonce begins like its own. */
 const BARRIER = eventKeyOf('!', '');
 const NAME_START = hiddenKinds.event.length + EVENT_NONCE_BYTES;
-/** Subscribers that are behind have so long to read half of their backlog. */
+/** The time that a subscriber that is behind gets to read half of its backlog. */
 const RELIEF_MS = 250;
 const RELIEF_CHECK_MS = 5;
 export const SMALL_BACKLOG_BYTES = 256 * 1024;
@@ -52,13 +52,13 @@ export class MessageHub {
   readonly #onError: (error: unknown) => void;
   readonly #subscribed = { channel: new Map<string, Set<Subscriber>>(), pattern: new Map<string, Set<Subscriber>>() };
   readonly #globs = new Map<string, Glob>();
-  /** Those that have subscribed and have not left. */
+  /** The subscribers that have not left. */
   readonly #subscribers = new Set<Subscriber>();
   #barriers: Barrier[] = [];
   #lastBarrier = 0;
   #writtenBarrier = 0;
   #watch: Watch | undefined;
-  /** Infinity while the watch is current. */
+  /** Since when the watch has been stale; Infinity while it is current. */
   #staleSinceMs = Infinity;
   #isWriting = false;
 
@@ -90,7 +90,7 @@ export class MessageHub {
     if (kind === 'pattern') this.#globs.delete(name);
   }
 
-  /** The subscriber has removed all its subscriptions and counts. */
+  /** Forgets a subscriber, which must have removed all its subscriptions and counts. */
   leave(subscriber: Subscriber): void {
     if (!this.#subscribers.delete(subscriber)) return;
     this.#barriers = this.#barriers.filter((barrier) => barrier.subscriber !== subscriber);
@@ -107,7 +107,7 @@ export class MessageHub {
     this.#counts.release();
   }
 
-  /** After a failure, the next tick tries again. */
+  /** Stores the counts with a barrier, if either is due. After a failure, the next tick tries again. */
   #write(): void {
     const isDue = (): boolean => this.#writtenBarrier < (this.#barriers.at(-1)?.number ?? 0) || this.#counts.isStale;
     if (this.#isWriting || !isDue()) return;

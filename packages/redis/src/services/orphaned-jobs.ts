@@ -20,14 +20,14 @@ export interface RunningJob {
 }
 
 export const ORPHAN_MS_MAX = 20_000;
-/** Longer than an election. */
+/** The wait after which a job or a partition counts as overdue. It is longer than an election. */
 const OVERDUE_MS = 500;
-/** No key has this prefix, so no lock delays the count. */
+/** The options of a count that tests whether all partitions answer. No key has this prefix, so no lock delays the count. */
 const PROBE = { prefix: toBytes(`${hiddenKinds.temporary}probe`), timeoutMs: OVERDUE_MS };
 
 export class OrphanedJobs {
   readonly #cluster: OwnCluster;
-  /** With the time at which each is withdrawn. */
+  /** The jobs, with the time at which each is withdrawn. */
   readonly #jobs = new Map<RunningJob, number>();
   #probe: Promise<unknown> | undefined;
 

@@ -12,7 +12,7 @@ import type { Shape } from '../data/draft-host.ts';
 
 /** @internal */
 export interface GatewayNode {
-  /** Undefined until the node has joined a cluster. */
+  /** Returns the node's layout; undefined until the node has joined a cluster. */
   layout(): Layout | undefined;
   quotas?(): readonly QuotaStatus[];
   /** Whether the node is a member that has not reached its cluster since its start. */
@@ -73,7 +73,7 @@ function shapeOf(layout: Layout): Shape {
   };
 }
 
-/** For work that the gateway can do without, or does again later. Any other error is a bug. */
+/** Swallows a `KvorumError`, for work that the gateway can do without, or does again later. Any other error is a bug. */
 export function ignoreOutage(cause: unknown): undefined {
   if (!(cause instanceof KvorumError)) throw cause;
   return undefined;

@@ -20,19 +20,19 @@ import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 
 const PAUSE_MS_MIN = 30_000;
-/** A search reads the first pages of every collection, so the pause grows with those that have an owner. */
+/** The pause between searches for each collection that has an owner, because a search reads the first pages of all. */
 const PAUSE_MS_PER_COLLECTION = 100;
-/** After this many pages of one collection, a new scan is cheaper than reading on. */
+/** The pages of one collection after which a search skips the rest. A new scan is then cheaper than reading on. */
 const PAGES_BEFORE_SKIP = 100;
 const IDS_AT_ONCE = 32;
 const FOUND_MAX = 100_000;
-/** Any other id spreads its pages over partitions that lack the record. */
+/** The form of an id that is one routing tag. Any other id spreads its pages over partitions that lack the record. */
 const VALID_ID = /^\{[^}]+\}$/;
 
 export class OwnerlessPages {
   readonly #cluster: OwnCluster;
   readonly #onError: (error: unknown) => void;
-  /** Infinity during a search. */
+  /** When the next search starts; Infinity during a search. */
   #dueMs = performance.now() + PAUSE_MS_MIN;
   #found = new Set<string>();
 
@@ -50,7 +50,7 @@ export class OwnerlessPages {
       .then((owned) => (this.#dueMs = performance.now() + PAUSE_MS_MIN + PAUSE_MS_PER_COLLECTION * (owned ?? 0)));
   }
 
-  /** Returns the number of collections that have a record. */
+  /** Searches once, and returns the number of collections that have a record. */
   async search(): Promise<number> {
     const { client } = this.#cluster;
     const found = new Set<string>();

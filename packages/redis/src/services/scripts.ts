@@ -20,8 +20,8 @@ import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 
 /**
- * Programs rely on a `loaded` script, also inside a MULTI, where a NOSCRIPT cannot be retried. A program that writes its arguments into
- * the source makes any number of `evaluated` ones.
+ * How a script became known. Programs rely on a `loaded` script, also inside a MULTI, where a NOSCRIPT cannot be retried. A program
+ * that writes its arguments into the source makes any number of `evaluated` ones.
  */
 type Kind = 'loaded' | 'evaluated';
 
@@ -34,23 +34,23 @@ interface Stored {
 const KINDS = ['loaded', 'evaluated'] as const;
 const SHA_LENGTH = 40;
 const ENTRY_BYTES = 1024;
-/** Of each kind, the cluster keeps the newest scripts up to this size. A node trims them whenever it has stored an eighth of that. */
+/** The size of the newest scripts that the cluster keeps of each kind. A node trims them whenever it has stored an eighth of that. */
 const STORED_BYTES_MAX = 16 * 1024 * 1024;
-/** A caller's scripts beyond its newest of this size are trimmed first. */
+/** The size of a caller's newest scripts that are trimmed last. */
 const SHARE_BYTES = STORED_BYTES_MAX / 4;
 const EVALUATED_MS = 24 * 60 * 60 * 1000;
-/** A caller's EVAL of a cached script stores it again after this time, because its copy may have expired or been flushed. */
+/** The time after which a caller's EVAL stores a cached script again, because its copy may have expired or been flushed. */
 const REWRITE_MS = 60_000;
 const WRITTEN_MAX = 4096;
-/** The script of a further EVAL is stored when it is next evaluated. */
+/** The most writes of evaluated scripts in flight. The script of a further EVAL is stored when it is next evaluated. */
 const EVALUATED_WRITES_MAX = 4;
-/** An EVAL waits so long for its write, which then goes on in the background. */
+/** How long an EVAL waits for its write, which then goes on in the background. */
 const EVAL_WAIT_MS = 3000;
 const WRITE_OPTIONS = { loaded: { timeoutMs: RETRY_MS_MAX }, evaluated: { timeoutMs: 600_000, ttlMs: EVALUATED_MS } };
 
 const sizeOf = ({ length }: { readonly length: number }): number => ENTRY_BYTES + length;
 const prefixOf = (kind: Kind): string => ownKeys.scripts + kind[0];
-/** The id of a caller is the hash of its token, which must not be readable. */
+/** Returns the key of a caller's copy. The caller's id is hashed again, because the hash of its token must not be readable. */
 const keyOf = (kind: Kind, sha: string, callerId: string): string => prefixOf(kind) + sha + shaOf(callerId);
 const shaIn = (key: string): string => key.slice(-2 * SHA_LENGTH, -SHA_LENGTH);
 const ownerIn = (key: string): string => key.slice(-SHA_LENGTH);
@@ -72,7 +72,7 @@ export class Scripts {
     this.#cached = { loaded: new LRUCache(options), evaluated: new LRUCache(options) };
   }
 
-  /** Looks only at this node. A script that is called by its SHA-1 counts as loaded. */
+  /** Returns a script from this node's cache. A script that is called by its SHA-1 counts as loaded. */
   get(sha: string): Script | undefined {
     const { loaded, evaluated } = this.#cached;
     const known = loaded.get(sha);
@@ -81,7 +81,7 @@ export class Scripts {
     return script;
   }
 
-  /** Returns the SHA-1. In an outage the script works at this node, and is stored afterwards. */
+  /** Caches and stores a script. Returns the SHA-1. In an outage the script works at this node, and is stored afterwards. */
   async load(source: string, callerId: string): Promise<string> {
     const script = { sha: shaOf(source), source };
     this.#cached.loaded.set(script.sha, script);
@@ -110,7 +110,7 @@ export class Scripts {
     return [...this.#unstored.values()].some((each) => each.sha === sha);
   }
 
-  /** False if another attempt may succeed. */
+  /** Stores a loaded script. Returns false if that has failed and another attempt may succeed. */
   async #storeLoaded(script: Script, callerId: string): Promise<boolean> {
     try {
       await this.#store('loaded', script, callerId);
@@ -136,7 +136,10 @@ export class Scripts {
     return Promise.race([write, delay(EVAL_WAIT_MS, undefined, { ref: false })]);
   }
 
-  /** Asks the cluster, so that it sees another node's load or flush. In an outage, returns undefined unless the script is cached. */
+  /**
+   * Returns whether the script exists. Asks the cluster, so that it sees another node's load or flush. In an outage, returns
+   * undefined unless the script is cached.
+   */
   async fetch(sha: string): Promise<boolean | undefined> {
     if (!this.#cluster.hasHiddenKeys) return this.get(sha) !== undefined;
     const found = await this.#read(sha).catch(ignoreOutage);
@@ -146,13 +149,13 @@ export class Scripts {
     return this.get(sha) !== undefined;
   }
 
-  /** For a script that has turned out not to compile. */
+  /** Removes a script that has turned out not to compile. */
   async forget(sha: string, callerId: string): Promise<void> {
     for (const kind of KINDS) this.#cached[kind].delete(sha);
     if (this.#cluster.hasHiddenKeys) await this.#cluster.client.delete(toBytes(keyOf('evaluated', sha, callerId)));
   }
 
-  /** `client` has the caller's rights. Unless it may write every key, only the caller's own copies go. */
+  /** Deletes the scripts. `client` has the caller's rights. Unless it may write every key, only the caller's own copies go. */
   async flush(client: Client, callerId: string): Promise<void> {
     try {
       if (this.#cluster.hasHiddenKeys) await client.deletePrefix(toBytes(ownKeys.scripts));
@@ -166,7 +169,7 @@ export class Scripts {
     }
   }
 
-  /** False if the cluster has no such script. */
+  /** Reads a script from the cluster; false if there is none. */
   async #read(sha: string): Promise<Script | false> {
     if (sha.length !== SHA_LENGTH) return false;
     for (const kind of KINDS)
@@ -185,7 +188,7 @@ export class Scripts {
     await this.#trim(kind).catch(ignoreOutage);
   }
 
-  /** The scripts share a partition, so their versions tell their age. */
+  /** Deletes the scripts beyond `STORED_BYTES_MAX`. The scripts share a partition, so their versions tell their age. */
   async #trim(kind: Kind): Promise<void> {
     const [withinShare, surplus, held] = [[] as Stored[], [] as Stored[], new Map<string, number>()];
     for (const each of (await this.#list(prefixOf(kind))).sort((a, b) => b.version - a.version)) {

@@ -16,7 +16,7 @@ import { UnlinkedPages } from './unlinked-pages.ts';
 
 /** The cursors' share of `redisCacheBytes`. The scripts have the rest. */
 const CURSOR_SHARE = 1 / 5;
-/** Enough to revoke the lease of the subscriber counts. */
+/** How long closing may take: enough to revoke the lease of the subscriber counts. */
 const CLOSE_MS = 200;
 
 export class Services {
@@ -52,7 +52,7 @@ export class Services {
     this.#ownerless = new OwnerlessPages(this.cluster, onError);
   }
 
-  /** To be called once a second. */
+  /** Starts the background work that is due. To be called once a second. */
   tick(): void {
     const nowMs = performance.now();
     this.hub.tick(nowMs);

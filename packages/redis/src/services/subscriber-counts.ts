@@ -27,7 +27,7 @@ export type Tables = Map<string, Promise<ReadonlyMap<string, number>>>;
 
 export interface Claimant {
   readonly account: ClientAccount | undefined;
-  /** Removes all its names before it returns. */
+  /** Disconnects the subscriber. Removes all its names before it returns. */
   evict(reason: 'memory'): void;
 }
 
@@ -43,7 +43,7 @@ const TABLE_BYTES_MAX = 512 * 1024;
 const LEASE_MS = 5000;
 
 export class SubscriberCounts {
-  /** Tells this process from others. */
+  /** The id that tells this process from others. */
   readonly id = randomText(12);
   readonly #cluster: OwnCluster;
   readonly #own = new Map<string, Table>();
@@ -64,7 +64,7 @@ export class SubscriberCounts {
     return this.#changed.size > 0 || (this.#own.size > 0 && this.#lease?.signal.aborted !== false);
   }
 
-  /** Fails, and adds nothing, if a table is full and the claimant has its share. */
+  /** Counts the claimant's subscriptions. Fails, and adds nothing, if a table is full and the claimant has its share. */
   add(claimant: Claimant, kind: SubscriptionKind, names: readonly string[]): void {
     for (const name of names) this.#change(claimant, kind, name, 1);
     if (names.every((name) => makeRoom(this.#own.get(tableOf(kind, name)) as Table, kind, claimant))) return;
@@ -100,7 +100,7 @@ export class SubscriberCounts {
     }
   }
 
-  /** To be called when the node has no subscriber left. */
+  /** Revokes the lease, which deletes the stored tables. To be called when the node has no subscriber left. */
   release(): void {
     this.#lease?.revoke().catch(ignoreOutage);
     this.#lease = undefined;
@@ -155,7 +155,10 @@ export class SubscriberCounts {
   }
 }
 
-/** Returns whether the table is within its limit. The subscribers of a name divide its weight among them. */
+/**
+ * Evicts subscribers of the largest holder from a full table. Returns whether the table is within its limit. The subscribers of a
+ * name divide its weight among them.
+ */
 function makeRoom(table: Table, kind: SubscriptionKind, claimant: Claimant): boolean {
   const holderOf = ({ account }: Claimant) => account?.holder ?? [''];
   while (table.bytes > TABLE_BYTES_MAX) {
@@ -175,7 +178,10 @@ function makeRoom(table: Table, kind: SubscriptionKind, claimant: Claimant): boo
   return true;
 }
 
-/** Every message is matched with every pattern, so a node takes far fewer of those. */
+/**
+ * Returns what a name counts against its table's limit. Every message is matched with every pattern, so a node takes far fewer of
+ * those.
+ */
 function weightOf(kind: SubscriptionKind, { length }: string): number {
   return kind === 'pattern' ? 128 + 8 * length : 16 + length;
 }

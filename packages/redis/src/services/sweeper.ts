@@ -22,9 +22,9 @@ import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 
 const PAUSE_MS_MIN = 5000;
-/** The pause grows with the collections that are in use, so that checking them takes little of a node's time. */
+/** The pause between sweeps for each collection in use, so that checking them takes little of a node's time. */
 const PAUSE_MS_PER_COLLECTION = 2;
-/** A crash can lose a note of unlinked pages, so the pause passes this many times faster while a quota is nearly full. */
+/** How many times faster the pause passes while a quota is nearly full, because a crash can lose a note of unlinked pages. */
 const HURRY_FACTOR = 10;
 const RECORDS_AT_ONCE = 32;
 
@@ -55,7 +55,7 @@ export class Sweeper {
       });
   }
 
-  /** Returns the number of collections that are in use. */
+  /** Sweeps once, and returns the number of collections that are in use. */
   async sweep(): Promise<number> {
     const { client } = this.#cluster;
     const seen = new Map<GroupId, Version>();

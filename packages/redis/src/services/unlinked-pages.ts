@@ -55,7 +55,7 @@ export class UnlinkedPages {
     }
   }
 
-  /** Does not wait for the end, so that a large collection holds up no others. */
+  /** Starts to free a collection's pages. Does not wait for the end, so that a large collection holds up no others. */
   async #start(id: string): Promise<void> {
     if (this.#running.size >= RUNNING_MAX) await Promise.race(this.#running);
     this.#waiting.delete(id);

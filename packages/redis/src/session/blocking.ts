@@ -18,7 +18,7 @@ import type { BlockedClients, Place } from '../services/blocked-clients.ts';
 
 type Execute = (request: Request) => Promise<string>;
 
-/** A share of the memory of a watch, which the clients of one key have in common. */
+/** The memory that a blocked command is charged for each key: a part of the watch that the key's clients have in common. */
 const KEY_BYTES = 1024;
 const NULL_REPLY = /^(?:[*$]-1|_)\r\n$/;
 
@@ -72,14 +72,14 @@ export class Blocking {
     }
   }
 
-  /** The client has gone, or the connection is ending. */
+  /** Ends the waiting command, because the client has gone, or the connection is ending. */
   interrupt(): void {
     this.#isInterrupted = true;
     if (this.#attempt !== undefined) this.#attempt.isWithdrawn = true;
     this.#place?.cancel();
   }
 
-  /** Reads them in one MULTI. Returns undefined after an error, which the command itself then reports. */
+  /** Reads the lengths of the keys in one MULTI. Returns undefined after an error, which the command itself then reports. */
   async #lengthsOf(
     type: Wait['type'],
     names: readonly string[],

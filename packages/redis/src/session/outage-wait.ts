@@ -29,7 +29,7 @@ export class OutageWait {
     this.#orphans = orphans;
   }
 
-  /** Resolves with the result of the last attempt. */
+  /** Runs the work, and repeats it while it fails and time is left. Resolves with the result of the last attempt. */
   async run<Result>(work: () => Promise<Result>, hasFailed: (result: Result) => boolean): Promise<Result> {
     return this.retry(performance.now(), await work(), work, hasFailed);
   }
@@ -51,13 +51,13 @@ export class OutageWait {
     return result;
   }
 
-  /** `end` must follow. */
+  /** Registers the running job. `end` must follow. */
   begin(job: RunningJob): void {
     this.job = job;
     if (this.#hasClientLeft) this.#orphans.add(job);
   }
 
-  /** Returns the replies, with an error for each request that was withdrawn. */
+  /** Ends the job. Returns the replies, with an error for each request that was withdrawn. */
   end(job: RunningJob, replies: Replies): Replies {
     this.job = undefined;
     if (!this.#hasClientLeft) return replies;
@@ -67,13 +67,13 @@ export class OutageWait {
     return replies.map((reply) => reply || failureReply(LEFT, false));
   }
 
-  /** The connection is ending, so nothing is repeated any more. */
+  /** Stops all repeats, because the connection is ending. */
   interrupt(): void {
     this.#isInterrupted = true;
     this.#endPause?.();
   }
 
-  /** The client has closed the socket, or only its own side; a server cannot tell which. */
+  /** Notes that the client has closed the socket, or only its own side; a server cannot tell which. */
   onClientLeft(): void {
     if (this.#hasClientLeft || this.#waitMs === 0) return;
     this.#hasClientLeft = true;

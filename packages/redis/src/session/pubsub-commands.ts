@@ -29,7 +29,7 @@ export const pubsubCommands: SessionCommands = {
   }),
 };
 
-/** A read of a message's key is allowed exactly if the token may read the channel. */
+/** Rejects unless the token may read the channels. It reads a message's key for each, which needs the same right. */
 async function authorize(session: Session, kind: SubscriptionKind, names: readonly string[]): Promise<void> {
   const keys = names.map((name) => toBytes(eventKeyOf('', scopeOf(kind, name))));
   const { client, peer, shared } = session;

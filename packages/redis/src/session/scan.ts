@@ -23,7 +23,7 @@ import type { Cursors, ScanPage } from '../services/cursors.ts';
 import type { Session } from './session.ts';
 
 const PAGE_KEYS_MAX = 10_000;
-/** A run ends with the page that reaches this number of keys. */
+/** The number of keys in a run, which ends with the page that reaches it. */
 const RUN_KEYS = 2000;
 /** The default COUNT of a scan that goes on. Each page costs a round trip, and by rule 2 a read of every partition. */
 const LATER_COUNT = 250;
@@ -72,7 +72,7 @@ async function findRun(cursors: Cursors, prefix: string, cursor: number): Promis
   return ends.shift() === prefix ? { id, ends, stored } : fail(INVALID_CURSOR);
 }
 
-/** The only form that release 0.4 knows. */
+/** Returns a run with a single end, the only form that release 0.4 knows. */
 function runOfOne(prefix: string, end: string): Run {
   return { id: Number(cursorOf(prefix, end)), ends: [end], stored: end };
 }
@@ -90,7 +90,7 @@ async function beginRun(scan: Scan, after: string | undefined): Promise<Reply> {
   return replyWith(cursors, { id, ends, stored: encodeItems([prefix, ...ends]) }, first);
 }
 
-/** Rule 2. Returns undefined if the page reaches no stored end. */
+/** Reads a page again, and cuts it at a stored end (rule 2). Returns undefined if it reaches none. */
 async function readAgain(scan: Scan, { ends }: Run, after: string): Promise<ScanPage | undefined> {
   if (after === ends.at(-1)) return undefined;
   const [{ names, end: reached }] = (await readPages(scan, after, 1)) as [ScanPage];
@@ -99,14 +99,14 @@ async function readAgain(scan: Scan, { ends }: Run, after: string): Promise<Scan
   return end === after ? undefined : { names: names.filter((name) => name <= end), end };
 }
 
-/** Saving the run again writes only if the new cursor might not last its hour. */
+/** Saves the run, and returns the page's reply. Saving the run again writes only if the new cursor might not last its hour. */
 async function replyWith(cursors: Cursors, { id, ends, stored }: Run, { names, end }: ScanPage): Promise<Reply> {
   if (end === undefined) return ['0', names];
   await cursors.save([[String(id), stored]]);
   return [String(id + ends.indexOf(end)), names];
 }
 
-/** Returns at least one page. */
+/** Reads up to `pagesMax` pages, and at least one. */
 async function readPages(scan: Scan, after: string | undefined, pagesMax: number): Promise<ScanPage[]> {
   const { session, prefix, glob, type, count, hold } = scan;
   const limit = count * pagesMax;

@@ -31,7 +31,7 @@ async function load(session: Session, source: string): Promise<Reply> {
     : session.shared.services.scripts.load(source, session.callerId);
 }
 
-/** One script is read at a time, because each may be large. */
+/** SCRIPT EXISTS. One script is read at a time, because each may be large. */
 async function exists({ shared }: Session, shas: readonly string[]): Promise<Reply> {
   const found: number[] = [];
   for (const sha of shas) found.push((await shared.services.scripts.fetch(sha.toLowerCase())) ? 1 : 0);

@@ -65,7 +65,7 @@ function info({ shared, seesAllKeys }: Session, names: readonly string[]): Reply
   return { type: 'verbatim', text: `txt:${texts.join('\r\n')}` };
 }
 
-/** Has every field of Redis 7.0, because libraries require them. Those about its buffers are 0. */
+/** CLIENT INFO. It has every field of Redis 7.0, because libraries require them. Those about its buffers are 0. */
 export function clientInfo({ id, peer, name, openedMs, database, subscriptions, heldBytes, protocol }: Session): Reply {
   const fields = [
     `id=${id} addr=${peer.address} laddr=${peer.localAddress} fd=0 name=${name}`,

@@ -10,7 +10,7 @@ export interface SessionCommand {
   /** Whether a failure may have changed keys. */
   readonly writes?: true;
   readonly subcommands?: readonly string[];
-  /** Undefined if it has pushed its replies itself. */
+  /** Runs the command and returns its reply; undefined if it has pushed its replies itself. */
   readonly run: (session: Session, args: Arguments) => Reply | Promise<Reply | undefined>;
 }
 

@@ -44,7 +44,7 @@ export interface Peer {
   authenticate(password: string | undefined): Caller | undefined;
   /** Whether the caller with this password has no prefixes. */
   seesAllKeys(password: string | undefined): boolean;
-  /** The client has set its name, or cleared it. */
+  /** Called when the client has set its name, or cleared it. */
   onNamed?(name: string): void;
 }
 
@@ -64,16 +64,16 @@ export class Session {
   readonly multi: Multi;
   readonly outageWait: OutageWait;
   readonly subscriptions: Subscriptions;
-  /** The connection sets it before the first command. */
+  /** Where messages are pushed. The connection sets it before the first command. */
   outlet!: Outlet;
   protocol: Protocol = 2;
-  /** Undefined before the first login. */
+  /** The connection's resource usage; undefined before the first login. */
   account: ClientAccount | undefined;
-  /** After QUIT, a blocking command that was interrupted, or a failure at a node that is rejoining. */
+  /** Whether the connection must close: after QUIT, a blocking command that was interrupted, or a failure at a node that is rejoining. */
   hasEnded = false;
-  /** The socket has closed. */
+  /** Whether the socket has closed. */
   isClosed = false;
-  /** The node is starting or shutting down, so a failed command ends the connection, as if Redis were not there. */
+  /** Whether a failed command ends the connection, as if Redis were not there. It does while the node is starting or shutting down. */
   closesOnFailure = false;
   readonly #blocking: Blocking;
   readonly #scripts: SessionScripts;
@@ -98,7 +98,7 @@ export class Session {
     this.reset();
   }
 
-  /** 0 after a refused SELECT, when no command accesses keys. */
+  /** The selected database; 0 after a refused SELECT, when no command accesses keys. */
   get database(): number {
     return numberOf(this.#database);
   }
@@ -133,7 +133,7 @@ export class Session {
     return this.peer.seesAllKeys(this.#password);
   }
 
-  /** Empty without a login. */
+  /** The id of the caller; empty without a login. */
   get callerId(): string {
     return this.#login?.callerId ?? '';
   }
@@ -165,13 +165,13 @@ export class Session {
     this.logIn(undefined);
   }
 
-  /** The socket has closed while so many bytes of commands run. They count against the caller until `close`. */
+  /** Counts the bytes of a closed socket's running commands against the caller, until `close`. */
   abandon(bytes: number): void {
     this.#abandonedBytes += bytes;
     if (this.#login !== undefined) this.#login.executor.abandonedBytes += bytes;
   }
 
-  /** No further command will arrive. A command that is blocked ends without a reply, and messages stop. */
+  /** Ends a blocked command without a reply, and stops messages. No further command will arrive. */
   interrupt(): void {
     this.outageWait.interrupt();
     this.#blocking.interrupt();
@@ -224,7 +224,7 @@ export class Session {
     );
   }
 
-  /** Runs a command that reads many keys, in this connection's turn. Rejects with `busy` if that does not come. */
+  /** Runs a command that reads many keys, in a slot of its gate. Rejects with `busy` if it gets none in time. */
   list<Result>(command: keyof Store['listings'], work: () => Result | Promise<Result>): Promise<Result> {
     const { listings, account } = this.store;
     return listings[command].run(this.account ?? account, RETRY_MS_MAX, work);
@@ -298,7 +298,7 @@ export class Session {
     return () => this.outageWait.run(attempt, isRetryable);
   }
 
-  /** Runs when the SELECT arrives, so that it governs the rest of its pipeline. */
+  /** Selects the database as soon as the SELECT arrives, so that it governs the rest of its pipeline. */
   #onSelect(database: string): void {
     // A MULTI may never run, so a SELECT in it cannot lift an earlier refusal.
     if (this.multi.isOpen && isDatabase(database)) checkDatabase(this.#databaseBeforeMulti);
@@ -341,7 +341,7 @@ export class Session {
     return OK;
   }
 
-  /** A SELECT in the MULTI lasts only if the MULTI runs. A refused one lasts in any case. */
+  /** Closes the MULTI, and returns what runs it. A SELECT in the MULTI lasts only if the MULTI runs. A refused one lasts in any case. */
   #exec(): Step | Task {
     const [before, after] = [this.#databaseBeforeMulti, this.#database];
     if (isDatabase(after)) this.#database = before;

@@ -61,7 +61,7 @@ export class Subscriptions implements Subscriber, Claimant {
     this.#session.outlet.evict(reason);
   }
 
-  /** Pushes one reply for each name. */
+  /** Subscribes to the names, and pushes one reply for each. */
   subscribe(kind: SubscriptionKind, names: readonly string[]): Promise<void> {
     const added = [...new Set(names)].filter((name) => !this.#counted[kind].has(name));
     this.#services.subscribers.add(this, kind, added);
@@ -73,7 +73,7 @@ export class Subscriptions implements Subscriber, Claimant {
     });
   }
 
-  /** Without names, it ends all subscriptions of the kind. */
+  /** Ends these subscriptions, or all of the kind if none is given. */
   async unsubscribe(kind: SubscriptionKind, given: readonly string[]): Promise<void> {
     const names = given.length > 0 ? given : [...this.#active[kind]];
     if (!this.#uncount(kind, names))
@@ -91,7 +91,7 @@ export class Subscriptions implements Subscriber, Claimant {
     this.#onDone?.();
   }
 
-  /** Returns whether one of the names was counted. */
+  /** Removes the names from the subscriber counts. Returns whether one of them was counted. */
   #uncount(kind: SubscriptionKind, names: readonly string[]): boolean {
     const removed = names.filter((name) => this.#counted[kind].delete(name));
     this.#services.subscribers.remove(this, kind, removed);
@@ -131,7 +131,7 @@ export class Subscriptions implements Subscriber, Claimant {
   }
 }
 
-/** Fails for an invalid name. Returns the text that a token's prefixes must cover. */
+/** Returns the text that a token's prefixes must cover. Fails for an invalid name. */
 export function scopeOf(kind: SubscriptionKind, name: string): string {
   if (kind === 'pattern') checkPattern(name);
   const scope = kind === 'pattern' ? new Glob(name).prefix : name;

@@ -6,7 +6,7 @@ import { inPairs } from '../../resp/encode-reply.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { double, error, fromBytes, status } from '../../resp/reply.ts';
 
-/** An encoded value has one of these tags, a length or a count in four bytes, and its content. */
+/** The type tags of the engine's encoding. A value has a tag, a length or a count in four bytes, and its content. */
 export const TAG = { null: 0, integer: 1, bulk: 2, array: 3, status: 4, error: 5, double: 8, map: 9, set: 10 };
 export const HEADER_BYTES = 5;
 const INT64_MAX = '\x7f'.padStart(8, '\xff');

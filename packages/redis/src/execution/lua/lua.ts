@@ -43,7 +43,7 @@ const TYPE = { number: 3, string: 4 };
 /** The length up to which a loop over a string is faster than a call of `Buffer`. */
 const SHORT_BYTES = 32;
 
-/** The engine passes a block of its memory as a span: an address and a length, of four bytes each. */
+/** The exports of the engine's module. The engine passes a block of its memory as a span: an address and a length, of four bytes each. */
 interface EngineExports extends EngineMemory {
   _free_mem(address: number): void;
   _eval_with_args(span: number, code: number, codeBytes: number, args: number, argBytes: number, keys: number): void;

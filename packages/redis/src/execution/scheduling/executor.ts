@@ -35,7 +35,7 @@ interface Job extends Queued {
 }
 
 const GATHERED_KEYS_MIN = 4;
-/** No request has a key with this prefix. The jobs that queue for one form batches although they have no key in common. */
+/** The prefix of the queues whose jobs form batches although they have no key in common. No request has a key with it. */
 const GATHERED = hiddenKinds.temporary;
 
 export class Executor {
@@ -63,7 +63,10 @@ export class Executor {
     );
   }
 
-  /** A native write would make the running transaction on its key start again. Only a draft checks the cluster version. */
+  /**
+   * Whether the request must not be a native call. A native write would make the running transaction on its key start again. Only a
+   * draft checks the cluster version.
+   */
   #mustQueue({ writes, keys, database }: Request): boolean {
     if (database > 0 && !this.host.store.services.cluster.hasHiddenKeys) return true;
     return writes && keys.length === 1 && this.#queues.isTaken(keys[0] as string);
@@ -92,7 +95,10 @@ export class Executor {
     });
   }
 
-  /** Empty if there are several. The writes of one partition need no two-phase commit, and must not wait for other partitions. */
+  /**
+   * Returns the partition of the keys; empty if there are several. The writes of one partition need no two-phase commit, and must
+   * not wait for other partitions.
+   */
   #onlyPartitionOf(keys: readonly string[]): string {
     const { shape } = this.host.store.services.cluster;
     if (shape === undefined) return '';
@@ -131,7 +137,7 @@ export class Executor {
     }
   }
 
-  /** The jobs beyond the replies have not run, and start again. */
+  /** Gives each job its replies. The jobs beyond the replies have not run, and start again. */
   #answer(jobs: readonly Job[], replies: string[]): void {
     for (const { steps, extend, answer } of jobs) {
       if (replies.length > 0) answer(replies.splice(0, steps.length));

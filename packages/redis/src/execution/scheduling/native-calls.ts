@@ -17,7 +17,10 @@ import type { LargeRequests } from './large-requests.ts';
 import type { Request } from '../request.ts';
 import type { TransactionHost } from '../transaction/attempt.ts';
 
-/** Its arguments have stored keys instead of names. Resolves with undefined if it has changed nothing, and a transaction must give the reply. May throw a `ReplyError`. */
+/**
+ * A command as one call of the client. Its arguments have stored keys instead of names. Resolves with undefined if it has changed
+ * nothing, and a transaction must give the reply. May throw a `ReplyError`.
+ */
 type NativeCall = (client: Client, args: Arguments) => Promise<Reply | undefined>;
 
 type Host = TransactionHost & { readonly large: LargeRequests };
@@ -33,7 +36,7 @@ const calls = new Map<string, NativeCall>([
   ]),
 ]);
 
-/** Undefined if the request has no native call. */
+/** Runs the request as a native call. Returns undefined if it has none. */
 export function callNatively(host: Host, request: Request): Promise<Reply | undefined> | undefined {
   const { store } = host;
   const words = request.commands[0];
@@ -66,7 +69,10 @@ function add(client: Client, key: string, delta: bigint): Promise<Reply | undefi
   );
 }
 
-/** It reads nothing, so no writer can starve it. A DEL of ordinary size that no transaction can hold runs in several. */
+/**
+ * Deletes the keys of a DEL, and returns how many existed. It reads nothing, so no writer can starve it. A DEL of ordinary size that
+ * no transaction can hold runs in several.
+ */
 async function removeMany(host: Host, { keys, bytes }: Request): Promise<number> {
   try {
     if (keys.length <= UNDIVIDED_STEPS_MAX && bytes <= BATCH_BYTES_MAX) return await removeAtOnce(host.store, keys);
@@ -111,7 +117,10 @@ async function remove(client: Client, keys: readonly string[]): Promise<number> 
   }
 }
 
-/** Programs delete the result of KEYS with one command, which may be too much for one transaction. */
+/**
+ * Deletes each half of the keys separately. Programs delete the result of KEYS with one command, which may be too much for one
+ * transaction.
+ */
 async function removeInHalves(client: Client, keys: readonly string[]): Promise<number> {
   const half = keys.length >> 1;
   const removed = await remove(client, keys.slice(0, half));

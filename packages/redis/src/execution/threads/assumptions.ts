@@ -23,7 +23,10 @@ export class Assumptions {
     return this.#waits >= WAITS_MAX && this.#areUnforeseen(needs);
   }
 
-  /** Returns false if the run must end. A script that searches for a key that exists would otherwise go on without end. */
+  /**
+   * Assumes that the keys are absent. Returns false if the run must end. A script that searches for a key that exists would
+   * otherwise go on without end.
+   */
   add(needs: readonly string[]): boolean {
     for (const need of needs) this.keys.push(need);
     return this.keys.length <= this.#keysMax;

@@ -15,7 +15,10 @@ import type { Batch, Outcome } from '../run-batch.ts';
 import type { ReadAnswer, ReadRequest, ThreadOutcome, ThreadTask } from './thread-protocol.ts';
 import { HAS_ASSUMED, IS_WAITING, STEP } from './thread-protocol.ts';
 
-/** A tick counts only as far as the process has had CPU time, so that neither a pause nor a busy machine stops a script. */
+/**
+ * The interval at which a running batch is checked. A tick counts only as far as the process has had CPU time, so that neither a
+ * pause nor a busy machine stops a script.
+ */
 const TICK_MS = 50;
 /** The ticks that a batch may wait for reads while other batches wait for it. */
 const WAITING_TICKS_MAX = 3;
@@ -25,7 +28,7 @@ export class BatchThread {
   readonly #shared = new Int32Array(new SharedArrayBuffer(12));
   readonly #gate = new Gate(1, 'slow scripts or transactions');
   #worker: Worker | undefined;
-  /** The running batch, and those that wait. */
+  /** The number of batches that run or wait. */
   #batches = 0;
   #isClosed = false;
 
@@ -33,7 +36,7 @@ export class BatchThread {
     this.#start = start;
   }
 
-  /** Rejects with `busy` if the batch's turn does not come before `deadlineMs`. */
+  /** Runs the batch in the thread. Rejects with `busy` if it gets no slot before `deadlineMs`. */
   async run(account: ClientAccount, batch: Batch, deadlineMs: number, reader: Reader): Promise<Outcome> {
     const outcome = await this.#runInTurn(account, batch, deadlineMs, reader);
     if (outcome.type !== 'assumed') return outcome;
@@ -135,7 +138,7 @@ export class BatchThread {
   }
 }
 
-/** Node.js 20 has no such clock for one thread. */
+/** Returns the CPU time of the process. Node.js 20 has no such clock for one thread. */
 function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;

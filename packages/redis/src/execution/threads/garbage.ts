@@ -7,13 +7,16 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { RESULT_BYTES_MAX } from '../../limits.ts';
 
-/** Above the young generation, which V8 collects cheaply, so that small batches cause no full collection. */
+/**
+ * The least growth that starts a collection. It is above the young generation, which V8 collects cheaply, so that small batches
+ * cause no full collection.
+ */
 const GARBAGE_BYTES_MIN = 8 * 1024 * 1024;
 
 let leastBytes = usedBytes();
 let collect: (() => void) | undefined;
 
-/** To be called between batches. */
+/** Collects the garbage if the heap has grown by `bytesMax`. To be called between batches. */
 export function limitGarbage(bytesMax = RESULT_BYTES_MAX): void {
   const bytes = usedBytes();
   leastBytes = Math.min(leastBytes, bytes);

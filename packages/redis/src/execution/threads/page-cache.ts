@@ -3,7 +3,7 @@ import { LRUCache } from 'lru-cache';
 import type { DraftHost } from '../../data/draft-host.ts';
 
 const ENTRY_BYTES = 256;
-/** Of `redisResultBytesMax`, for each of the three threads. */
+/** The cache's fraction of `redisResultBytesMax`, for each of the three threads. */
 const CACHE_SHARE = 1 / 8;
 
 export function createPageCache(resultBytesMax: number): DraftHost['pageCache'] {

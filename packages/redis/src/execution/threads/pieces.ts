@@ -15,7 +15,10 @@ interface Long {
   readonly isMap: boolean;
 }
 
-/** It looks into objects and short lists. The items of a long list are copied as they are. */
+/**
+ * Turns the long lists and maps of a value into pieces. It looks into objects and short lists. The items of a long list are copied
+ * as they are.
+ */
 export async function pack(value: unknown): Promise<Packed> {
   const isMap = value instanceof Map;
   if ((isMap ? value.size : Array.isArray(value) ? value.length : 0) <= PIECE_ITEMS) return mapFields(value, pack);

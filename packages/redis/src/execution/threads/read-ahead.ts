@@ -45,12 +45,12 @@ export interface Guesser {
 
 const REMEMBERED_MAX = 64;
 const TEMPLATES_MAX = 32;
-/** Only so many leading arguments are looked for in a key. */
+/** The number of leading arguments that are looked for in a key. */
 const ARGUMENTS_MAX = 64;
 const GUESSED_NEEDS_MAX = 8;
 const WINDOW_MIN = 16;
 const WINDOW_MAX = 256;
-/** Other clients may have taken the numbers in between. */
+/** The largest rise between two numbers of one series. Other clients may have taken the numbers in between. */
 const GAP_MAX = 1024;
 
 export class ReadAhead {
@@ -123,7 +123,7 @@ export class ReadAhead {
     return keys;
   }
 
-  /** Rule 2. */
+  /** Returns the keys of rule 2: those with the next numbers. */
   #following(need: string, steps: readonly Step[], index: number, all: Map<string, Series>): string[] {
     const [, head = '', digits, tail = ''] = /^(.*\D|)(\d{1,15})(\D*)$/s.exec(need) ?? [];
     if (digits === undefined) return [];
@@ -141,7 +141,7 @@ export class ReadAhead {
   }
 }
 
-/** Rule 3. A guess takes the same time however long the reply is. */
+/** An index of a long reply's items, for rule 3. A guess takes the same time however long the reply is. */
 class ItemIndex {
   readonly #items: string[];
   readonly #places: Map<string, number>;
@@ -154,7 +154,7 @@ class ItemIndex {
     this.#lengths = [...new Set(this.#items.map(({ length }) => length))].filter(Boolean).sort((a, b) => b - a);
   }
 
-  /** Undefined if the key contains no item. */
+  /** Returns the keys that have the next items in place of this key's; undefined if the key contains no item. */
   withNext(key: string): string[] | undefined {
     for (const length of this.#lengths)
       for (let start = key.length - length; start >= 0; start -= 1) {
@@ -167,7 +167,7 @@ class ItemIndex {
   }
 }
 
-/** Replaces the longest argument in the key, and likewise in the text after it. */
+/** Turns a key into the parts of a template. Replaces the longest argument in the key, and likewise in the text after it. */
 function partsOf(key: string, words: readonly string[], depth: number): Template['parts'] {
   let best = -1;
   for (const [at, word] of words.entries())

@@ -15,9 +15,12 @@ import type { Batch, Ending } from '../run-batch.ts';
 import { runBatch } from '../run-batch.ts';
 
 const TURN_MS_MAX = 20;
-/** Enough for a change of a sorted set, which descends two trees. */
+/** The runs after which a batch moves to the thread. They are enough for a change of a sorted set, which descends two trees. */
 const RUNS_ON_LOOP_MAX = 8;
-/** A command cannot be interrupted, so one that decodes more pages than this runs in the thread. */
+/**
+ * The most reads that a run on the event loop may lack. With more, the batch moves to the thread, because decoding them cannot be
+ * interrupted.
+ */
 const PAGES_ON_LOOP_MAX = 256;
 
 export class Runners {

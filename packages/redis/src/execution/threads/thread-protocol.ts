@@ -10,13 +10,16 @@ export const IS_WAITING = 1;
 export const HAS_ASSUMED = 2;
 
 export interface ThreadTask {
-  /** A large batch and its outcome are packed; see pieces.ts. */
+  /** The batch to run. A large batch and its outcome are packed; see pieces.ts. */
   readonly batch: Batch;
   readonly mayAssume: boolean;
   readonly shared: Int32Array;
 }
 
-/** `outcome` counts only if `keys` and `expected` are absent, and is undefined if the run was stopped. Only `keys` are worth a read. */
+/**
+ * A thread's result. After assumptions, `outcome` counts only if `keys` and `expected` are absent, and is undefined if the run was
+ * stopped. Only `keys` are worth a read.
+ */
 export type ThreadOutcome =
   | Outcome
   | {

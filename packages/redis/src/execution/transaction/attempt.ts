@@ -36,12 +36,12 @@ export interface TransactionHost {
   readonly clock: ServerClock;
 }
 
-/** The request exceeds the ordinary limits, and has written nothing. */
+/** Thrown when the request exceeds the ordinary limits, and has written nothing. */
 export class Oversized extends Error {}
 
 export type Outcome =
   | Exclude<Ending, { type: 'failed' }>
-  /** `reader` has the used keys as they were at a later instant. */
+  /** A conflict. `reader` has the used keys as they were at a later instant. */
   | (Conflict & { readonly type: 'conflict'; readonly reader?: Reader; readonly wasStopped?: boolean })
   /** Rule 5: these steps must run instead. */
   | { readonly type: 'revised'; readonly steps: Step[] };
@@ -70,7 +70,7 @@ export class Attempt {
     if (this.hasManyKeys && !this.#host.runners.limits.isLarge) throw new Oversized();
   }
 
-  /** `expected` are further keys for step 1. Rejects with a `KvorumError` or `Oversized`. */
+  /** Runs the attempt. `expected` are further keys for step 1. Rejects with a `KvorumError` or `Oversized`. */
   async run(expected: readonly string[], deadlineMs: number): Promise<Outcome> {
     const { store, runners, clock } = this.#host;
     const needs = new Set<string>();
@@ -89,7 +89,7 @@ export class Attempt {
     );
   }
 
-  /** Rule 3. */
+  /** Commits the changes, with the version checks of rule 3. */
   async #commit(done: Done, layout: Shape): Promise<Outcome> {
     const { store, runners, residents, metrics } = this.#host;
     const [{ used, changes }, { values, expectedAbsent }] = [done, this.reader];
@@ -117,7 +117,7 @@ export class Attempt {
     return { type: 'conflict', changed, used, written };
   }
 
-  /** Rule 4. */
+  /** Confirms the reads of an ending that commits nothing (rule 4). */
   async #validate(ending: Ending): Promise<Outcome> {
     const { reader } = this;
     // To confirm such a refusal would take as long as the attempt.
@@ -140,7 +140,7 @@ export class Attempt {
     return ending;
   }
 
-  /** Rule 5. */
+  /** Returns the steps that must run instead, if rule 5 forbids this commit. */
   #revise({ filled }: Done): Outcome | undefined {
     const [steps, { blocked }] = [this.#steps, this.#host.store.services];
     if (steps.some(isWithdrawn))
@@ -150,7 +150,10 @@ export class Attempt {
   }
 }
 
-/** An outage is no consequence of what was read. Any other refusal may stem from values that never existed together. */
+/**
+ * Turns a refusal into an ending to validate, because it may stem from values that never existed together. Rethrows other errors,
+ * such as an outage.
+ */
 function asFailure(cause: unknown): Ending {
   if (!(cause instanceof KvorumError) || cause.outcome !== 'not-applied') throw cause;
   if (!['too-large', 'forbidden', 'bad-request'].includes(cause.code)) throw cause;

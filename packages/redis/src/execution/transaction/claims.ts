@@ -27,7 +27,10 @@ export interface Conflict {
   readonly written: readonly string[] | undefined;
 }
 
-/** Scripts that conflict on fewer keys, such as transfers between accounts, can mostly run in parallel. */
+/**
+ * The number of conflicting keys from which scripts take the script lock. Those with fewer, such as transfers between accounts, can
+ * mostly run in parallel.
+ */
 const LOCKING_KEYS_MIN = 3;
 /** How many keys of each request `sharedKeysOf` looks at. */
 const SAMPLED_KEYS = 4096;
@@ -59,7 +62,10 @@ export class Claims {
     return this.lock.isDue || (this.reservation.isWanted && !this.#isReserved);
   }
 
-  /** Rule 5. A WATCH would break during a wait for the keys, so it needs a gap. */
+  /**
+   * Whether the commit yields to other reservations (rule 5). A WATCH would break during a wait for the keys, so it needs a
+   * reservation gap.
+   */
   get mayYield(): boolean {
     return !this.#mustProlong && this.#readOnlyStreak === 0 && !isWatchedOnly(this.#steps);
   }
@@ -112,7 +118,7 @@ export class Claims {
     this.lock.end();
   }
 
-  /** Rule 2. */
+  /** Returns the keys to reserve after the conflict (rule 2), and notes the hot ones. */
   #keysAfter({ changed, used, written }: Conflict): readonly string[] {
     if (this.#hasManyKeys()) return [...sharedKeysOf(this.#steps), ...changed];
     // The rival has yet to learn of the script lock. One reserved key makes it conflict, and so learn.

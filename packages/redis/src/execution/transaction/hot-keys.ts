@@ -6,7 +6,7 @@
 import { LRUCache } from 'lru-cache';
 
 const KEYS_MAX = 256;
-/** After so many, a batch finds out whether the key is still contended. */
+/** The number of batches that reserve a hot key. The next one finds out whether it is still contended. */
 const BATCHES = 32;
 
 export class HotKeys {

@@ -19,7 +19,10 @@ interface Whole {
   readonly version: Version;
 }
 
-/** `changes` are those that the request could not commit. Returns whether a collection has moved, so that the request may fit now. */
+/**
+ * Moves the collections that make a request too large. `changes` are those that the request could not commit. Returns whether a
+ * collection has moved, so that the request may fit now.
+ */
 export async function pageOut(
   store: Store,
   reads: Reads,
@@ -48,7 +51,10 @@ export async function pageOut(
   return hasMoved;
 }
 
-/** A move ends a collection's history, so only those move that are too much to read, or without which the writes fit. */
+/**
+ * Returns the collections to move. A move ends a collection's history, so only those move that are too much to read, or without
+ * which the writes fit.
+ */
 function obstaclesIn(reads: Reads, changes: readonly Change[], budgetBytes: number): Whole[] {
   const whole = [...reads].flatMap(([key, stored]) =>
     stored && !isHiddenKey(key) && largeCollectionIn(stored.value) ? [{ key, ...stored }] : [],

@@ -13,7 +13,7 @@ import { checkResultBytes } from '../../resp/encode-reply.ts';
 /** Reports the size of the reads so far. If it throws, the work must end with that error, and must not have written. */
 export type Hold = (bytes: number) => void;
 
-/** At the default budget. */
+/** `readsAtOnce` at the default budget. */
 const READS_AT_ONCE = 512;
 const SMALL_BYTES_MAX = 64 * 1024;
 const EXCEEDED = new KvorumError('busy', 'large requests of other connections keep this node busy');
@@ -23,7 +23,7 @@ export class ReadBudget {
   readonly #gate = new Gate(1, 'large requests');
   #bytes = 0;
 
-  /** `bytesMax` bounds all transactions together, and also the one that has waited for its turn. */
+  /** `bytesMax` bounds all transactions together, and also the one that starts again alone. */
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
   }
@@ -33,7 +33,7 @@ export class ReadBudget {
     return Math.ceil(READS_AT_ONCE * Math.min(1, this.bytesMax / RESULT_BYTES_MAX));
   }
 
-  /** Rejects with `busy` if the work has to wait beyond `deadlineMs`. */
+  /** Runs the work within the budget. Rejects with `busy` if the work has to wait beyond `deadlineMs`. */
   run<Result>(account: ClientAccount, deadlineMs: number, work: (hold: Hold) => Promise<Result>): Promise<Result> {
     return this.#runWithin(this.bytesMax, work).catch((cause: unknown) => {
       if (cause !== EXCEEDED) throw cause;

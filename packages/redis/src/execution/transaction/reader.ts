@@ -20,7 +20,10 @@ import { READ_BYTES } from './store.ts';
 
 /** How much longer than its own reads a script waits for the guessed ones. */
 const GUESS_WAIT_MS = 20;
-/** Guesses are dropped beyond this share of the budget, so that they fail no request. One with many keys would be too slow without them. */
+/**
+ * The fraction of the budget beyond which guesses are dropped, so that they fail no request. One with many keys would be too slow
+ * without them.
+ */
 const GUESS_SHARE = 1 / 2;
 const MANY_KEYS = 4096;
 
@@ -30,9 +33,9 @@ export class Reader {
   readonly arrived: string[] = [];
   /** The keys that count as absent without having been read. */
   readonly expectedAbsent = new Set<string>();
-  /** A page was not the one that its parent names. */
+  /** Whether a page was not the one that its parent names. */
   hasStalePage = false;
-  /** Only one run may assume that keys are absent, so that wrong assumptions cost one run at most. */
+  /** Whether the next run may assume that keys are absent. Wrong assumptions may cost one run at most. */
   mayAssume = true;
   /** Whether any TTL was read. */
   hasReadTtls: boolean;
@@ -49,7 +52,7 @@ export class Reader {
   readonly #records = new Map<string, RecordRead | undefined>();
   readonly #loading = new Map<string, Promise<void>>();
   readonly #tables: Tables = new Map();
-  /** These keys were read at one instant. */
+  /** The keys that were read at one instant. */
   #instant: ReadonlySet<string> | undefined;
   #bytes = 0;
 

@@ -11,7 +11,7 @@ import { isPageOrMessage } from '../../data/names.ts';
 
 export interface Resident {
   readonly owner: object;
-  /** Undefined for an absent key. */
+  /** The key's value and version; undefined for an absent key. */
   readonly stored: Stored | undefined;
 }
 

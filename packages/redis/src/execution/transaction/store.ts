@@ -33,7 +33,7 @@ export class Store {
   readonly budget: ReadBudget;
   readonly parts: TransactionParts;
   readonly services: Services;
-  /** The nodes cannot tell this caller's connections apart, so they take turns here at the commands that read many keys. */
+  /** The gates of the commands that read many keys. The nodes cannot tell this caller's connections apart, so those wait for slots here. */
   readonly listings = {
     dbsize: new Gate(LISTINGS_MAX, 'DBSIZE commands'),
     keys: new Gate(LISTINGS_MAX, 'KEYS commands'),
@@ -53,12 +53,12 @@ export class Store {
     this.parts = transactionPartsOf(client);
   }
 
-  /** Each key at some time during the call. Rejects with `too-large`. */
+  /** Reads each key at some time during the call. Rejects with `too-large`. */
   read(keys: readonly string[], hold: Hold): Promise<RecordRead[]> {
     return this.#read(keys.map(toBytes), false, hold);
   }
 
-  /** All keys at one instant. `earlier` has a read of each key, which saves a round. */
+  /** Reads all keys at one instant. `earlier` has a read of each key, which saves a round. */
   snapshot(
     keys: readonly string[],
     earlier: RecordRead[] | undefined,
@@ -89,7 +89,10 @@ export class Store {
     return encodeItems(names);
   }
 
-  /** Returns the keys that do not have these versions, or all of them if the commit has yielded. If there is one, nothing has changed. */
+  /**
+   * Commits the changes if the checks hold. Returns the keys that do not have these versions, or all of them if the commit has
+   * yielded. If there is one, nothing has changed.
+   */
   async commit(
     versions: readonly (readonly [string, Version])[],
     changes: readonly Change[],
@@ -155,13 +158,16 @@ export class Store {
   }
 }
 
-/** A token that is limited to prefixes may use the patterns that begin with one. No name of database 0 is hidden. */
+/**
+ * Returns the prefix to list for a pattern. A token that is limited to prefixes may use the patterns that begin with one. No name of
+ * database 0 is hidden.
+ */
 export function listedPrefix(database: number, { prefix }: Glob): Buffer {
   if (database === 0 && isHiddenKey(prefix)) return toBytes(prefix.slice(0, 1));
   return toBytes((databasePrefix(database) + prefix).slice(0, KEY_BYTES_MAX));
 }
 
-/** Only a transaction that names a hidden key gets the larger limits. So one that may need them checks a hidden key that is absent. */
+/** Returns a check of an absent hidden key if the transaction may need the larger limits. Only one that names a hidden key gets them. */
 function largeMarker(checks: number, changes: readonly Change[], layout: Shape): [string, Version][] {
   const bytes = changes.reduce((sum, each) => sum + 2 * each.key.length + ('value' in each ? each.value.length : 0), 0);
   const isLarge = Math.max(checks, changes.length) > BATCH_KEYS_MAX || bytes + checks * KEY_BYTES_MAX > BATCH_BYTES_MAX;
@@ -173,7 +179,7 @@ function hasShortTtl(change: Change): boolean {
   return 'ttl' in change && typeof change.ttl === 'number' && change.ttl < KEY_TTL_MS_MIN;
 }
 
-/** Short TTLs need cluster version 4. A node of release 0.3 takes them for invalid. */
+/** Whether the error may be the refusal of a short TTL. Short TTLs need cluster version 4. A node of release 0.3 takes them for invalid. */
 function mayRefuseShortTtl(cause: unknown): boolean {
   if (!(cause instanceof KvorumError) || cause.outcome !== 'not-applied') return false;
   return cause.code === 'unsupported-version' || cause.code === 'bad-request';

@@ -130,7 +130,7 @@ class Transaction {
     this.#steps.push(...this.#given.slice(this.#steps.length));
   }
 
-  /** Rule 1. Few scripts look at a TTL, so they read one only when they ask for it. */
+  /** Creates the reader of an attempt (rule 1). Few scripts look at a TTL, so they read one only when they ask for it. */
   #newReader(isContended: boolean): Reader {
     const [{ store, residents }, { isLarge }, isScript] = [this.#host, this.#limits, hasScript(this.#steps)];
     const withTtl = !isLarge && !isScript && hasCommand(this.#steps, (name) => !WITHOUT_TTL.test(name));
@@ -143,7 +143,7 @@ class Transaction {
     return done;
   }
 
-  /** Rule 2. */
+  /** Records the conflict, and returns whether another attempt follows (rule 2). */
   #mayRepeatAfter(conflict: Conflict, conflicts: number): boolean {
     for (const key of conflict.changed) this.#host.residents.drop(key);
     // A stopped script has used up much of the time.
@@ -153,7 +153,7 @@ class Transaction {
     return this.#claims.onConflict(conflict, hasTime, !this.#limits.isLarge);
   }
 
-  /** Rule 3. */
+  /** Replaces a stopped step with its error reply (rule 3). */
   #failStep(index: number, reason: string): void {
     this.#host.metrics.stopped.add(1);
     this.#restartDeadline();
@@ -163,7 +163,7 @@ class Transaction {
     );
   }
 
-  /** Rule 5. Rethrows any other failure. */
+  /** Moves the collections of a request that is too large into pages (rule 5). Rethrows any other failure. */
   async #makeSmaller(attempt: Attempt, cause: unknown): Promise<Outcome> {
     let steps = this.#steps;
     const isTooLarge = cause instanceof KvorumError && cause.code === 'too-large' && cause.outcome === 'not-applied';
@@ -182,7 +182,7 @@ class Transaction {
     return { type: 'revised', steps };
   }
 
-  /** Rule 6. A value or a reply that is too large stays so. */
+  /** Whether the limits of a large request could help (rule 6). A value or a reply that is too large stays so. */
   #mayFitAsLarge({ hasManyKeys, changes }: Attempt, { detail }: KvorumError): boolean {
     const writesMany = hasManyKeys && this.#steps.some((step) => isRequest(step) && step.writes);
     return !this.#limits.isLarge && (detail.startsWith(TOO_MANY_KEYS) || changes.length > 0 || writesMany);
@@ -193,7 +193,7 @@ class Transaction {
   }
 }
 
-/** Throws `too-large`, so that such a request reads nothing before its refusal. */
+/** Throws `too-large` if a request names too many keys, so that it reads nothing before its refusal. */
 async function checkNamedKeys(steps: readonly Step[], keysMax: number): Promise<void> {
   for (const { keys } of steps.filter(isRequest)) {
     const distinct = new Set<string>();
