@@ -6,7 +6,7 @@ import { copyFileSync, existsSync } from 'node:fs';
 import path from 'node:path';
 
 const { npm_command: command, npm_config_global: global, npm_config_install_links: installLinks } = process.env;
-/** For an install from git, npm installs a temporary clone and then packs it. Its name is an internal of npm. */
+/** Whether this is the temporary clone that npm packs for an install from git. Its name is an internal of npm. */
 const isTemporaryClone = /^git-clone\w{6}$/.test(path.basename(process.cwd()));
 const isBuilt = existsSync('packages/kvorum/bundle/LICENSES');
 

@@ -11,7 +11,7 @@ const OPTIONS = { compress: false, mangle: { keepNames: true }, codegen: { remov
 /** The scripts that every write passes. */
 const HOT = /^(?:server-(?:node|server)-|tree-thread)/;
 
-/** Leaves subdirectories alone. */
+/** Shrinks the scripts of a directory, but not those of its subdirectories. */
 export function compactScripts(directory) {
   const names = readdirSync(directory).filter((each) => /\.c?js$/.test(each));
   for (const [place, name] of names.entries()) {

@@ -4,7 +4,7 @@
  */
 import { parseSync, Visitor } from 'rolldown/utils';
 
-/** `tag` keeps the names apart from those of a base class in another script. */
+/** Returns the code with plain members. `tag` keeps the names apart from those of a base class in another script. */
 export function withPlainMembers(code, tag) {
   const { program, errors } = parseSync('script.cjs', code);
   if (errors.length > 0) throw new AggregateError(errors, 'cannot parse a bundled script');

@@ -50,8 +50,8 @@ export async function bundleProgram(dir) {
 }
 
 /**
- * A cache holds a file's top-level code and spares V8 the parsing. Functions are compiled at their first call, because their
- * bytecode would make the caches four times as large. Worker threads take no cache.
+ * Writes the code caches of the program's scripts. A cache holds a file's top-level code and spares V8 the parsing. Functions are
+ * compiled at their first call, because their bytecode would make the caches four times as large. Worker threads take no cache.
  */
 export function cacheProgram(dir) {
   const names = readdirSync(dir).filter((name) => /^(?:main|server)\b.*\.cjs$/.test(name));

@@ -36,7 +36,10 @@ async function bundleThread(source, file, plugins = []) {
   return chunk;
 }
 
-/** Every test run bundles the threads. Servers may be reading the file, and a new timestamp would make the next build replace all bundles. */
+/**
+ * Writes the file only if its text differs. Every test run bundles the threads. Servers may be reading the file, and a new timestamp
+ * would make the next build replace all bundles.
+ */
 function writeIfChanged(file, text) {
   if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
   mkdirSync(path.dirname(file), { recursive: true });

@@ -7,7 +7,7 @@
 /** Each piece is twice as large as the one before, up to the largest. */
 const PIECE_BYTES_MIN = 512;
 const PIECE_BYTES_MAX = 64 * 1024;
-/** By default, a longer array gets a buffer of its own. */
+/** The default length beyond which an array gets a buffer of its own. */
 export const ARENA_BYTES_MAX = 4000;
 
 export class Arena {

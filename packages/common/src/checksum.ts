@@ -9,7 +9,10 @@ const NATIVE_BYTES_MIN = 256;
 
 let native: ((bytes: Uint8Array) => number) | undefined;
 
-/** `implementation` must compute the same function, as `crc32` of node:zlib does. Undefined restores the built-in one. @internal */
+/**
+ * Installs a faster checksum. `implementation` must compute the same function, as `crc32` of node:zlib does. Undefined restores the
+ * built-in one. @internal
+ */
 export function useNativeCrc32(implementation: ((bytes: Uint8Array) => number) | undefined): void {
   native = implementation;
 }

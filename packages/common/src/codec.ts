@@ -6,7 +6,7 @@
  */
 import type { Arena } from './arena.ts';
 
-/** Every JavaScript runtime has these deterministic classes, but the ES2023 library lacks their types. */
+/** The text codecs. Every JavaScript runtime has these deterministic classes, but the ES2023 library lacks their types. */
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 declare const TextDecoder: new (
   label: string,
@@ -16,7 +16,7 @@ declare const TextDecoder: new (
 const utf8Encoder = new TextEncoder();
 const utf8Decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Text up to this length is faster to encode byte by byte, because each call of TextEncoder takes at least a microsecond. */
+/** The length up to which text is faster to encode byte by byte, because each call of TextEncoder takes at least a microsecond. */
 const SHORT = 32;
 
 export function encodeUtf8(text: string): Uint8Array {
@@ -58,7 +58,7 @@ export class OtherFormat extends DecodeError {
 }
 
 const SCRATCH_BYTES_MIN = 4096;
-/** A larger buffer is not reused. */
+/** The size of the largest buffer that is reused. */
 const SCRATCH_BYTES_KEPT = 1024 * 1024;
 const SCRATCHES_KEPT = 32;
 /** The size of all spares in one thread. */
@@ -77,7 +77,7 @@ function takeScratch(): Uint8Array {
   return spare;
 }
 
-/** The spares that have been unused the longest make room. */
+/** Keeps a buffer for reuse. The spares that have been unused the longest make room. */
 function keepScratch(bytes: Uint8Array): void {
   if (bytes.length > SCRATCH_BYTES_KEPT || spares.length === SCRATCHES_KEPT) return;
   spares.push(bytes);

@@ -114,10 +114,10 @@ export const errorCodes = Object.keys(facts) as ErrorCode[];
 
 /** The start of the message of a `too-large` error that is due to disk space. A separate code would break older clients. @internal */
 export const DISK_REFUSAL = 'not enough disk space';
-/** The same for a quota. @internal */
+/** Like `DISK_REFUSAL`, for a full quota. @internal */
 export const QUOTA_REFUSAL = 'quota exceeded';
 
-/** The one place that reads these refusals from a server's message. @internal */
+/** Whether the error is due to disk space or a quota. This is the one place that reads these refusals from a server's message. @internal */
 export function isSpaceRefusal({ code, message }: KvorumError): boolean {
   return code === 'too-large' && (message.startsWith(DISK_REFUSAL) || message.startsWith(QUOTA_REFUSAL));
 }
@@ -146,7 +146,7 @@ export class KvorumError extends Error {
   declare readonly operation?: string;
   /** The key, prefix or lock name of that call: text, unless its bytes are not UTF-8. */
   declare readonly key?: string | Uint8Array;
-  /** Not enumerable. @internal */
+  /** Why the operation is `unavailable`. Not enumerable. @internal */
   declare readonly symptom?: Symptom;
 
   constructor(code: ErrorCode, message: string, options: KvorumErrorOptions = {}) {

@@ -17,7 +17,7 @@ export const SINCE = {
   diskReports: 3,
   distributedTransactions: 3,
   expiryLimits: 3,
-  /** The stamps of entries, and the authors of commands. */
+  /** The headers of entries, and the authors of commands. */
   history: 3,
   leaseFeed: 3,
   /** The listing of locks, and the labels of their claims. */

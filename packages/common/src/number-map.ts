@@ -6,7 +6,7 @@
  * values themselves, so this class uses sorted arrays.
  */
 
-/** The arrays are compacted when their empty slots outnumber the live entries by more than this. */
+/** The excess of empty slots over live entries beyond which the arrays are compacted. */
 const OPEN_MAX = 16;
 
 export class NumberMap<Value extends object> {

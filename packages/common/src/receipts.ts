@@ -22,7 +22,10 @@ export interface ReceiptSocket {
   on(event: 'pong', listener: (payload: Uint8Array) => void): unknown;
 }
 
-/** Sends nothing while the socket has a backlog, whose bytes show progress anyway. So a peer that does not read costs no memory. @internal */
+/**
+ * Sends a pong as a receipt. Sends nothing while the socket has a backlog, whose bytes show progress anyway. So a peer that does not
+ * read costs no memory. @internal
+ */
 export function sendReceipt(socket: ReceiptSocket, payload?: string): void {
   if (socket.bufferedAmount === 0) socket.pong(payload);
 }

@@ -13,7 +13,7 @@ export type Encoding = 'UTF-8' | 'UTF-16LE' | 'UTF-16BE';
 /** The input as a whole is in an encoding that is not supported. */
 export class UnsupportedEncoding extends Error {}
 
-/** The decoder yields a lone surrogate for bytes that it cannot decode. Unlike U+FFFD, no valid text contains one. */
+/** Matches the lone surrogates that the decoder yields for bytes that it cannot decode. Unlike U+FFFD, no valid text contains one. */
 const MALFORMED = /\p{Surrogate}/gu;
 const SIGNATURE_BYTES = 4;
 

@@ -35,7 +35,7 @@ export function settingsWith(changes: { limits?: Partial<Limits>; timings?: Part
 
 /** The allowance for a message's fields other than its values or entries. */
 const MESSAGE_HEAD_BYTES = 64 * 1024;
-/** Any message must fit into a frame that is half full. */
+/** The size of the largest message, which must fit into a frame that is half full. */
 const MESSAGE_BYTES_MAX = FRAME_BYTES_MAX / 2 - MESSAGE_HEAD_BYTES;
 /** The allowance for a command's fields other than its key and values. */
 const COMMAND_HEAD_BYTES = 64;

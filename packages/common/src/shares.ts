@@ -14,8 +14,8 @@
 export type Holder = readonly string[];
 
 /**
- * Bytes in flight cannot be taken back. So a claimant below its share may exceed their limit by up to this factor, while the largest holder
- * is refused and drains.
+ * The factor by which a claimant below its share may exceed a limit on bytes in flight. Those cannot be taken back, so the largest
+ * holder is refused and drains.
  */
 const OVERDRAFT = 1.25;
 
@@ -57,7 +57,7 @@ export class Shares<Item> {
     return this.#root.amount;
   }
 
-  /** Replaces an earlier entry of the item. */
+  /** Sets the item's holder and amount, in place of any earlier ones. */
   set(item: Item, holder: Holder, amount = 1): void {
     this.delete(item);
     this.#entries.set(item, { holder, amount });
@@ -84,7 +84,7 @@ export class Shares<Item> {
     }
   }
 
-  /** Removes and returns the oldest item of the holder that has the least in `used`, level by level. Equal holders take turns. */
+  /** Removes and returns the oldest item of the holder that has the least in `used`, level by level. Equal holders alternate. */
   takeLeast<Use>(used: Shares<Use>): Item | undefined {
     let share = this.#root;
     let usage: Share<Use> | undefined = used.#root;
@@ -150,7 +150,7 @@ export class Shares<Item> {
     return undefined;
   }
 
-  /** Returns the holder's leaf. */
+  /** Adds the amount and the count along the holder's path, and returns its leaf. */
   #change(holder: Holder, amount: number, count: number): Share<Item> {
     let share = this.#root;
     share.amount += amount;

@@ -5,7 +5,10 @@
  */
 import { ARENA_BYTES_MAX } from './arena.ts';
 
-/** A longer message is not worth copying. It has a buffer of its own, so it retains no other memory while it waits for a slow reader. @internal */
+/**
+ * The size of the longest message that is worth copying. A longer one has a buffer of its own, so it retains no other memory while
+ * it waits for a slow reader. @internal
+ */
 export const SHORT_MESSAGE_BYTES_MAX = ARENA_BYTES_MAX;
 
 const FINAL_BINARY = 0x82;

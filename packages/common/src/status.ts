@@ -67,9 +67,9 @@ export type NodeStatus = {
   readonly transactionAttempts?: TransactionAttempts;
   /** The faults that the node foresees, each as a sentence with its remedy. Absent before 0.4.0. */
   readonly warnings?: readonly string[];
-  /** Absent until the node has seen a purge, unless it hosts no data group. */
+  /** The progress in erasing purged values. Absent until the node has seen a purge, unless it hosts no data group. */
   readonly erasure?: ErasureStatus | undefined;
-  /** Absent if the cluster has no quota. */
+  /** The quotas with their use. Absent if the cluster has no quota. */
   readonly quotas?: readonly QuotaStatus[] | undefined;
   readonly vitals?: Vitals;
   readonly events?: readonly (StatusEvent & { readonly ageMs: number })[];
@@ -79,11 +79,11 @@ export type NodeStatus = {
 export interface ErasureStatus {
   /** For each group, the revision up to which the node has erased the values of purges. */
   readonly groups: readonly { readonly group: GroupId; readonly erasedThrough: number }[];
-  /** The files still hold replicas that have moved away. */
+  /** Whether the files still hold replicas that have moved away. */
   readonly hasFormerReplicas: boolean;
-  /** The last attempt found too little disk space. */
+  /** Whether the last attempt found too little disk space. */
   readonly lacksSpace: boolean;
-  /** The erasure cannot go on until one of the `readers` ends. */
+  /** Whether the erasure cannot go on until one of the `readers` ends. */
   readonly isBlocked: boolean;
   /** The open cluster snapshots, exports and transfers that keep the old files open. */
   readonly readers: readonly string[];

@@ -9,7 +9,7 @@ import type { ClientRow, ClientsView } from './view/clients-view.ts';
 const ROWS_MAX = 10;
 const TIMEOUT_MS = 3000;
 
-/** `client` acts as the viewer. @internal */
+/** Lists the busiest clients of all nodes. `client` acts as the viewer. @internal */
 export async function busiestClients(client: Client): Promise<ClientsView> {
   const nodes = await clientsOf(client, {}, { timeoutMs: TIMEOUT_MS });
   const rows = nodes.flatMap(({ node, groups }) => groups.map((group) => ({ node, ...group })));

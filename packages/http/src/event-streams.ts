@@ -33,9 +33,12 @@ export interface EventSource {
   idleId(): string;
 }
 
-/** While memory is short, a reader of the largest holder is disconnected if it leaves an event unread for this long. */
+/** How long a reader of the largest holder may leave an event unread while memory is short. It is then disconnected. */
 const SLOW_AFTER_MS = 1000;
-/** All streams together build one such event per turn of the event loop. Long turns would delay the WAL, which needs several. */
+/**
+ * The size from which an event is large. All streams together build one such event per turn of the event loop. Long turns would
+ * delay the WAL, which needs several.
+ */
 const LARGE_EVENT_BYTES = 64 * 1024;
 /** JSON escapes CR and LF. Some line readers, such as Python's `splitlines`, also break at these. */
 const UNICODE_LINE_BREAKS = /[\u0085\u2028\u2029]/g;
@@ -124,7 +127,10 @@ export class EventStreams {
     }
   }
 
-  /** A caller below its share may exceed the budget. Beyond its overdraft, the largest holder loses streams. */
+  /**
+   * Returns whether the caller may buffer an event now. A caller below its share may exceed the budget. Beyond its overdraft, the
+   * largest holder loses streams.
+   */
   #makeRoom({ account: { holder } }: Call, bytes: number): boolean {
     while (this.#unsent.total > this.#settings.limits.httpBufferedBytesMax * this.#unsent.overdraft(holder, bytes)) {
       const [victim] = this.#unsent.yielding(holder, bytes);

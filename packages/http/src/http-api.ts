@@ -27,7 +27,10 @@ import { apiRoutes } from './routes/index.ts';
 import { reconnectReply } from './routes/watch.ts';
 import { hasBody, Uploads } from './uploads.ts';
 
-/** For a token, an address and a name that run no request of a kind. They decrease, so that one token cannot take them all. */
+/**
+ * The spare slots for a token, an address and a name that run no request of a kind. They decrease, so that one token cannot take
+ * them all.
+ */
 const SPARE_PLACES = [3, 2, 1];
 
 /** @internal */
@@ -43,7 +46,7 @@ export interface HttpApiOptions {
 }
 
 const NO_QUERY = {};
-/** Stands for the callers of public routes, and for those that are refused. */
+/** The account of the callers of public routes, and of those that are refused. */
 const STRANGER = unlistedAccount(['']);
 const CLOSING: Refusal = { status: 503, reason: 'this node is shutting down; use another node' };
 

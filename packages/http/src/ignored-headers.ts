@@ -19,7 +19,7 @@ const REMEDIES: Partial<Record<Risk, string>> = {
   dryRun: 'the request would be executed as it is',
 };
 
-/** A repeated PUT or DELETE changes nothing more, and a deleted key has no lifetime. */
+/** The risks of an ignored header, by method. A repeated PUT or DELETE changes nothing more, and a deleted key has no lifetime. */
 const RISKS: Record<string, readonly Risk[]> = {
   PUT: ['comparison', 'existence', 'guard', 'dryRun', 'lifetime'],
   POST: ['comparison', 'existence', 'guard', 'dryRun', 'lifetime', 'repeat'],
@@ -29,7 +29,7 @@ const RISKS: Record<string, readonly Risk[]> = {
 /** The query parameter that stands for each option of the library. */
 const PARAMETERS: Partial<Record<string, string>> = { ttlMs: 'ttl', keepTtl: 'keepTtl', lease: 'lease', guard: 'lock' };
 
-/** Only these names are looked at. `Expires` is about caches (RFC 9111), and `ETag` is no precondition. */
+/** The header names that are examined. `Expires` is about caches (RFC 9111), and `ETag` is no precondition. */
 const SUSPECT =
   /^(?:x-)?(?:kvorum-)?(if(?:-.*)?|cas|expected-.*|overwrite|(?:keep-?)?ttl.*|expir.*|lease.*|lock(?:-.*)?|guard|fenc.*|idempoten.*|(?:http-)?method(?:-override)?|dry-?run)$/;
 

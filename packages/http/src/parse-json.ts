@@ -25,7 +25,7 @@ export function parseJson(bytes: Uint8Array): unknown {
   return parsed;
 }
 
-/** The last value of a repeated field counts, as in `JSON.parse`, unless that would drop checks or operations. */
+/** Throws if a repeated field would drop checks or operations. Otherwise its last value counts, as in `JSON.parse`. */
 function refuseDroppedLists(bytes: Uint8Array, lists: readonly Span[], parsed: unknown): void {
   const kept = Object.values(Object(parsed) as object).filter((value) => Array.isArray(value));
   if (lists.length <= kept.length) return;

@@ -38,7 +38,7 @@ export class Uploads {
     this.#rateMin = { bytes: limits.transferBytesMin, periodMs: timings.httpTransferMsMax };
   }
 
-  /** `release` must follow. */
+  /** Reads a request's body. `release` must follow. */
   read(
     request: IncomingMessage,
     response: ServerResponse,
@@ -108,7 +108,10 @@ export class Uploads {
     if (upload !== undefined) this.#hold(upload, 0);
   }
 
-  /** When the budget is spent, the largest holder loses its unfinished uploads to a caller that is below its share. */
+  /**
+   * Raises the bytes that an upload holds, and returns whether it could. When the budget is spent, the largest holder loses its
+   * unfinished uploads to a caller that is below its share.
+   */
   #grow(upload: Upload, bytes: number): boolean {
     const { response, account } = upload;
     const added = bytes - upload.bytes;

@@ -24,7 +24,7 @@ export const HOST = '127.0.0.1';
 /** Where clients look first; other ports are used where these are taken. */
 export const FIRST_PORT = 45678;
 export const PORT_MAX = 65535;
-/** For each step of the start. A step takes a second on an idle machine, and ten times as long on a busy one. */
+/** The timeout for each step of the start. A step takes a second on an idle machine, and ten times as long on a busy one. */
 const STEP_TIMEOUT_MS = 60_000;
 const MIGRATION_CALL_TIMEOUT_MS = 60_000;
 const LOOK_MS = 25;

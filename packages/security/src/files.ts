@@ -67,7 +67,7 @@ function makeFolder(folder: string): void {
   syncFolder(parent);
 }
 
-/** Windows, some file systems, and a folder that this user may not read do not allow an fsync. */
+/** The error codes of an fsync that is not possible: on Windows, on some file systems, and in a folder that this user may not read. */
 const CANNOT_SYNC = ['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP', 'ENOSYS', 'EBADF'];
 
 function syncFolder(folder: string): void {

@@ -13,7 +13,7 @@ import { run, TIMEOUT_MS, withServer } from './program.ts';
 
 const POLL_MS = 50;
 const AS_JSON = ['--json', '--timeout', `${TIMEOUT_MS}`];
-/** A change that involves a suspected node is refused, so a busy machine must cause no suspicion. */
+/** The flags that keep a busy machine from causing a suspicion, because a change that involves a suspected node is refused. */
 const PATIENT = ['--election-timeout', '5s'];
 
 /** Results that the examples of the command table do not produce. Starts on an empty cluster. */
@@ -128,7 +128,7 @@ async function healthy(address: string): Promise<void> {
   while (!(await fetch(`http://${address}/healthz`, { method: 'HEAD' })).ok) await setTimeout(POLL_MS);
 }
 
-/** A node reports the clock offset of a peer only after the answer to its first probe. Bounded by the lifetime of the server. */
+/** Waits until the node reports the clock offset of a peer, which takes one exchange with it. Bounded by the lifetime of the server. */
 async function clockMeasured(address: string): Promise<void> {
   while (!(await (await fetch(`http://${address}/status`)).text()).includes('"clockOffsetMs"'))
     await setTimeout(POLL_MS);

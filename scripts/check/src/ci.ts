@@ -9,17 +9,20 @@ import { installAdvice, missingOf } from './programs.ts';
 import type { Result, Step } from './step.ts';
 import { print, runStep, summaryOf } from './step.ts';
 
-/** The linters make much short-lived garbage. A step that builds or runs the program must not get this: V8 rejects a code cache made with other flags. */
+/**
+ * The environment of the linters, which make much short-lived garbage. A step that builds or runs the program must not get it: V8
+ * rejects a code cache made with other flags.
+ */
 const LARGE_YOUNG_GENERATION = { NODE_OPTIONS: `--max-semi-space-size=64 ${process.env['NODE_OPTIONS'] ?? ''}` };
 const SCENARIOS = 'chaos-3,chaos-5,chaos-limits,chaos-quotas,chaos-coordination,chaos-transactions,aimed-3,power-3';
 
-/** These start real servers, which have timeouts. */
+/** The steps that start real servers, which have timeouts. */
 const WITH_SERVERS: readonly Step[] = [
   { name: 'tests of CI', script: ['test:ci'] },
   // With this variable, each of the step's many processes would parse all root certificates.
   { name: 'API', script: ['check:api'], env: { NODE_EXTRA_CA_CERTS: undefined } },
 ];
-/** These two lanes only compute, so they run at low priority and cannot starve the servers. */
+/** The first of two lanes that only compute. They run at low priority, so they cannot starve the servers. */
 const LINTING: readonly Step[] = [{ name: 'ESLint', script: ['lint:code'], env: LARGE_YOUNG_GENERATION }];
 const COMPUTING: readonly Step[] = [
   { name: 'format', script: ['lint:format'], env: LARGE_YOUNG_GENERATION },

@@ -9,7 +9,7 @@ export interface Part extends Step {
 
 interface TestPart extends Omit<Part, 'script'> {
   readonly pattern: RegExp;
-  /** The part is divided into so many, numbered from 1, which take its files in turn. */
+  /** The number of shards, numbered from 1, among which the part's files are dealt out. */
   readonly shards?: number;
 }
 
@@ -54,7 +54,7 @@ const OTHER_PARTS: readonly Part[] = [
   { name: 'mutants', summary: 'the mutants that need no long search', script: ['mutants'], needs: [] },
 ];
 
-/** `files` are the paths of all test files from the root, with forward slashes. */
+/** Assigns the test files to the parts. `files` are the paths of all test files from the root, with forward slashes. */
 export function partsOf(files: readonly string[]): Part[] {
   const ofTests = TEST_PARTS.flatMap((part) => {
     const { name, summary, needs, shards = 1 } = part;

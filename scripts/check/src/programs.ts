@@ -23,7 +23,7 @@ const PROBES = {
   strace: ['strace', '-V'],
 } as const;
 
-/** Debian installs the proxies in /usr/sbin, where their tests also look. */
+/** The environment of those commands. Debian installs the proxies in /usr/sbin, where their tests also look. */
 const env = { ...process.env, PATH: `${process.env['PATH']}:/usr/sbin` };
 
 export type Package = keyof typeof PROBES;

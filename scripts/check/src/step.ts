@@ -22,7 +22,7 @@ export interface Result {
   readonly output: string;
 }
 
-/** `onOutput` gets the output as it arrives. */
+/** Runs a step to its end. `onOutput` gets the output as it arrives. */
 export async function runStep(step: Step, onOutput?: (text: string) => void): Promise<Result> {
   const startedMs = performance.now();
   const [script, ...args] = step.script;

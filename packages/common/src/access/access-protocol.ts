@@ -22,7 +22,7 @@ import { TOKEN_TABLE_BYTES_MAX, TOKENS_MAX } from './tokens.ts';
 export type AccessRequest =
   | ({ readonly type: 'create'; readonly hash: string } & TokenGrant)
   | { readonly type: 'list' }
-  /** Succeeds even if there is no such token. */
+  /** Revokes a token. Succeeds even if there is no such token. */
   | { readonly type: 'revoke'; readonly name: string }
   /** Ends the transitional mode on every node, permanently. */
   | { readonly type: 'enforce' }

@@ -4,7 +4,7 @@
 import type { Reader, Writer } from '../codec.ts';
 import type { Holder } from '../shares.ts';
 
-/** Carries a client's name, as UTF-8 that may be percent-encoded. @internal */
+/** The header that carries a client's name, as UTF-8 that may be percent-encoded. @internal */
 export const CLIENT_NAME_HEADER = 'kvorum-client-name';
 const CLIENT_NAME_LENGTH_MAX = 128;
 
@@ -53,7 +53,10 @@ export function unlistedAccount(
   return { holder, requests: 0, watches: 0, heldBytes: 0, onTraffic: () => undefined, onRefused };
 }
 
-/** Each field that is present must match exactly. The empty string matches a client without a token or a name. */
+/**
+ * Selects client connections. Each field that is present must match exactly. The empty string matches a client without a token or a
+ * name.
+ */
 export interface ClientFilter {
   readonly token?: string | undefined;
   readonly address?: string | undefined;
@@ -84,7 +87,10 @@ export interface ClientGroup {
   /** The proxy or relay that reported `address`, or empty. */
   readonly via: string;
   readonly name: string;
-  /** A `relay` connection is forwarded to another node. A `gateway` connection carries the HTTP and Redis requests that another node has received. */
+  /**
+   * How the clients connect. A `relay` connection is forwarded to another node. A `gateway` connection carries the HTTP and Redis
+   * requests that another node has received.
+   */
   readonly protocol: 'websocket' | 'http' | 'redis' | 'relay' | 'gateway';
   /** The number of open connections. A group stays listed with 0 for a few seconds after its last one has closed. */
   readonly connections: number;
@@ -99,7 +105,7 @@ export interface ClientGroup {
 
 /** The reply to a `clients` request, as JSON. @internal */
 export interface ClientList {
-  /** The busiest first. */
+  /** The matching groups, the busiest first. */
   readonly groups: readonly ClientGroup[];
   /** The number of connections in all matching groups, including the groups that were cut from `groups`. */
   readonly connections: number;

@@ -10,7 +10,10 @@ export function encodeIdentityRequest(): Uint8Array {
   return encodeRequests([{ id: 0, body: { type: 'status' } }]);
 }
 
-/** Returns undefined if the frame is not a status reply. `address` is the one that the node advertises. @internal */
+/**
+ * Decodes a node's identity. Returns undefined if the frame is not a status reply. `address` is the one that the node advertises.
+ * @internal
+ */
 export function decodeIdentityReply(frame: Uint8Array): (NodeIdentity & { readonly address: unknown }) | undefined {
   return tryDecode(() => {
     const body = decodeReplies(frame)[0]?.body;

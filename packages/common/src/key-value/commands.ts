@@ -106,7 +106,10 @@ const commandsByTag = byTag(commands);
 const definitionsByTag = commandsByTag.map((type) => type && definitionOfCommand(type));
 const resultsByTag = byTag(results);
 
-/** The cast is needed because the compiler cannot relate a command to the table entry for its type. */
+/**
+ * Returns the definition of a type of command. The cast is needed because the compiler cannot relate a command to the table entry
+ * for its type.
+ */
 export function definitionOfCommand(type: Command['type']): CommandDefinition<Command> {
   return commands[type] as CommandDefinition<Command>;
 }

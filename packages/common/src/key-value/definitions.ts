@@ -51,8 +51,8 @@ export interface Definition<Operation> extends Feature {
   /** Only nodes send it. It is refused from every client. */
   readonly isInternal?: true;
   /**
-   * The command is served even if its client is overloaded or other commands fill its log entry. Replicas must agree on this flag, so it
-   * never changes after a release.
+   * Whether the command is served even if its client is overloaded or other commands fill its log entry. Replicas must agree on this
+   * flag, so it never changes after a release.
    */
   readonly hasPriority?: true;
   /** Writes the fields that follow the tag and the key. */
@@ -136,7 +136,7 @@ export function sizeProblem(keyBytes: number, valueBytes: number, limits: KeyLim
   return valueBytes > limits.valueBytesMax ? tooLarge('value', valueBytes, limits.valueBytesMax) : undefined;
 }
 
-/** A bound of a range may be one byte longer than a key, so that it can be the successor of the longest key. */
+/** Returns the longest bound of a range: one byte longer than a key, so that it can be the successor of the longest key. */
 export function rangeEndBytesMax({ keyBytesMax }: Pick<Limits, 'keyBytesMax'>): number {
   return keyBytesMax + 1;
 }

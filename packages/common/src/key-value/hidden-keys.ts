@@ -12,14 +12,14 @@ const HIDDEN = '\xff\0kvorum:';
 
 /** The prefix of each kind of hidden key, with one character per byte. Backups carry the kinds before `temporary`. @internal */
 export const hiddenKinds = {
-  /** An id in braces follows. A value that begins with this prefix and the id links to all such keys. */
+  /** Attachments. An id in braces follows. A value that begins with this prefix and the id links to all such keys. */
   attachment: `${HIDDEN}a`,
-  /** An id in braces follows. The value is the key that links to the attachments. */
+  /** Owner records. An id in braces follows. The value is the key that links to the attachments. */
   owner: `${HIDDEN}b`,
-  /** One byte selects a space, and a user's name follows. */
+  /** Keys in further name spaces. One byte selects a space, and a user's name follows. */
   named: `${HIDDEN}n`,
   temporary: `${HIDDEN}t`,
-  /** `EVENT_NONCE_BYTES` follow, and a user's name. A put reaches the watches, and is not stored. */
+  /** Events. `EVENT_NONCE_BYTES` follow, and a user's name. A put reaches the watches, and is not stored. */
   event: `${HIDDEN}v{e}`,
 } as const;
 
@@ -40,7 +40,7 @@ const [ATTACHMENT, OWNER, NAMED, EVENT] = [kindOf('attachment'), kindOf('owner')
 /** The hidden keys that backups carry. @internal */
 export const SAVED_HIDDEN_KEYS: KeyRange = { start: PREFIX, end: mapKeyToBytes(hiddenKinds.temporary) };
 
-/** Tests the key between these offsets. @internal */
+/** Whether the key between these offsets is hidden. @internal */
 export function isHidden(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
   if (bytes[start] !== PREFIX[0] || end - start < PREFIX.length) return false;
   for (let at = 1; at < PREFIX.length; at += 1) if (bytes[start + at] !== PREFIX[at]) return false;

@@ -27,11 +27,11 @@ export interface ChangeDetails {
   readonly home: GroupId;
   /** The revision of that decision in the home group; 0 if the change was recorded before cluster version 4. */
   readonly decidedAt: Version;
-  /** A purge has erased the change's values, so a put has an empty value. Listings omit the change. */
+  /** Whether a purge has erased the change's values, so a put has an empty value. Listings omit the change. */
   readonly isPurged?: true;
 }
 
-/** The history lacks changes of the keys with this prefix. @internal */
+/** A prefix for whose keys the history lacks changes. @internal */
 export interface HistoryGap {
   readonly prefix: Uint8Array;
   /** The revision and the time of the last such change. A page gives `NEVER` while the prefix is excluded. */
@@ -41,7 +41,7 @@ export interface HistoryGap {
 
 /** How far back a group's history is complete. @internal */
 export interface HistoryReach {
-  /** Except for the gaps, the history has every change above this revision. */
+  /** The revision above which the history has every change, apart from `gaps`. */
   readonly floor: Version;
   /** The earliest time whose state can be rebuilt by undoing the later changes. It is `NEVER` while nothing is recorded. */
   readonly sinceMs: number;

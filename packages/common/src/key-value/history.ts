@@ -77,7 +77,7 @@ export interface HistoryAnswer {
   readonly changes: readonly PastChange[];
   /** The `before` of the next page; undefined on the last one. Any page can be empty. */
   readonly next: HistoryPosition | undefined;
-  /** Present if the query is detailed. Every change then has its details. */
+  /** How far back the history is complete. Present if the query is detailed. Every change then has its details. */
   readonly reach?: HistoryReach | undefined;
 }
 
@@ -87,9 +87,9 @@ export interface HistoryPolicy {
   readonly ageMs: number;
   /** The size limit of the history, shared equally among the data groups. */
   readonly bytes: number;
-  /** A change of a key with one of these prefixes always keeps the value that it replaces. */
+  /** The prefixes under which a change always keeps the value that it replaces. */
   readonly prefixes: readonly Uint8Array[];
-  /** The changes of the keys with these prefixes are not recorded. Needs cluster version 4. */
+  /** The prefixes under which changes are not recorded. Needs cluster version 4. */
   readonly excluded?: readonly Uint8Array[] | undefined;
 }
 
@@ -100,7 +100,7 @@ export type HistorySetCommand = {
   readonly key: Uint8Array;
   /** Also drops all changes so far. */
   readonly purges: boolean;
-  /** The sender knows `excluded`, so the command may have that field, and the result has it. Needs cluster version 4. */
+  /** Whether the sender knows `excluded`, so the command may have that field, and the result has it. Needs cluster version 4. */
   readonly isDetailed?: true | undefined;
 } & { readonly [Name in keyof HistoryPolicy]: HistoryPolicy[Name] | undefined };
 
@@ -122,7 +122,7 @@ export interface HistoryHoldCommand {
   readonly end: Uint8Array | undefined;
   /** Distinguishes the holds of one principal. */
   readonly id: number;
-  /** False ends the hold. */
+  /** Whether the history is held. False ends the hold. */
   readonly isHeld: boolean;
 }
 

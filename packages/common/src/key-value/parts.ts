@@ -12,7 +12,7 @@ import { ITEM_BYTES, readDataGroup, TIME_MS_MAX } from './two-phase.ts';
 /** The home of all large transactions. @internal */
 export const PARTS_HOME: GroupId = 1;
 
-/** Prepares some steps of one group. Number 0 has none, and asks for the turn. @internal */
+/** Prepares some steps of one group. Number 0 has none, and asks whether the transaction may start. @internal */
 export interface PartCommand extends Steps {
   readonly type: 'part';
   readonly number: number;
@@ -30,7 +30,7 @@ export interface DecidePartsCommand {
   readonly type: 'decide-parts';
   readonly key: Uint8Array;
   readonly base: Version;
-  /** The transaction's time in the history must not be earlier. */
+  /** The earliest time that the transaction may have in the history. */
   readonly timeMs: number;
   readonly intents: readonly IntentId[];
 }

@@ -10,7 +10,7 @@ import type { Use } from './usage.ts';
 export interface QuotaUseQuery {
   readonly type: 'quota-use';
   readonly key: Uint8Array;
-  /** Only a node whose layout has at least this epoch answers. */
+  /** The lowest layout epoch that the answering node must have. */
   readonly epoch: number;
   /** Whether the leader flushes first, so that only intents are pending. */
   readonly isExact: boolean;
@@ -21,7 +21,7 @@ export interface QuotaUseQuery {
 /** @internal */
 export interface GroupUse {
   readonly prefix: string;
-  /** False while the replica still counts the keys that are older than the quota. `stored` is then too low. */
+  /** Whether the replica has counted the keys that are older than the quota. Until then, `stored` is too low. */
   readonly isCounted: boolean;
   readonly stored: Use;
   /** The most that unflushed changes and intents add to `stored`. */

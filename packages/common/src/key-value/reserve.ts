@@ -12,7 +12,7 @@ import { anyBytes, readKind } from './fields.ts';
 export interface ReserveCommand {
   readonly type: 'reserve';
   readonly key: Uint8Array;
-  /** Other reservations may read these keys too. */
+  /** The keys to reserve for reading. Other reservations may read them too. */
   readonly reads: readonly Uint8Array[];
   readonly writes: readonly Uint8Array[];
   /** Prolongs the granted reservation, adds `writes` to it at once, and lets no write pass. It has no `reads`. Needs cluster version 5. */
@@ -21,7 +21,7 @@ export interface ReserveCommand {
 
 const states = ['granted', 'waiting', 'ended'] as const;
 
-/** A client that gets `waiting` repeats the command. @internal */
+/** The result of `reserve`. A client that gets `waiting` repeats the command. @internal */
 export interface Reserved {
   readonly type: 'reserved';
   readonly state: (typeof states)[number];
@@ -33,7 +33,7 @@ export const RESERVED_KEYS_MAX = TRANSACTION_CHECKS_MAX + TRANSACTION_OPERATIONS
 /** About the memory that the leader needs for a key, besides its bytes. */
 const KEY_BYTES = 128;
 
-/** Takes the place of the number of reads. */
+/** The marker of `prolongs` on the wire. It takes the place of the number of reads. */
 const PROLONGS = RESERVED_KEYS_MAX + 1;
 const PROLONGING = { clusterVersion: 5, displayName: 'a long reservation', isNegotiated: true } as const;
 

@@ -13,7 +13,7 @@ import type { RestoreStatus } from '../status.ts';
 import type { Command } from './commands.ts';
 import type { Query } from './queries.ts';
 
-/** `restored` and `resumable` describe one group. @internal */
+/** The marker of an unfinished restore. `restored` and `resumable` describe one group. @internal */
 export type RestoreMarker = RestoreStatus;
 
 /** @internal */

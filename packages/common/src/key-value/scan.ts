@@ -23,7 +23,7 @@ export type ScanDetail = (typeof scanDetails)[number];
 export const PAGE_KEYS_MAX = 1000;
 /** A page ends with the entry that takes it to this size. */
 export const PAGE_BYTES_MAX = 64 * 1024;
-/** Even a count reads the values. A page ends after reading this many bytes, so that it does not delay other requests. */
+/** The bytes after which a page ends, so that it does not delay other requests. Even a count reads the values. */
 export const PAGE_BYTES_READ_MAX = 1024 * 1024;
 
 /** A scan of at most one key, for requests that only need a member's revision, and as a template for other scans. */

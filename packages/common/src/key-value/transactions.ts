@@ -85,7 +85,7 @@ export interface FailedCheck {
   readonly index: number;
   /** The key's current version; 0 if it is absent. */
   readonly version: Version;
-  /** Undefined if the key is absent, or if the value does not fit into the reply. */
+  /** The key's value; undefined if the key is absent, or if the value does not fit into the reply. */
   readonly value?: Uint8Array | undefined;
 }
 
@@ -325,7 +325,10 @@ function transactionProblem(command: Steps, limits: KeyLimits): Problem | undefi
     : shareProblem(command, limits);
 }
 
-/** Applies the limits of a large transaction, because a group's share of one need not contain the hidden key that qualifies it. */
+/**
+ * Returns why a group's share is invalid, if it is. Applies the limits of a large transaction, because a group's share of one need
+ * not contain the hidden key that qualifies it.
+ */
 export function shareProblem(command: Steps, limits: KeyLimits): Problem | undefined {
   // An intent stores each key twice, and a decision weighs each step more.
   const bytes = stepsDefinition

@@ -63,7 +63,10 @@ export interface PrepareCommand extends Steps {
   readonly base: Version;
   /** The age of the transaction, which gives its place among those that wait for locks. Undefined if it must not wait. */
   readonly ageMs: number | undefined;
-  /** No quota refuses a `netted` share, or a `part` of a large transaction, because home judges their sum. Needs cluster version 5. */
+  /**
+   * The kind of share. No quota refuses a `netted` share, or a `part` of a large transaction, because home judges their sum. Needs
+   * cluster version 5.
+   */
   readonly kind?: ShareKind | undefined;
 }
 
@@ -127,7 +130,7 @@ export interface Verdict {
   readonly type: 'verdict';
   readonly outcome: TransactionOutcome;
   readonly intents: readonly IntentId[];
-  /** In a vote, from cluster version 4: the transaction's time in the history must not be earlier. No client gets it. */
+  /** In a vote, from cluster version 4: the earliest time that the transaction may have in the history. No client gets it. */
   readonly timeMs?: number | undefined;
   readonly version?: undefined;
 }
@@ -140,14 +143,14 @@ export interface Settled extends Fates {
 
 const feature = { clusterVersion: 3, displayName: 'a transaction across partitions', metricLabel: 'atomic' } as const;
 const internal = { ...feature, isInternal: true, isGroupAddressed: true, scope: 'group' } as const;
-/** These commands release locks and delete commit records, so neither overload nor a full disk may refuse them. */
+/** What the commands that release locks and delete commit records have in common: neither overload nor a full disk may refuse them. */
 const cleanup = { ...internal, hasPriority: true, problem: keylessProblem, grows: () => false } as const;
 
 const NEWER_KIND = { clusterVersion: 5, displayName: 'this kind of transaction', isNegotiated: true } as const;
 
 /** The largest encoding of a revision, with its group or base. */
 export const ITEM_BYTES = 16;
-/** Takes the place of a list's length if a field of cluster version 4 or 5 precedes the list. No list is that long. */
+/** The marker that takes the place of a list's length if a field of cluster version 4 or 5 precedes the list. No list is that long. */
 const EXTENDED = 2 ** 14 - 1;
 /** The latest time that a `Date` can hold. */
 export const TIME_MS_MAX = 8.64e15;
@@ -344,7 +347,7 @@ function readRevisions(reader: Reader): Version[] {
   return reader.list(INTENTS_PER_GROUP_MAX, (r) => r.uint());
 }
 
-/** A kind precedes the group, after a 0, which is no data group. @internal */
+/** Writes a group, and its kind of share if it has one. A kind precedes the group, after a 0, which is no data group. @internal */
 export function writeKindAndGroup(writer: Writer, kind: ShareKind | undefined, group: GroupId): Writer {
   return (kind === undefined ? writer : writer.uint(0).u8(shareKinds.indexOf(kind))).uint(group);
 }

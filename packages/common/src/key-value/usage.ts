@@ -21,7 +21,7 @@ export interface UsageQuery {
   readonly type: 'usage';
   readonly key: Uint8Array;
   readonly end: Uint8Array | undefined;
-  /** A key counts towards its prefix that ends with the first separator from this offset on, or else towards itself. */
+  /** Where the search for a separator starts. A key counts towards its prefix that ends with the first one, or else towards itself. */
   readonly offset: number;
   readonly separators: readonly Uint8Array[];
 }

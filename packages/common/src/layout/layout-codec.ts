@@ -27,7 +27,7 @@ const VERSIONED_FORMAT = 2;
 const EXTENDED_FORMAT = 3;
 /** Adds the removed nodes. */
 const REMOVED_FORMAT = 4;
-/** Adds the quotas. */
+/** The newest format, which adds the quotas. */
 const LAYOUT_FORMAT = 5;
 
 const routings: readonly Routing[] = ['key', 'tag'];
@@ -69,7 +69,7 @@ function formatOf(layout: Layout): number {
   return hasExtension(layout) ? EXTENDED_FORMAT : VERSIONED_FORMAT;
 }
 
-/** Throws a DecodeError if the input is malformed or describes an invalid layout. */
+/** Decodes a layout. Throws a DecodeError if the input is malformed or describes an invalid layout. */
 export function readLayout(reader: Reader): Layout {
   const format = reader.u8();
   if (format < UNVERSIONED_FORMAT || format > LAYOUT_FORMAT) throw new OtherFormat('a layout', format, LAYOUT_FORMAT);

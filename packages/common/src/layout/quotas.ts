@@ -45,7 +45,7 @@ export function changedQuotas(quotas: readonly Quota[], changes: readonly Quota[
   return { ...excess, message: `${excess.message}; remove one, or give several applications a common prefix` };
 }
 
-/** The status warns of a quota that is filled to this share. @internal */
+/** The fraction of a quota at which the status warns. @internal */
 export const QUOTA_WARNING_SHARE = 0.8;
 
 /** The larger share that the use takes of the two limits. A limit of 0 is always full. @internal */

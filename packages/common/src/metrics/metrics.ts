@@ -41,7 +41,7 @@ export type RequestOperation =
   | 'lease'
   | 'open-session'
   | 'revision';
-/** A reservation is not counted: its latency is only the wait for other transactions. */
+/** The operations that the request metrics count. A reservation is not counted: its latency is only the wait for other transactions. */
 export const requestOperations: readonly RequestOperation[] = [
   ...new Set(
     [...allOperationTypes].filter((type) => type !== 'idempotent' && type !== 'reserve').map(requestOperationOf),

@@ -38,7 +38,7 @@ export function formatBytes(bytes: Figure): string {
   return `${threeDigits(bytes / 1000 ** power)} ${BYTE_UNITS[power]}`;
 }
 
-/** Uses the units in which the command line sets quotas and shows their use. */
+/** Formats a size in the units in which the command line sets quotas and shows their use. */
 export function formatBinaryBytes(bytes: number): string {
   const power = Math.floor(Math.log2(Math.max(1, bytes)) / 10);
   return `${Number((bytes / 1024 ** power).toFixed(1))} ${BINARY_UNITS[power]}`;

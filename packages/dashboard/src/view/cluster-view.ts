@@ -28,7 +28,7 @@ export interface ClusterView {
   readonly spares: readonly string[];
   /** Recent elections and moves, newest first. */
   readonly events: readonly ClusterEvent[];
-  /** Fullest first. They do not affect `health`. @internal */
+  /** The quotas, fullest first. They do not affect `health`. @internal */
   readonly quotas?: readonly QuotaView[];
 }
 

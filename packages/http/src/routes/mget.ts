@@ -53,7 +53,7 @@ export const mgetRoute = route({
   },
 });
 
-/** Cancels the other reads as soon as the values are too large. */
+/** Reads the keys in parallel. Cancels the other reads as soon as the values are too large. */
 async function getEach(
   client: Client,
   keys: readonly Uint8Array[],

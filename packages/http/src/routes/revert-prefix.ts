@@ -11,7 +11,7 @@ import { restoreTtl } from './revert.ts';
 
 const LINES = { ...commonHeaders, 'content-type': 'application/x-ndjson', 'x-accel-buffering': 'no' };
 
-/** A query turns the unescaped sign of an offset such as `+01:00` into a space. */
+/** Matches the space into which a query turns the unescaped sign of an offset such as `+01:00`. */
 const DECODED_PLUS = /(?<=:[\d.]+) (?=\d\d:\d\d$)/;
 
 const revertedKey = object(

@@ -14,7 +14,7 @@ export class LmdbFile {
   readonly #modifiedMs: number;
   readonly #pages: Pages;
 
-  /** Verifies the whole tree. */
+  /** Opens the file, and verifies the whole tree. */
   constructor(file: string) {
     this.path = file;
     this.#descriptor = reading(file, () => openSync(file, 'r'));

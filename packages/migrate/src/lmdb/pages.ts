@@ -33,21 +33,21 @@ const NO_PAGE = 2 ** 64;
 const DEPTH_MAX = 32;
 const VALUE_OVERFLOWS = 1;
 const OVERFLOW_REFERENCE_BYTES = 24;
-/** Far above any record of release 0.0. It bounds the allocation for a corrupt length. */
+/** The largest value that is read, far above any record of release 0.0. It bounds the allocation for a corrupt length. */
 const VALUE_BYTES_MAX = 2 ** 30;
 
 interface Meta {
   readonly pageSize: number;
   readonly depth: number;
   readonly records: number;
-  /** Undefined if the tree is empty. */
+  /** The number of the root page; undefined if the tree is empty. */
   readonly root: number | undefined;
   readonly lastPage: number;
   readonly transaction: number;
 }
 
 export interface BranchNode {
-  /** No key below the child is smaller. The key of a page's first node has no meaning. */
+  /** A lower bound of the keys below the child. The key of a page's first node has no meaning. */
   readonly key: Buffer;
   readonly child: number;
 }
@@ -83,7 +83,7 @@ export class Pages {
     });
   }
 
-  /** Each `node` runs from the node's header to the end of the page. */
+  /** Returns the nodes of a page, with their keys. Each `node` runs from the node's header to the end of the page. */
   #nodes(number: number, kind: number): { key: Buffer; node: Buffer }[] {
     const page = this.#read(number, kind, this.meta.pageSize);
     const invalid = `page ${number} is invalid`;
@@ -101,7 +101,7 @@ export class Pages {
     });
   }
 
-  /** A large value fills consecutive pages, of which only the first has a header. */
+  /** Reads a large value. It fills consecutive pages, of which only the first has a header. */
   #overflow(first: number, length: number): Buffer {
     const { lastPage, pageSize } = this.meta;
     const pages = this.#read(first, PAGE_KIND.overflow, PAGE.bytes).readUInt32LE(PAGE.overflowPages);

@@ -51,7 +51,7 @@ export function untilCalled(start: (done: () => void) => void): Promise<void> {
   return new Promise((resolve) => start(resolve));
 }
 
-/** "a=1 b=2 c": the last one removes. */
+/** Parses records such as "a=1 b=2 c". A key without a value is a removal. */
 export const recordsOf = (list: string): StateRecord[] =>
   list.split(' ').map((part) => {
     const [key = '', value] = part.split('=');

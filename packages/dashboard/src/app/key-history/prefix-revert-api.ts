@@ -36,7 +36,7 @@ export interface RevertOutcome extends RevertCounts {
   readonly excluded: readonly string[];
 }
 
-/** The node has reported this error after the revert had begun. */
+/** An error that the node has reported after the revert had begun. */
 export class RevertInterrupted extends Error {}
 
 export async function previewRevert(
@@ -49,7 +49,7 @@ export async function previewRevert(
   return (await (await request(path, { method: 'POST', signal })).json()) as RevertOutcome;
 }
 
-/** A repeat with the same plan continues the revert. */
+/** Applies a previewed revert. A repeat with the same plan continues the revert. */
 export async function applyRevert(
   prefix: Bytes,
   plan: string,

@@ -16,7 +16,7 @@ import { applyRevert, previewRevert, REASONS, RevertInterrupted } from './prefix
 
 const TIME = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'long' });
 
-/** The field shows a whole time, with milliseconds and a zone. */
+/** The width of the time field, which shows a whole time with milliseconds and a zone. */
 const TIME_LENGTH = 30;
 
 interface View {

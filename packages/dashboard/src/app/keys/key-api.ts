@@ -111,7 +111,7 @@ export async function countKeys(prefix: Bytes, seconds: number, signal: AbortSig
   }
 }
 
-/** Has no timeout, because its time grows with the number of keys. */
+/** Fetches the usage under a prefix. It has no timeout, because its time grows with the number of keys. */
 export async function readUsage(prefix: Bytes, separators: string, signal: AbortSignal): Promise<UsageReport> {
   const query = Array.from(separators, (each) => parameter('separator', each)).join('');
   const response = await request(`/v1/du?prefix=${percentEncode(prefix)}&limit=${USAGE_ENTRIES}${query}`, { signal });

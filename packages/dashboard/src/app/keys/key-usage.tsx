@@ -11,12 +11,12 @@ import { bytesOf, foldersOf, readUsage } from './key-api.ts';
 
 interface Props {
   readonly prefix: Bytes;
-  /** Each character is a separator. */
+  /** The separators, one character each. */
   readonly separators: string;
   readonly onOpen: (folder: Bytes) => void;
 }
 
-/** Render it with the prefix and the separators as its `key`. */
+/** Shows the usage under a prefix. Render it with the prefix and the separators as its `key`. */
 export function KeyUsage(props: Props): JSX.Element {
   const [result, setResult] = useState<{ report?: UsageReport; error?: unknown }>();
   useEffect(() => {

@@ -6,9 +6,9 @@ import type { Transaction, TxnOperation } from './transactions.ts';
 
 export interface Writer {
   readonly place: number;
-  /** As JSON. */
+  /** The key, as JSON. */
   readonly key: string;
-  /** False if the same transaction wrote the key again. */
+  /** Whether this is the transaction's last write of the key. */
   readonly isLast: boolean;
 }
 
