@@ -102,7 +102,7 @@ export class LocalCluster {
 
   static async #launch(directory: string, firstPort: number, redisPort?: number): Promise<LocalCluster> {
     // A server that restarts must keep its port.
-    const cluster = new LocalCluster(directory, firstPort, redisPort === 0 ? await probe(0) : redisPort);
+    const cluster = new LocalCluster(directory, firstPort, redisPort === 0 ? await tryPort(0) : redisPort);
     const added = ADDED_FOLDERS.filter((name) => existsSync(path.join(directory, name)));
     const ports = (
       await Promise.all([freePorts(firstPort), ...added.map((name) => cluster.#portOfAdded(name))])
@@ -186,7 +186,7 @@ export class LocalCluster {
   async #portOfAdded(name: string): Promise<number> {
     const usual = this.#firstPort + NODES + ADDED_FOLDERS.indexOf(name);
     const isValid = this.#firstPort !== 0 && usual <= PORT_MAX;
-    return (isValid ? await probe(usual) : undefined) ?? (await probe(0)) ?? 0;
+    return (isValid ? await tryPort(usual) : undefined) ?? (await tryPort(0)) ?? 0;
   }
 
   /** Whether that many nodes are known to the first server, or the cluster was formed earlier. */
@@ -248,14 +248,14 @@ function makePrivate(directory: string): void {
 /** The usual ports if all of them are free, else whichever the system gives. */
 async function freePorts(first: number): Promise<number[]> {
   const usual = Array.from({ length: NODES }, (_, index) => (first === 0 ? 0 : first + index));
-  const free = await Promise.all(usual.map(probe));
+  const free = await Promise.all(usual.map(tryPort));
   if (first !== 0 && !free.includes(undefined)) return usual;
-  const any = await Promise.all(usual.map(() => probe(0)));
+  const any = await Promise.all(usual.map(() => tryPort(0)));
   return any.map((port) => port ?? 0);
 }
 
 /** The port if it can be listened on. */
-function probe(port: number): Promise<number | undefined> {
+function tryPort(port: number): Promise<number | undefined> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', () => resolve(undefined));

@@ -11,7 +11,7 @@ import type { Replies } from './execution/failures.ts';
 import { isRetryable } from './execution/failures.ts';
 import type { Step } from './execution/request.ts';
 import { isRequest } from './execution/request.ts';
-import { InputTurn } from './input-turn.ts';
+import { InputSlot } from './input-slot.ts';
 import { LargeInput } from './large-input.ts';
 import {
   ANONYMOUS_REQUEST_BYTES_MAX,
@@ -39,7 +39,7 @@ export class Connection implements Holder, Outlet {
   readonly #socket: Socket;
   readonly #session: Session;
   readonly #outbox: Outbox;
-  readonly #turn: InputTurn;
+  readonly #slot: InputSlot;
   readonly #closed: Promise<unknown>;
   readonly #parser: RequestParser;
   readonly #large: LargeInput;
@@ -62,7 +62,7 @@ export class Connection implements Holder, Outlet {
     session.outlet = this;
     this.#outbox = new Outbox(socket);
     const isExecuting = (): boolean => this.#isWorking && this.#stepBytes > 0;
-    this.#turn = new InputTurn(session.shared.inputGate, () => this.#advance(), isExecuting);
+    this.#slot = new InputSlot(session.shared.inputGate, () => this.#advance(), isExecuting);
     this.#parser = new RequestParser(
       (received) => this.#receive(received),
       session.shared.large.limits.requestBytesMax,
@@ -142,10 +142,10 @@ export class Connection implements Holder, Outlet {
   destroy(): void {
     this.#socket.destroy();
     clearTimeout(this.#stallTimer);
-    this.#turn.end();
+    this.#slot.end();
     this.#session.onSocketClosed();
     if (this.#isWorking && !this.#large.hasTurn) this.#session.abandon(this.#stepBytes);
-    // Only a running job keeps the turn. One that is still awaited would start, and hold up the other senders.
+    // Only a running job keeps the slot. One that is still awaited would start, and hold up the other senders.
     if (!this.#isWorking || !this.#large.hasTurn) this.#large.end();
     this.#dropCommands();
     this.#outbox.clear();
@@ -235,14 +235,14 @@ export class Connection implements Holder, Outlet {
   #isSlowed(inputBytes: number, isIdle: boolean): boolean {
     const unfinishedBytes = this.#parser.bufferedBytes + this.#session.multi.heldBytes;
     if ((this.#large.hasTurn ? inputBytes : unfinishedBytes) > REQUEST_BYTES_MAX) {
-      this.#turn.end();
-      // The next request waits until this one has run, and then for a turn of its own.
+      this.#slot.end();
+      // The next request waits until this one has run, and then for a slot of its own.
       return !this.#large.request(this.account?.holder ?? ['']) || this.#stepBytes > 0;
     }
     this.#large.end();
     if (inputBytes > SMALL_INPUT_BYTES && this.#session.shared.isCrowded && !this.#isEnding)
-      return !isIdle || !this.#turn.request(this.account?.holder ?? ['']);
-    this.#turn.end();
+      return !isIdle || !this.#slot.request(this.account?.holder ?? ['']);
+    this.#slot.end();
     return false;
   }
 
@@ -275,8 +275,8 @@ export class Connection implements Holder, Outlet {
       const isSplit = replies.length < job.length;
       this.#window = isSplit ? replies.length : Math.min(2 * this.#window, STEPS_MAX);
       for (const step of this.#steps.splice(0, replies.length)) this.#stepBytes -= isRequest(step) ? step.bytes : 0;
-      // A MULTI keeps the turn until its EXEC.
-      if (job.some(isRequest)) this.#turn.end();
+      // A MULTI keeps the slot until its EXEC.
+      if (job.some(isRequest)) this.#slot.end();
       this.#onReplies(replies, false);
     });
   }

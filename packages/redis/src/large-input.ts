@@ -1,7 +1,7 @@
 /**
- * A connection's turn to send a large request. A gateway buffers one at a time, outside its other buffers, and pauses the other senders.
+ * A connection's slot for sending a large request. A gateway buffers one at a time, outside its other buffers, and pauses the other senders.
  *
- * State: the turn, and the size of the input at the last check. Invariant: a sender that stalls while others wait loses its connection.
+ * State: the slot, and the size of the input at the last check. Invariant: a sender that stalls while others wait loses its connection.
  */
 import type { Gate, Slot } from '@kvorum/client/internal';
 import type { Holder } from '@kvorum/common/internal';

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 
 /** By package, a command that succeeds if it is installed. */
-const PROBES = {
+const TEST_COMMANDS = {
   busybox: ['busybox', 'true'],
   chromium: [process.env['CHROMIUM'] ?? '/usr/bin/chromium', '--version'],
   curl: ['curl', '--version'],
@@ -26,11 +26,11 @@ const PROBES = {
 /** The environment of those commands. Debian installs the proxies in /usr/sbin, where their tests also look. */
 const env = { ...process.env, PATH: `${process.env['PATH']}:/usr/sbin` };
 
-export type Package = keyof typeof PROBES;
+export type Package = keyof typeof TEST_COMMANDS;
 
 export function missingOf(packages: readonly Package[]): Package[] {
   return packages.filter((name) => {
-    const [program, ...args] = PROBES[name];
+    const [program, ...args] = TEST_COMMANDS[name];
     return spawnSync(program, args, { stdio: 'ignore', env }).status !== 0;
   });
 }

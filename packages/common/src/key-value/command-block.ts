@@ -1,5 +1,5 @@
 /**
- * A batch of one client's commands for one group, in encoded form. The client encodes the commands once. The gateway, the router and the
+ * A batch of one client's commands for one group, in encoded form. The client encodes the commands once. The receiving node and the
  * followers validate them in place, and frames, log entries and the disk carry the same bytes. A put is also applied without decoding it.
  */
 import type { Arena } from '../arena.ts';

@@ -32,8 +32,16 @@ export function Health({ view, failure }: Props): JSX.Element {
       </div>
       {view && failure === undefined && view.nodes.length > 0 && (
         <dl>
-          <Share label="Nodes up" count={view.nodes.filter(({ report }) => report).length} total={view.nodes.length} />
-          <Share label="Groups serving" count={view.groups.filter(isServing).length} total={view.groups.length} />
+          <CountOfTotal
+            label="Nodes up"
+            count={view.nodes.filter(({ report }) => report).length}
+            total={view.nodes.length}
+          />
+          <CountOfTotal
+            label="Groups serving"
+            count={view.groups.filter(isServing).length}
+            total={view.groups.length}
+          />
           <div class={underReplicated > 0 ? 'warn' : undefined}>
             <dt>Under-replicated</dt>
             <dd>{underReplicated}</dd>
@@ -48,7 +56,7 @@ export function Health({ view, failure }: Props): JSX.Element {
   );
 }
 
-function Share({
+function CountOfTotal({
   label,
   count,
   total,

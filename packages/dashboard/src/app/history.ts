@@ -9,7 +9,7 @@ import { latencyBoundMs } from '../view/cluster-view.ts';
 const SAMPLE_INTERVAL_MS = 900;
 const SAMPLES_MAX = 300;
 /** A longer time between views, as in a hidden tab, is drawn as a gap. */
-const GAP_MS = 5000;
+const INTERVAL_MS_MAX = 5000;
 /** The number of readings over which fsync latency is taken. */
 const READINGS_MAX = 10;
 
@@ -40,7 +40,7 @@ export function record(history: History, view: ClusterView): History {
   const atMs = view.takenAtMs;
   const sinceMs = atMs - (history.samples.at(-1)?.atMs ?? -Infinity);
   // The clock has been set back, or another node has taken over.
-  if (sinceMs < -GAP_MS) return record(NO_HISTORY, view);
+  if (sinceMs < -INTERVAL_MS_MAX) return record(NO_HISTORY, view);
   if (sinceMs < SAMPLE_INTERVAL_MS) return history;
 
   const reading: Reading = new Map(
@@ -48,7 +48,7 @@ export function record(history: History, view: ClusterView): History {
       report?.vitals ? [[id, { ...report.vitals, atMs: atMs - report.ageMs }]] : [],
     ),
   );
-  const previous = sinceMs > GAP_MS ? undefined : history.readings.at(-1);
+  const previous = sinceMs > INTERVAL_MS_MAX ? undefined : history.readings.at(-1);
   return {
     samples: [...history.samples, { atMs, ...(previous ? between(previous, reading) : NO_DATA) }].slice(-SAMPLES_MAX),
     readings: [...history.readings, reading].slice(-READINGS_MAX),

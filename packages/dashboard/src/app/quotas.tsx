@@ -5,7 +5,7 @@ import { Badge } from './badge.tsx';
 import { formatBinaryBytes, plural } from './format.ts';
 import { BytesText } from './keys/bytes-text.tsx';
 import { fromText } from './keys/bytes.ts';
-import { ShareBar } from './share-bar.tsx';
+import { FillBar } from './fill-bar.tsx';
 
 export function Quotas({ quotas }: { readonly quotas: readonly QuotaView[] }): JSX.Element {
   return (
@@ -36,7 +36,7 @@ function Quota({ prefix, bytes, bytesMax, keys, keysMax, share, isNearlyFull, is
         {keysMax !== undefined && `${keys.toLocaleString('en')} of `}
         {plural(keysMax ?? keys, 'key')} · {Math.floor(100 * share)} %{isEstimate && ' (an estimate)'}
       </span>
-      <ShareBar share={share} />
+      <FillBar share={share} />
     </li>
   );
 }

@@ -454,7 +454,7 @@ describePage('the dashboard', () => {
     expect(await texts('.keys .notice')).toEqual([]);
     await activate('.usage li button');
     await shows('.usage li', /^<i>:300 B · 1 key\|(long)+100 B · 1 key$/);
-    expect(await page.$$eval('.usage .share-bar div', (bars) => bars.map(({ style }) => style.width))).toEqual([
+    expect(await page.$$eval('.usage .fill-bar div', (bars) => bars.map(({ style }) => style.width))).toEqual([
       '75%',
       '25%',
     ]);

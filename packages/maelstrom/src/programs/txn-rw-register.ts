@@ -13,13 +13,13 @@ import { DeltaMap } from '../node/delta-map.ts';
 import type { Operation } from './transactions.ts';
 import { operationsOf } from './transactions.ts';
 
-type Stamped = readonly [time: number, node: string, value: unknown];
+type TimedValue = readonly [time: number, node: string, value: unknown];
 
 export function txnRwRegister(node: MaelstromNode): void {
-  const registers = new DeltaMap<Stamped>(
+  const registers = new DeltaMap<TimedValue>(
     node,
     (a, b) => (isLater(b, a) ? b : a),
-    (value): value is Stamped =>
+    (value): value is TimedValue =>
       Array.isArray(value) && value.length === 3 && Number.isSafeInteger(value[0]) && typeof value[1] === 'string',
   );
   node.handle('txn', (body) => {
@@ -40,6 +40,6 @@ export function txnRwRegister(node: MaelstromNode): void {
   });
 }
 
-function isLater([time, node]: Stamped, [otherTime, otherNode]: Stamped): boolean {
+function isLater([time, node]: TimedValue, [otherTime, otherNode]: TimedValue): boolean {
   return time > otherTime || (time === otherTime && node > otherNode);
 }

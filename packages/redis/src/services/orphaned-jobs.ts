@@ -2,7 +2,7 @@
  * The running jobs whose clients have left. Such a job still runs, as in Redis, but must not take effect much later: its client may have
  * timed out, and sent it again. So it is withdrawn if the cluster is unavailable, and in any case after `ORPHAN_MS_MAX`.
  *
- * State: the jobs, and the running probe of the partitions. Invariant: a withdrawn job starts no commit.
+ * State: the jobs, and the running count that tests the partitions. Invariant: a withdrawn job starts no commit.
  */
 import type { TransactionParts } from '@kvorum/client/internal';
 import { hiddenKinds } from '@kvorum/common/internal';
@@ -23,13 +23,13 @@ export const ORPHAN_MS_MAX = 20_000;
 /** The wait after which a job or a partition counts as overdue. It is longer than an election. */
 const OVERDUE_MS = 500;
 /** The options of a count that tests whether all partitions answer. No key has this prefix, so no lock delays the count. */
-const PROBE = { prefix: toBytes(`${hiddenKinds.temporary}probe`), timeoutMs: OVERDUE_MS };
+const EMPTY_COUNT = { prefix: toBytes(`${hiddenKinds.temporary}probe`), timeoutMs: OVERDUE_MS };
 
 export class OrphanedJobs {
   readonly #cluster: OwnCluster;
   /** The jobs, with the time at which each is withdrawn. */
   readonly #jobs = new Map<RunningJob, number>();
-  #probe: Promise<unknown> | undefined;
+  #count: Promise<unknown> | undefined;
 
   constructor(cluster: OwnCluster) {
     this.#cluster = cluster;
@@ -59,7 +59,7 @@ export class OrphanedJobs {
   }
 
   async #askPartitions(): Promise<void> {
-    await (this.#probe ??= this.#cluster.client.count(PROBE).finally(() => (this.#probe = undefined)));
+    await (this.#count ??= this.#cluster.client.count(EMPTY_COUNT).finally(() => (this.#count = undefined)));
   }
 }
 

@@ -140,17 +140,17 @@ export class Diagram {
     return this.#closeUp ? [0] : [0, 1];
   }
 
-  get #laneGap(): number {
+  get #laneSpacing(): number {
     return Math.min(110, Math.max(46, (this.#closeUp ? 260 : 190) / Math.max(1, this.#data.nodes.length - 1)));
   }
 
   #laneY(process: number): number {
-    if (process < FIRST_CLIENT_LANE) return this.#lanesTop + process * this.#laneGap;
+    if (process < FIRST_CLIENT_LANE) return this.#lanesTop + process * this.#laneSpacing;
     return this.#lastLaneY + CLIENTS_PX;
   }
 
   get #lastLaneY(): number {
-    return this.#lanesTop + (this.#data.nodes.length - 1) * this.#laneGap;
+    return this.#lanesTop + (this.#data.nodes.length - 1) * this.#laneSpacing;
   }
 
   get #servedTop(): number {

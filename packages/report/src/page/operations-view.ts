@@ -15,7 +15,7 @@ const ROWS_MIN = 3;
 /** An operation without an answer is drawn this long, or up to its effect. */
 const OPEN_US = 60_000;
 /** Between two bars of one row. */
-const GAP_US = 500;
+const SPACING_US = 500;
 
 interface Placed {
   readonly operation: PageOperation;
@@ -204,7 +204,7 @@ function placedInRows(operations: readonly PageOperation[]): Placed[] {
     const endUs = returnedUs >= 0 ? returnedUs : Math.max(invokedUs + OPEN_US, effectUs);
     let row = freeFrom.findIndex((us) => us <= invokedUs);
     if (row < 0) row = freeFrom.length;
-    freeFrom[row] = Math.max(numberAt(freeFrom, row), endUs + GAP_US);
+    freeFrom[row] = Math.max(numberAt(freeFrom, row), endUs + SPACING_US);
     return { operation, row, endUs };
   });
 }

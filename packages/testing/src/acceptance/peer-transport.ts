@@ -79,9 +79,9 @@ function connectAll(ends: readonly ListeningEnd[]): void {
 
 /** Sends again and again until it is heard: delivery is best effort. */
 async function reach(rig: OpenedTransports, from: ListeningEnd, to: ListeningEnd, frame: Uint8Array): Promise<void> {
-  let turns = 0;
+  let polls = 0;
   await rig.until(() => {
-    if ((turns += 1) % 20 === 1) from.send(to.node, frame);
+    if ((polls += 1) % 20 === 1) from.send(to.node, frame);
     return to.heard.some((heard) => Buffer.compare(heard.frame, frame) === 0);
   });
 }

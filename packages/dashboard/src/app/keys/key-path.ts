@@ -4,7 +4,7 @@ import { request } from '../api.ts';
 import type { Bytes } from './bytes.ts';
 import { percentEncode } from './bytes.ts';
 
-const PROBE_TIMEOUT_MS = 10_000;
+const CHECK_TIMEOUT_MS = 10_000;
 
 export async function keyPath(key: Bytes): Promise<string> {
   const name = percentEncode(key);
@@ -20,10 +20,10 @@ export async function keyPath(key: Bytes): Promise<string> {
   return name;
 }
 
-/** The probe names an existing route only if a proxy removes `segment` from it. */
+/** The request names an existing route only if a proxy removes `segment` from it. */
 async function isRemoved(segment: string): Promise<boolean> {
   try {
-    await request(`/v1/${segment}%2fopenapi.json`, { method: 'HEAD', signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) });
+    await request(`/v1/${segment}%2fopenapi.json`, { method: 'HEAD', signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) });
     return true;
   } catch (error) {
     // Without a body, the node's error looks like a proxy's.

@@ -3,7 +3,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { explainListError } from '../api-errors.ts';
 import { formatBinaryBytes, plural } from '../format.ts';
-import { ShareBar } from '../share-bar.tsx';
+import { FillBar } from '../fill-bar.tsx';
 import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
 import type { Usage, UsageReport } from './key-api.ts';
@@ -53,7 +53,7 @@ function Bars({ report, prefix, separators, onOpen }: Props & { readonly report:
       <span>{label}</span>
       {database > 0 && <span class="badge">database {database}</span>}
       <span class="figures muted">{figuresOf(usage)}</span>
-      <ShareBar share={usage.bytes / report.bytes} />
+      <FillBar share={usage.bytes / report.bytes} />
     </li>
   );
   const labelOf = (name: Bytes): JSX.Element => {

@@ -1,5 +1,5 @@
 /**
- * Runs batches in a worker thread, with tokens taking turns, and replaces the thread when a step takes too long or makes it fail.
+ * Runs batches in a worker thread, which tokens share fairly, and replaces the thread when a step takes too long or makes it fail.
  * The thread blocks while a read is made for it. A batch that has waited long ends as `unread` if others need the thread.
  *
  * State: the thread, which starts on first use, and the batches that wait. Invariant: a thread that was stopped gets no further batch.
@@ -38,14 +38,14 @@ export class BatchThread {
 
   /** Runs the batch in the thread. Rejects with `busy` if it gets no slot before `deadlineMs`. */
   async run(account: ClientAccount, batch: Batch, deadlineMs: number, reader: Reader): Promise<Outcome> {
-    const outcome = await this.#runInTurn(account, batch, deadlineMs, reader);
+    const outcome = await this.#runInSlot(account, batch, deadlineMs, reader);
     if (outcome.type !== 'assumed') return outcome;
     reader.mayAssume &&= outcome.outcome !== undefined && outcome.keys.length === 0;
     const areAbsent = reader.expectAbsent(outcome.expected) && (await reader.areAbsent(outcome.keys));
     return (areAbsent ? outcome.outcome : undefined) ?? { type: 'unread', needs: [] };
   }
 
-  #runInTurn(account: ClientAccount, batch: Batch, deadlineMs: number, reader: Reader): Promise<ThreadOutcome> {
+  #runInSlot(account: ClientAccount, batch: Batch, deadlineMs: number, reader: Reader): Promise<ThreadOutcome> {
     this.#batches += 1;
     return this.#gate
       .run(account, deadlineMs - performance.now(), () => this.#runCopy(batch, deadlineMs, reader))

@@ -51,7 +51,7 @@ const GUESSED_NEEDS_MAX = 8;
 const WINDOW_MIN = 16;
 const WINDOW_MAX = 256;
 /** The largest rise between two numbers of one series. Other clients may have taken the numbers in between. */
-const GAP_MAX = 1024;
+const RISE_MAX = 1024;
 
 export class ReadAhead {
   /** The templates of each script's last observed run, by their JSON. */
@@ -128,10 +128,10 @@ export class ReadAhead {
     const [, head = '', digits, tail = ''] = /^(.*\D|)(\d{1,15})(\D*)$/s.exec(need) ?? [];
     if (digits === undefined) return [];
     const [name, number, step] = [`${head}#${tail}`, Number(digits), steps[index]];
-    const gap = number - (this.#numbers.get(name) ?? Infinity);
+    const rise = number - (this.#numbers.get(name) ?? Infinity);
     const last = all.get(name);
     const within = last?.step === step ? Math.max(WINDOW_MIN, 4 * (last?.window ?? 0)) : 0;
-    const window = gap > 0 && gap <= GAP_MAX ? Math.min(WINDOW_MAX, Math.max(within, steps.length - index - 1)) : 0;
+    const window = rise > 0 && rise <= RISE_MAX ? Math.min(WINDOW_MAX, Math.max(within, steps.length - index - 1)) : 0;
     this.#numbers.set(name, number);
     all.set(name, { window, step });
     return Array.from(

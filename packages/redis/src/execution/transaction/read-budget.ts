@@ -1,6 +1,6 @@
 /**
  * Bounds the values that the running transactions of a gateway hold. A value's size is unknown until it arrives, so a large transaction
- * that exceeds the budget drops what it has read, and starts again alone. Tokens take turns at that.
+ * that exceeds the budget drops what it has read, and starts again alone. Tokens share that slot fairly.
  *
  * State: the bytes that are held, and the transactions that wait.
  */

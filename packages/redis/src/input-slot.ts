@@ -1,15 +1,15 @@
 /**
- * A connection's turn to read a large command while the gateway is short of memory. Only a complete command can run and free its
+ * A connection's slot for reading a large command while the gateway is short of memory. Only a complete command can run and free its
  * memory, so a few connections read at a time, and the others are paused.
  *
- * State: the turn. Invariant: a turn that has started has a timer, which ends it if the client is slow to send.
+ * State: the slot. Invariant: a slot that has started has a timer, which ends it if the client is slow to send.
  */
 import type { Gate, Slot } from '@kvorum/client/internal';
 import type { Holder } from '@kvorum/common/internal';
 
 const SEND_MS_MAX = 1000;
 
-export class InputTurn {
+export class InputSlot {
   readonly #gate: Gate;
   readonly #onStart: () => void;
   readonly #isExecuting: () => boolean;

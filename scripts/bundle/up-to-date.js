@@ -8,19 +8,19 @@ import path from 'node:path';
 import { sourceNow } from '../../simulations/dist/cli/source.js';
 import { fromRoot } from './write-bundle.js';
 
-const STAMP = fromRoot('node_modules/.cache/kvorum-bundles');
+const FINGERPRINT_FILE = fromRoot('node_modules/.cache/kvorum-bundles');
 /** Of a package's `dist`, these are written after tsc: by the bundling and by packing. */
 const NOT_COMPILED = /[\\/]dist[\\/](?:bundle|cjs)[\\/]/;
 
 export async function unlessUpToDate(bundle) {
   // The code cache belongs to one Node.js, and the simulator's bundle names its commit.
   const inputs = hash([process.version, process.execPath, sourceNow(), inputFiles().map(describe)]);
-  const stamp = () => `${inputs} ${hash(outputFiles().map(describe))}`;
-  if (existsSync(STAMP) && readFileSync(STAMP, 'utf8') === stamp()) return;
-  rmSync(STAMP, { force: true });
+  const fingerprint = () => `${inputs} ${hash(outputFiles().map(describe))}`;
+  if (existsSync(FINGERPRINT_FILE) && readFileSync(FINGERPRINT_FILE, 'utf8') === fingerprint()) return;
+  rmSync(FINGERPRINT_FILE, { force: true });
   await bundle();
-  mkdirSync(path.dirname(STAMP), { recursive: true });
-  writeFileSync(STAMP, stamp());
+  mkdirSync(path.dirname(FINGERPRINT_FILE), { recursive: true });
+  writeFileSync(FINGERPRINT_FILE, fingerprint());
 }
 
 function inputFiles() {
