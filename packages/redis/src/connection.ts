@@ -7,10 +7,10 @@
  */
 import type { Socket } from 'node:net';
 import type { ClientAccount } from '@kvorum/common/internal';
+import type { Step } from './commands/request.ts';
+import { isRequest } from './commands/request.ts';
 import type { Replies } from './execution/failures.ts';
 import { isRetryable } from './execution/failures.ts';
-import type { Step } from './execution/request.ts';
-import { isRequest } from './execution/request.ts';
 import { InputSlot } from './input-slot.ts';
 import { LargeInput } from './large-input.ts';
 import {

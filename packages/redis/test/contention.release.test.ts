@@ -7,7 +7,7 @@ import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import type { Queued } from '../src/execution/scheduling/key-queues.ts';
 import { KeyQueues } from '../src/execution/scheduling/key-queues.ts';
 import { Reader } from '../src/execution/transaction/reader.ts';
-import { requestOf } from '../src/execution/request.ts';
+import { requestOf } from '../src/commands/request.ts';
 import { Store } from '../src/execution/transaction/store.ts';
 import { ScriptLock } from '../src/execution/transaction/script-lock.ts';
 import { RequestParser } from '../src/resp/request-parser.ts';

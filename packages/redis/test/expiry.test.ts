@@ -4,7 +4,7 @@ import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { createServerClock } from '../src/data/server-clock.ts';
-import { requestOf } from '../src/execution/request.ts';
+import { requestOf } from '../src/commands/request.ts';
 import { runBatch } from '../src/execution/run-batch.ts';
 import { serveRedis } from './support/gateway.ts';
 import { FINALIZED } from './support/memory-store.ts';

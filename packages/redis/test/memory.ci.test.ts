@@ -9,7 +9,7 @@ import type { ExecutorHost } from '../src/execution/scheduling/executor.ts';
 import { Executor } from '../src/execution/scheduling/executor.ts';
 import { limitGarbage } from '../src/execution/threads/garbage.ts';
 import { ReadBudget } from '../src/execution/transaction/read-budget.ts';
-import type { Step } from '../src/execution/request.ts';
+import type { Step } from '../src/commands/request.ts';
 import { serveRedis } from './support/gateway.ts';
 
 const MIB = 1024 * 1024;

@@ -1,9 +1,10 @@
 /** The commands on sorted sets. */
 import type { Draft } from '../data/draft.ts';
-import { formatDouble, parseCount, parseDouble, parseInteger } from '../data/numbers.ts';
+import { parseCount, parseDouble, parseInteger } from '../data/numbers.ts';
 import type { Scored, SortedSet } from '../data/sorted-set.ts';
 import { decodeScore, encodeScore } from '../data/sorted-set.ts';
 import { inPairs } from '../resp/encode-reply.ts';
+import { formatDouble } from '../resp/format-double.ts';
 import type { Reply } from '../resp/reply.ts';
 import { double, fail, syntaxError } from '../resp/reply.ts';
 import type { Arguments, Command, Commands } from './command.ts';

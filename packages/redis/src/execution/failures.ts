@@ -1,10 +1,10 @@
 /** Failures as error replies. Invariant: a reply begins with UNKNOWN if and only if the request may have changed something. */
 import { KvorumError } from '@kvorum/common';
 import { isSpaceRefusal } from '@kvorum/common/internal';
+import type { Step } from '../commands/request.ts';
+import { isRequest } from '../commands/request.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { error, fromBytes, ReplyError } from '../resp/reply.ts';
-import type { Step } from './request.ts';
-import { isRequest } from './request.ts';
 
 /** The encoded replies of a job. `failure` is set if it has failed as a whole; the text cannot show that, because a script can return any. */
 export type Replies = string[] & { readonly failure?: 'retryable' | 'unknown' };

@@ -3,16 +3,16 @@ import type { ErrorCode } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { Arguments } from '../commands/command.ts';
 import { argumentsOf } from '../commands/command.ts';
+import type { Request, Step } from '../commands/request.ts';
+import { commandOf, isRequest, scriptIn } from '../commands/request.ts';
 import type { Script } from '../commands/scripts.ts';
 import { runCommand } from '../commands/table.ts';
-import { Draft } from '../data/draft.ts';
 import type { Change, DraftHost } from '../data/draft-host.ts';
+import { Draft } from '../data/draft.ts';
 import type { RunLimits } from '../limits.ts';
 import { checkResultBytes, encodeReply } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { NO_ARRAY, replyOf } from '../resp/reply.ts';
-import type { Request, Step } from './request.ts';
-import { commandOf, isRequest, scriptIn } from './request.ts';
 
 export interface Batch extends Omit<DraftHost, 'fetch' | 'pageCache'>, RunLimits {
   readonly steps: readonly Step[];

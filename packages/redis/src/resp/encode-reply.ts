@@ -1,7 +1,7 @@
 /** Encodes replies in RESP2 and RESP3. Stateless. */
 import { KvorumError } from '@kvorum/common';
-import { formatDouble } from '../data/numbers.ts';
 import { RESULT_BYTES_MAX } from '../limits.ts';
+import { formatDouble } from './format-double.ts';
 import type { Reply } from './reply.ts';
 
 export type Protocol = 2 | 3;

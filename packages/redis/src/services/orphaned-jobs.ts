@@ -6,8 +6,8 @@
  */
 import type { TransactionParts } from '@kvorum/client/internal';
 import { hiddenKinds } from '@kvorum/common/internal';
-import type { Step } from '../execution/request.ts';
-import { isRequest } from '../execution/request.ts';
+import type { Step } from '../commands/request.ts';
+import { isRequest } from '../commands/request.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import type { OwnCluster } from './own-cluster.ts';
 

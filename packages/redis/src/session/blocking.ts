@@ -6,9 +6,9 @@
  */
 import type { ClientAccount } from '@kvorum/common/internal';
 import type { Wait } from '../commands/command.ts';
+import type { Request, RequestContext } from '../commands/request.ts';
+import { requestOf } from '../commands/request.ts';
 import { isValidName, keyOf } from '../data/names.ts';
-import type { Request, RequestContext } from '../execution/request.ts';
-import { requestOf } from '../execution/request.ts';
 import { BATCH_KEYS_MAX } from '../limits.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { fail, NO_ARRAY } from '../resp/reply.ts';

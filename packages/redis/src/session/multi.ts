@@ -5,10 +5,10 @@
  * a refused command or a failed WATCH, the EXEC that follows runs nothing.
  */
 import type { Version } from '@kvorum/common';
+import type { Step } from '../commands/request.ts';
+import { RequestBuilder } from '../commands/request.ts';
 import type { Script } from '../commands/scripts.ts';
 import { keyOf } from '../data/names.ts';
-import type { Step } from '../execution/request.ts';
-import { RequestBuilder } from '../execution/request.ts';
 import type { Store } from '../execution/transaction/store.ts';
 import { BATCH_KEYS_MAX, RETRY_MS_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';

@@ -1,6 +1,6 @@
 /** The SCRIPT command. */
+import { requestOf } from '../commands/request.ts';
 import { compilingOnly } from '../commands/scripts.ts';
-import { requestOf } from '../execution/request.ts';
 import type { Reply } from '../resp/reply.ts';
 import { error, fail, OK } from '../resp/reply.ts';
 import type { SessionCommands } from './session-command.ts';

@@ -4,10 +4,10 @@
  * State: the writes of the scripts that its latest EVALs have brought, and the last command whose script was looked up.
  * Invariant: an EVAL waits for its write, so an EVALSHA at any node may follow.
  */
+import type { Step } from '../commands/request.ts';
+import { isRequest, scriptIn } from '../commands/request.ts';
 import type { Script } from '../commands/scripts.ts';
 import { isEvalSha } from '../commands/scripts.ts';
-import type { Step } from '../execution/request.ts';
-import { isRequest, scriptIn } from '../execution/request.ts';
 import type { Words } from '../resp/request-parser.ts';
 import { ignoreOutage } from '../services/own-cluster.ts';
 import type { Scripts } from '../services/scripts.ts';

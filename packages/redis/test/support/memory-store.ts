@@ -6,7 +6,7 @@ import type { Shape, Stored } from '../../src/data/draft-host.ts';
 import { parseQuery } from '../../src/data/names.ts';
 import { STAMP_BYTES } from '../../src/data/pages.ts';
 import { createServerClock } from '../../src/data/server-clock.ts';
-import { commandOf } from '../../src/execution/request.ts';
+import { commandOf } from '../../src/commands/request.ts';
 import { RESULT_BYTES_MAX } from '../../src/limits.ts';
 import type { Reply } from '../../src/resp/reply.ts';
 

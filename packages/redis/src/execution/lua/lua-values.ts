@@ -1,8 +1,9 @@
 /** Converts between replies and their encoding in the memory of the Lua engine. Stateless. */
 import type { Script } from '../../commands/scripts.ts';
-import { formatDouble, readDouble } from '../../data/numbers.ts';
+import { readDouble } from '../../data/numbers.ts';
 import type { Protocol } from '../../resp/encode-reply.ts';
 import { inPairs } from '../../resp/encode-reply.ts';
+import { formatDouble } from '../../resp/format-double.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { double, error, fromBytes, status } from '../../resp/reply.ts';
 

@@ -8,20 +8,20 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { groupOfHash, keyHash, KvorumError } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
+import type { Request, Step } from '../../commands/request.ts';
+import { isRequest } from '../../commands/request.ts';
 import { encodeReply } from '../../resp/encode-reply.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { toBytes } from '../../resp/reply.ts';
 import { failureReplies, isExpected } from '../failures.ts';
-import type { Queued } from './key-queues.ts';
-import { KeyQueues } from './key-queues.ts';
-import type { LargeRequests } from './large-requests.ts';
-import { callNatively } from './native-calls.ts';
-import type { Request, Step } from '../request.ts';
-import { isRequest } from '../request.ts';
 import type { Done } from '../run-batch.ts';
 import type { TransactionHost } from '../transaction/attempt.ts';
 import { Oversized } from '../transaction/attempt.ts';
 import { transact } from '../transaction/transact.ts';
+import type { Queued } from './key-queues.ts';
+import { KeyQueues } from './key-queues.ts';
+import type { LargeRequests } from './large-requests.ts';
+import { callNatively } from './native-calls.ts';
 
 export interface ExecutorHost extends TransactionHost {
   readonly large: LargeRequests;

@@ -5,6 +5,7 @@ import { forEachInSlices } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import type { Arguments } from '../../commands/command.ts';
 import { argumentsOf } from '../../commands/command.ts';
+import type { Request } from '../../commands/request.ts';
 import { deltas } from '../../commands/strings.ts';
 import { checkKeyCount } from '../../data/draft-host.ts';
 import { WRONG_TYPE } from '../../data/draft.ts';
@@ -13,9 +14,8 @@ import { BATCH_BYTES_MAX, BATCH_KEYS_MAX, REQUEST_BYTES_MAX, UNDIVIDED_STEPS_MAX
 import type { Reply } from '../../resp/reply.ts';
 import { error, fromBytes, OK, toBytes } from '../../resp/reply.ts';
 import { failAfterDeleting } from '../failures.ts';
-import type { LargeRequests } from './large-requests.ts';
-import type { Request } from '../request.ts';
 import type { TransactionHost } from '../transaction/attempt.ts';
+import type { LargeRequests } from './large-requests.ts';
 
 /**
  * A command as one call of the client. Its arguments have stored keys instead of names. Resolves with undefined if it has changed

@@ -8,10 +8,10 @@ import type { Worker } from 'node:worker_threads';
 import { Gate } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { pack, unpack } from './pieces.ts';
-import type { Reader } from '../transaction/reader.ts';
-import { isRequest } from '../request.ts';
+import { isRequest } from '../../commands/request.ts';
 import type { Batch, Outcome } from '../run-batch.ts';
+import type { Reader } from '../transaction/reader.ts';
+import { pack, unpack } from './pieces.ts';
 import type { ReadAnswer, ReadRequest, ThreadOutcome, ThreadTask } from './thread-protocol.ts';
 import { HAS_ASSUMED, IS_WAITING, STEP } from './thread-protocol.ts';
 

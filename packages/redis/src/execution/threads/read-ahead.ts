@@ -11,12 +11,12 @@
  */
 import { LRUCache } from 'lru-cache';
 import type { Arguments } from '../../commands/command.ts';
+import type { Step } from '../../commands/request.ts';
+import { isRequest, scriptIn } from '../../commands/request.ts';
 import type { Script } from '../../commands/scripts.ts';
 import type { Reads } from '../../data/draft-host.ts';
 import type { Draft } from '../../data/draft.ts';
 import { isReadAhead, parseQuery } from '../../data/names.ts';
-import type { Step } from '../request.ts';
-import { isRequest, scriptIn } from '../request.ts';
 
 interface Template {
   /** Literal text, and the indexes of arguments. */

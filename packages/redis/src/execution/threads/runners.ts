@@ -5,14 +5,14 @@
 import type { Worker } from 'node:worker_threads';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
+import { hasScript } from '../../commands/request.ts';
 import type { DraftHost } from '../../data/draft-host.ts';
 import type { RunLimits } from '../../limits.ts';
-import { BatchThread } from './batch-thread.ts';
-import { createPageCache } from './page-cache.ts';
-import type { Reader } from '../transaction/reader.ts';
-import { hasScript } from '../request.ts';
 import type { Batch, Ending } from '../run-batch.ts';
 import { runBatch } from '../run-batch.ts';
+import type { Reader } from '../transaction/reader.ts';
+import { BatchThread } from './batch-thread.ts';
+import { createPageCache } from './page-cache.ts';
 
 const TURN_MS_MAX = 20;
 /** The runs after which a batch moves to the thread. They are enough for a change of a sorted set, which descends two trees. */

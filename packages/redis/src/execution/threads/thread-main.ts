@@ -4,15 +4,15 @@
  */
 import type { MessagePort } from 'node:worker_threads';
 import { parentPort, receiveMessageOnPort } from 'node:worker_threads';
+import { hasScript } from '../../commands/request.ts';
 import type { DraftHost, Stored } from '../../data/draft-host.ts';
+import { Lua } from '../lua/lua.ts';
+import { runBatch } from '../run-batch.ts';
 import { Assumptions } from './assumptions.ts';
 import { limitGarbage } from './garbage.ts';
-import { Lua } from '../lua/lua.ts';
 import { createPageCache } from './page-cache.ts';
 import { pack, unpack } from './pieces.ts';
 import { ReadAhead } from './read-ahead.ts';
-import { hasScript } from '../request.ts';
-import { runBatch } from '../run-batch.ts';
 import type { ReadAnswer, ReadRequest, ThreadOutcome, ThreadTask } from './thread-protocol.ts';
 import { HAS_ASSUMED, IS_WAITING, STEP } from './thread-protocol.ts';
 

@@ -12,11 +12,11 @@
 import type { Reservation } from '@kvorum/client/internal';
 import { nextAction } from '@kvorum/client/internal';
 import { RESERVATION_MS } from '@kvorum/common/internal';
+import type { Step } from '../../commands/request.ts';
+import { isRequest, neededBy } from '../../commands/request.ts';
 import { parseQuery } from '../../data/names.ts';
 import { BATCH_KEYS_MAX } from '../../limits.ts';
 import { toBytes } from '../../resp/reply.ts';
-import type { Step } from '../request.ts';
-import { isRequest, neededBy } from '../request.ts';
 import { ScriptLock } from './script-lock.ts';
 import type { Store } from './store.ts';
 

@@ -7,12 +7,12 @@
  */
 import type { Reservation } from '@kvorum/client/internal';
 import { hiddenKinds, RESERVATION_MS } from '@kvorum/common/internal';
+import type { Request, Step } from '../../commands/request.ts';
+import { hasScript, isRequest } from '../../commands/request.ts';
 import type { Change } from '../../data/draft-host.ts';
 import { databasePrefix } from '../../data/names.ts';
 import { KEY_BYTES_MAX } from '../../limits.ts';
 import { toBytes } from '../../resp/reply.ts';
-import type { Request, Step } from '../request.ts';
-import { hasScript, isRequest } from '../request.ts';
 import type { Store } from './store.ts';
 
 const LAST_PAGES_MAX = 16;

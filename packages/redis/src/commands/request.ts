@@ -1,15 +1,15 @@
 /** The work of a connection, as plain data that can pass to a thread. */
 import type { Version } from '@kvorum/common';
-import type { Command } from '../commands/command.ts';
-import { argumentsOf } from '../commands/command.ts';
-import { isDatabase } from '../commands/databases.ts';
-import type { Script } from '../commands/scripts.ts';
-import { isEval, isEvalSha, shaOf } from '../commands/scripts.ts';
-import { dataCommands } from '../commands/table.ts';
 import { isValidName, keyOf } from '../data/names.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import type { Words } from '../resp/request-parser.ts';
 import { bytesOf } from '../resp/request-parser.ts';
+import type { Command } from './command.ts';
+import { argumentsOf } from './command.ts';
+import { isDatabase } from './databases.ts';
+import type { Script } from './scripts.ts';
+import { isEval, isEvalSha, shaOf } from './scripts.ts';
+import { dataCommands } from './table.ts';
 
 export interface RequestContext {
   readonly protocol: Protocol;
