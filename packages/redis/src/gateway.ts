@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { Connection } from './connection.ts';
 import { failureReply } from './execution/failures.ts';
-import type { Peer } from './session/session.ts';
+import type { Peer } from './session/session-context.ts';
 import { Session } from './session/session.ts';
 import type { RedisGatewayOptions } from './shared.ts';
 import { Shared } from './shared.ts';

@@ -1,3 +1,3 @@
 export { RedisGateway } from './gateway.ts';
-export type { Peer } from './session/session.ts';
+export type { Peer } from './session/session-context.ts';
 export type { RedisGatewayOptions } from './shared.ts';

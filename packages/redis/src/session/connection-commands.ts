@@ -6,7 +6,7 @@ import { fail, map, OK, status, syntaxError } from '../resp/reply.ts';
 import { clientInfo, REDIS_VERSION } from './server-commands.ts';
 import type { SessionCommands } from './session-command.ts';
 import { withSubcommands } from './session-command.ts';
-import type { Session } from './session.ts';
+import type { SessionContext } from './session-context.ts';
 
 const NAME_BYTES_MAX = 1024;
 const NO_PASSWORD =
@@ -51,7 +51,7 @@ export const connectionCommands: SessionCommands = {
 };
 
 /** Lists the Redis connections of all nodes that the caller may see. The nodes report groups, so a line has no id and no port. */
-async function listClients({ client }: Session, args: readonly string[]): Promise<Reply> {
+async function listClients({ client }: SessionContext, args: readonly string[]): Promise<Reply> {
   if (args.length > 0) fail('ERR the filters of CLIENT LIST are unsupported in Kvorum');
   const groups = (await clientsOf(client, {}, {})).flatMap((node) => node.groups);
   const lines = groups.map(({ protocol, address, name, ageMs, connections }) => {
@@ -61,13 +61,13 @@ async function listClients({ client }: Session, args: readonly string[]): Promis
   return { type: 'verbatim', text: `txt:${lines.join('')}` };
 }
 
-function setName(session: Session, name: string): Reply {
+function setName(session: SessionContext, name: string): Reply {
   if (/[^!-~]/.test(name)) fail('ERR Client names cannot contain spaces, newlines or special characters.');
   session.name = name.length <= NAME_BYTES_MAX ? name : fail(`ERR a client name has at most ${NAME_BYTES_MAX} bytes`);
   return OK;
 }
 
-function hello(session: Session, [version = String(session.protocol), ...words]: readonly string[]): Reply {
+function hello(session: SessionContext, [version = String(session.protocol), ...words]: readonly string[]): Reply {
   const protocol = parseInteger(version, 'ERR Protocol version is not an integer or out of range');
   if (protocol !== 2 && protocol !== 3) fail('NOPROTO unsupported protocol version');
   let password: string | undefined;

@@ -7,7 +7,7 @@ import { RETRY_MS_MAX } from '../limits.ts';
 import { OK, syntaxError, toBytes } from '../resp/reply.ts';
 import { scanKeys } from './scan.ts';
 import type { SessionCommand, SessionCommands } from './session-command.ts';
-import type { Session } from './session.ts';
+import type { SessionContext } from './session-context.ts';
 
 export const keyspaceCommands: SessionCommands = {
   scan: {
@@ -30,12 +30,12 @@ export const keyspaceCommands: SessionCommands = {
 };
 
 /** The prefix of the selected database. */
-async function prefixOf({ database, shared }: Session): Promise<string> {
+async function prefixOf({ database, shared }: SessionContext): Promise<string> {
   if (database > 0) requireHiddenKeys(await shared.services.cluster.ready(), 'a database other than 0');
   return databasePrefix(database);
 }
 
-function flushing(prefixesOf: (session: Session) => Promise<string[]>): SessionCommand {
+function flushing(prefixesOf: (session: SessionContext) => Promise<string[]>): SessionCommand {
   const run: SessionCommand['run'] = async (session, args) => {
     if (!/^(?:a?sync)?$/i.test(args.join(' ')) || args.includes('')) syntaxError();
     const { client } = session;

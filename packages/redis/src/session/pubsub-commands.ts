@@ -10,7 +10,7 @@ import { arityError, toBytes } from '../resp/reply.ts';
 import type { SubscriptionKind, Tables } from '../services/subscriber-counts.ts';
 import type { SessionCommand, SessionCommands } from './session-command.ts';
 import { withSubcommands } from './session-command.ts';
-import type { Session } from './session.ts';
+import type { SessionContext } from './session-context.ts';
 import { scopeOf } from './subscriptions.ts';
 
 export const pubsubCommands: SessionCommands = {
@@ -30,7 +30,7 @@ export const pubsubCommands: SessionCommands = {
 };
 
 /** Rejects unless the token may read the channels. It reads a message's key for each, which needs the same right. */
-async function authorize(session: Session, kind: SubscriptionKind, names: readonly string[]): Promise<void> {
+async function authorize(session: SessionContext, kind: SubscriptionKind, names: readonly string[]): Promise<void> {
   const keys = names.map((name) => toBytes(eventKeyOf('', scopeOf(kind, name))));
   const { client, peer, shared } = session;
   requireHiddenKeys(await shared.services.cluster.ready(), 'pub/sub');
@@ -60,7 +60,7 @@ function unsubscribing(kind: SubscriptionKind): SessionCommand {
   return { arity: -1, run: (session, names) => session.subscriptions.unsubscribe(kind, names).then(() => undefined) };
 }
 
-async function countSubscribers(session: Session, channels: readonly string[]): Promise<Reply> {
+async function countSubscribers(session: SessionContext, channels: readonly string[]): Promise<Reply> {
   await authorize(session, 'channel', channels);
   const tables: Tables = new Map();
   const counts = await Promise.all(
@@ -69,7 +69,7 @@ async function countSubscribers(session: Session, channels: readonly string[]): 
   return channels.flatMap((name, at) => [name, counts[at] as number]);
 }
 
-async function list(session: Session, kind: SubscriptionKind, pattern: string): Promise<string[]> {
+async function list(session: SessionContext, kind: SubscriptionKind, pattern: string): Promise<string[]> {
   await authorize(session, 'pattern', [pattern]);
   const { services, limits } = session.shared;
   const [glob, names] = [new Glob(pattern), [] as string[]];

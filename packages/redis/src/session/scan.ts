@@ -20,7 +20,7 @@ import { ARGUMENT_BYTES, KEY_BYTES_MAX, LISTING_BYTES } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail, fromBytes, toBytes } from '../resp/reply.ts';
 import type { Cursors, ScanPage } from '../services/cursors.ts';
-import type { Session } from './session.ts';
+import type { SessionContext } from './session-context.ts';
 
 const PAGE_KEYS_MAX = 10_000;
 /** The number of keys in a run, which ends with the page that reaches it. */
@@ -29,7 +29,7 @@ const RUN_KEYS = 2000;
 const LATER_COUNT = 250;
 
 interface Scan extends ScanOptions {
-  readonly session: Session;
+  readonly session: SessionContext;
   /** The prefix of the database. */
   readonly prefix: string;
   readonly hold: Hold;
@@ -45,7 +45,7 @@ interface Run {
 }
 
 export async function scanKeys(
-  session: Session,
+  session: SessionContext,
   prefix: string,
   [given, ...words]: Arguments,
   hold: Hold,

@@ -5,7 +5,7 @@ import type { Reply } from '../resp/reply.ts';
 import { error, fail, OK } from '../resp/reply.ts';
 import type { SessionCommands } from './session-command.ts';
 import { withSubcommands } from './session-command.ts';
-import type { Session } from './session.ts';
+import type { SessionContext } from './session-context.ts';
 
 export const scriptCacheCommands: SessionCommands = {
   script: withSubcommands('script', {
@@ -23,7 +23,7 @@ export const scriptCacheCommands: SessionCommands = {
   }),
 };
 
-async function load(session: Session, source: string): Promise<Reply> {
+async function load(session: SessionContext, source: string): Promise<Reply> {
   const request = requestOf([['eval', compilingOnly(source), '0']], { protocol: 2, database: 0 });
   const [reply = ''] = await session.execute([request]);
   return reply.startsWith('-')
@@ -32,7 +32,7 @@ async function load(session: Session, source: string): Promise<Reply> {
 }
 
 /** SCRIPT EXISTS. One script is read at a time, because each may be large. */
-async function exists({ shared }: Session, shas: readonly string[]): Promise<Reply> {
+async function exists({ shared }: SessionContext, shas: readonly string[]): Promise<Reply> {
   const found: number[] = [];
   for (const sha of shas) found.push((await shared.services.scripts.fetch(sha.toLowerCase())) ? 1 : 0);
   return found;

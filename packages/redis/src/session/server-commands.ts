@@ -5,7 +5,7 @@ import type { Reply } from '../resp/reply.ts';
 import { map } from '../resp/reply.ts';
 import type { SessionCommands } from './session-command.ts';
 import { withSubcommands } from './session-command.ts';
-import type { Session } from './session.ts';
+import type { SessionContext } from './session-context.ts';
 
 /** The version whose replies the gateway gives. */
 export const REDIS_VERSION = '7.0.0';
@@ -37,7 +37,7 @@ export const serverCommands: SessionCommands = {
   }),
 };
 
-function info({ shared, seesAllKeys }: Session, names: readonly string[]): Reply {
+function info({ shared, seesAllKeys }: SessionContext, names: readonly string[]): Reply {
   const counts = seesAllKeys ? shared.services.keyCounts.latest : [];
   // Keys with a TTL are not counted apart, but exporters skip a line without those fields.
   const databases = counts.flatMap((keys, at) =>
@@ -66,7 +66,16 @@ function info({ shared, seesAllKeys }: Session, names: readonly string[]): Reply
 }
 
 /** CLIENT INFO. It has every field of Redis 7.0, because libraries require them. Those about its buffers are 0. */
-export function clientInfo({ id, peer, name, openedMs, database, subscriptions, heldBytes, protocol }: Session): Reply {
+export function clientInfo({
+  id,
+  peer,
+  name,
+  openedMs,
+  database,
+  subscriptions,
+  heldBytes,
+  protocol,
+}: SessionContext): Reply {
   const fields = [
     `id=${id} addr=${peer.address} laddr=${peer.localAddress} fd=0 name=${name}`,
     `age=${Math.floor((performance.now() - openedMs) / 1000)} idle=0 flags=${subscriptions.size > 0 ? 'P' : 'N'}`,

@@ -3,7 +3,7 @@ import type { Arguments } from '../commands/command.ts';
 import { argumentsOf, hasArity, unknownSubcommand } from '../commands/command.ts';
 import type { Reply } from '../resp/reply.ts';
 import { arityError, fail } from '../resp/reply.ts';
-import type { Session } from './session.ts';
+import type { SessionContext } from './session-context.ts';
 
 export interface SessionCommand {
   readonly arity: number;
@@ -11,7 +11,7 @@ export interface SessionCommand {
   readonly writes?: true;
   readonly subcommands?: readonly string[];
   /** Runs the command and returns its reply; undefined if it has pushed its replies itself. */
-  readonly run: (session: Session, args: Arguments) => Reply | Promise<Reply | undefined>;
+  readonly run: (session: SessionContext, args: Arguments) => Reply | Promise<Reply | undefined>;
 }
 
 export type SessionCommands = Readonly<Record<string, SessionCommand>>;

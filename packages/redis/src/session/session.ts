@@ -6,7 +6,6 @@
  * accepts no command while a task is due, so every step is made with the state that the commands before it leave.
  */
 import type { Client } from '@kvorum/client';
-import type { Caller } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { argumentsOf, hasArity } from '../commands/command.ts';
@@ -28,25 +27,11 @@ import { Blocking } from './blocking.ts';
 import { Multi } from './multi.ts';
 import { OutageWait } from './outage-wait.ts';
 import { unsupported } from './session-command.ts';
+import type { Peer, SessionContext } from './session-context.ts';
 import { SessionScripts } from './session-scripts.ts';
 import type { Outlet } from './subscriptions.ts';
 import { Subscriptions } from './subscriptions.ts';
 import { allCommands, sessionCommands, sessionUsesDatabase } from './table.ts';
-
-/** What the node knows about the other end of a connection. @internal */
-export interface Peer {
-  /** The two ends of the socket, as `HOST:PORT`. */
-  readonly address: string;
-  readonly localAddress: string;
-  /** False on a node without security, which ignores passwords. */
-  readonly takesTokens: boolean;
-  /** Returns undefined for a wrong password, and for none where one is needed. Throws a `KvorumError` for other refusals. */
-  authenticate(password: string | undefined): Caller | undefined;
-  /** Whether the caller with this password has no prefixes. */
-  seesAllKeys(password: string | undefined): boolean;
-  /** Called when the client has set its name, or cleared it. */
-  onNamed?(name: string): void;
-}
 
 /** Runs once the earlier steps are answered, and resolves with its encoded reply. */
 export type Task = () => Promise<string>;
@@ -56,7 +41,7 @@ const WHILE_SUBSCRIBED = /^(?:p?(?:un)?subscribe|ping|quit|reset)$/;
 const ABANDONED = new KvorumError('busy', 'too many commands of closed connections are still running; retry later');
 const [OK, QUEUED] = ['+OK\r\n', '+QUEUED\r\n'];
 
-export class Session {
+export class Session implements SessionContext {
   readonly id: number;
   readonly openedMs = performance.now();
   readonly shared: Shared;
