@@ -13,7 +13,7 @@ export type ErrorCode =
   | 'wrong-group'
   /** A queue is full. Reduce concurrency or retry later. */
   | 'busy'
-  /** A key, value or frame exceeds the limit that the message names, or a write would add data to full disks. */
+  /** A key, value or frame exceeds the limit that the message names, or a write would add data to full disks or a full quota. */
   | 'too-large'
   /** The request is invalid, such as one with an empty key. */
   | 'bad-request'

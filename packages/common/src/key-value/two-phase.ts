@@ -47,7 +47,7 @@ export interface Owners {
 /** Like `atomic`, for keys in any groups. It goes to its home, the group of `key`, in a request of its own. @internal */
 export interface DistributedCommand extends Steps {
   readonly type: 'distributed';
-  /** Whether another's reservation rejects the transaction, with no failed check, instead of making it wait. Needs cluster version 5. */
+  /** Whether another's reservation rejects the transaction, with no failed check, instead of making it wait. Needs cluster version 5. @internal */
   readonly yields?: true;
 }
 
