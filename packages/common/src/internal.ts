@@ -161,6 +161,6 @@ export { readSize, showSize } from './size.ts';
 export type { GroupUse, QuotaUseAnswer, QuotaUseQuery } from './key-value/quota-use.ts';
 export type { UsageAnswer, UsageQuery, UsageRow, Use } from './key-value/usage.ts';
 export { addUse, noUse, SEPARATOR_BYTES_MAX, SEPARATORS_MAX } from './key-value/usage.ts';
-export type { Quota } from './layout/quotas.ts';
+export type { Quota } from './layout/layout.ts';
 export { changedQuotas, filledShareOf, QUOTA_WARNING_SHARE, readQuotas, writeQuotas } from './layout/quotas.ts';
 export { type FeatureName, SINCE, supports } from './features.ts';

@@ -5,9 +5,8 @@
 import type { SecurityStatus } from './access/tokens.ts';
 import type { GroupId, NodeId } from './ids.ts';
 import { METADATA_GROUP } from './ids.ts';
-import type { NodeLayout } from './layout/layout.ts';
+import type { NodeLayout, Quota } from './layout/layout.ts';
 import type { Use } from './key-value/usage.ts';
-import type { Quota } from './layout/quotas.ts';
 
 export type NodeStatus = {
   readonly node: NodeId;

@@ -8,7 +8,7 @@ import type { Address, GroupId, NodeId } from '../ids.ts';
 import { readKind } from '../key-value/fields.ts';
 import { readAddress, writeAddress } from '../layout/layout-codec.ts';
 import { NODES_MAX, PARTITIONS_MAX } from '../limits.ts';
-import type { Quota } from '../layout/quotas.ts';
+import type { Quota } from '../layout/layout.ts';
 import { readQuotas, writeQuotas } from '../layout/quotas.ts';
 
 /** @internal */

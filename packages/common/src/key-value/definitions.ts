@@ -7,7 +7,6 @@ import type { ErrorCode } from '../errors.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
 import type { Limits } from '../limits.ts';
-import type { RequestOperation } from '../metrics/metrics.ts';
 import type { KeyRange } from './records.ts';
 
 /** Why an operation is refused before it is executed. */
@@ -43,7 +42,7 @@ export interface Definition<Operation> extends Feature {
   /** Identifies the operation in frames and in the log. A tag is never reused. */
   readonly tag: number;
   /** The `operation` label of its metrics. The default is its type. */
-  readonly metricLabel?: RequestOperation;
+  readonly metricLabel?: 'atomic' | 'delete-range' | 'get' | 'lease' | 'lock-state' | 'scan';
   /** `key` stands for the operation's key alone, which is then authorized without decoding the operation. */
   readonly scope: 'key' | 'group' | ((operation: Operation) => Scope);
   /** The sender chooses the group. Otherwise the operation's key determines it. */

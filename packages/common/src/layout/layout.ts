@@ -3,7 +3,6 @@
  * and every node and client caches it by its epoch.
  */
 import type { Address, GroupId, NodeId } from '../ids.ts';
-import type { Quota } from './quotas.ts';
 
 export interface GroupLayout {
   readonly id: GroupId;
@@ -111,4 +110,11 @@ export function newcomersOf({ members, move }: GroupLayout): NodeId[] {
 export function hostsOf({ members, move }: GroupLayout): readonly NodeId[] {
   if (move === undefined || move.state === 'planned') return members;
   return [...members, ...move.members.filter((node) => !members.includes(node))];
+}
+
+/** Limits the keys that begin with the prefix. In a change, a quota without any limit removes that of its prefix. @internal */
+export interface Quota {
+  readonly prefix: string;
+  readonly bytesMax?: number | undefined;
+  readonly keysMax?: number | undefined;
 }

@@ -6,13 +6,7 @@ import { badRequest, countProblem, tooLarge } from '../key-value/definitions.ts'
 import { anyBytes, readOptionalUint, writeOptionalUint } from '../key-value/fields.ts';
 import { QUOTA_PREFIX_BYTES_MAX, QUOTAS_MAX } from '../limits.ts';
 import type { Use } from '../key-value/usage.ts';
-
-/** Limits the keys that begin with the prefix. In a change, a quota without any limit removes that of its prefix. @internal */
-export interface Quota {
-  readonly prefix: string;
-  readonly bytesMax?: number | undefined;
-  readonly keysMax?: number | undefined;
-}
+import type { Quota } from './layout.ts';
 
 /** @internal */
 export function writeQuotas(writer: Writer, quotas: readonly Quota[]): void {
