@@ -5,9 +5,8 @@
  * built at most once per turn, however many requests ask for it.
  */
 import type { GroupReply, GroupRequest, Layout, PeerTransport, ReplyBody, RequestBody } from '@kvorum/common';
-import { clusterVersionOf } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
-import { SINCE } from '@kvorum/common/internal';
+import { supports } from '@kvorum/common/internal';
 import type { AccessControl } from './access/access-control.ts';
 import { keepsPagesOwned, UNOWNED } from './access/owned-pages.ts';
 import { hasOperation } from './access/prefixes.ts';
@@ -166,11 +165,14 @@ export class RequestDispatcher {
 
   /** Binds a request that uses a session to its sender. The log holds a principal from cluster version 2 on, and its name from 3 on. */
   #withSender(request: GroupRequest, { principal, credential }: ClientLink, layout: Layout): GroupRequest {
-    const version = clusterVersionOf(layout);
-    if (principal === 0 || version < SINCE.tokens || (request.type !== 'execute' && request.type !== 'open-session'))
+    if (
+      principal === 0 ||
+      !supports(layout, 'tokens') ||
+      (request.type !== 'execute' && request.type !== 'open-session')
+    )
       return request;
     const author =
-      request.type === 'execute' && version >= SINCE.history
+      request.type === 'execute' && supports(layout, 'history')
         ? this.#handlers.access.tokenOf(credential)?.name
         : undefined;
     return extended(request, author === undefined ? { principal } : { principal, author });
