@@ -1,25 +1,26 @@
 /** The order in which a request passes the stages between the router and the log. Each stage may answer it or hold it. Stateless. */
-import type { GroupRequest, OperationType } from '@kvorum/common';
-import type { GroupReplica, Waiter } from './replication/group-replica.ts';
+import type { ExecuteRequest, GroupRequest, OperationType } from '@kvorum/common';
+import type { GuardedReplica } from './replication/guarded-replica.ts';
+import type { Waiter } from './replication/waiter.ts';
 import type { DiskGuard } from './requests/disk-guard.ts';
 import type { MemoryGuard } from './requests/memory-guard.ts';
-import type { Coordinator } from './transactions/coordinator.ts';
-import type { QuotaGuard } from './quotas/quota-guard.ts';
 
-export interface AdmissionStages {
-  readonly transactions: Pick<Coordinator, 'start' | 'resolve' | 'large'>;
+type Take<Replica> = (replica: Replica, request: ExecuteRequest, waiter: Waiter) => void;
+
+export interface AdmissionStages<Replica> {
+  readonly transactions: { start: Take<Replica>; resolve: Take<Replica>; large: { take: Take<Replica> } };
   readonly memoryGuard?: Pick<MemoryGuard, 'refusalOf'>;
   readonly diskGuard: Pick<DiskGuard, 'admit'>;
-  readonly quotaGuard?: Pick<QuotaGuard, 'submit'>;
+  readonly quotaGuard?: { submit(replica: Replica, request: GroupRequest, waiter: Waiter): void };
 }
 
 /**
  * Takes a request that the router has validated and found a local replica for. `type` is the command type that validation has read.
  * The coordinator's own requests come without it, and so skip stage 1.
  */
-export function admitRequest(
-  { transactions, memoryGuard, diskGuard, quotaGuard }: AdmissionStages,
-  replica: GroupReplica,
+export function admitRequest<Replica extends GuardedReplica>(
+  { transactions, memoryGuard, diskGuard, quotaGuard }: AdmissionStages<Replica>,
+  replica: Replica,
   request: GroupRequest,
   waiter: Waiter,
   type?: OperationType,

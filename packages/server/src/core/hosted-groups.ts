@@ -402,7 +402,7 @@ export class HostedGroups implements Member {
   }
 
   /** No other node can take over from a sole member, so it keeps serving reads while its WAL waits for disk space. */
-  #leadsReadOnly(replica: GroupReplica): boolean {
+  #leadsReadOnly(replica: Pick<GroupReplica, 'hosts' | 'leader'>): boolean {
     return this.#walWaitsForSpace && replica.hosts.length === 1 && replica.leader === this.self;
   }
 

@@ -103,7 +103,7 @@ export interface MemberHost {
   /** A request has waited for a slow link. */
   readonly onDelayed: () => void;
   readonly isFlushHung: () => boolean;
-  readonly leadsReadOnly: (replica: GroupReplica) => boolean;
+  readonly leadsReadOnly: (replica: Pick<GroupReplica, 'hosts' | 'leader'>) => boolean;
 }
 
 export function wireParts(host: MemberHost): MemberParts {

@@ -10,7 +10,7 @@ import type { LoggedCommand } from '../state/batch.ts';
 import { loggedBytes, loggedCount } from '../state/batch.ts';
 import type { GroupState } from '../state/group-state.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
-import type { LogSeat } from './replication-protocol.ts';
+import type { StageSeat } from './stage-seat.ts';
 
 interface Held {
   readonly ticket: number;
@@ -22,7 +22,7 @@ interface Held {
 }
 
 export class ColdWrites {
-  readonly #seat: LogSeat;
+  readonly #seat: StageSeat;
   readonly #limits: Limits;
   readonly #state: GroupState;
   readonly #onWarm: (ticket: number, command: LoggedCommand) => void;
@@ -31,7 +31,7 @@ export class ColdWrites {
   #bytes = 0;
   #commands = 0;
 
-  constructor(seat: LogSeat, state: GroupState, onWarm: (ticket: number, command: LoggedCommand) => void) {
+  constructor(seat: StageSeat, state: GroupState, onWarm: (ticket: number, command: LoggedCommand) => void) {
     this.#seat = seat;
     this.#limits = seat.settings.limits;
     this.#state = state;

@@ -21,7 +21,7 @@ import { CONFLICT } from '../state/commands/conflicts.ts';
 import type { CoordinationView } from '../state/coordination-machine.ts';
 import type { Locks, NamedLocks } from '../state/intents/lock-set.ts';
 import { LockUnion } from '../state/intents/lock-set.ts';
-import type { ReplicaSeat } from './replication-protocol.ts';
+import type { StageSeat } from './stage-seat.ts';
 import { soleCommand } from './sole-command.ts';
 import type { Waiter } from './waiter.ts';
 
@@ -39,7 +39,7 @@ interface Wait {
   roundsLeft: number;
 }
 
-type Seat = Pick<ReplicaSeat, 'clock' | 'stateStorage'>;
+type Seat = Pick<StageSeat, 'clock' | 'stateStorage'>;
 /** Hands the request to the replica. If it is blocked again, `waiter` gets that reply. */
 type Submit = (request: GroupRequest, waiter: Waiter) => void;
 

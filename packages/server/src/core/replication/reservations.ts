@@ -28,7 +28,7 @@ import type { Locks, NamedLocks } from '../state/intents/lock-set.ts';
 import { keyLock, LockUnion } from '../state/intents/lock-set.ts';
 import { KeyHolds } from './key-holds.ts';
 import { refusePart } from './refuse-part.ts';
-import type { LogSeat } from './replication-protocol.ts';
+import type { StageSeat } from './stage-seat.ts';
 import { ReservationGaps } from './reservation-gaps.ts';
 import { soleCommand } from './sole-command.ts';
 import type { Waiter } from './waiter.ts';
@@ -43,7 +43,7 @@ export interface ReservationHost {
   wake(): void;
 }
 
-type Seat = Pick<LogSeat, 'clock' | 'settings' | 'hostedGroups' | 'keyHolds'>;
+type Seat = Pick<StageSeat, 'clock' | 'settings' | 'hostedGroups' | 'keyHolds'>;
 
 interface Reservation {
   readonly locks: NamedLocks;

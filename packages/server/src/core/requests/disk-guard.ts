@@ -20,8 +20,8 @@ import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { DISK_REFUSAL, supports } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../peer-protocol.ts';
 import { refusal } from '../replies.ts';
-import type { Flusher } from '../replication/flusher.ts';
-import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
+import type { GuardedReplica } from '../replication/guarded-replica.ts';
+import type { Waiter } from '../replication/waiter.ts';
 import { growingCommands, onlyDeletes } from '../state/growing-commands.ts';
 import { describeBytes } from '../storage/describe-bytes.ts';
 import type { AppliedStateStorage, DiskSpace } from '../storage/storage-ports.ts';
@@ -42,13 +42,13 @@ export interface DiskGuardHost {
   readonly self: NodeId;
   readonly space: DiskSpace | undefined;
   readonly stateStorage: Pick<AppliedStateStorage, 'prefetch'>;
-  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  readonly flusher: Pick<Flusher, 'unwrittenBytes' | 'flushAll' | 'trimLogs'>;
+  readonly replicas: ReadonlyMap<GroupId, GuardedReplica>;
+  readonly flusher: { readonly unwrittenBytes: number; flushAll(done: () => void): void; trimLogs(): void };
   layout(): Layout;
   /** Whether a write is waiting for disk space. */
   isDiskFull(): boolean;
   /** Whether this node is the sole member of the group, and its WAL waits for disk space. */
-  leadsReadOnly(replica: GroupReplica): boolean;
+  leadsReadOnly(replica: GuardedReplica): boolean;
   isAlive(peer: NodeId): boolean;
   /** How long the peer has been suspected; 0 while it is not. */
   missedForMs(peer: NodeId): number;
@@ -100,7 +100,7 @@ export class DiskGuard {
   }
 
   /** Rule 3. */
-  shouldHandOver({ members, protocol }: GroupReplica): boolean {
+  shouldHandOver({ members, protocol }: GuardedReplica): boolean {
     if (!this.isLow || protocol.traits.leader !== 'one') return false;
     return isMajority(
       members,
@@ -125,7 +125,7 @@ export class DiskGuard {
   }
 
   /** Returns the waiter with which the request may proceed to its replica. Otherwise the guard answers it, or submits it later (rule 5). */
-  admit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): Waiter | undefined {
+  admit(replica: GuardedReplica, request: GroupRequest, waiter: Waiter): Waiter | undefined {
     if (request.type !== 'execute' && request.type !== 'open-session') return waiter;
     const { group } = request;
     if (this.#host.leadsReadOnly(replica)) {
@@ -229,7 +229,7 @@ export class DiskGuard {
   }
 
   /** Rules 2 and 3: the members whose disks stop growing writes; empty if none does. */
-  #blockingMembers(replica: GroupReplica): NodeId[] {
+  #blockingMembers(replica: GuardedReplica): NodeId[] {
     const { members } = replica;
     // Without their reports, only their ability to lead shows that the others have space. It also lapses while they catch up.
     const canGoOn =
@@ -240,7 +240,7 @@ export class DiskGuard {
   }
 
   /** Rule 4. Every member may lead groups and admit writes at the same time, so each takes only its share of the space. */
-  #hasSpace({ members }: GroupReplica): boolean {
+  #hasSpace({ members }: GuardedReplica): boolean {
     const fits = (spareBytes: number, completedBytes: number): boolean =>
       COPIES * members.length * (this.#admittedBytes - completedBytes) < spareBytes;
     const isShort = (node: NodeId): boolean => {

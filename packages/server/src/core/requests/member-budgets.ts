@@ -14,7 +14,7 @@ import type { GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
 import { PARTS_HOME, supports } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../peer-protocol.ts';
-import type { GroupReplica } from '../replication/group-replica.ts';
+import type { GuardedReplica } from '../replication/guarded-replica.ts';
 
 type Report = PeerMessageOf<'memory'>;
 
@@ -29,7 +29,7 @@ export interface ProcessMemory {
 interface BudgetsHost {
   readonly self: NodeId;
   readonly settings: Settings;
-  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  readonly replicas: ReadonlyMap<GroupId, GuardedReplica>;
   layout(): Layout;
   isAlive(peer: NodeId): boolean;
   send(to: NodeId, report: Report): void;
@@ -101,7 +101,7 @@ export class MemberBudgets {
   }
 
   /** Rule 1. */
-  #report(replicas: readonly GroupReplica[], isSupported: boolean): Report {
+  #report(replicas: readonly GuardedReplica[], isSupported: boolean): Report {
     const { self, settings } = this.#host;
     const { isFull = false, leaseBytesMax = Infinity } = this.#memory ?? {};
     const sessionBytes = Math.floor(settings.limits.keptReplyBytesPerNodeMax / replicas.length);
@@ -124,7 +124,7 @@ export class MemberBudgets {
 }
 
 /** Only an entry evicts sessions, so the leader of an idle group proposes one that merely takes a revision. */
-function proposeEviction(replica: GroupReplica, bytesMax: number): void {
+function proposeEviction(replica: GuardedReplica, bytesMax: number): void {
   const { group, serves, log, logState } = replica;
   if (serves && logState !== undefined && logState.sessionBytes > bytesMax && logState.index === log?.logLength)
     replica.submit({ type: 'revision', group, atLeast: logState.revision + 1 }, { reply: () => undefined });

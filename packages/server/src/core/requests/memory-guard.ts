@@ -18,8 +18,7 @@ import type { CommandCursor, GroupId, GroupRequest, Limits } from '@kvorum/commo
 import { METADATA_GROUP, nodeName, RETRY_AFTER_MS_MAX } from '@kvorum/common';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
-import type { Flusher } from '../replication/flusher.ts';
-import type { GroupReplica } from '../replication/group-replica.ts';
+import type { GuardedReplica } from '../replication/guarded-replica.ts';
 import { growingCommands } from '../state/growing-commands.ts';
 import type { MemberBudgets } from './member-budgets.ts';
 
@@ -29,7 +28,7 @@ export interface MemoryGuardHost {
   readonly budgets: Pick<MemberBudgets, 'limitsOf'>;
   readonly disk: { readonly isFull: boolean };
   readonly replicas: { readonly size: number };
-  readonly flusher: Pick<Flusher, 'unwrittenBytes' | 'hurry'>;
+  readonly flusher: { readonly unwrittenBytes: number; hurry(): void };
   readonly loop: { readonly uncommittedBytes: number; wake(group: GroupId): void };
 }
 
@@ -55,7 +54,7 @@ export class MemoryGuard {
   }
 
   /** Rules 1 and 4. */
-  refusalOf(replica: Pick<GroupReplica, 'logState'>, request: GroupRequest): Refused | undefined {
+  refusalOf(replica: Pick<GuardedReplica, 'logState'>, request: GroupRequest): Refused | undefined {
     if (request.type !== 'execute' || request.group === METADATA_GROUP) return undefined;
     const { commands, group } = request;
     const isBehind = this.#exceeds(commands.weight > SMALL_REQUEST_BYTES ? LARGE_SHARE : SMALL_SHARE);
@@ -106,7 +105,7 @@ export class MemoryGuard {
   }
 
   /** Rule 4. Undefined if the command is admitted. */
-  #remedyFor(cursor: CommandCursor, { logState }: Pick<GroupReplica, 'logState'>, principal = 0): string | undefined {
+  #remedyFor(cursor: CommandCursor, { logState }: Pick<GuardedReplica, 'logState'>, principal = 0): string | undefined {
     if (cursor.type === 'put' || cursor.type === 'add' || logState === undefined) return undefined;
     const { replicas, limits, memory } = this.#host;
     if (addsToLeases(cursor)) {

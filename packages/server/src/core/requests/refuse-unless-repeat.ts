@@ -1,13 +1,14 @@
 /** Refuses a write for lack of space so that `not-applied` also holds for its earlier attempts. Stateless. */
 import type { ExecuteRequest, GroupId, GroupReply } from '@kvorum/common';
-import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
+import type { GuardedReplica } from '../replication/guarded-replica.ts';
+import type { Waiter } from '../replication/waiter.ts';
 import { refusal } from '../replies.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
 import type { AppliedStateStorage } from '../storage/storage-ports.ts';
 
 interface Host {
   readonly stateStorage: Pick<AppliedStateStorage, 'prefetch'>;
-  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  readonly replicas: ReadonlyMap<GroupId, GuardedReplica>;
 }
 
 /**
@@ -16,7 +17,7 @@ interface Host {
  */
 export function refuseUnlessRepeat(
   host: Host,
-  replica: GroupReplica,
+  replica: GuardedReplica,
   request: ExecuteRequest,
   refused: GroupReply,
   waiter: Waiter,
