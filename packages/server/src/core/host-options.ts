@@ -17,7 +17,7 @@ import type { NodeMeasures } from './node-measures.ts';
 import type { ControlMessage } from './peer-protocol.ts';
 import type { PeerCommits } from './peers/peer-commits.ts';
 import type { ProtocolTable } from './replication/replication-protocol.ts';
-import type { ProcessMemory } from './requests/member-budgets.ts';
+import type { ProcessMemory } from './admission/member-budgets.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
 import type { Disposal, PurgedFiles } from './storage/disposal.ts';
 import type { RebuildStorage } from './storage/rebuild-storage.ts';

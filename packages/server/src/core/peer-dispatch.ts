@@ -15,10 +15,10 @@ import type { ClockWatch } from './peers/clock-watch.ts';
 import type { Heartbeats } from './peers/heartbeats.ts';
 import type { PeerLiveness } from './peers/liveness.ts';
 import type { GroupReplica } from './replication/group-replica.ts';
-import type { SnapshotReceiver } from './replication/snapshot-receiver.ts';
-import type { SnapshotSender } from './replication/snapshot-sender.ts';
-import type { DiskGuard } from './requests/disk-guard.ts';
-import type { MemberBudgets } from './requests/member-budgets.ts';
+import type { SnapshotReceiver } from './replication/transfer/snapshot-receiver.ts';
+import type { SnapshotSender } from './replication/transfer/snapshot-sender.ts';
+import type { DiskGuard } from './admission/disk-guard.ts';
+import type { MemberBudgets } from './admission/member-budgets.ts';
 import type { Router } from './requests/router.ts';
 import type { ClusterSnapshots } from './snapshots/cluster-snapshots.ts';
 

@@ -3,7 +3,7 @@ import { keysWith, Writer } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { spansOf } from '../../src/core/index.ts';
-import { runFlushSteps } from '../../src/core/replication/flush-steps.ts';
+import { runFlushSteps } from '../../src/core/replication/flush/flush-steps.ts';
 import { DEFERRED_BYTES_MAX } from '../../src/core/state/batch.ts';
 import { isPartKey } from '../../src/core/state/history/previous-records.ts';
 import { FoundRecords, lookUpSealed } from '../../src/core/storage/look-up.ts';

@@ -10,6 +10,7 @@ const LAYERS = {
     'state',
     'versions',
     'layout',
+    'admission',
     'replication',
     'requests',
     'transactions',

@@ -6,7 +6,7 @@ import { SequencePaxos, ZERO_BALLOT } from '@kvorum/consensus';
 import { describe, expect, it } from 'vitest';
 import { encodeStopSign } from '../../../consensus/src/reconfiguration/stop-sign.ts';
 import { encodeBatch, seal, writePeerMessage } from '../../src/core/index.ts';
-import { areStorable, canLoad, checkEntry } from '../../src/core/replication/peer-input.ts';
+import { areStorable, canLoad, checkEntry } from '../../src/core/replication/inputs/peer-input.ts';
 import { MemoryCluster } from '../core/changes/memory-cluster.ts';
 import { seatOf } from '../core/values.ts';
 import { messageCodec } from './samples.ts';

@@ -12,7 +12,7 @@
 import type { Clock, GroupId, Layout, Logger, NodeId } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../peer-protocol.ts';
-import type { Flusher } from '../replication/flusher.ts';
+import type { Flusher } from '../replication/flush/flusher.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import { describeBytes } from '../storage/describe-bytes.ts';
 import type { RebuildStorage } from '../storage/rebuild-storage.ts';

@@ -16,9 +16,9 @@ import { bytesToMapKey, CommandCursor, METADATA_GROUP, unwrapped } from '@kvorum
 import type { GroupUse, QuotaStatus, Use } from '@kvorum/common/internal';
 import { addUse, isHidden, noUse } from '@kvorum/common/internal';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
-import { soleCommand, soleOutcome } from '../replication/sole-command.ts';
+import { soleCommand, soleOutcome } from '../sole-command.ts';
 import { notLeader, refusal } from '../replies.ts';
-import { refuseUnlessRepeat } from '../requests/refuse-unless-repeat.ts';
+import { refuseUnlessRepeat } from '../admission/refuse-unless-repeat.ts';
 import type { CoordinationView } from '../state/coordination-machine.ts';
 import type { MoveCount } from '../state/usage/growth.ts';
 import { Growth, writesOf } from '../state/usage/growth.ts';

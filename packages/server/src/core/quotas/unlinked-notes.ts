@@ -8,7 +8,7 @@
 import type { GroupId, GroupReply, Layout } from '@kvorum/common';
 import { groupOfKey, mapKeyToBytes, METADATA_GROUP } from '@kvorum/common';
 import { UNLINKED_NOTES } from '@kvorum/common/internal';
-import { nodeRequest, soleOutcome } from '../replication/sole-command.ts';
+import { nodeRequest, soleOutcome } from '../sole-command.ts';
 import type { QuotaGuard } from './quota-guard.ts';
 import type { QuotaHost } from './quota-host.ts';
 

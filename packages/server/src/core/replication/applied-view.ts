@@ -9,12 +9,12 @@ import { storedApplied } from '../state/group-state.ts';
 import { isRepeat } from '../state/growing-commands.ts';
 import type { StateRecord } from '../storage/storage-ports.ts';
 import type { Applier } from './applier.ts';
-import type { ColdWrites } from './cold-writes.ts';
-import type { ExpiryPacer } from './expiry-pacer.ts';
+import type { ColdWrites } from '../admission/cold-writes.ts';
+import type { ExpiryPacer } from './ticks/expiry-pacer.ts';
 import { entriesAfter } from './log-view.ts';
-import { canLoad } from './peer-input.ts';
+import { canLoad } from './inputs/peer-input.ts';
 import type { AppliedState, LogSeat } from './replication-protocol.ts';
-import type { TickSchedule } from './tick-schedule.ts';
+import type { TickSchedule } from './ticks/tick-schedule.ts';
 
 /** The applied state of a log replica, with what it offers its node beyond the public interface. */
 export interface LogState extends AppliedState {

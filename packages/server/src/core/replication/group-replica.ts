@@ -13,7 +13,7 @@ import { noAnswer } from '../replies.ts';
 import type { LogState } from './applied-view.ts';
 import { AppliedView } from './applied-view.ts';
 import { DeprecatedGroupView } from './deprecated-group-view.ts';
-import { IntentWaits } from './intent-waits.ts';
+import { IntentWaits } from '../admission/intent-waits.ts';
 import { LogReplica } from './log-replica.ts';
 import { noServices } from './node-services.ts';
 import type {
@@ -27,8 +27,8 @@ import type {
   ReplicaSeat,
   ReplicationProtocol,
 } from './replication-protocol.ts';
-import { Reservations } from './reservations.ts';
-import type { Waiter } from './waiter.ts';
+import { Reservations } from '../admission/reservations.ts';
+import type { Waiter } from '../waiter.ts';
 
 export type { Waiter };
 

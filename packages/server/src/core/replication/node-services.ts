@@ -3,7 +3,7 @@ import type { ReadBudget } from '../read-budget.ts';
 import type { Stamp } from '../state/batch.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
 import { unwatched } from '../state/change-sink.ts';
-import type { ReadScheduler } from './read-scheduler.ts';
+import type { ReadScheduler } from './reads/read-scheduler.ts';
 import type { WorkBudget } from './work-budget.ts';
 
 export interface NodeServices {

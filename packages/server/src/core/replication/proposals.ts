@@ -9,7 +9,7 @@ import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common'
 import { NumberMap } from '@kvorum/common';
 import type { Elapsed, LoggedCommand, Stamp } from '../state/batch.ts';
 import { encodeBatch, loggedBytes, loggedCount } from '../state/batch.ts';
-import type { ExpiryPacer } from './expiry-pacer.ts';
+import type { ExpiryPacer } from './ticks/expiry-pacer.ts';
 
 /** An entry to append to the log. */
 export interface Proposal {

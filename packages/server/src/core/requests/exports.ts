@@ -16,7 +16,7 @@ import { readerOfClient } from '../reader-id.ts';
 import { refusal } from '../replies.ts';
 import type { LogState } from '../replication/applied-view.ts';
 import type { Waiter } from '../replication/group-replica.ts';
-import type { ReadScheduler, ReadSource } from '../replication/read-scheduler.ts';
+import type { ReadScheduler, ReadSource } from '../replication/reads/read-scheduler.ts';
 import type { AppliedState } from '../replication/replication-protocol.ts';
 import { storedApplied } from '../state/group-state.ts';
 import { withLifetime } from '../state/key-value/key-record.ts';

@@ -9,7 +9,7 @@ import { supports } from '@kvorum/common/internal';
 import { isLayoutRead } from '../layout/replicated-layout.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import type { Waiter } from '../replication/group-replica.ts';
-import { soleCommand } from '../replication/sole-command.ts';
+import { soleCommand } from '../sole-command.ts';
 import { notLeader } from '../replies.ts';
 import { FollowerReads } from './follower-reads.ts';
 import { Forwarder } from './forwarder.ts';

@@ -35,7 +35,7 @@ import {
   unwrapped,
 } from '@kvorum/common';
 import { definitionOf, groupsOfSteps, supports } from '@kvorum/common/internal';
-import { soleCommand } from '../replication/sole-command.ts';
+import { soleCommand } from '../sole-command.ts';
 import { refusal, wrongGroup } from '../replies.ts';
 import { gate, gateOperation, RESTORE_MARKER } from '../versions/feature-gate.ts';
 import type { RouterHost } from './router-host.ts';

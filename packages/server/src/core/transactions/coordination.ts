@@ -36,7 +36,7 @@ import { QUOTA_REFUSAL, supports } from '@kvorum/common/internal';
 import { extended } from '../extended.ts';
 import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
-import { nodeRequest, soleOutcome } from '../replication/sole-command.ts';
+import { nodeRequest, soleOutcome } from '../sole-command.ts';
 import { notLeader, refusal } from '../replies.ts';
 import { mergeOutcomes } from '../state/commands/merge-outcomes.ts';
 import type { Finisher } from './finisher.ts';

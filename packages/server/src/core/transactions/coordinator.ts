@@ -9,7 +9,7 @@ import type { Counter, ExecuteRequest, GroupReply, Metrics, NumberedCommand } fr
 import { decodeCommands, unwrapped } from '@kvorum/common';
 import type { DistributedCommand, ResolveCommand } from '@kvorum/common/internal';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
-import { nodeRequest, soleCommand } from '../replication/sole-command.ts';
+import { nodeRequest, soleCommand } from '../sole-command.ts';
 import { refusal } from '../replies.ts';
 import type { CoordinationParts } from './coordination.ts';
 import { Coordination } from './coordination.ts';

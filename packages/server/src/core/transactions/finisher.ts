@@ -14,7 +14,7 @@ import type { Fates, IntentId, TwoPhaseCommand } from '@kvorum/common/internal';
 import { INTENTS_PER_GROUP_MAX, PARTS_HOME } from '@kvorum/common/internal';
 import { mark } from '../marks.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
-import { nodeRequest, soleOutcome } from '../replication/sole-command.ts';
+import { nodeRequest, soleOutcome } from '../sole-command.ts';
 import type { CommitRecord } from '../state/intents/decision-table.ts';
 import { decisionsOf } from '../state/intents/decision-table.ts';
 import type { TransactionHost } from './transaction-host.ts';

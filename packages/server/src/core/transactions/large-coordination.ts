@@ -11,7 +11,7 @@ import type { EndPartsCommand, GroupUse, IntentId, PartCommand } from '@kvorum/c
 import { showSize, TRANSACTION_PARTS_MAX } from '@kvorum/common/internal';
 import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
-import { nodeRequest, soleCommand, soleOutcome } from '../replication/sole-command.ts';
+import { nodeRequest, soleCommand, soleOutcome } from '../sole-command.ts';
 import { notLeader, refusal } from '../replies.ts';
 import { NO_OWNER, PageOwners } from '../state/usage/page-owners.ts';
 import type { CoordinationParts } from './coordination.ts';

@@ -7,7 +7,7 @@
 import type { ExecuteRequest, Version } from '@kvorum/common';
 import type { EndPartsCommand, PartCommand, Reserved } from '@kvorum/common/internal';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
-import { soleCommand } from '../replication/sole-command.ts';
+import { soleCommand } from '../sole-command.ts';
 import { refusal } from '../replies.ts';
 import type { CoordinationParts } from './coordination.ts';
 import { LargeCoordination } from './large-coordination.ts';

@@ -1,7 +1,7 @@
 /** When a node erases its files, and what it reports meanwhile. */
 import type { GroupId, Layout, Logger } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import { Eraser } from '../../../src/core/replication/eraser.ts';
+import { Eraser } from '../../../src/core/replication/flush/eraser.ts';
 import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 import type { NodeRecords } from '../../../src/core/storage/storage-ports.ts';
 

@@ -1,7 +1,7 @@
 /** The client's wait for an erasure ends when waiting cannot help. */
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Eraser } from '../../../src/core/replication/eraser.ts';
+import { Eraser } from '../../../src/core/replication/flush/eraser.ts';
 
 it('names the reader that blocks a rewrite', async () => {
   const cluster = await startTestCluster({ nodes: 1, partitions: 1 });

@@ -1,6 +1,6 @@
 import { defaultSettings } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { ExpiryPacer } from '../../../src/core/replication/expiry-pacer.ts';
+import { ExpiryPacer } from '../../../src/core/replication/ticks/expiry-pacer.ts';
 import type { LogSeat } from '../../../src/core/replication/replication-protocol.ts';
 import type { LoggedCommand } from '../../../src/core/state/batch.ts';
 import type { GroupState } from '../../../src/core/state/group-state.ts';

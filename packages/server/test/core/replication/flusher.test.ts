@@ -4,7 +4,7 @@ import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import type { AppliedState } from '../../../src/core/index.ts';
 import { spansOf } from '../../../src/core/index.ts';
-import { Flusher } from '../../../src/core/replication/flusher.ts';
+import { Flusher } from '../../../src/core/replication/flush/flusher.ts';
 import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 import type { ScriptedReplica } from '../values.ts';
 import { b, scriptedReplica, text } from '../values.ts';

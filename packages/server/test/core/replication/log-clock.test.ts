@@ -1,7 +1,7 @@
 import { defaultTimings } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
-import { LogClock } from '../../../src/core/replication/log-clock.ts';
+import { LogClock } from '../../../src/core/replication/ticks/log-clock.ts';
 
 /** Longer between two turns is an outage. */
 const STOOD_STILL_MS = 2 * defaultTimings.suspicionFactorMax * defaultTimings.heartbeatRoundMs;

@@ -1,7 +1,7 @@
 import { MemoryStateStorage } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import { spansOf } from '../../../src/core/index.ts';
-import { SnapshotSource } from '../../../src/core/replication/snapshot-source.ts';
+import { SnapshotSource } from '../../../src/core/replication/transfer/snapshot-source.ts';
 import { b } from '../values.ts';
 
 it('follows no flush after it has missed a write ahead of one', () => {

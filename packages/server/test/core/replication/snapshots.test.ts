@@ -7,8 +7,8 @@ import { installedRecord, isInstalledRecord } from '../../../src/core/state/grou
 import type { PeerMessage } from '../../../src/core/index.ts';
 import type { AppliedState } from '../../../src/core/index.ts';
 import { CorruptRecord, seal, unseal } from '../../../src/core/index.ts';
-import { SnapshotReceiver } from '../../../src/core/replication/snapshot-receiver.ts';
-import { SnapshotSender } from '../../../src/core/replication/snapshot-sender.ts';
+import { SnapshotReceiver } from '../../../src/core/replication/transfer/snapshot-receiver.ts';
+import { SnapshotSender } from '../../../src/core/replication/transfer/snapshot-sender.ts';
 import { HEAD, partKey } from '../../../src/core/state/history/previous-records.ts';
 import { ColdStorage } from '../cold-storage.ts';
 import { b, text } from '../values.ts';

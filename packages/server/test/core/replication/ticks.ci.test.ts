@@ -4,7 +4,7 @@ import { encodeCommands, settingsWith } from '@kvorum/common';
 import { NEVER } from '@kvorum/common/internal';
 import { describe, expect, it, vi } from 'vitest';
 import type { GroupView, NodeOptions } from '../../../src/core/index.ts';
-import { DiskGuard } from '../../../src/core/requests/disk-guard.ts';
+import { DiskGuard } from '../../../src/core/admission/disk-guard.ts';
 import { toGroup } from '../access/secured-cluster.ts';
 import { at, MemoryCluster } from '../changes/memory-cluster.ts';
 import { grant, GROUP, leased, lock, names, putAll, putWith, renew, ttl } from '../state/coordination/rig.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { TrialRecords } from '../../../src/core/replication/trial-records.ts';
+import { TrialRecords } from '../../../src/core/replication/transfer/trial-records.ts';
 import { SIDE_RECORD, sideKinds } from '../../../src/core/state/side-records.ts';
 
 it('keeps one leased key for each lease that still has any', () => {

@@ -1,7 +1,7 @@
 import { defaultSettings } from '@kvorum/common';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
-import { ReadScheduler } from '../../../src/core/replication/read-scheduler.ts';
+import { ReadScheduler } from '../../../src/core/replication/reads/read-scheduler.ts';
 import { Exports } from '../../../src/core/requests/exports.ts';
 import { ColdStorage } from '../cold-storage.ts';
 import { execute, GROUP, Replica, step } from '../state/coordination/rig.ts';

@@ -25,7 +25,7 @@ import { NO_TABLE } from '../../../src/core/access/token-table.ts';
 import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 import type { AppliedState } from '../../../src/core/replication/replication-protocol.ts';
 import type { PeerMessage } from '../../../src/core/index.ts';
-import { nodeRequest } from '../../../src/core/replication/sole-command.ts';
+import { nodeRequest } from '../../../src/core/sole-command.ts';
 import { Router } from '../../../src/core/requests/router.ts';
 import { distributed, once, resolve } from '../transactions/commands.ts';
 import type { ScriptedReplica } from '../values.ts';

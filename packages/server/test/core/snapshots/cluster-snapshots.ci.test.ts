@@ -5,7 +5,7 @@ import { decodeCommands, defaultSettings, defaultTimings, settingsWith } from '@
 import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
 import type { PeerMessage } from '../../../src/core/index.ts';
-import { ReadScheduler } from '../../../src/core/replication/read-scheduler.ts';
+import { ReadScheduler } from '../../../src/core/replication/reads/read-scheduler.ts';
 import { PinReads } from '../../../src/core/snapshots/pin-reads.ts';
 import { ANONYMOUS, Caller, create, formSecured, get, manage, toGroup, token } from '../access/secured-cluster.ts';
 import { b, text } from '../values.ts';

@@ -3,7 +3,7 @@ import type { Command, CommandOutcome, GroupId, GroupReply, GroupRequest, NodeId
 import { encodeCommands, encodeGets, groupOfKey, withIdempotency } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
-import { soleOutcome } from '../../../src/core/replication/sole-command.ts';
+import { soleOutcome } from '../../../src/core/sole-command.ts';
 import { ANONYMOUS, Caller, get, toGroup } from '../access/secured-cluster.ts';
 import { MemoryCluster } from '../changes/memory-cluster.ts';
 import { putWith, step, ttl } from '../state/coordination/rig.ts';

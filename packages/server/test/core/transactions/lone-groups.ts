@@ -11,11 +11,11 @@ import type {
 } from '@kvorum/common';
 import { encodeCommands, groupOfKey, MetricsRegistry, unwrapped } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
-import { admitRequest } from '../../../src/core/admit-request.ts';
+import { admitRequest } from '../../../src/core/admission/admit-request.ts';
 import type { Waiter } from '../../../src/core/replication/group-replica.ts';
 import { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 import { sequencePaxos } from '../../../src/core/replication/protocols.ts';
-import { nodeRequest, soleCommand, soleOutcome } from '../../../src/core/replication/sole-command.ts';
+import { nodeRequest, soleCommand, soleOutcome } from '../../../src/core/sole-command.ts';
 import type { Refused } from '../../../src/core/replies.ts';
 import { notLeader, refusal } from '../../../src/core/replies.ts';
 import type { Tables } from '../../../src/core/state/tables.ts';

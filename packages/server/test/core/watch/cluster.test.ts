@@ -3,7 +3,7 @@ import type { Command, Credential, TransactionOperation, Version } from '@kvorum
 import { NO_KEY, settingsWith } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
-import { nodeRequest, soleOutcome } from '../../../src/core/replication/sole-command.ts';
+import { nodeRequest, soleOutcome } from '../../../src/core/sole-command.ts';
 import {
   ANONYMOUS,
   Caller,

@@ -2,7 +2,7 @@
 import { withIdempotency } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { encodeBatch } from '../../../../src/core/index.ts';
-import { IntentWaits } from '../../../../src/core/replication/intent-waits.ts';
+import { IntentWaits } from '../../../../src/core/admission/intent-waits.ts';
 import { PinnedGroup } from '../../../../src/core/snapshots/pinned-group.ts';
 import { keyLock } from '../../../../src/core/state/intents/lock-set.ts';
 import { Prefetcher } from '../../../../src/core/storage/prefetcher.ts';

@@ -1,0 +1,293 @@
+/**
+ * Flushes applied state to the state storage in the background. Waiting longer lets more overwrites cancel out, but makes a restart replay
+ * more of the log. Flushes are therefore driven by the _cost_ of a group's unflushed changes: their size without the history, which adds
+ * nothing to a replay. History still takes memory, so the cost is at least half of the full size.
+ *
+ * A group is due for a flush:
+ * 1. when its cost exceeds `flushBytes`, when it has applied nothing for `flushIntervalMs`, or when its changes reach about
+ *    `flushAgeMsMax`;
+ * 2. when the cost of all groups exceeds `flushBytesPerNode` and it is among the costliest;
+ * 3. when its stored state predates its configuration, or a caller of `flushAll` waits for it.
+ *
+ * State: the due groups, and the one transaction in flight, which takes due groups up to a total cost of `flushBytes`.
+ */
+import type { CancelTimer, Clock, GroupId, Histogram, NodeId, Settings } from '@kvorum/common';
+import type { Flush } from '../../storage/record-span.ts';
+import type { AppliedStateStorage, StateMutation } from '../../storage/storage-ports.ts';
+import { runFlushSteps } from './flush-steps.ts';
+import type { GroupReplica } from '../group-replica.ts';
+
+export interface FlusherHost {
+  readonly self: NodeId;
+  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  /** The first log position that a replica snapshot in flight needs; Infinity if there is none. */
+  retainFrom(group: GroupId): number;
+  /** The group's records are on disk. Its replica is told afterwards, and may then reuse their memory. */
+  onWritten(mutation: StateMutation): void;
+}
+
+/** A caller of `flushAll`, and the groups that it still waits for. */
+interface Waiting {
+  readonly groups: Set<GroupId>;
+  readonly done: () => void;
+}
+
+/** A group's part of the transaction in flight. */
+interface Started {
+  readonly replica: GroupReplica;
+  readonly flush: Flush;
+}
+
+/** A flush counts as stalled after this multiple of a WAL write's limit, because it is larger and may wait for a compaction. */
+const STALL_FACTOR = 5;
+
+export class Flusher {
+  readonly #clock: Clock;
+  readonly #storage: AppliedStateStorage;
+  readonly #host: FlusherHost;
+  readonly #intervalMs: number;
+  readonly #ageMsMax: number;
+  /** The cost that justifies a transaction. */
+  readonly #worthBytes: number;
+  readonly #nodeBytes: number;
+  /** The size and the cost of each group's unflushed changes when they were last counted, and their sums. */
+  readonly #bytes: number[] = [];
+  readonly #costs: number[] = [];
+  #allBytes = 0;
+  #allCost = 0;
+  /** The size of the transaction in flight. */
+  #writingBytes = 0;
+  #writingSinceMs: number | undefined;
+  readonly #stalledMs: number;
+  readonly #duration: Histogram;
+  readonly #due = new Set<GroupId>();
+  /** The groups that have applied entries in this interval. */
+  #active = new Set<GroupId>();
+  /** For each group with unflushed changes, the end of the interval in which they were first seen. */
+  readonly #unflushedSinceMs = new Map<GroupId, number>();
+  #intervalStartMs = 0;
+  /** Undefined while there is nothing to write. */
+  #cancelInterval: CancelTimer | undefined;
+  /** Whether a transaction is in flight or scheduled. */
+  #isBusy = false;
+  #stopped = false;
+  #waiting: Waiting[] = [];
+
+  constructor(
+    clock: Clock,
+    storage: AppliedStateStorage,
+    host: FlusherHost,
+    { limits, timings }: Settings,
+    duration: Histogram,
+  ) {
+    this.#clock = clock;
+    this.#storage = storage;
+    this.#host = host;
+    this.#intervalMs = timings.flushIntervalMs;
+    // Stagger the nodes. Otherwise all members of a group would flush at once, and no quorum would be fast.
+    this.#ageMsMax = timings.flushAgeMsMax * (1 - (host.self % 3) / 5);
+    // Flush well before `unflushedBytesMax`, at which writes are refused.
+    this.#worthBytes = Math.min(limits.flushBytes, limits.unflushedBytesMax / 4);
+    this.#nodeBytes = limits.flushBytesPerNode;
+    this.#stalledMs = STALL_FACTOR * timings.stalledCommitRoundsMax * timings.heartbeatRoundMs;
+    this.#duration = duration;
+  }
+
+  /** The approximate size of the applied changes that are not in the state storage yet. */
+  get unwrittenBytes(): number {
+    return this.#allBytes + this.#writingBytes;
+  }
+
+  /** How long the flush in flight has taken, if it is stalled. A leader would soon refuse all writes. @internal */
+  get hungMs(): number | undefined {
+    if (this.#writingSinceMs === undefined) return undefined;
+    const waitedMs = this.#clock.monotonicMs() - this.#writingSinceMs;
+    return waitedMs > this.#stalledMs ? waitedMs : undefined;
+  }
+
+  /** Compacts each log now instead of after its next flush, and at least up to `dropsBelow` if that is possible. */
+  trimLogs(dropsBelow: (group: GroupId) => number = () => 0): void {
+    for (const [group, replica] of this.#host.replicas)
+      if (replica.applied !== undefined)
+        replica.input({ type: 'flushed', retainFrom: this.#host.retainFrom(group), dropsBelow: dropsBelow(group) });
+  }
+
+  onApplied(group: GroupId): void {
+    this.#active.add(group);
+    this.#beginInterval();
+    const isOutdated = this.#host.replicas.get(group)?.applied?.isStoredOutdated === true;
+    if (isOutdated || this.#costOf(group) > this.#worthBytes) this.#add(group);
+    this.#count(group);
+    if (this.#allCost > this.#nodeBytes && !this.#isBusy) this.#addLargest();
+  }
+
+  #count(group: GroupId): void {
+    const bytes = this.#host.replicas.get(group)?.applied?.unflushedBytes ?? 0;
+    const cost = this.#costOf(group);
+    this.#allBytes += bytes - (this.#bytes[group] ?? 0);
+    this.#allCost += cost - (this.#costs[group] ?? 0);
+    this.#bytes[group] = bytes;
+    this.#costs[group] = cost;
+  }
+
+  /** Starts a flush unless one is in flight, because writes wait for memory. */
+  hurry(): void {
+    if (!this.#isBusy) this.#addLargest();
+  }
+
+  /**
+   * Marks the costliest groups as due, enough to justify a transaction. Does nothing while a replica has a backlog to apply, because
+   * clients wait for that.
+   */
+  #addLargest(): void {
+    if ([...this.#host.replicas.values()].some(({ applied }) => applied?.isBehind === true)) return;
+    for (const group of this.#bytes.keys()) this.#count(group);
+    let bytes = 0;
+    for (const group of this.#unflushed().sort((a, b) => this.#costOf(b) - this.#costOf(a))) {
+      this.#add(group);
+      bytes += this.#costOf(group);
+      if (bytes > this.#worthBytes / 2) return;
+    }
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  /** Calls back once everything applied so far is on disk, in all groups or `only` in one. No flush of that group is in flight then. */
+  flushAll(done: () => void, only?: GroupId): void {
+    const groups = new Set(this.#unflushed().filter((group) => group === (only ?? group)));
+    if (groups.size === 0) done();
+    else this.#waiting.push({ groups, done });
+    for (const group of groups) this.#add(group);
+  }
+
+  #unflushed(): GroupId[] {
+    return [...this.#host.replicas.values()]
+      .filter(({ applied }) => applied?.hasUnflushed === true)
+      .map(({ group }) => group);
+  }
+
+  #costOf(group: GroupId): number {
+    const replica = this.#host.replicas.get(group);
+    const unflushedBytes = replica?.applied?.unflushedBytes ?? 0;
+    const historyBytes = replica?.logState?.coordination?.history.unflushedBytes ?? 0;
+    return Math.max(unflushedBytes - historyBytes, unflushedBytes >> 1);
+  }
+
+  #beginInterval(): void {
+    if (this.#cancelInterval !== undefined || this.#stopped) return;
+    this.#intervalStartMs = this.#clock.monotonicMs();
+    this.#cancelInterval = this.#clock.setTimer(this.#intervalMs, () => this.#endInterval());
+  }
+
+  #endInterval(): void {
+    this.#cancelInterval = undefined;
+    // If this node was paused, a group without entries was not necessarily idle.
+    const nowMs = this.#clock.monotonicMs();
+    const stoodStill = nowMs - this.#intervalStartMs > 1.5 * this.#intervalMs;
+    const active = this.#active;
+    this.#active = new Set();
+    const unflushed = this.#unflushed();
+    for (const group of unflushed) {
+      if (!this.#unflushedSinceMs.has(group)) this.#unflushedSinceMs.set(group, nowMs);
+      if (!stoodStill && !active.has(group)) this.#add(group);
+    }
+    if (!stoodStill) this.#addOldest(nowMs);
+    if (unflushed.length > 0) this.#beginInterval();
+  }
+
+  /**
+   * Marks the groups with old changes as due. Busy groups often reach the age limit together and have clients waiting, so their flushes are
+   * spread over several intervals.
+   */
+  #addOldest(nowMs: number): void {
+    let bytes = 0;
+    for (const [group, sinceMs] of this.#unflushedSinceMs) {
+      if (nowMs - sinceMs < this.#ageMsMax || bytes > this.#worthBytes / 4) return;
+      this.#add(group);
+      bytes += this.#costOf(group);
+    }
+  }
+
+  #add(group: GroupId): void {
+    this.#due.add(group);
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    this.#clock.setTimer(0, () => this.#write());
+  }
+
+  #write(): void {
+    if (this.#stopped) return;
+    const started: Started[] = [];
+    const served: (() => void)[] = [];
+    let bytes = 0;
+    for (const group of this.#due) {
+      bytes += this.#costOf(group);
+      if (started.length > 0 && bytes > this.#worthBytes) break;
+      this.#due.delete(group);
+      this.#unflushedSinceMs.delete(group);
+      const replica = this.#host.replicas.get(group);
+      this.#writingBytes += replica?.applied?.unflushedBytes ?? 0;
+      const flush = replica?.applied?.startFlush();
+      this.#count(group);
+      if (replica !== undefined && flush !== undefined) started.push({ replica, flush });
+      for (const { groups } of this.#waiting) if (groups.has(group)) served.push(() => groups.delete(group));
+    }
+    const startedMs = this.#clock.monotonicMs();
+    this.#prepare(started, 0, () => {
+      const valid = started.filter((each) => this.#isValid(each));
+      const mutations = valid.map(({ replica, flush }) => ({ group: replica.group, records: flush.records }));
+      const done = (): void => {
+        this.#writingSinceMs = undefined;
+        if (mutations.length > 0) this.#duration.observe((this.#clock.monotonicMs() - startedMs) / 1000);
+        // After `stop`, the callbacks would write more while the storages are being closed.
+        if (this.#stopped) return;
+        this.#writingBytes = 0;
+        for (const mutation of mutations) this.#host.onWritten(mutation);
+        for (const callback of served) callback();
+        this.#onFlushed(valid);
+      };
+      if (mutations.length === 0) return done();
+      this.#writingSinceMs = this.#clock.monotonicMs();
+      this.#storage.commit(mutations, done);
+    });
+  }
+
+  /** Runs the steps of the flushes from this one on. Each step restarts the time after which the disk counts as stalled. */
+  #prepare(started: readonly Started[], from: number, done: () => void): void {
+    const place = started.findIndex(({ flush }, at) => at >= from && flush.steps !== undefined);
+    const one = started[place];
+    if (one?.flush.steps === undefined) return done();
+    const host = {
+      clock: this.#clock,
+      storage: this.#storage,
+      // A flush begins just above `#worthBytes`, and a lookup that exceeds its bound starts over.
+      bytesMax: 1.5 * this.#worthBytes,
+      mayGoOn: () => {
+        this.#writingSinceMs = this.#clock.monotonicMs();
+        return this.#isValid(one);
+      },
+      onWritten: (mutation: StateMutation) => this.#host.onWritten(mutation),
+    };
+    runFlushSteps(host, one.replica.group, one.flush.steps, () => this.#prepare(started, place + 1, done));
+  }
+
+  /** While the steps run, the replica may be closed or get a replica snapshot. */
+  #isValid({ replica, flush }: Started): boolean {
+    return !this.#stopped && this.#host.replicas.get(replica.group) === replica && flush.isVoid?.() !== true;
+  }
+
+  #onFlushed(written: readonly Started[]): void {
+    for (const { replica, flush } of written) {
+      flush.flushed();
+      replica.input({ type: 'flushed', retainFrom: this.#host.retainFrom(replica.group) });
+    }
+    const told = this.#waiting.filter(({ groups }) => groups.size === 0);
+    this.#waiting = this.#waiting.filter(({ groups }) => groups.size > 0);
+    this.#isBusy = false;
+    const [next] = this.#due;
+    if (next !== undefined) this.#add(next);
+    for (const waiting of told) waiting.done();
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * Decides which inputs of a log replica need a step of their own, and whether a follower may apply entries later. The rules are under
+ * "When a group is stepped" in docs/internals/architecture.md. Delaying an input is always safe; heartbeat rounds bound the delay.
+ *
+ * State: the replica's role after its last step. Invariant: whatever changes the role causes a step, a new watch too, so a
+ * follower judges an input without visiting its log.
+ */
+import { DecodeError, Reader } from '@kvorum/common';
+import type { LogCodec, LogTypes, ReplicatedLog } from '@kvorum/consensus';
+import type { ReplicaInput, Urgency } from '../replication-protocol.ts';
+
+/** The number of entries that a follower accumulates before it applies them, while nothing waits for them. */
+const APPLIED_TOGETHER = 8;
+
+type RequestInput = Extract<ReplicaInput, { type: 'request' }>;
+type MessageInput = Extract<ReplicaInput, { type: 'message' }>;
+
+export class Deferral<T extends LogTypes> {
+  readonly #log: ReplicatedLog<T>;
+  readonly #codec: LogCodec<T>;
+  readonly #isAwaited: () => boolean;
+  #role: 'leader' | 'unobserved-follower' | 'other' = 'other';
+
+  /** `isAwaited` tells whether anything on this node waits for the replica to apply entries. */
+  constructor(log: ReplicatedLog<T>, codec: LogCodec<T>, isAwaited: () => boolean) {
+    this.#log = log;
+    this.#codec = codec;
+    this.#isAwaited = isAwaited;
+  }
+
+  onStepEnd(): void {
+    if (this.#log.leading && this.#log.canDefer !== undefined) this.#role = 'leader';
+    else this.#role = this.#isUnobservedFollower ? 'unobserved-follower' : 'other';
+  }
+
+  get #isUnobservedFollower(): boolean {
+    return this.#log.isFollowing === true && !this.#isAwaited();
+  }
+
+  /** Applying several entries at a time finds the group's state in the CPU cache. */
+  canApplyLater(inputs: readonly ReplicaInput[], appliedIndex: number): boolean {
+    return (
+      this.#role === 'unobserved-follower' &&
+      this.#log.applicableIndex - appliedIndex < APPLIED_TOGETHER &&
+      inputs.every(({ type }) => type === 'message' || type === 'persisted') &&
+      this.#isUnobservedFollower
+    );
+  }
+
+  urgencyOf(input: ReplicaInput): Urgency {
+    if (this.#role === 'other') return 'now';
+    const isLeader = this.#role === 'leader';
+    switch (input.type) {
+      case 'request':
+        return isLeader ? this.#urgencyOfRequest(input) : 'now';
+      case 'persisted':
+        return !isLeader || this.#log.canDefer?.(input) === true ? 'next-step' : 'now';
+      case 'message':
+        try {
+          return isLeader ? this.#urgencyAtLeader(input) : this.#urgencyAtFollower(input);
+        } catch (error) {
+          // The step reports a malformed message.
+          if (error instanceof DecodeError) return 'now';
+          throw error;
+        }
+      default:
+        return 'now';
+    }
+  }
+
+  /** Whether the outgoing message at this offset only reports a decision, which no write waits for. */
+  isDecision(bytes: Uint8Array, start: number): boolean {
+    return this.#codec.readPurpose?.(new Reader(bytes, start)) === 'decision';
+  }
+
+  #urgencyOfRequest({ ticket, request }: RequestInput): Urgency {
+    if (request.type === 'execute') return 'next-write';
+    return request.type === 'read' && this.#log.canDefer?.({ type: 'read', ticket }) === true ? 'next-step' : 'now';
+  }
+
+  #urgencyAtLeader({ from, body }: MessageInput): Urgency {
+    if (this.#codec.readPurpose?.(new Reader(body)) !== 'acknowledgement') return 'now';
+    const message = this.#codec.readMessage(new Reader(body));
+    return this.#log.canDefer?.({ type: 'message', from, message }) === true ? 'next-step' : 'now';
+  }
+
+  #urgencyAtFollower({ body }: MessageInput): Urgency {
+    const purpose = this.#codec.readPurpose?.(new Reader(body));
+    if (purpose === 'entries') return 'next-write';
+    return purpose === 'decision' ? 'next-step' : 'now';
+  }
+}

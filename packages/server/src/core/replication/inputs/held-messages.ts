@@ -1,0 +1,35 @@
+/**
+ * Backpressure from a follower whose disk cannot keep up with the entries that it accepts. It delays its leader's messages, as a slow link
+ * would, so the leader's window stops further entries. Otherwise its unapplied or unflushed entries would fill the memory and slow down a failover.
+ *
+ * State: the delayed messages, in order.
+ */
+import { mark } from '../../marks.ts';
+import type { ReplicaInput } from '../replication-protocol.ts';
+
+type Message = Extract<ReplicaInput, { type: 'message' }>;
+
+/** Further messages, and those beyond the group's share of memory, are dropped, and the leader sends their entries again. */
+const MESSAGES_MAX = 256;
+const NONE: readonly never[] = [];
+
+export class HeldMessages {
+  readonly #messages: Message[] = [];
+  #bytes = 0;
+
+  add(message: Message, bytesMax: number): void {
+    mark('follower-waits-for-reads');
+    if (this.#messages.length >= MESSAGES_MAX || this.#bytes >= bytesMax) return;
+    this.#messages.push(message);
+    this.#bytes += message.body.length;
+  }
+
+  get isEmpty(): boolean {
+    return this.#messages.length === 0;
+  }
+
+  takeAll(): readonly Message[] {
+    this.#bytes = 0;
+    return this.isEmpty ? NONE : this.#messages.splice(0);
+  }
+}

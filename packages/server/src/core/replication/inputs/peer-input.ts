@@ -1,0 +1,109 @@
+/**
+ * Checks the log entries and snapshots that peers send, before they are stored. Stateless.
+ *
+ * Invariant: whatever passes can be applied, flushed and loaded again. An entry or a snapshot that cannot would stop the node at every
+ * start. No honest peer sends one: the cluster version keeps out the commands and records of newer releases.
+ */
+import type { Command, GroupId } from '@kvorum/common';
+import {
+  bytesToMapKey,
+  changesRestoreMarker,
+  CommandCursor,
+  DecodeError,
+  FRAME_BYTES_MAX,
+  isBasicType,
+  METADATA_GROUP,
+  operationProblem,
+} from '@kvorum/common';
+import { keepsLayoutReadable, storedLayout } from '../../layout/replicated-layout.ts';
+import { decodeBatch } from '../../state/batch.ts';
+import { GroupState } from '../../state/group-state.ts';
+import type { AppliedStateStorage, StateRecord } from '../../storage/storage-ports.ts';
+import { CorruptRecord, UnknownFormat } from '../../storage/storage-ports.ts';
+import type { ReplicaSeat } from '../replication-protocol.ts';
+
+/** The storage takes keys of up to 14 bits of length, its own prefix included. */
+const KEY_BYTES_MAX = 2 ** 14 - 64;
+/** A larger entry or value could not be sent to another peer. */
+const BYTES_MAX = FRAME_BYTES_MAX / 2;
+/** The leader's limits may differ from this node's. The index records of timers, leases and locks add some bytes to a key. */
+const STORABLE = { keyBytesMax: KEY_BYTES_MAX - 64, valueBytesMax: BYTES_MAX };
+/** A replica snapshot must leave its counters room to grow: positions are stored with 48 bits, revisions and times with 53. */
+const INDEX_MAX = 2 ** 47;
+const COUNTER_MAX = 2 ** 52 + 2 ** 51;
+
+/** Throws a DecodeError unless every command of the entry can be applied. */
+export function checkEntry(group: GroupId, payload: Uint8Array): void {
+  if (payload.length > BYTES_MAX) throw new DecodeError(`a log entry of ${payload.length} bytes`);
+  for (const logged of decodeBatch(payload).commands) {
+    if (logged.type !== 'execute') continue;
+    for (const command = new CommandCursor(logged.commands); command.next();) {
+      if (isBasicType(command.type)) checkKey(command);
+      else checkArguments(group, command.decode());
+      if (group === METADATA_GROUP && !keepsLayoutReadable(command.decode()))
+        throw new DecodeError('a command that stores an unreadable layout');
+    }
+  }
+}
+
+function checkKey(command: CommandCursor): void {
+  const keyBytes = command.keyEnd - command.keyStart;
+  if (keyBytes > KEY_BYTES_MAX || (keyBytes === 0 && !changesRestoreMarker(command.decode())))
+    throw new DecodeError(`a command with a key of ${keyBytes} bytes`);
+}
+
+function checkArguments(group: GroupId, command: Command): void {
+  if (group === METADATA_GROUP) throw new DecodeError(`${command.type} in the metadata group`);
+  const problem = operationProblem(command, STORABLE);
+  if (problem !== undefined) throw new DecodeError(`an invalid ${command.type}: ${problem.message}`);
+}
+
+/** Whether the storage can hold each record, and `check` can read it. */
+export function areStorable(records: readonly StateRecord[], check: (record: StateRecord) => void): boolean {
+  const fits = ({ key, value }: StateRecord): boolean =>
+    key.length <= 1 + KEY_BYTES_MAX && (value?.length ?? 0) <= BYTES_MAX;
+  return isReadable(() => {
+    for (const record of records) check(record);
+    return records.every(fits);
+  });
+}
+
+/** Loads a trial state from the records that a replica reads when it opens. Returns whether it is a valid state at `index`. */
+export function canLoad(seat: ReplicaSeat, index: number, records: readonly StateRecord[]): boolean {
+  const { group } = seat;
+  const storage = storageOf(records);
+  return isReadable(() => {
+    const state = new GroupState(group, storage, seat.createMachine(group, storage), seat);
+    if (group === METADATA_GROUP) storedLayout(state);
+    const { revision, logMs, leaseMs } = state.applied;
+    return state.applied.index === index && index <= INDEX_MAX && Math.max(revision, logMs, leaseMs) <= COUNTER_MAX;
+  });
+}
+
+function isReadable(read: () => boolean): boolean {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof CorruptRecord || error instanceof UnknownFormat || error instanceof DecodeError) return false;
+    throw error;
+  }
+}
+
+/** A read-only storage of one group that holds these records. */
+function storageOf(records: readonly StateRecord[]): AppliedStateStorage {
+  const byKey = new Map(records.map((record) => [bytesToMapKey(record.key), record]));
+  const refuse = (): never => {
+    throw new Error('a trial state is never written');
+  };
+  return {
+    get: (_group, key) => byKey.get(bytesToMapKey(key))?.value,
+    snapshot: (_group, range) => {
+      const start = range === undefined ? '' : bytesToMapKey(range.start);
+      const end = range?.end && bytesToMapKey(range.end);
+      const within = [...byKey].filter(([name]) => name >= start && (end === undefined || name < end));
+      return { next: () => within.splice(0).map(([, record]) => record), close: () => undefined };
+    },
+    install: refuse,
+    commit: refuse,
+  };
+}

@@ -1,0 +1,62 @@
+/**
+ * Measures log time: the time between the entries of a group's log, on the proposer's monotonic clock. Log time depends on no wall clock,
+ * so a clock jump cannot expire anything.
+ *
+ * A replica measures from when it proposed or received its last entry, or from its restart. An entry is received after it was proposed, so
+ * log time never runs ahead of real time, under any leader. Time in which no request could be served counts as outage: the group had no leader
+ * with a majority, or this node was paused. Followers measure outages too, so an election extends leases only by the real outage.
+ */
+import type { Timings } from '@kvorum/common';
+import type { Elapsed } from '../../state/batch.ts';
+
+export class LogClock {
+  /** A longer gap between two turns means that this node was paused. redundant-rounds.ts keeps normal gaps shorter. */
+  readonly #stoodStillMs: number;
+  #lastEntryMs: number;
+  #lastTurnMs: number;
+  #outageMs = 0;
+  /** Whether requests could be served when the last turn ended. */
+  #served = false;
+  /** The members have changed since the last entry. A new member measures from when it caught up, so as leader it would lose time. */
+  isUnshared = false;
+
+  constructor(timings: Timings, nowMs: number) {
+    this.#stoodStillMs = 2 * timings.suspicionFactorMax * timings.heartbeatRoundMs;
+    this.#lastEntryMs = nowMs;
+    this.#lastTurnMs = nowMs;
+  }
+
+  /** Called at the start of a turn. */
+  onTurn(nowMs: number): void {
+    const passedMs = Math.max(0, nowMs - this.#lastTurnMs);
+    if (!this.#served || passedMs > this.#stoodStillMs) this.#outageMs += passedMs;
+    this.#lastTurnMs = nowMs;
+  }
+
+  /** Called at the end of a turn. `serves` says whether the group has a leader with a majority, as far as this replica can tell. */
+  onTurnEnd(serves: boolean): void {
+    this.#served = serves;
+  }
+
+  /** Called when entries of another proposer or a replica snapshot arrive. */
+  onReceived(nowMs: number): void {
+    this.#lastEntryMs = nowMs;
+    this.#outageMs = 0;
+    this.isUnshared = false;
+  }
+
+  /** The time since the last entry. */
+  peek(nowMs: number): Elapsed {
+    const elapsedMs = Math.max(0, Math.floor(nowMs - this.#lastEntryMs));
+    return { elapsedMs, outageMs: Math.min(elapsedMs, Math.floor(this.#outageMs)) };
+  }
+
+  /** Like `peek`, for an entry that is appended now. A remaining fraction of a millisecond carries over to the next entry. */
+  take(nowMs: number): Elapsed {
+    const elapsed = this.peek(nowMs);
+    this.#lastEntryMs += elapsed.elapsedMs;
+    this.#outageMs = 0;
+    this.isUnshared = false;
+    return elapsed;
+  }
+}

@@ -1,0 +1,69 @@
+/**
+ * Decides when a leader proposes a tick: an entry without commands, which only advances log time. Expiry happens when an entry is
+ * applied, so without ticks nothing would expire in an idle group. Stateless.
+ *
+ * 1. A group without deadlines ticks only for its history, which has a schedule of its own.
+ * 2. The leader ticks when a deadline has passed, and at the pace of expiry if the last entry left overdue ones behind.
+ * 3. It also ticks at an interval, which bounds the log time that a restart or an election can lose.
+ * 4. A linearizable read waits for a tick if it would show something whose deadline passed more than `READ_GRACE_MS` before it arrived.
+ */
+import type { Elapsed } from '../../state/batch.ts';
+import type { LogTime, StateMachine } from '../../state/state-machine.ts';
+
+/** The shortest time between ticks, so that close deadlines share one. A pause for the disks is checked as often. */
+const PAUSE_MS_MIN = 25;
+/** Log time is rounded down, so a deadline in it may be this much before the real one. */
+const ROUNDING_MS = 1;
+/** Longer than a tick usually takes, so that reads seldom wait. */
+const READ_GRACE_MS = 50;
+const NEAR_MS = 60_000;
+const NEAR_INTERVAL_MS = 1000;
+const FAR_INTERVAL_MS = 10_000;
+
+/** How quickly a group may expire what is overdue. */
+interface Pace {
+  /** Whether the disks need a pause. */
+  isPaused(): boolean;
+  /** The time between two ticks otherwise. */
+  intervalMs(): number;
+}
+
+/** The time until the next tick or the next check of a pause: at most 0 if a tick is due, or Infinity. `applied` is the time of the last entry. */
+export function tickInMs(machine: StateMachine, applied: LogTime, passed: Elapsed, pace: Pace): number {
+  const { elapsedMs } = passed;
+  const dueAfterEntryMs = machine.dueInMs?.(applied) ?? Infinity;
+  if (dueAfterEntryMs === Infinity) return Infinity;
+  if (dueAfterEntryMs <= 0) {
+    const waitMs = pace.isPaused() ? PAUSE_MS_MIN : Math.ceil(pace.intervalMs()) - elapsedMs;
+    return Math.min(waitMs, NEAR_INTERVAL_MS - elapsedMs);
+  }
+  const dueInMs = dueAfterMs(machine, applied, passed);
+  return Math.min(Math.max(dueInMs + ROUNDING_MS, PAUSE_MS_MIN - elapsedMs), intervalMs(dueInMs) - elapsedMs);
+}
+
+/** The time until the next deadline, once this much has passed since the applied entry. */
+export function dueAfterMs(machine: StateMachine, applied: LogTime, { elapsedMs, outageMs }: Elapsed): number {
+  return (
+    machine.dueInMs?.({ logMs: applied.logMs + elapsedMs, leaseMs: applied.leaseMs + elapsedMs - outageMs }) ?? Infinity
+  );
+}
+
+/** Rule 4: the log time that a read must see, if that is beyond `applied`. `passed` is the time since the applied entry. */
+export function readHorizon(applied: LogTime, { elapsedMs, outageMs }: Elapsed): LogTime | undefined {
+  const aheadMs = elapsedMs - READ_GRACE_MS;
+  return aheadMs > 0 ? { logMs: applied.logMs + aheadMs, leaseMs: applied.leaseMs + aheadMs - outageMs } : undefined;
+}
+
+/** How long after an entry a follower still assumes that its leader serves. A serving leader would have ticked by then. */
+export function silenceMsMax(machine: StateMachine, applied: LogTime): number {
+  const dueInMs = machine.dueInMs?.(applied) ?? Infinity;
+  return dueInMs === Infinity ? 0 : intervalMs(dueInMs);
+}
+
+export function hasNearDeadline(machine: StateMachine, applied: LogTime): boolean {
+  return (machine.dueInMs?.(applied) ?? Infinity) <= NEAR_MS;
+}
+
+function intervalMs(dueInMs: number): number {
+  return dueInMs <= NEAR_MS ? NEAR_INTERVAL_MS : FAR_INTERVAL_MS;
+}

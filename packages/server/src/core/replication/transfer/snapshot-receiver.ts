@@ -1,0 +1,369 @@
+/**
+ * Fetches a replica snapshot: a group's applied state, for a replica that cannot catch up from the log. The receiver pulls a window of
+ * parts, so it simply requests a lost part again. It prefers followers, because the leader has clients to serve. If a sender fails, the
+ * next member resumes after the last key if its state has the same log position, and otherwise starts over. Parts with changes raise the
+ * position (snapshot-source.ts).
+ *
+ * State: the fetches in flight, at most one per group, and the token bucket that they share. Invariants: an installed state belongs to one
+ * log position; the old state stays in force until the last part has been checked and is durable.
+ */
+import type { Clock, Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
+import { copyBytes, METADATA_GROUP } from '@kvorum/common';
+import { mark } from '../../marks.ts';
+import type { PeerMessageOf, SnapshotProgress } from '../../peer-protocol.ts';
+import { SNAPSHOT_WINDOW } from '../../peer-protocol.ts';
+import { installedRecord } from '../../state/group-state.ts';
+import { precedesParts } from '../../state/history/previous-records.ts';
+import { isReadOnDemand } from '../../state/side-records.ts';
+import { compareKey } from '../../storage/key-order.ts';
+import type { AppliedStateStorage, StateInstall } from '../../storage/storage-ports.ts';
+import { areStorable } from '../inputs/peer-input.ts';
+import type { SenderHost } from './snapshot-sender.ts';
+import { checksumAfter, recordBytes } from './snapshot-sender.ts';
+import { TrialRecords } from './trial-records.ts';
+
+type Part = PeerMessageOf<'snapshot-part'>;
+
+export interface ReceiverHost extends SenderHost {
+  /** The other nodes that host the group, its members first. */
+  othersOf(group: GroupId): readonly NodeId[];
+  /** The peer's latest reported incarnation. */
+  incarnationOf(node: NodeId): number;
+  isAlive(node: NodeId): boolean;
+  /** Called once the fetched state has replaced the group's stored state. */
+  onInstalled(group: GroupId): void;
+}
+
+export interface ReceiverPorts {
+  readonly clock: Clock;
+  readonly stateStorage: AppliedStateStorage;
+}
+
+interface Fetch {
+  readonly group: GroupId;
+  /** The number of entries that the state of the current transfer must reflect. */
+  atLeast: number;
+  /** The node that last offered a snapshot, and the number of entries that it demanded. */
+  offeredBy: NodeId;
+  offered: number;
+  /** The senders that have failed since the last part arrived. */
+  failed: readonly NodeId[];
+  install: StateInstall;
+  /** What `install` has received; undefined before the first records. */
+  progress: SnapshotProgress | undefined;
+  /** The last part had changes, and more may be due before that position is reached. No other transfer can resume from here. */
+  isAmidChanges: boolean;
+  /** The received records that a replica reads when it opens: all but the users' keys and their timers. */
+  loaded: TrialRecords;
+  transfer: Transfer;
+  receivedBytes: number;
+  /** Whether a part is being written, or the rate limit delays the next one. */
+  isWriting: boolean;
+  /**
+   * Ends the pause of the rate limit once the last part has arrived. The sender then follows no more flushes, so pausing would only
+   * lengthen the log. The next fetch makes up for it.
+   */
+  endPause?: (() => void) | undefined;
+}
+
+/** What one sender contributes to a fetch. */
+interface Transfer {
+  readonly number: number;
+  readonly from: NodeId;
+  /** The sender's incarnation when the transfer began. A later incarnation knows nothing of the transfer. */
+  readonly incarnation: number;
+  /** The next part to be written, and the checksum of those before it. */
+  part: number;
+  checksum: number;
+  /** The parts below this number have been requested. */
+  asked: number;
+  /** The parts that have arrived and are not written yet. */
+  readonly waiting: Map<number, Part>;
+  idleRounds: number;
+}
+
+/** A replica repeats its demand for a snapshot once per round trip, so the demand outlasts some heartbeat rounds. */
+const DEMAND_ROUNDS = 10;
+
+const isLast = ({ records, isChanges }: Part): boolean => records.length === 0 && isChanges !== true;
+
+/**
+ * The point from which another transfer can resume, if any. Previous values may be written ahead of a flush, so two states of one position
+ * are equal only before them.
+ */
+function resumePointOf({ progress, isAmidChanges }: Fetch): SnapshotProgress | undefined {
+  return progress !== undefined && !isAmidChanges && precedesParts(progress.lastKey) ? progress : undefined;
+}
+
+export class SnapshotReceiver {
+  readonly #ports: ReceiverPorts;
+  readonly #host: ReceiverHost;
+  readonly #settings: Settings;
+  readonly #fetches = new Map<GroupId, Fetch>();
+  /** The groups that wait for another fetch to end, with the rounds until their demand lapses. */
+  readonly #demands = new Map<GroupId, number>();
+  readonly #receivedBytes: Counter;
+  readonly #installed: Counter;
+  readonly #givenUp: Counter;
+  #lastTransfer: number;
+  /** When the token bucket will have recovered from the parts so far. */
+  #refilledMs = -Infinity;
+
+  /** Transfers are numbered from `firstTransfer` on: a number that an earlier run of this node did not use. */
+  constructor(ports: ReceiverPorts, host: ReceiverHost, firstTransfer: number, settings: Settings, metrics: Metrics) {
+    this.#ports = ports;
+    this.#host = host;
+    this.#settings = settings;
+    this.#lastTransfer = firstTransfer;
+    this.#receivedBytes = metrics.counter('snapshot_bytes_total', { direction: 'received' });
+    this.#installed = metrics.counter('snapshot_transfers_total', { result: 'installed' });
+    this.#givenUp = metrics.counter('snapshot_transfers_total', { result: 'given-up' });
+  }
+
+  get isFetching(): boolean {
+    return this.#fetches.size > 0;
+  }
+
+  /** Whether the group's snapshot is being fetched, or waits for its turn. */
+  isAwaited(group: GroupId): boolean {
+    return this.#fetches.has(group) || this.#demands.has(group);
+  }
+
+  /** The size of the snapshot so far; undefined unless one is being received. */
+  receivedBytesOf(group: GroupId): number | undefined {
+    return this.#fetches.get(group)?.receivedBytes;
+  }
+
+  /**
+   * Starts fetching a state of at least `atLeast` entries. Returns false if the group is already being fetched, or too many others are. The
+   * leader repeats its offer.
+   */
+  fetch(group: GroupId, offeredBy: NodeId, atLeast: number): boolean {
+    const current = this.#fetches.get(group);
+    if (current !== undefined) {
+      current.offeredBy = offeredBy;
+      current.offered = atLeast;
+      return false;
+    }
+    if (this.#fetches.size >= this.#settings.limits.snapshotFetchesMax) {
+      const stuck = [...this.#fetches.values()].find((fetch) => this.#isCutOff(fetch));
+      this.#demands.set(group, DEMAND_ROUNDS);
+      if (stuck === undefined) return false;
+      this.#giveUp(stuck);
+    }
+    this.#demands.delete(group);
+    const wanted = { group, atLeast, offeredBy, offered: atLeast, failed: [] };
+    const transfer = this.#transferFrom(this.#senderFor(wanted) ?? offeredBy);
+    const install = this.#ports.stateStorage.install(group);
+    const received = { progress: undefined, isAmidChanges: false, loaded: new TrialRecords() };
+    const fetch = { ...wanted, ...received, install, receivedBytes: 0, transfer, isWriting: false };
+    this.#fetches.set(group, fetch);
+    this.#retainLogs(fetch);
+    this.#ask(fetch);
+    return true;
+  }
+
+  /** Chooses a live member that has not failed, preferably not the leader. Undefined if none is left. */
+  #senderFor({ group, offeredBy, failed }: Pick<Fetch, 'group' | 'offeredBy' | 'failed'>): NodeId | undefined {
+    const able = this.#host.othersOf(group).filter((member) => this.#host.isAlive(member) && !failed.includes(member));
+    return able.find((member) => member !== offeredBy) ?? able[0];
+  }
+
+  #transferFrom(from: NodeId): Transfer {
+    this.#lastTransfer += 1;
+    const sender = { from, incarnation: this.#host.incarnationOf(from) };
+    return { number: this.#lastTransfer, ...sender, part: 0, checksum: 0, asked: 0, waiting: new Map(), idleRounds: 0 };
+  }
+
+  #retainLogs({ group, progress, atLeast }: Fetch): void {
+    const index = progress?.index ?? atLeast;
+    for (const member of this.#host.othersOf(group)) this.#host.send(member, { type: 'snapshot-retain', group, index });
+  }
+
+  /** Requests the parts that fit the window. The first part opens the transfer, and is requested alone. */
+  #ask(fetch: Fetch): void {
+    const { group, atLeast, transfer } = fetch;
+    const end = transfer.part === 0 ? 1 : transfer.part + SNAPSHOT_WINDOW;
+    const request = { type: 'snapshot-request', group, transfer: transfer.number, atLeast } as const;
+    for (let part = transfer.asked; part < end; part += 1) {
+      const resume = part === 0 ? resumePointOf(fetch) : undefined;
+      if (!transfer.waiting.has(part)) this.#host.send(transfer.from, { ...request, part, resume });
+    }
+    transfer.asked = end;
+  }
+
+  #fetchOf(from: NodeId, { group, transfer }: Pick<Part, 'group' | 'transfer'>): Fetch | undefined {
+    const fetch = this.#fetches.get(group);
+    return fetch?.transfer.number === transfer && fetch.transfer.from === from ? fetch : undefined;
+  }
+
+  onPart(from: NodeId, part: Part): void {
+    const fetch = this.#fetchOf(from, part);
+    if (fetch === undefined || part.part < fetch.transfer.part || part.part >= fetch.transfer.asked) return;
+    fetch.transfer.waiting.set(part.part, part);
+    if (isLast(part)) fetch.endPause?.();
+    this.#takeNext(fetch);
+  }
+
+  #takeNext(fetch: Fetch): void {
+    const { transfer } = fetch;
+    const part = transfer.waiting.get(transfer.part);
+    if (part === undefined || fetch.isWriting) return;
+    transfer.waiting.delete(part.part);
+    if (part.part === 0) this.#resumeAt(fetch, part.index);
+    const isChanges = part.isChanges === true;
+    const { index = part.index, lastKey = new Uint8Array() } = fetch.progress ?? {};
+    const isOfPosition = part.index >= fetch.atLeast && (isChanges ? part.index >= index : part.index === index);
+    const isIntact = part.checksum === checksumAfter(transfer.checksum, part.records) && this.#isStorable(part);
+    if (!isOfPosition || !isIntact) {
+      this.#askAnother(fetch);
+      return;
+    }
+    transfer.part += 1;
+    transfer.checksum = part.checksum;
+    transfer.idleRounds = 0;
+    fetch.failed = [];
+    fetch.isWriting = true;
+    fetch.isAmidChanges = isChanges;
+    const last = part.records.at(-1)?.key;
+    if (isLast(part)) {
+      this.#finish(fetch, part);
+      return;
+    }
+    // A sender that resumes sends the changes up to this key only, so it must be the highest one that was written.
+    const isHighest = last !== undefined && compareKey(last, lastKey) > 0;
+    fetch.progress = { index: part.index, lastKey: isHighest ? copyBytes(last) : lastKey };
+    this.#write(fetch, part);
+  }
+
+  #isStorable({ group, records }: Part): boolean {
+    const applied = this.#host.applied(group);
+    return areStorable(records, (record) => record.value && applied?.checkSnapshotRecord(record));
+  }
+
+  /** Keeps the records of an earlier sender if this one has the same position, and discards them otherwise. */
+  #resumeAt(fetch: Fetch, index: number): void {
+    if (fetch.progress === undefined || resumePointOf(fetch)?.index === index) return;
+    this.#discard(fetch);
+    fetch.install = this.#ports.stateStorage.install(fetch.group);
+    fetch.progress = undefined;
+    fetch.isAmidChanges = false;
+    fetch.loaded = new TrialRecords();
+    fetch.receivedBytes = 0;
+  }
+
+  #write(fetch: Fetch, { records, isChanges }: Part): void {
+    const { clock } = this.#ports;
+    // Changes take the place of log entries, so they count neither as copied bytes nor against the rate limit.
+    const bytes = isChanges === true ? 0 : recordBytes(records);
+    this.#receivedBytes.add(bytes);
+    fetch.receivedBytes += bytes;
+    for (const record of records)
+      if (!isReadOnDemand(record) || fetch.group === METADATA_GROUP) fetch.loaded.write(record);
+    const refillMs = (1000 * bytes) / this.#settings.limits.snapshotBytesPerSecond;
+    const goOn = (): void => {
+      if (this.#fetches.get(fetch.group) !== fetch) return;
+      fetch.isWriting = false;
+      fetch.endPause = undefined;
+      this.#ask(fetch);
+      this.#takeNext(fetch);
+    };
+    fetch.install.add(records, () => {
+      // The bucket does not refill while a part is written: a node whose disk or CPU is busy fetches more slowly.
+      const nowMs = clock.monotonicMs();
+      this.#refilledMs = Math.max(this.#refilledMs, nowMs) + refillMs;
+      const isEnding = [...fetch.transfer.waiting.values()].some(isLast);
+      const cancel = clock.setTimer(isEnding ? 0 : this.#refilledMs - nowMs, goOn);
+      fetch.endPause = () => {
+        cancel();
+        goOn();
+      };
+    });
+  }
+
+  #finish(fetch: Fetch, { index, proof }: Part): void {
+    const { group, atLeast, install } = fetch;
+    const loaded = fetch.loaded.inOrder();
+    const canInstall = this.#host.logState(group)?.canInstall(index, proof, loaded) ?? true;
+    if (!canInstall || this.#host.applied(group)?.beginReplacement(atLeast, proof) !== true) {
+      mark('snapshot-cancelled');
+      this.#giveUp(fetch);
+      return;
+    }
+    install.add([installedRecord(proof)], () => {
+      install.finish(() => {
+        if (this.#fetches.get(group) !== fetch) return;
+        this.#fetches.delete(group);
+        this.#installed.add(1);
+        this.#host.onInstalled(group);
+      });
+    });
+  }
+
+  onLost(from: NodeId, message: PeerMessageOf<'snapshot-lost'>): void {
+    const fetch = this.#fetchOf(from, message);
+    if (fetch !== undefined && !fetch.isWriting) this.#askAnother(fetch);
+  }
+
+  /** Starts a new transfer. A sender that has delivered a part may be chosen again, and probably has the same position. */
+  #askAnother(fetch: Fetch): void {
+    if (fetch.transfer.part === 0) fetch.failed = [...fetch.failed, fetch.transfer.from];
+    const from = this.#senderFor(fetch);
+    if (from === undefined) {
+      this.#giveUp(fetch);
+      return;
+    }
+    fetch.atLeast = fetch.offered;
+    fetch.transfer = this.#transferFrom(from);
+    this.#ask(fetch);
+  }
+
+  onHeartbeatRound(): void {
+    const { snapshotIdleRoundsMax, snapshotRepeatRounds } = this.#settings.timings;
+    for (const [group, rounds] of this.#demands)
+      if (rounds > 1) this.#demands.set(group, rounds - 1);
+      else this.#demands.delete(group);
+    for (const fetch of this.#fetches.values()) {
+      this.#retainLogs(fetch);
+      const { transfer } = fetch;
+      if (fetch.isWriting || this.#host.isDelayed(transfer.from)) continue;
+      transfer.idleRounds += 1;
+      const isForgotten =
+        this.#host.incarnationOf(transfer.from) !== transfer.incarnation || transfer.idleRounds > snapshotIdleRoundsMax;
+      // If no other sender is reachable, this node may be the one that is cut off, so it keeps the transfer and the sender keeps its view.
+      if (isForgotten || (this.#isCutOff(fetch) && this.#senderFor(fetch) !== undefined)) {
+        this.#askAnother(fetch);
+      } else if (transfer.idleRounds % snapshotRepeatRounds === 0) {
+        transfer.asked = transfer.part;
+        this.#ask(fetch);
+      }
+    }
+  }
+
+  /** Whether the sender is suspected and silent. One that is suspected by mistake keeps sending. */
+  #isCutOff({ transfer, isWriting }: Fetch): boolean {
+    return !isWriting && transfer.idleRounds > 1 && !this.#host.isAlive(transfer.from);
+  }
+
+  /** Abandons the fetch. If the state is still needed, the leader offers it again. */
+  #giveUp(fetch: Fetch): void {
+    this.#discard(fetch);
+    this.#fetches.delete(fetch.group);
+  }
+
+  #discard({ install }: Fetch): void {
+    mark('snapshot-given-up');
+    this.#givenUp.add(1);
+    install.abort();
+  }
+
+  /** Aborts the fetch of a group whose replica was closed. */
+  forget(group: GroupId): void {
+    this.#fetches.get(group)?.install.abort();
+    this.#fetches.delete(group);
+  }
+
+  close(): void {
+    for (const group of this.#fetches.keys()) this.forget(group);
+  }
+}

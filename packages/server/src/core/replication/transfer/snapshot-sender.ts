@@ -1,0 +1,234 @@
+/**
+ * Sends replica snapshots: a group's applied state, for a replica that cannot catch up from the log. Any member can send one, part by part
+ * as the receiver requests them (snapshot-source.ts). All members keep their logs from the transfer's position on, because any of them may
+ * be the leader when it ends.
+ *
+ * State: by receiver and group, the transfer in flight and the position from which the log is kept. Invariants: only a part with changes
+ * raises the position of a transfer; the changes that all transfers have queued stay within `flushBytesPerNode`.
+ */
+import type { Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
+import { crc32, fnv1a, nodeName } from '@kvorum/common';
+import { mark } from '../../marks.ts';
+import type { PeerMessage, PeerMessageOf } from '../../peer-protocol.ts';
+import { SNAPSHOT_WINDOW } from '../../peer-protocol.ts';
+import { installedRecord, isInstalledRecord } from '../../state/group-state.ts';
+import { Prefetcher } from '../../storage/prefetcher.ts';
+import type { AppliedStateStorage, StateMutation, StateRecord } from '../../storage/storage-ports.ts';
+import type { LogState } from '../applied-view.ts';
+import type { AppliedState } from '../replication-protocol.ts';
+import type { Position } from './snapshot-source.ts';
+import { SnapshotSource } from './snapshot-source.ts';
+
+type Part = PeerMessageOf<'snapshot-part'>;
+
+export interface SenderHost {
+  send(to: NodeId, message: PeerMessage): void;
+  /** Whether messages to or from the peer may still be queued on a slow link. Such a round is not idle. */
+  isDelayed(node: NodeId): boolean;
+  /** The applied state of this node's replica of the group, if it has one. */
+  applied(group: GroupId): AppliedState | undefined;
+  logState(group: GroupId): LogState | undefined;
+}
+
+interface Sending {
+  readonly to: NodeId;
+  readonly group: GroupId;
+  readonly transfer: number;
+  readonly applied: AppliedState;
+  readonly source: SnapshotSource;
+  readonly prefetcher: Prefetcher;
+  /** The parts that were requested and are not read yet. */
+  readonly wanted: Set<number>;
+  /** The most recent parts, kept in case they are requested again. */
+  readonly parts: Part[];
+  idleRounds: number;
+}
+
+interface Retained {
+  readonly to: NodeId;
+  readonly group: GroupId;
+  readonly index: number;
+  idleRounds: number;
+}
+
+export class SnapshotSender {
+  readonly #storage: AppliedStateStorage;
+  readonly #host: SenderHost;
+  readonly #settings: Settings;
+  readonly #sentBytes: Counter;
+  readonly #sending = new Map<string, Sending>();
+  readonly #retained = new Map<string, Retained>();
+
+  constructor(storage: AppliedStateStorage, host: SenderHost, settings: Settings, metrics: Metrics) {
+    this.#storage = storage;
+    this.#host = host;
+    this.#settings = settings;
+    this.#sentBytes = metrics.counter('snapshot_bytes_total', { direction: 'sent' });
+  }
+
+  /** The transfers that still read the storage. @internal */
+  get names(): string[] {
+    const reading = [...this.#sending.values()].filter((sending) => !isRead(sending));
+    return reading.map(({ group, to, transfer }) => `transfer ${transfer} of group ${group} to ${nodeName(to)}`);
+  }
+
+  /** The lowest log position from which a receiver will continue; Infinity if there is none. */
+  retainFrom(group: GroupId): number {
+    let index = Infinity;
+    for (const retained of this.#retained.values())
+      if (retained.group === group) index = Math.min(index, retained.index);
+    return index;
+  }
+
+  onRetain(from: NodeId, { group, index }: PeerMessageOf<'snapshot-retain'>): void {
+    this.#retained.set(`${from}/${group}`, { to: from, group, index, idleRounds: 0 });
+  }
+
+  onRequest(from: NodeId, request: PeerMessageOf<'snapshot-request'>): void {
+    const { group, transfer, part } = request;
+    const known = this.#sending.get(`${from}/${group}`);
+    // Ignore a late request of a transfer that the receiver has abandoned.
+    if (known !== undefined && transfer < known.transfer) return;
+    const sending = known?.transfer === transfer ? known : this.#open(from, request);
+    if (sending === undefined) {
+      this.#host.send(from, { type: 'snapshot-lost', group, transfer });
+      return;
+    }
+    sending.idleRounds = 0;
+    if (part >= nextPart(sending) + SNAPSHOT_WINDOW) return;
+    sending.wanted.add(part);
+    this.#sendWanted(sending);
+  }
+
+  /** A flush is on disk, and the group's replica has not been told yet. The group's transfers follow it, which needs cluster version 3. */
+  onFlushed({ group, records }: StateMutation): void {
+    const all = [...this.#sending.values()];
+    for (const sending of all) {
+      if (sending.group !== group || isRead(sending)) continue;
+      const { source } = sending;
+      // From the position of the first part, the receiver learns whether the transfer resumes an earlier one.
+      if (sending.parts.length === 0) this.#addPart(sending, { ...source.position, records: [], isChanges: true });
+      const queuedBytes = all.reduce((sum, each) => sum + each.source.queuedBytes, 0);
+      const bytesMax = this.#settings.limits.flushBytesPerNode - queuedBytes;
+      if (source.follow(records, this.#host.logState(group)?.durableIndex, bytesMax)) mark('snapshot-followed-flush');
+    }
+  }
+
+  /** Sends the requested parts in order, up to the first that must wait for the disk. */
+  #sendWanted(sending: Sending): void {
+    const { to, group, wanted, source, prefetcher } = sending;
+    if (this.#sending.get(`${to}/${group}`) !== sending) return;
+    for (const part of [...wanted].sort((a, b) => a - b)) {
+      while (nextPart(sending) <= part && !isRead(sending)) {
+        const changes = source.takeChanges();
+        if (changes !== undefined) {
+          this.#addPart(sending, { ...changes, isChanges: true });
+          continue;
+        }
+        const read = prefetcher.read(() => source.read());
+        if (read === undefined) return;
+        this.#addRecords(sending, read);
+      }
+      wanted.delete(part);
+      const answer = sending.parts.find((each) => each.part === part);
+      if (answer === undefined) continue;
+      if (answer.isChanges !== true) this.#sentBytes.add(recordBytes(answer.records));
+      this.#host.send(to, answer);
+    }
+  }
+
+  /** Opens a transfer. Returns undefined if this node cannot serve it. */
+  #open(
+    to: NodeId,
+    { group, transfer, part, atLeast, resume }: PeerMessageOf<'snapshot-request'>,
+  ): Sending | undefined {
+    const applied = this.#host.applied(group);
+    // A later part belongs to a transfer that was lost in a restart or has timed out.
+    if (part !== 0 || applied === undefined || applied.isBeingReplaced) return undefined;
+    const index = applied.storedIndex();
+    if (index < atLeast || applied.isStoredOutdated === true) return undefined;
+    this.#end((sending) => sending.to === to && (sending.group === group || isRead(sending)));
+    // The receiver offers to resume only where all members have the same records at one position.
+    const start = resume?.index === index ? Uint8Array.of(...resume.lastKey, 0) : new Uint8Array();
+    const source = new SnapshotSource(this.#storage, group, applied, start, this.#settings.limits.snapshotChunkBytes);
+    const prefetcher = new Prefetcher(this.#storage, () => this.#sendWanted(sending), true);
+    const wanted = new Set<number>();
+    const sending: Sending = { to, group, transfer, applied, source, prefetcher, wanted, parts: [], idleRounds: 0 };
+    this.#sending.set(`${to}/${group}`, sending);
+    return sending;
+  }
+
+  /** Throws CorruptRecord, so that corruption never spreads to another replica. */
+  #addRecords(sending: Sending, read: readonly StateRecord[]): void {
+    const { applied, source } = sending;
+    const { index, proof } = source.position;
+    const live = read.filter(({ value }) => value !== undefined);
+    for (const record of live) applied.checkSnapshotRecord(record);
+    // An empty part ends the transfer, and silence times it out, so a run of tombstones is answered with the installed record. The receiver
+    // writes that record itself at the end, and no key is lower, so a transfer that resumes after it misses nothing.
+    const isAllDeleted = live.length === 0 && read.length > 0;
+    const records = isAllDeleted ? [installedRecord(proof)] : live.filter((record) => !isInstalledRecord(record));
+    // An empty part would be mistaken for the last one.
+    if (records.length === 0 && read.length > 0) return;
+    this.#addPart(sending, { index, proof, records });
+  }
+
+  #addPart(
+    sending: Sending,
+    { index, proof, records, isChanges }: Position & Pick<Part, 'records' | 'isChanges'>,
+  ): void {
+    const { group, transfer, parts } = sending;
+    const checksum = checksumAfter(parts.at(-1)?.checksum ?? 0, records);
+    const part = nextPart(sending);
+    const content = { index, proof, checksum, records, ...(isChanges && { isChanges }) };
+    parts.push({ type: 'snapshot-part', group, transfer, part, ...content });
+    if (parts.length > SNAPSHOT_WINDOW) parts.shift();
+  }
+
+  onHeartbeatRound(): void {
+    const { snapshotIdleRoundsMax } = this.#settings.timings;
+    for (const each of [...this.#sending.values(), ...this.#retained.values()])
+      if (!this.#host.isDelayed(each.to)) each.idleRounds += 1;
+    this.#end(({ idleRounds }) => idleRounds > snapshotIdleRoundsMax);
+    for (const [name, retained] of this.#retained)
+      if (retained.idleRounds > snapshotIdleRoundsMax) this.#retained.delete(name);
+  }
+
+  /** Ends the transfers of a group whose replica was closed. */
+  forget(group: GroupId): void {
+    this.#end((sending) => sending.group === group);
+  }
+
+  close(): void {
+    this.#end(() => true);
+  }
+
+  #end(isOver: (sending: Sending) => boolean): void {
+    for (const [name, sending] of this.#sending) {
+      if (!isOver(sending)) continue;
+      sending.source.close();
+      this.#sending.delete(name);
+    }
+  }
+}
+
+function nextPart({ parts }: Sending): number {
+  return (parts.at(-1)?.part ?? -1) + 1;
+}
+
+/** Whether the transfer's last part has been read. */
+function isRead({ parts }: Sending): boolean {
+  const last = parts.at(-1);
+  return last?.records.length === 0 && last.isChanges !== true;
+}
+
+/** Extends a transfer's checksum, `before`, with these records. */
+export function checksumAfter(before: number, records: readonly StateRecord[]): number {
+  const add = (sum: number, { key, value }: StateRecord): number =>
+    fnv1a(key, 0, key.length, value === undefined ? sum : sum ^ crc32(value));
+  return records.reduce(add, before);
+}
+
+export function recordBytes(records: readonly StateRecord[]): number {
+  return records.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+}

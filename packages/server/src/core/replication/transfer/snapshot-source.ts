@@ -1,0 +1,128 @@
+/**
+ * What one transfer of a replica snapshot sends: the stored records of a group in key order, and between them the changes that later
+ * flushes make to the records already sent. The transfer thus follows the sender's stored state, and no member has to keep the log of the
+ * whole copy.
+ *
+ * State: a view of the records from the next key on, its log position, and the queued changes. Invariants: the records that were read and
+ * the queued changes together are the state below the next key at the view's position; after one missed flush, the view never moves again.
+ */
+import type { GroupId } from '@kvorum/common';
+import { copyBytes } from '@kvorum/common';
+import { isInstalledRecord } from '../../state/group-state.ts';
+import { compareKey, keyAfter } from '../../storage/key-order.ts';
+import type { RecordSpan } from '../../storage/record-span.ts';
+import { SkipBudget } from '../../storage/skip-budget.ts';
+import type { AppliedStateStorage, StateRecord, StateSnapshot } from '../../storage/storage-ports.ts';
+import type { AppliedState } from '../replication-protocol.ts';
+
+/** Changes come in parts of this many times the usual size, so that a receiver writes them faster than a busy group makes them. */
+const CHANGES_FACTOR = 8;
+/** The approximate memory of a queued record, besides its key and value. */
+const RECORD_OVERHEAD_BYTES = 256;
+
+export interface Position {
+  /** The number of log entries that the state reflects. */
+  readonly index: number;
+  /** The log metadata that belongs to the state. */
+  readonly proof: Uint8Array;
+}
+
+interface Changes extends Position {
+  readonly records: StateRecord[];
+  bytes: number;
+}
+
+export class SnapshotSource {
+  readonly #storage: AppliedStateStorage;
+  readonly #group: GroupId;
+  readonly #applied: AppliedState;
+  readonly #partBytes: number;
+  #position: Position;
+  #nextKey: Uint8Array;
+  #view: StateSnapshot;
+  readonly #changes: Changes[] = [];
+  /** The position does not show every miss, because the writes ahead of a flush leave it unchanged. */
+  #hasMissed = false;
+
+  /** Reads the currently stored state, from the key `start` on. */
+  constructor(
+    storage: AppliedStateStorage,
+    group: GroupId,
+    applied: AppliedState,
+    start: Uint8Array,
+    partBytes: number,
+  ) {
+    this.#storage = storage;
+    this.#group = group;
+    this.#applied = applied;
+    this.#partBytes = partBytes;
+    this.#position = this.#storedPosition();
+    this.#nextKey = start;
+    this.#view = storage.snapshot(group, { start, end: undefined });
+  }
+
+  /** The position of the records that `read` returns. */
+  get position(): Position {
+    return this.#position;
+  }
+
+  get queuedBytes(): number {
+    return this.#changes.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  /** The next part of the changes. All of them must be sent before further records. */
+  takeChanges(): (Position & { readonly records: readonly StateRecord[] }) | undefined {
+    return this.#changes.shift();
+  }
+
+  /** The next records, tombstones included; none at the end. */
+  read(): readonly StateRecord[] {
+    const records = this.#view.next(this.#partBytes, new SkipBudget());
+    const last = records.at(-1);
+    if (last !== undefined) this.#nextKey = keyAfter(last.key);
+    return records;
+  }
+
+  /**
+   * Advances to the state that a flush has just stored on top of `durableIndex`, and queues its changes. Returns false, and stays
+   * where it is, if an earlier flush was missed or the changes exceed `bytesMax`.
+   */
+  follow(flushed: Iterable<RecordSpan>, durableIndex: number | undefined, bytesMax: number): boolean {
+    this.#hasMissed ||= !this.#advance(flushed, durableIndex, bytesMax);
+    return !this.#hasMissed;
+  }
+
+  #advance(flushed: Iterable<RecordSpan>, durableIndex: number | undefined, bytesMax: number): boolean {
+    const { isBeingReplaced, isStoredOutdated } = this.#applied;
+    if (durableIndex !== this.#position.index || isBeingReplaced || isStoredOutdated === true) return false;
+    const position = this.#storedPosition();
+    // Even an empty part is sent, because it tells the receiver the position.
+    let part: Changes = { ...position, records: [], bytes: RECORD_OVERHEAD_BYTES };
+    const parts = [part];
+    let bytesLeft = bytesMax - part.bytes;
+    for (const span of flushed) {
+      if (compareKey(this.#nextKey, span.bytes, span.start, span.valueStart) <= 0) break;
+      if (isInstalledRecord(span)) continue;
+      if (part.bytes >= CHANGES_FACTOR * this.#partBytes) parts.push((part = { ...position, records: [], bytes: 0 }));
+      const bytes = RECORD_OVERHEAD_BYTES + span.end - span.start;
+      if ((bytesLeft -= bytes) < 0) return false;
+      const { key, value } = span;
+      part.records.push({ key: copyBytes(key), value: value && copyBytes(value) });
+      part.bytes += bytes;
+    }
+    if (bytesLeft < 0) return false;
+    for (const each of parts) this.#changes.push(each);
+    this.#view.close();
+    this.#view = this.#storage.snapshot(this.#group, { start: this.#nextKey, end: undefined });
+    this.#position = position;
+    return true;
+  }
+
+  close(): void {
+    this.#view.close();
+  }
+
+  #storedPosition(): Position {
+    return { index: this.#applied.storedIndex(), proof: this.#applied.snapshotProof() };
+  }
+}

@@ -1,0 +1,11 @@
+import type { GroupReply } from '@kvorum/common';
+import type { ReadBudget } from './read-budget.ts';
+
+/** Receives the single reply to a request. */
+export interface Waiter {
+  reply(reply: GroupReply): void;
+  /** Whether nobody waits for the reply any more. */
+  readonly isAbandoned?: () => boolean;
+  /** Bounds the replies of reads. */
+  readonly budget?: ReadBudget | undefined;
+}
