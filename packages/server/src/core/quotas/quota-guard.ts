@@ -74,18 +74,21 @@ export class QuotaGuard {
     return this.#surveyor.accounts.all.map(({ status }) => status);
   }
 
-  /** Submits the request to its replica, at once or later, or else answers it. */
-  submit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void {
+  /** Returns false if no quota can concern the request. Otherwise submits it to its replica, at once or later, or answers it. */
+  take(replica: GroupReplica, request: GroupRequest, waiter: Waiter): boolean {
     const tables = this.#host.layout().quotas && replica.logState?.coordination;
-    if (tables === undefined || request.group === METADATA_GROUP) return replica.submit(request, waiter);
-    if (request.type === 'read' && request.query.type === 'quota-use' && request.query.isExact)
-      return this.#surveyor.serveExact(replica, request, waiter);
-    if (request.type !== 'execute' || isCleanup(request)) return replica.submit(request, waiter);
+    if (tables === undefined || request.group === METADATA_GROUP) return false;
+    if (request.type === 'read' && request.query.type === 'quota-use' && request.query.isExact) {
+      this.#surveyor.serveExact(replica, request, waiter);
+      return true;
+    }
+    if (request.type !== 'execute' || isCleanup(request)) return false;
     const arrivedMs = this.#host.clock.monotonicMs();
     const write = { replica, tables, request, waiter, arrivedMs, roundsLeft: WAIT_ROUNDS_MAX, prefetcher: undefined };
-    if (this.#waiting.size > 0 && this.#waiting.get(queueOf(write))?.push(write) !== undefined) return;
+    if (this.#waiting.size > 0 && this.#waiting.get(queueOf(write))?.push(write) !== undefined) return true;
     if (!this.#decide(write)) this.#waiting.set(queueOf(write), [write]);
     this.#survey();
+    return true;
   }
 
   onHeartbeatRound(): void {

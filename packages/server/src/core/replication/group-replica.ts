@@ -6,14 +6,16 @@
  * replica is closed.
  */
 import type { GroupId, GroupLayout, GroupRequest, LogFields, NodeId, Version, Writer } from '@kvorum/common';
-import { hostsOf, isRead, NumberMap, operationsIn } from '@kvorum/common';
+import { hostsOf, isRead, NumberMap } from '@kvorum/common';
 import type { LogTypes, Term } from '@kvorum/consensus';
+import { admitRequest } from '../admission/admit-request.ts';
+import { IntentWaits } from '../admission/intent-waits.ts';
+import { Reservations } from '../admission/reservations.ts';
 import { extended } from '../extended.ts';
 import { noAnswer } from '../replies.ts';
 import type { LogState } from './applied-view.ts';
 import { AppliedView } from './applied-view.ts';
 import { DeprecatedGroupView } from './deprecated-group-view.ts';
-import { IntentWaits } from '../admission/intent-waits.ts';
 import { LogReplica } from './log-replica.ts';
 import { noServices } from './node-services.ts';
 import type {
@@ -27,7 +29,6 @@ import type {
   ReplicaSeat,
   ReplicationProtocol,
 } from './replication-protocol.ts';
-import { Reservations } from '../admission/reservations.ts';
 import type { Waiter } from '../waiter.ts';
 
 export type { Waiter };
@@ -60,14 +61,16 @@ export class GroupReplica extends DeprecatedGroupView {
   readonly protocol: ReplicationProtocol;
   /** `applied`, if it is that of a log replica. @internal */
   readonly logState: LogState | undefined;
+  /** The requests that wait for intents; undefined with a custom state machine. @internal */
+  readonly intentWaits: IntentWaits | undefined;
+  /** The reserved keys and the writes that wait for them; undefined with a custom state machine. @internal */
+  readonly reservations: Reservations | undefined;
+  /** The number of operations submitted since `takeOperations`. @internal */
+  operations = 0;
   readonly #replica: Replica;
   /** The same replica if it is a log replica. Any other gets a step for every input, and cannot be paused. */
   readonly #logReplica: LogReplica<LogTypes> | undefined;
   readonly #host: ReplicaHost;
-  /** Only the built-in state machine has intents and reservations. */
-  readonly #intentWaits: IntentWaits | undefined;
-  readonly #reservations: Reservations | undefined;
-  #operations = 0;
   /** The heartbeat as of the last step, cached for all peers that ask before the next. */
   #heartbeat: Uint8Array | undefined;
   #inputs: ReplicaInput[] = [];
@@ -96,15 +99,15 @@ export class GroupReplica extends DeprecatedGroupView {
     this.logState = applied instanceof AppliedView ? applied : undefined;
     const coordination = this.logState?.coordination;
     const run = (request: GroupRequest, waiter: Waiter): void => this.#start({ request, waiter, isRerun: true });
-    this.#intentWaits = coordination && new IntentWaits(coordination, seat, run);
-    this.#reservations =
+    this.intentWaits = coordination && new IntentWaits(coordination, seat, run);
+    this.reservations =
       coordination &&
       new Reservations(coordination, extended(noServices, seat), {
         inFlight: () => [
           ...this.#waiting.values().map(({ request }) => request),
-          ...(this.#intentWaits?.requests ?? []),
+          ...(this.intentWaits?.requests ?? []),
         ],
-        pass: (request, waiter) => this.#pass(request, waiter),
+        pass: (request, waiter) => admitRequest('intent-waits', this, request, waiter),
         served: () => ({ node: seat.self, ballot: this.term.number, revision: this.logState?.revision ?? 0 }),
         wake: () => host.wake(seat.group),
       });
@@ -144,7 +147,7 @@ export class GroupReplica extends DeprecatedGroupView {
 
   /** The intents and commit records up to this revision are stale (see intent-waits.ts); 0 if none is. @internal */
   get staleUpTo(): Version {
-    return this.#intentWaits?.staleUpTo ?? 0;
+    return this.intentWaits?.staleUpTo ?? 0;
   }
 
   heartbeat(): Uint8Array | undefined {
@@ -177,18 +180,19 @@ export class GroupReplica extends DeprecatedGroupView {
 
   /** Returns the number of operations submitted since the last call. */
   takeOperations(): number {
-    const operations = this.#operations;
-    this.#operations = 0;
+    const operations = this.operations;
+    this.operations = 0;
     return operations;
   }
 
+  /** Admits a request that has passed the node's guards, or needs none. */
   submit(request: GroupRequest, waiter: Waiter): void {
-    this.#operations += operationsIn(request);
-    if (request.type !== 'execute' || this.#reservations?.take(request, waiter) !== true) this.#pass(request, waiter);
+    admitRequest('reservations', this, request, waiter);
   }
 
-  #pass(request: GroupRequest, waiter: Waiter): void {
-    if (this.#intentWaits?.holdBack(request, waiter) !== true) this.#start({ request, waiter, isRerun: false });
+  /** Queues an admitted request for the next step. @internal */
+  enqueue(request: GroupRequest, waiter: Waiter): void {
+    this.#start({ request, waiter, isRerun: false });
   }
 
   #start(waiting: Waiting): void {
@@ -216,7 +220,7 @@ export class GroupReplica extends DeprecatedGroupView {
     delayed?: ReadonlySet<NodeId>,
     unwanted?: NodeId,
   ): void {
-    this.#intentWaits?.onHeartbeatRound(this.logState?.revision ?? 0);
+    this.intentWaits?.onHeartbeatRound(this.logState?.revision ?? 0);
     const round = { type: 'heartbeat-round', answers, stalled, delayed, unwanted } as const;
     if (this.#isAwake || this.#logReplica?.canSkip(round, nowMs, this.#inputs.length > 0) !== true) this.input(round);
   }
@@ -224,7 +228,7 @@ export class GroupReplica extends DeprecatedGroupView {
   /** Steps the protocol once with all queued inputs, and answers the finished requests. `nowMs` is monotonic time. */
   turn(nowMs: number, share = 1): ReplicaEffects {
     // The writes that have waited for a commit share its entry.
-    if (this.#reservations?.isEmpty === false) this.#reservations.advance();
+    if (this.reservations?.isEmpty === false) this.reservations.advance();
     const inputs = this.#inputs;
     this.#inputs = [];
     this.#isAwake = false;
@@ -233,16 +237,16 @@ export class GroupReplica extends DeprecatedGroupView {
     for (const { ticket, reply } of effects.outcomes) {
       const waiting = this.#waiting.get(ticket);
       this.#waiting.delete(ticket);
-      if (waiting?.isRerun === false && this.#intentWaits !== undefined)
-        this.#intentWaits.answer(waiting.request, waiting.waiter, reply);
+      if (waiting?.isRerun === false && this.intentWaits !== undefined)
+        this.intentWaits.answer(waiting.request, waiting.waiter, reply);
       else waiting?.waiter.reply(reply);
     }
-    this.#intentWaits?.release();
+    this.intentWaits?.release();
     for (const event of effects.events) this.#host.onEvent(this.group, event);
     if (effects.again) this.#host.wake(this.group);
-    if (this.#reservations?.isEmpty !== false) return effects;
-    if (!this.serves) this.#reservations.clear();
-    return { ...effects, wakeAtMs: Math.min(effects.wakeAtMs ?? Infinity, this.#reservations.advance()) };
+    if (this.reservations?.isEmpty !== false) return effects;
+    if (!this.serves) this.reservations.clear();
+    return { ...effects, wakeAtMs: Math.min(effects.wakeAtMs ?? Infinity, this.reservations.advance()) };
   }
 
   /** Encodes a message of this replica. Returns whether it may wait for the next frame to its peer. */
@@ -255,8 +259,8 @@ export class GroupReplica extends DeprecatedGroupView {
   /** Answers all pending requests with a refusal. The replica takes no further step. */
   close(): void {
     const message = `group ${this.group} is no longer served by this node`;
-    this.#reservations?.clear();
-    this.#intentWaits?.close(message);
+    this.reservations?.clear();
+    this.intentWaits?.close(message);
     for (const { waiter, request } of this.#waiting.values()) {
       waiter.reply(noAnswer(isRead(request), message));
     }

@@ -47,6 +47,7 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     logState: { isRepeat: () => (stateStorage.get(1, key), group.isRepeat), expiryPacer },
     submit: ({ type }: GroupRequest, waiter: Waiter) =>
       type === 'revision' ? waiter.reply(group.confirmation) : void proposed.push(waiter),
+    enqueue: (_: GroupRequest, waiter: Waiter) => void proposed.push(waiter),
   } as unknown as GroupReplica;
   const flusher = { unwrittenBytes: 0, flushAll: (done: () => void) => done(), trimLogs: () => undefined };
   const stateStorage = new ColdStorage();
