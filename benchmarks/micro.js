@@ -235,8 +235,8 @@ function applied(then) {
   const metrics = new MetricsRegistry();
   const machine = new CoordinationMachine(GROUP, storage, { cache: new RecordCache(2 ** 24), metrics });
   const state = new GroupState(GROUP, storage, machine, { settings: defaultSettings, metrics });
-  // The stamp turns the history on.
-  const elapsed = { elapsedMs: 0, outageMs: 0, stamp: { wallMs: 0, shares: 1, clusterVersion: 5 } };
+  // The header turns the history on.
+  const elapsed = { elapsedMs: 0, outageMs: 0, header: { wallMs: 0, shares: 1, clusterVersion: 5 } };
   state.apply(0, encodeBatch({ ...elapsed, commands: [{ type: 'open-session' }] }));
   const payloads = Array.from({ length: 2 * ROUNDS }, (_, round) => {
     const execute = {

@@ -111,7 +111,7 @@ export class GroupModel {
     this.#logMs += elapsedMs;
     this.#leaseMs += elapsedMs - outageMs;
     this.#expiriesLeft = expiredKeysMax;
-    this.#hidesOverdue ||= batch.stamp?.clusterVersion !== undefined;
+    this.#hidesOverdue ||= batch.header?.clusterVersion !== undefined;
     this.retention.beginEntry(batch, this.#logMs, at);
     const before = this.#revision;
     this.#expireLeases();

@@ -52,7 +52,7 @@ export class Retention {
   /** At least the size of all changes so far. */
   #bytes = 0;
   #ownBytes = 0;
-  /** 0 until an entry has had a stamp. */
+  /** 0 until an entry has had a header. */
   #shares = 0;
   #logMs = 0;
   #at: LogMoment = { proposedMs: 0, decidedMs: 0 };
@@ -61,16 +61,16 @@ export class Retention {
     return this.#policy.isEnabled && this.#shares > 0 ? Math.floor(this.#policy.bytes / this.#shares) : 0;
   }
 
-  beginEntry({ stamp }: Batch, logMs: number, at: LogMoment): void {
+  beginEntry({ header }: Batch, logMs: number, at: LogMoment): void {
     const prefixes = this.#policy.prefixes.map((prefix) => decodeUtf8(prefix));
     const { wallMs: lastMs, keeps: kept } = this.origin;
-    const isVersion4 = kept !== 'none' || stamp?.clusterVersion !== undefined;
-    const ofVersion4 = stamp?.isBusy === true ? 'all-but-plain-puts' : 'all-but-leased';
-    const keeps = kept === 'all' || (stamp?.clusterVersion ?? 0) >= 5 ? 'all' : isVersion4 ? ofVersion4 : 'none';
-    const stampMs = stamp?.wallMs ?? lastMs;
-    const wallMs = isVersion4 && lastMs - stampMs <= HISTORY_SKEW_MS_MAX ? Math.max(lastMs, stampMs) : stampMs;
+    const isVersion4 = kept !== 'none' || header?.clusterVersion !== undefined;
+    const ofVersion4 = header?.isBusy === true ? 'all-but-plain-puts' : 'all-but-leased';
+    const keeps = kept === 'all' || (header?.clusterVersion ?? 0) >= 5 ? 'all' : isVersion4 ? ofVersion4 : 'none';
+    const headerMs = header?.wallMs ?? lastMs;
+    const wallMs = isVersion4 && lastMs - headerMs <= HISTORY_SKEW_MS_MAX ? Math.max(lastMs, headerMs) : headerMs;
     this.origin = { wallMs, decidedMs: at.decidedMs, prefixes, keeps };
-    this.#shares = stamp?.shares ?? this.#shares;
+    this.#shares = header?.shares ?? this.#shares;
     this.#logMs = logMs;
     this.#at = at;
     this.#trim();

@@ -31,7 +31,7 @@ import type { Exports } from './requests/exports.ts';
 import type { Router } from './requests/router.ts';
 import type { ClusterSnapshots } from './snapshots/cluster-snapshots.ts';
 import { fitToVolume } from './storage/fit-to-volume.ts';
-import type { Stamp } from './state/batch.ts';
+import type { EntryHeader } from './state/batch.ts';
 import type { WatchHub } from './watch/watch-hub.ts';
 
 export class HostedGroups implements Member {
@@ -300,7 +300,7 @@ export class HostedGroups implements Member {
         shouldPaceExpiry: () => this.#parts.diskGuard.shouldPaceDeletes(group),
         spareForHistory: () => this.#parts.diskGuard.spareForHistory(group),
         historyShares: () => this.#historyShares,
-        stamp: () => this.#stampOf(replica),
+        header: () => this.#headerOf(replica),
       });
     const replica: GroupReplica =
       group === METADATA_GROUP ? open(budgets) : this.watches.openGroup(group, openDataGroup);
@@ -312,7 +312,7 @@ export class HostedGroups implements Member {
     return supports(this.layout, 'history') ? this.layout.groups.length - 1 : 0;
   }
 
-  #stampOf({ group, logState }: GroupReplica): Stamp | undefined {
+  #headerOf({ group, logState }: GroupReplica): EntryHeader | undefined {
     const { layout } = this;
     const shares = this.#historyShares;
     if (shares === 0) return undefined;

@@ -28,8 +28,8 @@ function changesOf(replica, before) {
   return next ? [...changes, ...changesOf(replica, next)] : changes;
 }
 
-function apply(replica, { stamp, commands }) {
-  replica.stamp = stamp;
+function apply(replica, { header, commands }) {
+  replica.header = header;
   return commands.length === 0 ? replica.tick(25) : replica.runAll(commands, 0, 25);
 }
 
@@ -177,8 +177,8 @@ it.for(seedsUpTo(runsOf(10)))(
     const model = new Model(noise);
     const append = (commands) => {
       const deferred = historyIn(leader).uncounted;
-      const stamp = log.length < FINALIZE_AT ? VERSION_4 : { ...VERSION_4, clusterVersion: 5, deferred };
-      log.push({ stamp, commands });
+      const header = log.length < FINALIZE_AT ? VERSION_4 : { ...VERSION_4, clusterVersion: 5, deferred };
+      log.push({ header, commands });
       apply(follower.replica, log.at(-1));
       return apply(leader, log.at(-1));
     };

@@ -7,7 +7,7 @@
 import type { Logger, Metrics } from '@kvorum/common';
 import type { CertificateFiles, Certificates } from './load-certificates.ts';
 import { loadCertificates } from './load-certificates.ts';
-import { stampOf } from './security-file.ts';
+import { fileVersionOf } from './security-file.ts';
 
 const POLL_INTERVAL_MS = 1000;
 const HOUR_MS = 3_600_000;
@@ -24,9 +24,9 @@ export class CertificateStore {
   readonly #host: string;
   readonly #ports: StorePorts;
   #current: Certificates;
-  /** The stamp of the files, taken before `current` was read, so that a change during the read is not missed. */
-  #loadedStamp: string;
-  #polledStamp: string;
+  /** The version of the files, taken before `current` was read, so that a change during the read is not missed. */
+  #loadedFileVersion: string;
+  #polledFileVersion: string;
   /** Why the files cannot be loaded. It is reported once per change of the files. */
   #failure: string | undefined;
   #reloading = Promise.resolve();
@@ -34,16 +34,22 @@ export class CertificateStore {
 
   /** `host` is the one that the node advertises. Rejects with `UnusableSecurityFile`. */
   static async open(files: CertificateFiles, host: string, ports: StorePorts): Promise<CertificateStore> {
-    const stamp = await stampOf(pathsOf(files));
-    return new CertificateStore(files, host, ports, await loadCertificates(files, host), stamp);
+    const fileVersion = await fileVersionOf(pathsOf(files));
+    return new CertificateStore(files, host, ports, await loadCertificates(files, host), fileVersion);
   }
 
-  private constructor(files: CertificateFiles, host: string, ports: StorePorts, loaded: Certificates, stamp: string) {
+  private constructor(
+    files: CertificateFiles,
+    host: string,
+    ports: StorePorts,
+    loaded: Certificates,
+    fileVersion: string,
+  ) {
     this.files = files;
     this.#host = host;
     this.#ports = ports;
     this.#current = loaded;
-    this.#loadedStamp = this.#polledStamp = stamp;
+    this.#loadedFileVersion = this.#polledFileVersion = fileVersion;
     this.#reportExpiry();
   }
 
@@ -57,9 +63,9 @@ export class CertificateStore {
 
   /** Reloads whether or not the files have changed. Never rejects: the outcome is logged and counted. */
   reload(): Promise<void> {
-    return this.#enqueue((stamp) => {
+    return this.#enqueue((fileVersion) => {
       this.#failure = undefined;
-      return this.#reload(stamp);
+      return this.#reload(fileVersion);
     });
   }
 
@@ -73,20 +79,20 @@ export class CertificateStore {
    * repeated, because a certificate may become valid by itself.
    */
   poll(): Promise<void> {
-    return this.#enqueue(async (stamp) => {
-      const isSettled = stamp === this.#polledStamp;
-      this.#polledStamp = stamp;
+    return this.#enqueue(async (fileVersion) => {
+      const isSettled = fileVersion === this.#polledFileVersion;
+      this.#polledFileVersion = fileVersion;
       if (!isSettled) this.#failure = undefined;
-      else if (stamp !== this.#loadedStamp) await this.#reload(stamp);
+      else if (fileVersion !== this.#loadedFileVersion) await this.#reload(fileVersion);
     });
   }
 
-  #enqueue(step: (stamp: string) => Promise<void>): Promise<void> {
-    this.#reloading = this.#reloading.then(() => stampOf(pathsOf(this.files))).then(step);
+  #enqueue(step: (fileVersion: string) => Promise<void>): Promise<void> {
+    this.#reloading = this.#reloading.then(() => fileVersionOf(pathsOf(this.files))).then(step);
     return this.#reloading;
   }
 
-  async #reload(stamp: string): Promise<void> {
+  async #reload(fileVersion: string): Promise<void> {
     const { logger, metrics } = this.#ports;
     try {
       this.#current = await loadCertificates(this.files, this.#host);
@@ -98,7 +104,7 @@ export class CertificateStore {
       logger.error(`certificate reload failed, and the previous certificates stay in use: ${message}`);
       return;
     }
-    this.#loadedStamp = stamp;
+    this.#loadedFileVersion = fileVersion;
     const { certificate, authorities, expiresAtMs } = this.#current;
     metrics.counter('tls_reloads_total', { outcome: 'ok' }).add(1);
     logger.info(

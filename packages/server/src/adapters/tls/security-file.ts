@@ -28,14 +28,14 @@ export function readSecurityFile(file: string, role: string): string {
 }
 
 /** Changes when one of the files is written, replaced or removed, or when a symbolic link on its path leads elsewhere. */
-export async function stampOf(files: readonly string[]): Promise<string> {
-  const stamps = files.map((file) =>
+export async function fileVersionOf(files: readonly string[]): Promise<string> {
+  const fileVersions = files.map((file) =>
     stat(file, { bigint: true }).then(
       ({ dev, ino, size, mtimeNs, ctimeNs }) => [dev, ino, size, mtimeNs, ctimeNs].join(),
       () => 'unreadable',
     ),
   );
-  return (await Promise.all(stamps)).join(' ');
+  return (await Promise.all(fileVersions)).join(' ');
 }
 
 /** The SHA-256 hash of the first admin token, in hex. */

@@ -36,7 +36,7 @@ interface BudgetsHost {
 }
 
 interface GroupLimits {
-  /** The limits that the leader writes into its entries; see `Stamp`. */
+  /** The limits that the leader writes into its entries; see `EntryHeader`. */
   readonly keptReplyBytesMax: number | undefined;
   readonly sessionBytesMax: number | undefined;
   /** A host that has no memory for further leases. */

@@ -267,10 +267,10 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const hasQueued = this.#hasProposals;
     if (!hasQueued && (nowMs < this.#tickAtMs || this.#tickInMs(nowMs) > 0)) return;
     const passed = this.#time.passed(nowMs);
-    const stamp = this.#seat.stamp();
+    const header = this.#seat.header();
     const proposals = hasQueued
-      ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, stamp)
-      : [this.#proposals.tick(passed, nowMs, stamp)];
+      ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, header)
+      : [this.#proposals.tick(passed, nowMs, header)];
     for (const { ticket, payload } of proposals) {
       this.#inputs.push({ type: 'propose', ticket, entry: { kind: 'command', payload } });
     }

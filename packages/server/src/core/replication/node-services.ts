@@ -1,6 +1,6 @@
 /** What a node provides to a log replica beyond the public `ReplicaSeat`: watches, budgets, and the cluster settings that entries carry. */
 import type { ReadBudget } from '../read-budget.ts';
-import type { Stamp } from '../state/batch.ts';
+import type { EntryHeader } from '../state/batch.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
 import { unwatched } from '../state/change-sink.ts';
 import type { ReadScheduler } from './reads/read-scheduler.ts';
@@ -17,11 +17,11 @@ export interface NodeServices {
   readonly budgetOf: (ticket: number) => ReadBudget | undefined;
   /** Shares the node's time among the reads of all groups. A replica outside a node creates its own. @internal */
   readonly readScheduler?: ReadScheduler;
-  /** The stamp of the entries that are proposed now. Without stamps, the group keeps no history. */
-  readonly stamp: () => Stamp | undefined;
-  /** The `spareBytes` of that stamp. */
+  /** The header of the entries that are proposed now. Without headers, the group keeps no history. */
+  readonly header: () => EntryHeader | undefined;
+  /** The `spareBytes` of that header. */
   readonly spareForHistory: () => number | undefined;
-  /** The `shares` of that stamp; 0 if there is none. */
+  /** The `shares` of that header; 0 if there is none. */
   readonly historyShares: () => number;
   /** Whether the tombstones of a mass expiry would use up a disk reserve. */
   readonly shouldPaceExpiry: () => boolean;
@@ -47,7 +47,7 @@ export const noServices: NodeServices = {
   isObserved: () => true,
   wake: () => undefined,
   budgetOf: () => undefined,
-  stamp: () => undefined,
+  header: () => undefined,
   spareForHistory: () => undefined,
   historyShares: () => 0,
   shouldPaceExpiry: () => false,

@@ -7,7 +7,7 @@
  */
 import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common';
 import { NumberMap } from '@kvorum/common';
-import type { Elapsed, LoggedCommand, Stamp } from '../state/batch.ts';
+import type { Elapsed, LoggedCommand, EntryHeader } from '../state/batch.ts';
 import { encodeBatch, loggedBytes, loggedCount } from '../state/batch.ts';
 import type { ExpiryPacer } from './ticks/expiry-pacer.ts';
 
@@ -87,7 +87,7 @@ export class Proposals {
   }
 
   /** Encodes the queued commands in as few entries as possible. `revision` is the group's applied revision. */
-  propose(passed: Elapsed, nowMs: number, revision: Version, stamp?: Stamp): readonly Proposal[] {
+  propose(passed: Elapsed, nowMs: number, revision: Version, header?: EntryHeader): readonly Proposal[] {
     if (this.#queue.length === 0) return none;
     const proposals: Proposal[] = [];
     // The first entry carries all the elapsed time.
@@ -107,7 +107,7 @@ export class Proposals {
       }
       const { elapsedMs, outageMs } = elapsed;
       const { tombstoneBytesMax, expiredKeysMax } = this.#pacer.limitsOf(elapsed, logged, proposals.length, nowMs);
-      const batch = { elapsedMs, outageMs, commands: logged, tombstoneBytesMax, expiredKeysMax, stamp };
+      const batch = { elapsedMs, outageMs, commands: logged, tombstoneBytesMax, expiredKeysMax, header };
       const payload = encodeBatch(batch, revision, this.#arena);
       this.#lastProposal += 1;
       this.#proposed.set(this.#lastProposal, { proposedMs: nowMs, payload, commands, tickets, index: undefined });
@@ -121,9 +121,9 @@ export class Proposals {
   }
 
   /** An entry without commands, which only advances log time. */
-  tick(passed: Elapsed, nowMs: number, stamp?: Stamp): Proposal {
+  tick(passed: Elapsed, nowMs: number, header?: EntryHeader): Proposal {
     const limits = this.#pacer.limitsOf(passed, none, 0, nowMs);
-    const payload = encodeBatch({ ...passed, commands: none, ...limits, stamp }, 0, this.#arena);
+    const payload = encodeBatch({ ...passed, commands: none, ...limits, header }, 0, this.#arena);
     this.#lastProposal += 1;
     this.#proposed.set(this.#lastProposal, {
       proposedMs: nowMs,

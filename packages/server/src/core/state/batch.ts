@@ -31,7 +31,7 @@ export interface Elapsed {
 }
 
 /** What the proposer of an entry knows of the cluster. @internal */
-export interface Stamp {
+export interface EntryHeader {
   /** Annotates the entry's changes in the history, and decides nothing. */
   readonly wallMs: number;
   /** The number of groups that share the history's budget. */
@@ -57,7 +57,7 @@ export interface Batch extends Elapsed {
   /** Lowers the number of keys, and of idempotency results, that the entry expires. It comes next, and needs cluster version 3. @internal */
   readonly expiredKeysMax?: number | undefined;
   /** It comes last, and needs cluster version 3. @internal */
-  readonly stamp?: Stamp | undefined;
+  readonly header?: EntryHeader | undefined;
 }
 
 const kinds = [
@@ -78,7 +78,7 @@ const AFTER_MAX = 2 ** 52;
 const COMMANDS_MAX = 2 ** 31;
 /** Takes the place of an absent `tombstoneBytesMax` before an `expiredKeysMax`. No entry can reach it. */
 const NO_TOMBSTONE_LIMIT = 2 ** 34;
-/** Likewise for an absent `expiredKeysMax` before a stamp. */
+/** Likewise for an absent `expiredKeysMax` before a header. */
 const NO_EXPIRY_LIMIT = 2 ** 14 - 1;
 /** Likewise for an absent `keptReplyBytesMax` before `isBusy`. */
 const NO_REPLY_LIMIT = 2 ** 34;
@@ -90,7 +90,7 @@ export const DEFERRED_BYTES_MAX = 2 ** 46;
 const WALL_MS_MAX = 8.64e15;
 
 /** @internal */
-export function writeStamp(writer: Writer, { wallMs, shares, spareBytes }: Stamp): void {
+export function writeEntryHeader(writer: Writer, { wallMs, shares, spareBytes }: EntryHeader): void {
   writer
     .uint(Math.min(wallMs, WALL_MS_MAX))
     .uint(shares)
@@ -99,7 +99,7 @@ export function writeStamp(writer: Writer, { wallMs, shares, spareBytes }: Stamp
 }
 
 /** @internal */
-export function readStamp(reader: Reader): Stamp {
+export function readEntryHeader(reader: Reader): EntryHeader {
   return {
     wallMs: reader.uint(WALL_MS_MAX),
     shares: reader.uint(),
@@ -107,8 +107,8 @@ export function readStamp(reader: Reader): Stamp {
   };
 }
 
-function readLastStamp(reader: Reader): Stamp {
-  const { wallMs, shares, spareBytes } = readStamp(reader);
+function readFullEntryHeader(reader: Reader): EntryHeader {
+  const { wallMs, shares, spareBytes } = readEntryHeader(reader);
   const clusterVersion = reader.remaining === 0 ? undefined : reader.uint();
   const replyBytes = reader.remaining === 0 ? NO_REPLY_LIMIT : reader.uint();
   const keptReplyBytesMax = replyBytes === NO_REPLY_LIMIT ? undefined : replyBytes;
@@ -154,23 +154,26 @@ export function loggedCount(logged: LoggedCommand): number {
 
 /** `revision` is one that the group has reached. An `after` at or below it has no effect, and is omitted. */
 export function encodeBatch(
-  { elapsedMs, outageMs, commands, tombstoneBytesMax, expiredKeysMax, stamp }: Batch,
+  { elapsedMs, outageMs, commands, tombstoneBytesMax, expiredKeysMax, header }: Batch,
   revision: Version = 0,
   arena?: Arena,
 ): Uint8Array {
   const writer = new Writer().uint(elapsedMs, ELAPSED_MS_MAX).uint(outageMs, elapsedMs).uint(commands.length);
   for (const command of commands) writeLoggedCommand(writer, command, revision);
-  if (stamp !== undefined)
-    writeStamp(writer.uint(tombstoneBytesMax ?? NO_TOMBSTONE_LIMIT).uint(expiredKeysMax ?? NO_EXPIRY_LIMIT), stamp);
+  if (header !== undefined)
+    writeEntryHeader(
+      writer.uint(tombstoneBytesMax ?? NO_TOMBSTONE_LIMIT).uint(expiredKeysMax ?? NO_EXPIRY_LIMIT),
+      header,
+    );
   else if (expiredKeysMax !== undefined) writer.uint(tombstoneBytesMax ?? NO_TOMBSTONE_LIMIT).uint(expiredKeysMax);
   else if (tombstoneBytesMax !== undefined) writer.uint(tombstoneBytesMax);
-  if (stamp?.clusterVersion !== undefined) writer.uint(stamp.clusterVersion);
-  if (stamp?.isBusy === true || stamp?.deferred !== undefined || stamp?.sessionBytesMax !== undefined)
-    writer.uint(stamp.keptReplyBytesMax ?? NO_REPLY_LIMIT).bool(stamp.isBusy === true);
-  else if (stamp?.keptReplyBytesMax !== undefined) writer.uint(stamp.keptReplyBytesMax);
-  if (stamp?.deferred !== undefined) writer.uint(stamp.deferred.span).uint(stamp.deferred.bytes);
-  else if (stamp?.sessionBytesMax !== undefined) writer.uint(NO_SPAN);
-  if (stamp?.sessionBytesMax !== undefined) writer.uint(stamp.sessionBytesMax);
+  if (header?.clusterVersion !== undefined) writer.uint(header.clusterVersion);
+  if (header?.isBusy === true || header?.deferred !== undefined || header?.sessionBytesMax !== undefined)
+    writer.uint(header.keptReplyBytesMax ?? NO_REPLY_LIMIT).bool(header.isBusy === true);
+  else if (header?.keptReplyBytesMax !== undefined) writer.uint(header.keptReplyBytesMax);
+  if (header?.deferred !== undefined) writer.uint(header.deferred.span).uint(header.deferred.bytes);
+  else if (header?.sessionBytesMax !== undefined) writer.uint(NO_SPAN);
+  if (header?.sessionBytesMax !== undefined) writer.uint(header.sessionBytesMax);
   return writer.finish(arena);
 }
 
@@ -223,8 +226,8 @@ export function decodeBatch(payload: Uint8Array): Batch {
     const tombstoneBytesMax = bytes === NO_TOMBSTONE_LIMIT ? undefined : bytes;
     const keys = reader.remaining === 0 ? NO_EXPIRY_LIMIT : reader.uint();
     const expiredKeysMax = keys === NO_EXPIRY_LIMIT ? undefined : keys;
-    const stamp = reader.remaining === 0 ? undefined : readLastStamp(reader);
-    return { elapsedMs, outageMs: batch.outageMs, commands: batch.commands, tombstoneBytesMax, expiredKeysMax, stamp };
+    const header = reader.remaining === 0 ? undefined : readFullEntryHeader(reader);
+    return { elapsedMs, outageMs: batch.outageMs, commands: batch.commands, tombstoneBytesMax, expiredKeysMax, header };
   });
 }
 

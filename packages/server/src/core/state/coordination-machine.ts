@@ -221,7 +221,7 @@ export class CoordinationMachine implements StateMachine {
     // Members of an earlier cluster version would execute the command.
     if (
       this.copiedBytes > ENTRY_WORK_BYTES_MAX &&
-      context.stamp?.clusterVersion !== undefined &&
+      context.header?.clusterVersion !== undefined &&
       !hasPriority(cursor.type)
     )
       return { type: 'not-executed', ...tooMuchWork };

@@ -3,7 +3,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { FENCE_REVISION_JUMP } from '@kvorum/common';
-import type { Batch, Stamp } from './batch.ts';
+import type { Batch, EntryHeader } from './batch.ts';
 import type { ApplyContext } from './state-machine.ts';
 import { EXPIRED_KEYS_MAX } from './state-machine.ts';
 
@@ -12,7 +12,7 @@ export class EntryContext implements ApplyContext {
   leaseMs = 0;
   principal = 0;
   author = '';
-  stamp: Stamp | undefined;
+  header: EntryHeader | undefined;
   workBytes = 0;
   tombstoneBytesLeft = Infinity;
   expiredKeys = 0;
@@ -28,13 +28,13 @@ export class EntryContext implements ApplyContext {
     revision: Version,
     logMs: number,
     leaseMs: number,
-    limits?: Pick<Batch, 'tombstoneBytesMax' | 'expiredKeysMax' | 'stamp'>,
+    limits?: Pick<Batch, 'tombstoneBytesMax' | 'expiredKeysMax' | 'header'>,
   ): void {
     this.#revision = revision;
     this.logMs = logMs;
     this.leaseMs = leaseMs;
     this.workBytes = 0;
-    this.stamp = limits?.stamp;
+    this.header = limits?.header;
     this.expiredKeysMax = Math.min(limits?.expiredKeysMax ?? Infinity, EXPIRED_KEYS_MAX);
     this.expiredKeys = 0;
     this.isExpiryCut = false;

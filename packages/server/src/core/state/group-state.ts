@@ -178,7 +178,7 @@ export class GroupState {
     const { logMs, leaseMs } = this.#timeAfter(batch);
     this.#context.begin(this.applied.revision, logMs, leaseMs, batch);
     for (const table of this.#tables) table.expire?.(this.#context);
-    if (batch.stamp?.sessionBytesMax !== undefined) this.#sessions.shrink(batch.stamp.sessionBytesMax, leaseMs);
+    if (batch.header?.sessionBytesMax !== undefined) this.#sessions.shrink(batch.header.sessionBytesMax, leaseMs);
     const replies = batch.commands.map((command) => this.#applyLogged(command, leaseMs));
     this.coordination?.history.end();
     // A purge erases all kept values, because a session does not know the keys of its replies, and needs them only for seconds.
@@ -259,7 +259,7 @@ export class GroupState {
   ): CommandOutcome {
     if (session === 0) return outcomeOf(this.machine.apply(command, revision, this.#context));
     const { sequence } = command;
-    const shareBytes = this.#context.stamp?.keptReplyBytesMax;
+    const shareBytes = this.#context.header?.keptReplyBytesMax;
     const admission = this.#sessions.admit(session, sequence, floor, revision, leaseMs, principal, this.#context);
     switch (admission.type) {
       case 'execute': {

@@ -58,8 +58,8 @@ export class OverdueTable implements Table {
   }
 
   /** Called first for every entry. */
-  begin({ stamp, logMs, leaseMs }: ApplyContext): void {
-    if (this.isInForce || stamp?.clusterVersion !== undefined) this.#time.set({ logMs, leaseMs });
+  begin({ header, logMs, leaseMs }: ApplyContext): void {
+    if (this.isInForce || header?.clusterVersion !== undefined) this.#time.set({ logMs, leaseMs });
   }
 
   /** Valid until the state changes. Undefined if the caller need not look at deadlines. */

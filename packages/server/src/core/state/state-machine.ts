@@ -19,7 +19,7 @@ import type {
 } from '@kvorum/common';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
-import type { Stamp } from './batch.ts';
+import type { EntryHeader } from './batch.ts';
 import type { ChangeSink } from './change-sink.ts';
 
 export type Execution =
@@ -55,7 +55,7 @@ export interface ApplyContext extends LogTime {
   /** The name of the sender's token, or empty. @internal */
   readonly author: string;
   /** @internal */
-  readonly stamp: Stamp | undefined;
+  readonly header: EntryHeader | undefined;
   /** The last revision that was taken. @internal */
   readonly revision: Version;
   /**

@@ -51,7 +51,7 @@ export function executeOnce(
       : execution;
   const encoded = encodeAll((writer) => writeCommandResult(writer, result));
   charge(context, encoded);
-  const keys = context.stamp?.clusterVersion !== undefined && holdsValues(result) ? keysOf(command) : undefined;
+  const keys = context.header?.clusterVersion !== undefined && holdsValues(result) ? keysOf(command) : undefined;
   table.add(name, { fingerprint: copyBytes(fingerprint), result: encoded, keys }, context);
   return result;
 }

@@ -86,7 +86,7 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
   'history-set': {
     run: ({ history, purges }, command, revision, context) => {
       const result = history.configure(command, revision);
-      if (command.purges && context.stamp?.clusterVersion !== undefined) purges.add(undefined, revision, context);
+      if (command.purges && context.header?.clusterVersion !== undefined) purges.add(undefined, revision, context);
       return result;
     },
   },

@@ -45,7 +45,7 @@ export interface Draft {
 }
 
 export type Work = Pick<ApplyContext, 'workBytes'>;
-type Context = Pick<ApplyContext, 'principal' | 'logMs' | 'stamp'>;
+type Context = Pick<ApplyContext, 'principal' | 'logMs' | 'header'>;
 type KeyCheck = Exclude<TransactionCheck, { type: 'lock' }>;
 
 export function prepare(
@@ -64,7 +64,7 @@ export function prepare(
 /** Whether step 1 or 2 would end the transaction now, so that its operations do not matter. */
 export function failsChecks(keys: Keyspace, leases: LeaseTable, { checks }: Steps, entry?: Work): boolean {
   if (checks.length === 0) return false;
-  const transaction = new Transaction(keys, leases, 0, { principal: 0, logMs: 0, stamp: undefined });
+  const transaction = new Transaction(keys, leases, 0, { principal: 0, logMs: 0, header: undefined });
   const outcome = transaction.check(checks);
   if (entry !== undefined) entry.workBytes += transaction.readBytes;
   return outcome !== undefined;
@@ -174,7 +174,7 @@ class Transaction {
         const { min = result.value, max = result.value } = operation;
         if (result.value >= min && result.value <= max) return result;
         // Members of an earlier cluster version store the result without its cause.
-        if (this.#context.stamp?.clusterVersion === undefined) return 'out-of-range';
+        if (this.#context.header?.clusterVersion === undefined) return 'out-of-range';
         const { delta } = operation;
         const bound = result.value < min ? min : max;
         return { type: 'failed', code: 'out-of-range', breach: { key, value: result.value - delta, delta, bound } };
@@ -199,7 +199,9 @@ class Transaction {
         return found && keptLifetime(found);
       case 'ttl': {
         const deadlineMs = this.#context.logMs + expiry.ttlMs;
-        return this.#context.stamp?.clusterVersion === undefined ? { deadlineMs } : { deadlineMs, ttlMs: expiry.ttlMs };
+        return this.#context.header?.clusterVersion === undefined
+          ? { deadlineMs }
+          : { deadlineMs, ttlMs: expiry.ttlMs };
       }
       case 'initial-ttl':
         return this.#lifetime(found === undefined ? { ...expiry, type: 'ttl' } : KEEP_EXPIRY, found);

@@ -17,7 +17,7 @@ import { HISTORY_HOLD_MS, HISTORY_PREFIXES_MAX, isHidden, kindPrefixOf, supports
 import type { Flush } from '../../storage/record-span.ts';
 import { interleaved } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
-import type { Stamp } from '../batch.ts';
+import type { EntryHeader } from '../batch.ts';
 import type { KeyRecord, Lifetime } from '../key-value/key-record.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
@@ -109,7 +109,7 @@ export class HistoryTable implements Table {
     this.#segments = new SideRecords(place, segmentRecord);
     this.#bytes = this.spans.reduce((sum, { bytes }) => sum + bytes, 0);
     this.#deferredCount = deferredCountIn(open.written);
-    previous.ceiling = ceilingOf(this.#summary, this.#summary.stamp.spareBytes);
+    previous.ceiling = ceilingOf(this.#summary, this.#summary.header.spareBytes);
   }
 
   // ---- Reading ----
@@ -147,8 +147,8 @@ export class HistoryTable implements Table {
     return segment >= (this.#summary.defersFrom ?? Infinity);
   }
 
-  /** The span whose stored previous values exceed most what the log has counted, for the next stamp. */
-  get uncounted(): (NonNullable<Stamp['deferred']> & { readonly excess: number }) | undefined {
+  /** The span whose stored previous values exceed most what the log has counted, for the next header. */
+  get uncounted(): (NonNullable<EntryHeader['deferred']> & { readonly excess: number }) | undefined {
     const { uncounted } = this.previous;
     let most;
     if (uncounted.size === 0) return undefined;
@@ -229,14 +229,14 @@ export class HistoryTable implements Table {
 
   /**
    * The time until the group needs an entry for its history: at most 0 if it does now. The last entry was `elapsedMs` ago, at `logMs`, and
-   * the next would have `spareBytes` and `shares` in its stamp. Entries also come at an interval, which bounds the log time that a
+   * the next would have `spareBytes` and `shares` in its header. Entries also come at an interval, which bounds the log time that a
    * restart loses.
    */
   tickInMs(logMs: number, elapsedMs: number, spareBytes: number | undefined, shares: number): number {
-    const { spans, stamp, firstStored, openNumber, holds, isRecording } = this.#summary;
+    const { spans, header, firstStored, openNumber, holds, isRecording } = this.#summary;
     const policy = policyInForce(this.#summary, spareBytes);
     const [oldest] = spans;
-    const budget = budgetOf(policy, stamp.shares, spareBytes);
+    const budget = budgetOf(policy, header.shares, spareBytes);
     // A smaller excess waits for the next entry.
     const isOverBudget = this.#mustTrim(budget, spareBytes) || (this.uncounted?.excess ?? 0) > budget / SPANS;
     const canStart = !isRecording && budgetOf(policy, shares, spareBytes) > 0;
@@ -250,39 +250,39 @@ export class HistoryTable implements Table {
   // ---- Applying ----
 
   /** Called first for every entry. */
-  begin({ stamp, logMs, revision }: ApplyContext): void {
+  begin({ header, logMs, revision }: ApplyContext): void {
     const summary = this.#summary;
     this.previousBytes = 0;
-    if (stamp?.clusterVersion !== undefined && summary.timeline === undefined) {
-      const bornMs = Math.max(0, stamp.wallMs - logMs);
+    if (header?.clusterVersion !== undefined && summary.timeline === undefined) {
+      const bornMs = Math.max(0, header.wallMs - logMs);
       summary.timeline = revision === 0 ? new Timeline(bornMs, 0) : timelineAfterUpgrade(summary);
     }
-    if (stamp !== undefined) {
-      summary.stamp = stamp;
-      summary.timeline?.onStamp(stamp.wallMs, summary.spans.at(-1)?.through);
+    if (header !== undefined) {
+      summary.header = header;
+      summary.timeline?.onHeader(header.wallMs, summary.spans.at(-1)?.through);
     }
     // Before cluster version 3, nothing may be stored that an older release cannot read.
-    if (summary.stamp.shares === 0) return;
+    if (summary.header.shares === 0) return;
     this.#logMs = logMs;
     this.#prefixes = summary.policy.prefixes;
     this.#writtenAuthor = undefined;
     this.author = '';
     this.isLarge = false;
-    this.#isBusy = stamp?.isBusy === true;
+    this.#isBusy = header?.isBusy === true;
     if (summary.holds.size > 0)
       for (const [name, untilLogMs] of summary.holds) if (untilLogMs <= logMs) summary.holds.delete(name);
     if (logMs - summary.openSinceLogMs >= SEGMENT_MS) this.closeSegment();
-    if (!this.defers && supports(stamp, 'deferredHistory')) {
+    if (!this.defers && supports(header, 'deferredHistory')) {
       this.closeSegment();
       summary.defersFrom = summary.openNumber;
     }
-    if (stamp?.deferred !== undefined && this.defers) this.#count(stamp.deferred);
+    if (header?.deferred !== undefined && this.defers) this.#count(header.deferred);
     this.#trim(revision);
     this.#removeTrimmed();
   }
 
   /** Adds a span's deferred previous values to its size. A report may repeat or precede an earlier one. */
-  #count(report: NonNullable<Stamp['deferred']>): void {
+  #count(report: NonNullable<EntryHeader['deferred']>): void {
     const span = this.#summary.spans.findLast(({ first }) => first === report.span);
     if (span === undefined || report.bytes <= span.deferredBytes) return;
     const added = report.bytes - span.deferredBytes;
@@ -327,10 +327,10 @@ export class HistoryTable implements Table {
     previous: KeyRecord | 'absent' | undefined,
   ): boolean {
     const span = this.#spanFor(revision);
-    const { open, stamp, timeline } = this.#summary;
+    const { open, header, timeline } = this.#summary;
     const start = open.length;
     const author = kind === EXPIRED ? '' : this.author;
-    const timeMs = timeline === undefined ? stamp.wallMs : timeline.nowMs;
+    const timeMs = timeline === undefined ? header.wallMs : timeline.nowMs;
     if (author !== this.#writtenAuthor) {
       if (timeline === undefined) writeOrigin(open, timeMs, author);
       else writeTimedOrigin(open, timeMs, author, this.#home);
@@ -404,8 +404,8 @@ export class HistoryTable implements Table {
 
   /** The changes so far stay readable, but they do not lead to the state at `revision`, so no watch may resume from them. */
   reset(revision: Version, reason: FloorReason, timeMs = Infinity): void {
-    // Nothing is stored before the first stamp, so a replica that restarts would forget it.
-    if (this.#summary.stamp.shares === 0) return;
+    // Nothing is stored before the first header, so a replica that restarts would forget it.
+    if (this.#summary.header.shares === 0) return;
     this.#summary.floor = revision;
     this.#summary.floorReason = reason;
     this.#summary.gaps = this.#summary.gaps.filter(({ through }) => through > revision);
@@ -517,19 +517,19 @@ export class HistoryTable implements Table {
   #trim(revision: Version): void {
     const summary = this.#summary;
     const { spans } = summary;
-    const policy = policyInForce(summary, summary.stamp.spareBytes);
-    const budget = budgetOf(policy, summary.stamp.shares, summary.stamp.spareBytes);
+    const policy = policyInForce(summary, summary.header.spareBytes);
+    const budget = budgetOf(policy, summary.header.shares, summary.header.spareBytes);
     while (spans[0] !== undefined && this.#logMs - spans[0].toLogMs >= policy.ageMs) {
       this.#dropOldest();
       this.#endedThrough = summary.floor;
     }
-    while (this.#mustTrim(budget, summary.stamp.spareBytes)) this.#dropOldest();
+    while (this.#mustTrim(budget, summary.header.spareBytes)) this.#dropOldest();
     while (summary.gaps.length > GAPS_MAX) this.#dropGap();
     if (budget > 0 && !summary.isRecording) this.reset(revision, 'overtaken');
     summary.isRecording = budget > 0;
     this.#spanBytes = budget / SPANS;
     this.previous.firstSegment = spans[0]?.first ?? summary.openNumber;
-    const ceiling = ceilingOf(summary, summary.stamp.spareBytes);
+    const ceiling = ceilingOf(summary, summary.header.spareBytes);
     if (ceiling > this.previous.ceiling && this.defers && spans.length > 0) {
       this.closeSegment();
       this.previous.keepCeilingBelow(summary.openNumber);

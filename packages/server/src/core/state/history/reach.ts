@@ -38,8 +38,8 @@ export function reachOf(summary: Summary, range: KeyRange): HistoryReach {
 }
 
 /** The times of cluster version 3 are no consistent cuts, so the timeline begins after them. */
-export function timelineAfterUpgrade({ stamp, spans }: Summary): Timeline {
-  return new Timeline(0, Math.max(stamp.wallMs, ...spans.map(({ wallMsMax }) => wallMsMax)));
+export function timelineAfterUpgrade({ header, spans }: Summary): Timeline {
+  return new Timeline(0, Math.max(header.wallMs, ...spans.map(({ wallMsMax }) => wallMsMax)));
 }
 
 function overlaps({ start, end }: KeyRange, prefix: Uint8Array): boolean {

@@ -14,8 +14,8 @@ export function policyInForce({ policy, holds }: Summary, spareBytes: number | u
 }
 
 /** The largest budget that a hold could bring. */
-export function ceilingOf({ policy, stamp }: Summary, spareBytes: number | undefined): number {
-  return budgetOf(heldPolicy(policy, spareBytes), stamp.shares, spareBytes);
+export function ceilingOf({ policy, header }: Summary, spareBytes: number | undefined): number {
+  return budgetOf(heldPolicy(policy, spareBytes), header.shares, spareBytes);
 }
 
 function heldPolicy(policy: HistoryPolicy, spareBytes = Infinity): HistoryPolicy {

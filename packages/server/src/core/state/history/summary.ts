@@ -11,8 +11,8 @@ import {
   writeGaps,
   writeHistoryPolicy,
 } from '@kvorum/common/internal';
-import type { Stamp } from '../batch.ts';
-import { readStamp, writeStamp } from '../batch.ts';
+import type { EntryHeader } from '../batch.ts';
+import { readEntryHeader, writeEntryHeader } from '../batch.ts';
 import type { RecordKind } from '../side-records.ts';
 import { SIDE_RECORD, sideKinds } from '../side-records.ts';
 import { checkSegment } from './segment.ts';
@@ -39,8 +39,8 @@ export interface Span {
 
 export interface Summary {
   policy: HistoryPolicy;
-  /** The stamp of the last entry that had one. */
-  stamp: Stamp;
+  /** The header of the last entry that had one. */
+  header: EntryHeader;
   isRecording: boolean;
   /** While the group is recording, it has every change above this revision. */
   floor: Version;
@@ -67,7 +67,7 @@ export interface Summary {
 export function emptySummary(): Summary {
   return {
     policy: { isEnabled: true, ageMs: HISTORY_AGE_MS_DEFAULT, bytes: HISTORY_BYTES_DEFAULT, prefixes: [] },
-    stamp: { wallMs: 0, shares: 0, spareBytes: undefined },
+    header: { wallMs: 0, shares: 0, spareBytes: undefined },
     isRecording: false,
     floor: 0,
     floorReason: 'overtaken',
@@ -93,7 +93,7 @@ export const summaryRecord: RecordKind<Summary> = {
   what: (group) => `the summary of the history of group ${group}`,
   write: (writer, summary) => {
     writeHistoryPolicy(writer, summary.policy);
-    writeStamp(writer, summary.stamp);
+    writeEntryHeader(writer, summary.header);
     writer.bool(summary.isRecording).uint(summary.floor).u8(floorReasons.indexOf(summary.floorReason));
     writer.list(summary.spans, (w, { first, fromLogMs, toLogMs, through, wallMsMax, bytes }) =>
       w.uint(first).uint(fromLogMs).uint(toLogMs).uint(through).uint(wallMsMax).uint(bytes),
@@ -111,7 +111,7 @@ export const summaryRecord: RecordKind<Summary> = {
   read: (reader) => {
     const summary = {
       policy: readHistoryPolicy(reader),
-      stamp: readStamp(reader),
+      header: readEntryHeader(reader),
       isRecording: reader.bool(),
       floor: reader.uint(),
       floorReason: floorReasons[reader.uint(floorReasons.length - 1)] as FloorReason,

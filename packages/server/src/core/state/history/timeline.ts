@@ -1,6 +1,6 @@
 /**
  * The times of a group's changes from cluster version 4 on: a hybrid logical clock (Kulkarni et al., 2014) without its counter.
- * The clock follows the leaders' stamps and the transactions of other groups.
+ * The clock follows the leaders' headers and the transactions of other groups.
  *
  * Invariant: from `sinceMs` on, each time is a consistent cut. It divides the changes of every key at one point of their order, no
  * transaction has changes on both sides, and no later change has left the history.
@@ -44,7 +44,7 @@ export class Timeline {
   }
 
   /**
-   * Advances the clock. After a step back, the later stamps may have been the wrong ones, so their changes may have happened at any time
+   * Advances the clock. After a step back, the later headers may have been the wrong ones, so their changes may have happened at any time
    * until the clock catches up again.
    */
   advanceTo(timeMs: number): void {
@@ -52,8 +52,8 @@ export class Timeline {
     if (timeMs > this.#nowMs) this.#nowMs = timeMs;
   }
 
-  /** The clock steps back to a stamp that is far behind it. Otherwise one wrong clock would stop it for years. */
-  onStamp(wallMs: number, lastRetained: Version | undefined): void {
+  /** The clock steps back to a header that is far behind it. Otherwise one wrong clock would stop it for years. */
+  onHeader(wallMs: number, lastRetained: Version | undefined): void {
     if (this.#nowMs - wallMs <= HISTORY_SKEW_MS_MAX) return this.advanceTo(wallMs);
     if (lastRetained !== undefined) {
       this.#stepFromMs = Math.max(this.#stepFromMs, this.#nowMs);

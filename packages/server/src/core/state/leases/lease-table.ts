@@ -284,8 +284,8 @@ export class LeaseTable implements Table {
   }
 }
 
-function isBounded({ stamp }: ApplyContext): boolean {
-  return supports(stamp, 'boundedExpiry');
+function isBounded({ header }: ApplyContext): boolean {
+  return supports(header, 'boundedExpiry');
 }
 
 function bytesOf(claim: Claim | undefined): number {

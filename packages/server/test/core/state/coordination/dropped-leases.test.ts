@@ -8,13 +8,13 @@ const LEASES = [1, 2, 3, 4, 5, 6];
 
 describe.each<[string, (rig: Rig) => unknown]>([
   ['a fence', (rig) => rig.run(fence())],
-  ['a recovery', (rig) => Object.assign(rig, { stamp: undefined }).apply([{ type: 'recover', after: 0 }])],
+  ['a recovery', (rig) => Object.assign(rig, { header: undefined }).apply([{ type: 'recover', after: 0 }])],
 ])('%s', (_, end) => {
-  function ended(stamp = VERSION_5) {
-    const rig = Object.assign(new Rig(), { stamp });
+  function ended(header = VERSION_5) {
+    const rig = Object.assign(new Rig(), { header });
     for (const id of LEASES) rig.runAll([grant(id), lock('l', id), putAll(names(1000, `${id}`), leased(id))]);
     end(rig.reopen());
-    rig.stamp = stamp;
+    rig.header = header;
     rig.takeEvents();
     return rig;
   }

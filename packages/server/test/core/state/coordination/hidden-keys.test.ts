@@ -18,9 +18,9 @@ const put = (key: string): Command => ({ type: 'put', key: mapKeyToBytes(key), v
 const rangeOf = (prefix: string): KeyRange => keysWith(mapKeyToBytes(prefix));
 const tableOf = (rig: Rig): HistoryTable => rig.state.coordination?.tables?.history as HistoryTable;
 
-function rigWith(stamp: Rig['stamp'], ...keys: string[]): Rig {
+function rigWith(header: Rig['header'], ...keys: string[]): Rig {
   const rig = new Rig();
-  rig.stamp = stamp;
+  rig.header = header;
   rig.runAll(keys.map(put));
   return rig;
 }
@@ -39,8 +39,8 @@ function recorded(rig: Rig, prefix: string): string[] {
 it.each([
   ['applies them as release 0.3 does before cluster version 4', VERSION_3, false],
   ['stores no event, and neither records nor deletes hidden keys from cluster version 4', VERSION_4, true],
-])('%s', (_, stamp, hides) => {
-  const rig = rigWith(stamp, NAMED, EVENT, 'plain').reopen();
+])('%s', (_, header, hides) => {
+  const rig = rigWith(header, NAMED, EVENT, 'plain').reopen();
   expect([has(rig, EVENT), recorded(rig, NAMED)]).toEqual(hides ? [false, []] : [true, [NAMED]]);
   expect(rig.run(deleteRange(''))).toMatchObject({ count: hides ? 1 : 3 });
   expect(has(rig, NAMED)).toBe(hides);
@@ -48,7 +48,7 @@ it.each([
 
 it('deletes an event that a group stored before it learned of the finalize', () => {
   const rig = rigWith(VERSION_3, EVENT);
-  rig.stamp = VERSION_4;
+  rig.header = VERSION_4;
   rig.run(put('plain'));
   expect(has(rig, EVENT)).toBe(true);
   rig.run({ type: 'delete', key: mapKeyToBytes(EVENT) });
@@ -57,7 +57,7 @@ it('deletes an event that a group stored before it learned of the finalize', () 
 
 it('lists no hidden key that a group recorded before it learned of the finalize', () => {
   const rig = rigWith(VERSION_3, NAMED, 'plain');
-  rig.stamp = VERSION_4;
+  rig.header = VERSION_4;
   rig.run(put('later'));
   expect(recorded(rig, '')).toEqual(['later', 'plain']);
 });

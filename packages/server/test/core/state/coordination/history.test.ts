@@ -13,11 +13,11 @@ import { b, historyOf, put, remove, setHistory, text } from '../../values.ts';
 import { atomic, deleteRange, execute, grant, GROUP, leased, names, putWith, revoke, Rig, step, ttl } from './rig.ts';
 
 const HOUR_MS = 3_600_000;
-const STAMP = { wallMs: 5, shares: 1, spareBytes: undefined };
+const HEADER = { wallMs: 5, shares: 1, spareBytes: undefined };
 
 function recording(): Rig {
   const rig = new Rig();
-  rig.stamp = STAMP;
+  rig.header = HEADER;
   return rig;
 }
 
@@ -61,13 +61,13 @@ function resume(rig: Rig, prefix: string, from: number, bytesMax: number): strin
   return lines;
 }
 
-it('stores nothing before the first entry with a stamp, and keeps recording without one', () => {
+it('stores nothing before the first entry with a header, and keeps recording without one', () => {
   const rig = new Rig();
   rig.run(put('before', ''));
   expect([storedOf(rig, sideKinds.historySummary), tableOf(rig).floor]).toEqual([[], Infinity]);
-  rig.stamp = STAMP;
+  rig.header = HEADER;
   rig.run(put('a', ''));
-  rig.stamp = undefined;
+  rig.header = undefined;
   rig.reopen().run(put('b', ''));
   expect(changesOf(rig).map(lineOf)).toEqual(['3 put b=', '2 put a=']);
   expect([resume(rig, '', 0, 1), resume(rig, '', 1, 1)]).toEqual([undefined, ['2 put a=', '3 put b=']]);
@@ -77,7 +77,7 @@ it('has the author and time of each change, and no author for an expiry', () => 
   const rig = recording();
   const by = (author: string, command: Command) => ({ ...execute([command], 7), author });
   rig.apply([by('app', putWith('k', ttl(10))), execute([put('open', '')]), by('ops', put('other', ''))]);
-  rig.stamp = { ...STAMP, wallMs: 99 };
+  rig.header = { ...HEADER, wallMs: 99 };
   rig.apply([by('ops', remove('other'))], 20);
   expect(changesOf(rig.reopen()).map(({ type, author, wallMs }) => `${type} ${author} ${wallMs}`)).toEqual([
     'delete ops 99',
@@ -89,17 +89,17 @@ it('has the author and time of each change, and no author for an expiry', () => 
   expect(changesOf(rig, historyOf('', undefined, { sinceWallMs: 6 }))).toHaveLength(2);
 });
 
-it('keeps the encoding of an entry with an author and a stamp', () => {
+it('keeps the encoding of an entry with an author and a header', () => {
   const batch = {
     elapsedMs: 1,
     outageMs: 0,
     commands: [{ ...execute([put('k', 'v')], 7), author: 'app' }],
-    stamp: { ...STAMP, spareBytes: 9 },
+    header: { ...HEADER, spareBytes: 9 },
   };
   const payload = encodeBatch(batch);
   expect(decodeBatch(payload)).toMatchObject({
     commands: [{ principal: 7, author: 'app' }],
-    stamp: batch.stamp,
+    header: batch.header,
     tombstoneBytesMax: undefined,
     expiredKeysMax: undefined,
   });
@@ -135,21 +135,21 @@ it('keeps the previous values of the largest batch of a delete by prefix', () =>
 });
 
 describe('from cluster version 4', () => {
-  const at = (wallMs: number, more = {}) => ({ ...STAMP, wallMs, clusterVersion: 4, ...more });
+  const at = (wallMs: number, more = {}) => ({ ...HEADER, wallMs, clusterVersion: 4, ...more });
   const detailed = historyOf('', undefined, { isDetailed: true });
   const sinceOf = (rig: Rig): number => tableOf(rig).reachOf(keysWith(b(''))).sinceMs;
   const hold = (isHeld: boolean, id = 1): Command => ({ type: 'history-hold', key: b(''), end: undefined, id, isHeld });
 
   function undoing(): Rig {
     const rig = new Rig();
-    rig.stamp = at(5);
+    rig.header = at(5);
     return rig;
   }
 
   it('lets only the plain puts of a busy entry skip what they replace', () => {
     const rig = undoing();
     rig.runAll([put('a', '1'), putWith('b', ttl(900), '1'), put('c', '1'), setHistory({ prefixes: [b('c')] })]);
-    rig.reopen().stamp = at(5, { isBusy: true });
+    rig.reopen().header = at(5, { isBusy: true });
     rig.runAll([put('a', '2'), put('c', '2'), putWith('a', ttl(700), '3'), remove('b')]);
     const replaced = changesOf(rig.reopen(), detailed).map(({ previous, details }) => [
       previous ? text(previous.value) : details?.wasAbsent ? 'absent' : 'missing',
@@ -180,9 +180,9 @@ describe('from cluster version 4', () => {
 
   it('follows a clock that steps far back, and offers no moment among the changes before that', () => {
     const rig = undoing();
-    rig.stamp = at(1000 * HOUR_MS);
+    rig.header = at(1000 * HOUR_MS);
     rig.run(put('a', ''));
-    rig.stamp = at(9);
+    rig.header = at(9);
     rig.run(put('a', ''));
     expect([changesOf(rig)[0]?.wallMs, sinceOf(rig.reopen())]).toEqual([9, 1000 * HOUR_MS]);
     rig.tick(24 * HOUR_MS);
@@ -192,7 +192,7 @@ describe('from cluster version 4', () => {
   it('tells a permanent value from one whose TTL is not known', () => {
     const rig = recording();
     rig.run(putWith('upgraded', ttl(900)));
-    rig.stamp = at(5);
+    rig.header = at(5);
     rig.runAll([put('touched', ''), putWith('persisted', ttl(900))]);
     rig.run(atomic([step.touch('touched', ttl(900)), step.touch('persisted', NO_EXPIRY)]));
     rig.runAll(['persisted', 'touched', 'upgraded'].map((key) => remove(key)));
@@ -216,7 +216,7 @@ describe('from cluster version 4', () => {
   it('offers no moment among the changes that a slow clock has stamped', () => {
     const rig = undoing();
     for (const hours of [12, 11.5, 12.75, 13]) {
-      rig.stamp = at(hours * HOUR_MS);
+      rig.header = at(hours * HOUR_MS);
       rig.reopen().run(put('a', ''));
     }
     expect(sinceOf(rig)).toBe(12.75 * HOUR_MS);
@@ -242,7 +242,7 @@ describe('from cluster version 4', () => {
   it.each<[string, (rig: Rig) => unknown]>([
     ['it is ended', (rig) => rig.run(hold(false))],
     ['it lapses', (rig) => rig.tick(HOUR_MS)],
-    ['a disk runs short', (rig) => (rig.stamp = at(5, { spareBytes: 90_000 }))],
+    ['a disk runs short', (rig) => (rig.header = at(5, { spareBytes: 90_000 }))],
     ['a purge', (rig) => rig.run(setHistory({ purges: true }))],
   ])('lets a hold triple the size, until %s', (_, end) => {
     const rig = undoing();
@@ -262,7 +262,7 @@ describe('from cluster version 5', () => {
 
   function deferring(): Rig {
     const rig = new Rig();
-    rig.stamp = { ...STAMP, clusterVersion: 5 };
+    rig.header = { ...HEADER, clusterVersion: 5 };
     return rig;
   }
 
@@ -307,7 +307,7 @@ describe('from cluster version 5', () => {
     for (const key of names(8)) rig.run(put(key, 'x'.repeat(MIB / 4)));
     rig.flush().run(setHistory({ isEnabled: true, bytes: MIB }));
     for (const key of names(8)) rig.run(put(key, ''));
-    rig.stamp = { ...rig.stamp, deferred: tableOf(rig.flush()).uncounted };
+    rig.header = { ...rig.header, deferred: tableOf(rig.flush()).uncounted };
     rig.tick(25);
     expect(previousOf(rig)).toEqual(Array(8).fill(MIB / 4));
     expect(tableOf(rig).tickInMs(25, 0, undefined, 1)).toBeGreaterThan(1000);
@@ -330,7 +330,7 @@ describe('from cluster version 5', () => {
     flush.flushed();
     const storedBytes = () => storedOf(rig, sideKinds.historySegment).reduce((sum, { value }) => sum + value.length, 0);
     expect(storedBytes()).toBeLessThan(3.3 * MIB);
-    rig.stamp = { ...rig.stamp, deferred: tableOf(rig).uncounted };
+    rig.header = { ...rig.header, deferred: tableOf(rig).uncounted };
     rig.tick(25);
     expect([changesOf(rig), storedBytes()]).toEqual([[], 0]);
   });
@@ -344,12 +344,12 @@ describe('from cluster version 5', () => {
       for (const rig of [leader, follower]) {
         rig.run(setHistory({ isEnabled: false }));
         for (const key of names(20)) rig.run(put(key, 'x'.repeat(SIZE / 4)));
-        if (cause === 'disk') rig.stamp = { ...rig.stamp, spareBytes: 3 * SIZE };
+        if (cause === 'disk') rig.header = { ...rig.header, spareBytes: 3 * SIZE };
         rig.flush().run(setHistory({ isEnabled: true, bytes: cause === 'size' ? SIZE : 100 * SIZE }));
         for (const [place, key] of names(20).entries()) {
           if (rig === leader ? leaderRestartsAt.includes(place) : place === putsBefore) rig.reopen();
           if (place === putsBefore) {
-            rig.stamp = { ...rig.stamp, spareBytes: undefined };
+            rig.header = { ...rig.header, spareBytes: undefined };
             if (cause === 'size') rig.run(setHistory({ bytes: 100 * SIZE }));
           }
           rig.run(put(key, ''));
@@ -357,7 +357,7 @@ describe('from cluster version 5', () => {
       }
       const deferred = tableOf(leader.flush()).uncounted;
       return [leader, follower].map((rig) => {
-        rig.stamp = { ...rig.stamp, deferred };
+        rig.header = { ...rig.header, deferred };
         rig.tick(25);
         return previousOf(rig.flush());
       });
@@ -390,7 +390,7 @@ describe('trimming', () => {
 
   it("stays within the group's share, and keeps most of it", () => {
     const rig = recording();
-    rig.stamp = { ...STAMP, shares: 4 };
+    rig.header = { ...HEADER, shares: 4 };
     rig.run(setHistory({ bytes: 4_000_000 }));
     for (let count = 0; count < 10_000; count += 1) rig.run(put('k', 'v'.repeat(1000)));
     rig.tick(0);
@@ -401,15 +401,15 @@ describe('trimming', () => {
   it('gives way on a short disk, and starts again with a new floor', () => {
     const rig = recording();
     for (let count = 0; count < 100; count += 1) rig.runAll([put('k', 'v'.repeat(1000))], 0, HOUR_MS / 10);
-    const short = { ...STAMP, spareBytes: 50_000 };
+    const short = { ...HEADER, spareBytes: 50_000 };
     expect(tableOf(rig).tickInMs(rig.state.applied.logMs, 100, short.spareBytes, 1)).toBeLessThan(0);
-    rig.stamp = short;
+    rig.header = short;
     rig.tick(0);
     expect(bytesOf(rig)).toSatisfy((bytes: number) => bytes > 40_000 && bytes <= 50_000);
-    rig.stamp = { ...STAMP, spareBytes: 0 };
+    rig.header = { ...HEADER, spareBytes: 0 };
     rig.run(put('unrecorded', ''));
     expect([bytesOf(rig), storedOf(rig, sideKinds.historySegment)]).toEqual([0, []]);
-    rig.stamp = STAMP;
+    rig.header = HEADER;
     rig.run(put('a', ''));
     expect([resume(rig, '', 100, 1), resume(rig, '', 101, 1)]).toEqual([undefined, ['102 put a=']]);
   });
@@ -420,7 +420,7 @@ describe('trimming', () => {
     const isDue = (spareBytes: number | undefined, shares: number) =>
       tableOf(rig).tickInMs(0, 100, spareBytes, shares) <= 0;
     expect([isDue(undefined, 0), isDue(0, 1), isDue(undefined, 1)]).toEqual([false, false, true]);
-    rig.stamp = STAMP;
+    rig.header = HEADER;
     rig.tick(0);
     expect(isDue(undefined, 1)).toBe(false);
     rig.run(setHistory({ isEnabled: false }));

@@ -24,7 +24,7 @@ const MIB = 1024 * 1024;
 
 it.each([false, true])('evicts only sessions with large replies beyond the share (after a restart: %s)', (restarts) => {
   const rig = new Rig();
-  rig.stamp = { ...VERSION_4, keptReplyBytesMax: 25_000 };
+  rig.header = { ...VERSION_4, keptReplyBytesMax: 25_000 };
   rig.runAll([put('small', 'v'), put('large', 'v'.repeat(10_000)), put('huge', 'v'.repeat(30_000))]);
   const sessions = ['small', 'large', 'large', 'large', 'huge'].map((key) => ({ key, session: rig.openSession() }));
   const keptAfter = (from: number, to: number): boolean[] => {
@@ -42,9 +42,9 @@ it.each<[string, (key: string) => Command]>([
   ['failed compare-and-swaps', (key) => cas(key, undefined, 'x')],
   ['deletes that keep previous values', (key) => ({ type: 'delete', key: b(key) })],
 ])('bounds what the %s of one entry copy, from cluster version 4', (_, commandOf) => {
-  const refusals = [VERSION_3, VERSION_4].map((stamp) => {
+  const refusals = [VERSION_3, VERSION_4].map((header) => {
     const rig = new Rig();
-    rig.stamp = stamp;
+    rig.header = header;
     const keys = Array.from({ length: 11 }, (_, n) => `k${n}`);
     rig.runAll([grant(1), ...keys.map((key) => put(key, 'v'.repeat(MIB)))]);
     rig.run(setHistory({ prefixes: [b('k')] }));
@@ -74,7 +74,7 @@ it.each([false, true])('evicts idle sessions, then large ones, then old ones (af
   const sessions = { idle: open(1), old: open(1, 11_000), recent: open(2), large: open(10) };
   const keptAfterShrinking = (): string => {
     const sessionBytesMax = rig.state.sessions.bytes - 1;
-    rig.stamp = { ...VERSION_5, sessionBytesMax, ...(restarts && { deferred: { span: 0, bytes: 0 } }) };
+    rig.header = { ...VERSION_5, sessionBytesMax, ...(restarts && { deferred: { span: 0, bytes: 0 } }) };
     (restarts ? rig.reopen() : rig).tick(0);
     return Object.entries(sessions)
       .flatMap(([name, id]) => (rig.state.sessions.hasReply(id, 1) ? name : []))
@@ -89,16 +89,16 @@ it.each([false, true])('evicts idle sessions, then large ones, then old ones (af
 it.each([
   [VERSION_4, ['revoked', 'revoked', 'revoked'], 'failed'],
   [VERSION_5, ['revoked', 'revoked', 'refused'], 'refused'],
-])('bounds the names of the leased keys that one entry removes (%#)', (stamp, revocations, transaction) => {
+])('bounds the names of the leased keys that one entry removes (%#)', (header, revocations, transaction) => {
   const rig = new Rig();
   const leases = [1, 2, 3];
   for (const id of leases) rig.runAll([grant(id), putAll(names(850, `${id}`.repeat(1000)), leased(id))]);
-  rig.flush().stamp = stamp;
+  rig.flush().header = header;
   expect(rig.runAll(leases.map(revoke)).map(({ type }) => type)).toEqual(revocations);
 
   rig.restart();
   const namesOverdue = atomic(leases.map((id) => step.put(`${id}`, 'v', leased(id))));
   expect(rig.apply([execute([namesOverdue])], 1000, 0, 0)).toMatchObject([{ results: [{ type: transaction }] }]);
-  expect(rig.state.coordination?.tables.leases.size).toBe(stamp === VERSION_5 ? 1 : 0);
+  expect(rig.state.coordination?.tables.leases.size).toBe(header === VERSION_5 ? 1 : 0);
   expect(rig.run(namesOverdue)?.type).toBe('failed');
 });

@@ -162,7 +162,7 @@ const drawLimit = (noise: Noise, seed: number) => (hasBacklog(seed) ? Number(noi
 it.each(SEEDS)('replicas agree with each other and with the model (seed %i)', (seed) => {
   const noise = new Noise(seed);
   const [model, calm, peer, nemesis] = [new Model(), new Rig(), new Rig(), new Nemesis()];
-  if (hasBacklog(seed)) for (const rig of [calm, peer, nemesis.rig]) rig.stamp = VERSION_4;
+  if (hasBacklog(seed)) for (const rig of [calm, peer, nemesis.rig]) rig.header = VERSION_4;
   const log: Batch[] = [];
   const watched = new Map<string, string | undefined>();
   const kinds = new Set<string>();
@@ -227,7 +227,7 @@ function drawTwoPhase(noise: Noise, rig: Rig, open: readonly number[]): Command 
 it.each(SEEDS)('replicas agree on intents, and nothing changes what one has seen (seed %i)', (seed) => {
   const noise = new Noise(seed);
   const [calm, peer, nemesis] = [new Rig(), new Rig(), new Nemesis()];
-  if (hasBacklog(seed)) for (const rig of [calm, peer, nemesis.rig]) rig.stamp = VERSION_4;
+  if (hasBacklog(seed)) for (const rig of [calm, peer, nemesis.rig]) rig.header = VERSION_4;
   const log: Batch[] = [];
   const open = new Map<number, { readonly steps: Steps; seen: unknown }>();
   const outcomes = new Set<string | undefined>();

@@ -29,7 +29,7 @@ const SCAN = { type: 'scan', key: NO_KEY, end: undefined, reverse: false, detail
 
 /** Its entries may expire nothing. */
 class BehindRig extends Rig {
-  stamp = VERSION_4;
+  header = VERSION_4;
 
   apply(commands, elapsedMs = 0, outageMs = 0) {
     return super.apply(commands, elapsedMs, outageMs, 0);
@@ -126,14 +126,14 @@ it('an entry that makes a key absent takes a revision', () => {
 
 it('entries of cluster version 3 replay as before, and cannot bring a key back later', () => {
   const rig = new BehindRig();
-  rig.stamp = { ...VERSION_4, clusterVersion: undefined };
+  rig.header = { ...VERSION_4, clusterVersion: undefined };
   rig.run(putAll(['a', 'b'], ttl(100)));
   rig.apply([execute([atomic([step.touch('a', ttl(9000))])])], 100);
   expect([rig.keys(), rig.state.applied.revision]).toEqual([['a', 'b'], 2]);
-  const older = rig.stamp;
-  rig.stamp = VERSION_4;
+  const older = rig.header;
+  rig.header = VERSION_4;
   rig.tick(0);
-  rig.reopen().stamp = older;
+  rig.reopen().header = older;
   expect([rig.run(remove('b')).existed, rig.keys()]).toEqual([false, ['a']]);
 });
 

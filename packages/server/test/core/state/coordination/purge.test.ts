@@ -19,7 +19,7 @@ const once = (number: number, command: Command): Command => {
 
 function newRig(): Rig {
   const rig = new Rig();
-  rig.stamp = VERSION_4;
+  rig.header = VERSION_4;
   return rig;
 }
 

@@ -12,7 +12,7 @@ import { defaultSettings, encodeCommands, MetricsRegistry, NO_EXPIRY, NO_KEY } f
 import { MemoryStateStorage } from '@kvorum/testing';
 import type { AppliedStateStorage, LoggedCommand } from '../../../../src/core/index.ts';
 import { encodeBatch } from '../../../../src/core/index.ts';
-import type { Stamp } from '../../../../src/core/state/batch.ts';
+import type { EntryHeader } from '../../../../src/core/state/batch.ts';
 import { CoordinationMachine } from '../../../../src/core/state/coordination-machine.ts';
 import type { AppliedReply } from '../../../../src/core/state/group-state.ts';
 import { GroupState } from '../../../../src/core/state/group-state.ts';
@@ -27,9 +27,9 @@ export const GROUP = 1;
 /** A hidden key is no UTF-8. */
 const nameOf = (key: Uint8Array): string => Buffer.from(key).toString();
 
-export const VERSION_3: Stamp = { wallMs: 0, shares: 1, spareBytes: undefined };
-export const VERSION_4: Stamp = { ...VERSION_3, clusterVersion: 4 };
-export const VERSION_5: Stamp = { ...VERSION_3, clusterVersion: 5 };
+export const VERSION_3: EntryHeader = { wallMs: 0, shares: 1, spareBytes: undefined };
+export const VERSION_4: EntryHeader = { ...VERSION_3, clusterVersion: 4 };
+export const VERSION_5: EntryHeader = { ...VERSION_3, clusterVersion: 5 };
 
 /** The id of a lease whose home is {@link GROUP}. */
 export const leaseId = (number: number): number => 1024 * number;
@@ -120,7 +120,7 @@ export class Replica<Storage extends AppliedStateStorage> {
   readonly metrics = new MetricsRegistry();
   state: GroupState;
   /** Of the following entries. Without one, no history is kept. */
-  stamp: Stamp | undefined;
+  header: EntryHeader | undefined;
   #events: string[] = [];
 
   constructor(storage: Storage) {
@@ -163,7 +163,7 @@ export class Replica<Storage extends AppliedStateStorage> {
   apply(commands: readonly LoggedCommand[], elapsedMs = 0, outageMs = 0, expiredKeysMax?: number): AppliedReply[] {
     return this.state.apply(
       this.state.applied.index,
-      encodeBatch({ elapsedMs, outageMs, commands, expiredKeysMax, stamp: this.stamp }),
+      encodeBatch({ elapsedMs, outageMs, commands, expiredKeysMax, header: this.header }),
     );
   }
 

@@ -89,7 +89,7 @@ describe('a transaction', () => {
 
   it('says which bound a counter would cross from cluster version 4 on', () => {
     const rig = new Rig();
-    rig.stamp = VERSION_4;
+    rig.header = VERSION_4;
     const breach = { key: Uint8Array.of(0x6e), value: 0n, delta: 3n, bound: 2n };
     expect(rig.run(atomic([step.add('n', 3n, { max: 2n })]))).toEqual({ type: 'failed', code: 'out-of-range', breach });
   });

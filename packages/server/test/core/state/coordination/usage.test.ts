@@ -37,7 +37,7 @@ function useIn(model, prefix) {
 it('tallies names, databases and pages as a model does, and bounds what is unflushed', () => {
   const property = fc.property(fc.array(action, { maxLength: 60, size: 'max' }), (actions) => {
     const rig = new Rig();
-    rig.stamp = VERSION_5;
+    rig.header = VERSION_5;
     rig.tick(1);
     for (const tally of rig.state.coordination.usage.track(PREFIXES)) tally.isCounted = true;
     const model = new Map();
