@@ -26,7 +26,7 @@ import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
 import { lookUpSealed } from '../packages/server/dist/core/storage/look-up.js';
 import { openFiles } from '../packages/server/dist/adapters/storage/storage-files.js';
 import { WriteAheadLog } from '../packages/server/dist/adapters/storage/write-ahead-log/write-ahead-log.js';
-import { Gateway } from '../packages/server/dist/core/requests/gateway.js';
+import { ClientEndpoint } from '../packages/server/dist/core/requests/client-endpoint.js';
 import { RequestMetrics } from '../packages/server/dist/core/requests/request-metrics.js';
 import { Router } from '../packages/server/dist/core/requests/router.js';
 import { CoordinationMachine } from '../packages/server/dist/core/state/coordination-machine.js';
@@ -48,7 +48,7 @@ const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-micro-'));
 const cases = {
   'requests, encoded and decoded': { bytes: 300, round: requests() },
   'replies, encoded and decoded': { bytes: 130, round: replies() },
-  'through gateway and router, and answered': { bytes: 60, round: gateway() },
+  'through endpoint and router, and answered': { bytes: 60, round: endpoint() },
   'consensus of three members': { bytes: 160, round: consensus() },
   // The history copies each change into a segment, and notes what it replaces. Every flush writes the open segment again,
   // and its previous values.
@@ -131,7 +131,7 @@ function replies() {
 }
 
 /** The replica answers at once. */
-function gateway() {
+function endpoint() {
   const [clock, reply, settings] = [new ManualClock(), written(), defaultSettings];
   const layout = { routing: 'tag', groups: [0, GROUP].map((id) => ({ id, protocol: 'sequence-paxos', members: [1] })) };
   let served = 0;
@@ -151,18 +151,18 @@ function gateway() {
   });
   const metrics = new MetricsRegistry();
   const measures = { clock, metrics, requests: new RequestMetrics(metrics) };
-  const gateway = new Gateway(
+  const endpoint = new ClientEndpoint(
     ({ request }, responder) => router.submit(request, false, responder),
     () => undefined,
     settings,
     measures,
   );
-  const link = gateway.open({ send: () => undefined, backlogBytes: () => 0 });
+  const link = endpoint.open({ send: () => undefined, backlogBytes: () => 0 });
   const frames = Array.from({ length: 2 * ROUNDS }, (_, round) => requestFrame(round, numbered(round)));
   return () => {
     const before = served;
-    gateway.onFrame(link, frames[served]);
-    gateway.flush();
+    endpoint.onFrame(link, frames[served]);
+    endpoint.flush();
     if (served === before) throw new Error('the request did not reach the replica');
   };
 }

@@ -32,7 +32,7 @@ export interface RoundEnd {
   readonly suspected: readonly NodeId[];
 }
 
-/** The gaps of a link that delivers in bursts are remembered for this many times `calmRounds`, so that they serve its next transfer. */
+/** The silences of a link that delivers in bursts are remembered for this many times `calmRounds`, so that they serve its next transfer. */
 const BURST_MEMORY = 10;
 
 export class FailureDetector {
@@ -57,8 +57,8 @@ export class FailureDetector {
   readonly #silentRounds = new Map<NodeId, number>();
   /** When each peer last answered, or its link made progress. */
   readonly #heardMs = new Map<NodeId, number>();
-  /** For each peer, the number of consecutive long gaps in its link's progress since it last answered. */
-  readonly #longGaps = new Map<NodeId, number>();
+  /** For each peer, the number of consecutive long silences in its link's progress since it last answered. */
+  readonly #longSilences = new Map<NodeId, number>();
   /** The minimum length of a round while a link delivers in bursts. */
   #burst = { roundMs: 0, untilRound: 0 };
 
@@ -75,7 +75,7 @@ export class FailureDetector {
       this.#suspects.delete(former);
       this.#silentRounds.delete(former);
       this.#heardMs.delete(former);
-      this.#longGaps.delete(former);
+      this.#longSilences.delete(former);
       this.#roundTrips.forget(former);
     }
     this.#peers = peers;
@@ -126,7 +126,7 @@ export class FailureDetector {
   onReply(from: NodeId, round: number, nowMs: number): boolean {
     const isMeasured = this.#roundTrips.onAnswer(from, round, nowMs);
     this.#heardMs.set(from, nowMs);
-    this.#longGaps.delete(from);
+    this.#longSilences.delete(from);
     if (round === this.#round) this.#alive.add(from);
     if (!this.#suspects.delete(from)) return false;
     if (isMeasured && round !== this.#round) this.#late.add(from);
@@ -135,24 +135,24 @@ export class FailureDetector {
 
   /** Bulk data is moving over the link to the peer, which counts as an answer. Returns true when that ends a suspicion. @internal */
   onProgress(from: NodeId, nowMs: number): boolean {
-    const gapMs = nowMs - (this.#heardMs.get(from) ?? -Infinity);
+    const silenceMs = nowMs - (this.#heardMs.get(from) ?? -Infinity);
     this.#heardMs.set(from, nowMs);
     this.#alive.add(from);
     this.need(from);
-    this.#noteGap(from, gapMs);
+    this.#noteSilence(from, silenceMs);
     if (!this.#suspects.delete(from)) return false;
-    // A slow link delivers in bursts, such as TLS records, and a round must span the gap between two.
-    this.#roundTrips.note(from, gapMs);
+    // A slow link delivers in bursts, such as TLS records, and a round must span the silence between two.
+    this.#roundTrips.note(from, silenceMs);
     return true;
   }
 
-  /** One long gap may be a pause of the peer. Several in a row, without an answer between them, are the pace of its link. */
-  #noteGap(from: NodeId, gapMs: number): void {
+  /** One long silence may be a pause of the peer. Several in a row, without an answer between them, are the pace of its link. */
+  #noteSilence(from: NodeId, silenceMs: number): void {
     const { delayMs, delayMsMax, calmRounds } = this.#options;
-    const count = gapMs > 0.75 * delayMs && gapMs <= delayMsMax ? (this.#longGaps.get(from) ?? 0) + 1 : 0;
-    this.#longGaps.set(from, count);
+    const count = silenceMs > 0.75 * delayMs && silenceMs <= delayMsMax ? (this.#longSilences.get(from) ?? 0) + 1 : 0;
+    this.#longSilences.set(from, count);
     if (count < 3) return;
-    const roundMs = Math.max(this.#burst.roundMs, 1.5 * gapMs);
+    const roundMs = Math.max(this.#burst.roundMs, 1.5 * silenceMs);
     this.#burst = { roundMs, untilRound: this.#round + BURST_MEMORY * calmRounds };
   }
 

@@ -44,7 +44,7 @@ import { createLogger } from './adapters/logs/winston-logger.ts';
 import { isValidFor } from './adapters/tls/certificate-names.ts';
 import { DelayedTransport } from './adapters/websocket/delayed-transport.ts';
 import { peerProtocolsAt, readPeerHeaders } from './adapters/websocket/peer-handshake.ts';
-import { WsClientGateway } from './adapters/websocket/ws-client-gateway.ts';
+import { WsClientTransport } from './adapters/websocket/ws-client-transport.ts';
 import { createWsDialer } from './adapters/websocket/ws-dialer.ts';
 import { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
 import { limitsWithin, MEMORY_BYTES_DEFAULT } from './config/memory-shares.ts';
@@ -325,7 +325,7 @@ async function startWeb(
   const nodeMetrics = new NodeMetrics(metrics, packageVersion(), flags.metricsDebug === true);
   // Loaded now, because an upgrade may replace the program's files before the first request comes.
   const api = flags.httpApi === false ? undefined : await import('./node-api.ts');
-  const clients = new WsClientGateway(systemClock, metrics, settings);
+  const clients = new WsClientTransport(systemClock, metrics, settings);
   const web: WebServer = await listen(
     { host: flags.host, port: flags.port },
     {

@@ -42,7 +42,7 @@ const SHARES = {
   redisCaches: [3, 12],
 } as const;
 
-export type Shares = Readonly<Record<keyof typeof SHARES, number>>;
+export type MemoryPlan = Readonly<Record<keyof typeof SHARES, number>>;
 
 /** Client queues are rarely full together, so each may take this multiple of its share until memory is short. */
 const OVERDRAFT = 2;
@@ -57,10 +57,10 @@ function extraOf(budgetBytes: number): number {
 }
 
 /** Returns the shares in bytes. A budget below the smallest gets the shares of the smallest. */
-export function sharesOf(budgetBytes: number): Shares {
+export function sharesOf(budgetBytes: number): MemoryPlan {
   const extra = extraOf(budgetBytes);
   const entries = Object.entries(SHARES).map(([name, [low, high]]) => [name, (low + extra * (high - low)) * MIB]);
-  return Object.fromEntries(entries) as Shares;
+  return Object.fromEntries(entries) as MemoryPlan;
 }
 
 /** Returns how much the main thread may hold in its heap and buffers, garbage included. */

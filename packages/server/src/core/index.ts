@@ -1,5 +1,5 @@
 export * from './deprecated.ts';
-export type { ClientLink } from './requests/gateway.ts';
+export type { ClientLink } from './requests/client-endpoint.ts';
 export { HostedGroups } from './hosted-groups.ts';
 export { protocols } from './lab/protocols.ts';
 export { readIdentity, readStoredLayout, recordsOfMember } from './membership/identity.ts';

@@ -31,8 +31,8 @@ import type { AppliedState, LogView } from './replication/replication-protocol.t
 import { UnknownProtocol, withBasicOperations } from './replication/replication-protocol.ts';
 import type { Refused } from './replies.ts';
 import { RequestDispatcher } from './request-dispatch.ts';
-import type { ClientLink } from './requests/gateway.ts';
-import { Gateway } from './requests/gateway.ts';
+import type { ClientLink } from './requests/client-endpoint.ts';
+import { ClientEndpoint } from './requests/client-endpoint.ts';
 import { CoordinationMachine } from './state/coordination-machine.ts';
 import { RecordCache } from './state/key-value/record-cache.ts';
 import { nodeStatus } from './status.ts';
@@ -66,7 +66,7 @@ export class NodeCore {
   readonly #control: ControlPlane;
   readonly #access: AccessControl;
   readonly #requests: RequestDispatcher;
-  readonly #gateway: Gateway;
+  readonly #endpoint: ClientEndpoint;
   #isStopAnnounced = false;
 
   /**
@@ -99,7 +99,7 @@ export class NodeCore {
       endTurn: () => {
         this.#requests.endTurn();
         local.groups?.endTurn();
-        this.#gateway.flush();
+        this.#endpoint.flush();
       },
       stalledCommitRoundsMax: timings.stalledCommitRoundsMax,
       turnSliceMs: timings.turnSliceMs,
@@ -136,7 +136,7 @@ export class NodeCore {
       local,
       settings,
       metrics: this.#measures.metrics,
-      closeWhere: (reasonFor) => this.#gateway.closeWhere(reasonFor),
+      closeWhere: (reasonFor) => this.#endpoint.closeWhere(reasonFor),
       abort: (reason) => this.#abort(reason),
     });
     this.#requests = new RequestDispatcher({
@@ -150,7 +150,7 @@ export class NodeCore {
       status: () => this.report(),
       clients: options.clients,
     });
-    this.#gateway = new Gateway(
+    this.#endpoint = new ClientEndpoint(
       (body, responder, link) => this.#requests.dispatch(body, responder, link),
       () => this.#loop.schedule(),
       settings,
@@ -203,7 +203,7 @@ export class NodeCore {
 
   /** The number of client requests in flight. */
   get pendingRequests(): number {
-    return this.#gateway.unanswered;
+    return this.#endpoint.unanswered;
   }
 
   /** Whether the node must never serve plaintext again, whatever its flags. */
@@ -259,7 +259,7 @@ export class NodeCore {
       stopping: this.#isStopAnnounced,
       security: this.#access.status,
     };
-    const status = nodeStatus(this.#local, this.#options, this.#gateway, transport, resources);
+    const status = nodeStatus(this.#local, this.#options, this.#endpoint, transport, resources);
     const warnings = [...(this.#options.warnings?.() ?? []), ...this.#access.warnings];
     return {
       ...status,
@@ -338,15 +338,15 @@ export class NodeCore {
   }
 
   openClient(connection: Connection): ClientLink {
-    return this.#gateway.open(connection);
+    return this.#endpoint.open(connection);
   }
 
   onClientFrame(link: ClientLink, frame: Uint8Array): void {
-    this.#gateway.onFrame(link, frame);
+    this.#endpoint.onFrame(link, frame);
   }
 
   onClientClose(link: ClientLink): void {
-    this.#gateway.onClose(link);
+    this.#endpoint.onClose(link);
   }
 
   /** Called when the node at `address` treats this node as a member of its cluster. `clusterId` names that cluster, if the caller knows it. */
@@ -428,7 +428,7 @@ export class NodeCore {
         // After a decided move, the peer is merely behind. The former process stops when it learns the layout.
         if (!this.#claim.hasMoved) this.#onDuplicate(evidence);
       },
-      onDelayed: () => this.#gateway.reportDelay(),
+      onDelayed: () => this.#endpoint.reportDelay(),
       onAlone: () => this.#joiner.startIfIdle(),
       onForgotten: (witness, count) => this.#recovery.onStaleData(groups, witness, count),
       onRebuild: () => this.#recovery.rebuild(groups),

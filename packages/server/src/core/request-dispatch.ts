@@ -12,15 +12,15 @@ import { keepsPagesOwned, UNOWNED } from './access/owned-pages.ts';
 import { hasOperation } from './access/prefixes.ts';
 import { seesQuota, withVisibleQuotas } from './access/visible-quotas.ts';
 import { extended } from './extended.ts';
-import type { AdmissionHost } from './lifecycle/join-requests.ts';
-import { admit } from './lifecycle/join-requests.ts';
+import type { JoinRequestHost } from './lifecycle/join-requests.ts';
+import { answerJoinRequest } from './lifecycle/join-requests.ts';
 import type { ClientDirectory } from './node-options.ts';
 import type { Waiter } from './replication/group-replica.ts';
 import { refusal, wrongGroup } from './replies.ts';
-import type { ClientLink, Responder } from './requests/gateway.ts';
+import type { ClientLink, Responder } from './requests/client-endpoint.ts';
 import { finalize } from './versions/finalize.ts';
 
-export interface RequestHandlers extends AdmissionHost {
+export interface RequestHandlers extends JoinRequestHost {
   readonly access: AccessControl;
   readonly transport: PeerTransport;
   readonly clients: ClientDirectory | undefined;
@@ -98,11 +98,11 @@ export class RequestDispatcher {
         access.onAccessRequest(link, body.request, (answer) => responder.reply(answer));
         return;
       case 'check-in':
-        admit(this.#handlers, body, (answer) => responder.reply(answer));
+        answerJoinRequest(this.#handlers, body, (answer) => responder.reply(answer));
         return;
       case 'credit':
       case 'cancel':
-        // The gateway handles these itself.
+        // The client endpoint handles these itself.
         return;
     }
   }

@@ -7,7 +7,7 @@ import type { NodeStatus, ReplicaFigures } from '@kvorum/common/internal';
 import type { Ballot } from '@kvorum/consensus';
 import type { LocalNode } from './lifecycle/local-node.ts';
 import type { NodeOptions } from './node-options.ts';
-import type { Gateway } from './requests/gateway.ts';
+import type { ClientEndpoint } from './requests/client-endpoint.ts';
 import { restoreMarkerOf } from './state/key-value/restore-table.ts';
 import type { DiskSpace } from './storage/storage-ports.ts';
 import { NEWEST_VERSION } from './versions/cluster-version.ts';
@@ -23,7 +23,7 @@ interface OtherParts {
 export function nodeStatus(
   { identity, state, role, isRemoved, groups, knownLayout }: LocalNode,
   options: Pick<NodeOptions, 'address' | 'release' | 'zone'>,
-  gateway: Pick<Gateway, 'connections' | 'badFrames'>,
+  endpoint: Pick<ClientEndpoint, 'connections' | 'badFrames'>,
   transport: Pick<PeerTransport, 'protocolVersionOf'>,
   { joinProblem, diskFull, space, stopping, security }: OtherParts,
 ): NodeStatus {
@@ -65,8 +65,8 @@ export function nodeStatus(
     erasure: groups?.erasure,
     quotas: groups?.layout.quotas && groups.quotas,
     security,
-    clients: gateway.connections,
-    badFrames: gateway.badFrames + (groups?.badFrames ?? 0),
+    clients: endpoint.connections,
+    badFrames: endpoint.badFrames + (groups?.badFrames ?? 0),
     groups: [...(groups?.replicas.values() ?? [])].map((replica) => ({
       group: replica.group,
       protocol: replica.protocol.name,

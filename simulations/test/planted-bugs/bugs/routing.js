@@ -1,15 +1,15 @@
-/** Bugs on the way of a request: gateway, router, formation, and the client. */
+/** Bugs on the way of a request: endpoint, router, formation, and the client. */
 
 export const routingBugs = [
   {
     name: 'reply-with-another-id',
     breaks: 'liveness',
     area: 'routing',
-    wrong: 'The gateway answers with the id of the last request, not of the one that was served.',
+    wrong: 'The client endpoint answers with the id of the last request, not of the one that was served.',
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'Gateway.answer',
+        at: 'ClientEndpoint.answer',
         find: 'this.#reply(link, { id,',
         replace: 'this.#reply(link, { id: link.lastRequestId,',
       },
@@ -27,9 +27,9 @@ export const routingBugs = [
     name: 'repeated-request-served',
     breaks: 'safety',
     area: 'routing',
-    wrong: 'The gateway serves a request whose id is not above the last one: a repetition by the network.',
+    wrong: 'The client endpoint serves a request whose id is not above the last one: a repetition by the network.',
     scenario: 'forwarding-5',
-    edits: [{ at: 'Gateway.onFrame', find: 'if (request.id <= link.lastRequestId) {', replace: 'if (false) {' }],
+    edits: [{ at: 'ClientEndpoint.onFrame', find: 'if (request.id <= link.lastRequestId) {', replace: 'if (false) {' }],
   },
   {
     name: 'repeated-forward-served',

@@ -27,7 +27,7 @@ export const transactionBugs = [
   mutant(
     'parts-share-the-turn',
     'A large transaction takes the turn from the present one.',
-    'LargeTurns.take',
+    'LargeQueue.take',
     'this.#present !== undefined || first !== name',
     'false',
     stalled,
@@ -70,7 +70,7 @@ export const transactionBugs = [
   mutant(
     'parts-ended-without-log',
     'A new leader answers `end-parts` without looking for its stored verdict.',
-    'LargeTurns.take',
+    'LargeQueue.take',
     "if (command.type === 'part')",
     'if (true)',
     inParts,

@@ -7,7 +7,7 @@
 import type { Connection, ConnectionHandlers, Credential, ErrorCode, NodeId } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import type { ClientLink } from '../../core/index.ts';
-import type { ClientHandlers } from '../websocket/ws-client-gateway.ts';
+import type { ClientHandlers } from '../websocket/ws-client-transport.ts';
 import type { Authenticator } from './request-guard.ts';
 
 export interface LocalEndpoint extends ClientHandlers, Authenticator {

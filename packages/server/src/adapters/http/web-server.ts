@@ -27,7 +27,7 @@ import type { Claim } from '../clients/origin.ts';
 import { claimOf } from '../clients/origin.ts';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
 import { PEER_PATH } from '../websocket/peer-handshake.ts';
-import { closeWebSocket } from '../websocket/ws-client-gateway.ts';
+import { closeWebSocket } from '../websocket/ws-client-transport.ts';
 import type { Admit, Api } from './api-mount.ts';
 import { isApiRequest } from './api-mount.ts';
 import type { Asked, HostNames, Refusal } from './origin-check.ts';

@@ -25,7 +25,7 @@ import type { ThisNode } from '../membership/member.ts';
 import type { NodePorts, SecurityOptions } from '../node-options.ts';
 import { NodeCaller } from '../peers/node-caller.ts';
 import type { Refused } from '../replies.ts';
-import type { ClientLink } from '../requests/gateway.ts';
+import type { ClientLink } from '../requests/client-endpoint.ts';
 import type { NodeRecords } from '../storage/storage-ports.ts';
 import { adminAction, AuditLog } from './audit-log.ts';
 import { Authorizer, UNVERIFIABLE } from './authorizer.ts';

@@ -18,7 +18,7 @@ export class TableFetcher {
   readonly #timings: Timings;
   readonly #caller: NodeCaller;
   readonly #host: FetchHost;
-  #turn = 0;
+  #rotation = 0;
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, timings: Timings, caller: NodeCaller, host: FetchHost) {
     this.#clock = clock;
@@ -28,12 +28,12 @@ export class TableFetcher {
   }
 
   refresh({ clusterId, nodes }: Layout, done: () => void): void {
-    const member = nodes[this.#turn % nodes.length];
+    const member = nodes[this.#rotation % nodes.length];
     if (member === undefined) return done();
     const startMs = this.#clock.monotonicMs();
     const request = { type: 'fetch', clusterId, version: this.#host.table().version } as const;
     this.#caller.call(member.address, { type: 'access', request }, (result) => {
-      if (!this.#adopt(result, startMs)) this.#turn += 1;
+      if (!this.#adopt(result, startMs)) this.#rotation += 1;
       done();
     });
   }

@@ -11,7 +11,7 @@
  *    memory of every host counts (member-budgets.ts).
  * 5. The metadata group is exempt.
  *
- * State: the groups that wait under rules 2 and 3, and those whose turn has come. Invariant: while a group waits, a flush or a WAL write is
+ * State: the groups that wait under rules 2 and 3, and those that go next. Invariant: while a group waits, a flush or a WAL write is
  * in flight.
  */
 import type { CommandCursor, GroupId, GroupRequest, Limits } from '@kvorum/common';
@@ -84,8 +84,8 @@ export class MemoryGuard {
   /** Rule 3. The group is woken when it may ask again. On a full disk no flush ends, and reads and deletes must continue. */
   mayApply(group: GroupId): boolean {
     if (group === METADATA_GROUP || this.#host.disk.isFull) return true;
-    const hasTurn = this.#granted.delete(group) || this.#toApply.size === 0;
-    if (hasTurn && !this.#exceeds(1)) return true;
+    const isNext = this.#granted.delete(group) || this.#toApply.size === 0;
+    if (isNext && !this.#exceeds(1)) return true;
     this.#toApply.add(group);
     return false;
   }

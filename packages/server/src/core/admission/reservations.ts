@@ -9,7 +9,7 @@
  * 4. While a reservation is queued, its client repeats the request every `POLL_MS`. A reservation without a pending request keeps its place
  *    but is skipped, so those of a paused client delay nobody.
  * 5. A transaction that waits for another group renews its granted reservations. Each then lets the waiting writes pass and keeps its
- *    place, for up to `TURN_MS_MAX`.
+ *    place, for up to `RENEWALS_MS_MAX`.
  * 6. Reads wait for intents, so a transaction that has intents in other groups never waits: its prepare names a reservation, and is
  *    refused. A transaction without intents waits `BRIEF_MS`. After a refusal, the coordinator asks for gaps (reservation-gaps.ts).
  * 7. The commands of a batch that need not wait proceed at once, and the client resends the others.
@@ -53,7 +53,7 @@ interface Reservation {
   /** When the reservation ends. Each request postpones this while it is queued. */
   endsAtMs: number;
   /** After this time, a renewed reservation loses its place in the queue. */
-  turnEndsAtMs: number;
+  renewableUntilMs: number;
   poll: { readonly waiter: Waiter; readonly endsAtMs: number } | undefined;
 }
 
@@ -68,9 +68,9 @@ interface Write {
 
 /** Well below the time after which a client or a forwarding node sends a request again. */
 const POLL_MS = 200;
-/** A transaction that has lost its turn in one group must find its places in the others when it returns. */
+/** How long a queued reservation keeps its place. A transaction that starts over in one group needs those in the others when it returns. */
 const PLACE_MS = 30_000;
-const TURN_MS_MAX = 5000;
+const RENEWALS_MS_MAX = 5000;
 /** The longest wait of a write. Only a reservation whose grant was slow lasts that long. */
 const WAIT_MS_MAX = 950;
 /** The longest wait of a prepare. Most reservations end sooner. */
@@ -109,7 +109,7 @@ export class Reservations {
     return this.#reservations.size + this.#writes.length + this.#gaps.size + this.#holds.size === 0;
   }
 
-  /** The group's share of the node's memory for commands. A reservation outlives its request, so the gateway does not count it. */
+  /** The group's share of the node's memory for commands. A reservation outlives its request, so the client endpoint does not count it. */
   get #memoryShare(): number {
     return this.#seat.settings.limits.pendingBytesPerNodeMax / this.#seat.hostedGroups();
   }
@@ -166,7 +166,7 @@ export class Reservations {
     const nowMs = this.#seat.clock.monotonicMs();
     const isWanted = locks.shared.length + locks.exclusive.length > 0;
     const earlier = this.#reservations.get(name);
-    if (!isWanted || (earlier?.state === 'granted' && nowMs >= earlier.turnEndsAtMs)) this.#end(name);
+    if (!isWanted || (earlier?.state === 'granted' && nowMs >= earlier.renewableUntilMs)) this.#end(name);
     let reservation = this.#reservations.get(name);
     if (reservation === undefined) {
       if (!isWanted || !this.#makeRoom(session, commands.weight)) return this.#reply(waiter, 'ended');
@@ -176,7 +176,7 @@ export class Reservations {
         bytes: commands.weight,
         state: 'queued',
         endsAtMs: 0,
-        turnEndsAtMs: Infinity,
+        renewableUntilMs: Infinity,
         poll: undefined,
       };
       this.#reservations.set(name, reservation);
@@ -288,7 +288,7 @@ export class Reservations {
       else {
         reservation.state = 'active';
         reservation.endsAtMs = nowMs + RESERVATION_MS;
-        reservation.turnEndsAtMs = Math.min(reservation.turnEndsAtMs, nowMs + TURN_MS_MAX);
+        reservation.renewableUntilMs = Math.min(reservation.renewableUntilMs, nowMs + RENEWALS_MS_MAX);
         this.#reserved.add(locks);
       }
     }

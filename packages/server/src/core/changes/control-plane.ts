@@ -1,5 +1,5 @@
 /**
- * The parts of a member that change the cluster: requests of operators, the coordinator, spares and layout probes. This file wires them to
+ * The parts of a member that change the cluster: requests of operators, the coordinator, spares and layout polls. This file wires them to
  * the heartbeat rounds and to the peers. docs/internals/membership.md describes them.
  *
  * Invariant: at cluster version 1 it sends and proposes nothing.
@@ -18,7 +18,7 @@ import { ChangeLog } from './change-log.ts';
 import { ChangeRequests } from './change-requests.ts';
 import { Coordinator } from './coordinator.ts';
 import { IdleChange } from './idle-change.ts';
-import { LayoutProbe } from './layout-probe.ts';
+import { LayoutPoll } from './layout-poll.ts';
 import { proposeLayout } from './propose-layout.ts';
 import { Planning } from './planning.ts';
 import { Spares } from './spares.ts';
@@ -43,7 +43,7 @@ export class ControlPlane {
   readonly #requests: ChangeRequests;
   readonly #spares: Spares;
   readonly #arrivals: Arrivals;
-  readonly #probe: LayoutProbe;
+  readonly #layoutPoll: LayoutPoll;
   readonly #log: ChangeLog;
   readonly #idle: IdleChange;
   /** Undefined until the node is a member. */
@@ -67,7 +67,9 @@ export class ControlPlane {
       isFull: (node) => this.#current?.coordinator.isFull(node) ?? false,
     });
     this.#spares = new Spares(ports.clock, timings);
-    this.#probe = new LayoutProbe(ports.clock, timings, this.#caller, (layout) => local.groups?.adoptLayout(layout));
+    this.#layoutPoll = new LayoutPoll(ports.clock, timings, this.#caller, (layout) =>
+      local.groups?.adoptLayout(layout),
+    );
     this.#log = new ChangeLog(ports.logger, metrics);
     this.#idle = new IdleChange(ports.clock);
   }
@@ -136,7 +138,7 @@ export class ControlPlane {
 
   onHandshake(address: Address): void {
     const layout = this.#member?.layout;
-    if (layout !== undefined) this.#probe.onHandshake(layout, address);
+    if (layout !== undefined) this.#layoutPoll.onHandshake(layout, address);
   }
 
   onLayout(former: Layout, layout: Layout, self: NodeId): void {
@@ -154,7 +156,7 @@ export class ControlPlane {
     this.#idle.onHeartbeatRound(member);
     this.#recordZone(member);
     this.#current?.coordinator.onHeartbeatRound();
-    this.#probe.onHeartbeatRound(member);
+    this.#layoutPoll.onHeartbeatRound(member);
   }
 
   /** Undefined unless this node is in a layout that can change. */

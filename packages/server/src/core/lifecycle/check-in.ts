@@ -33,7 +33,7 @@ export class CheckInLoop {
   /** The failures since the last answer, by address. */
   readonly #failures = new Map<string, string>();
   #target: Address | undefined;
-  #turns = 0;
+  #rotation = 0;
   #attempts = 0;
   #startedMs = 0;
   #stopped = false;
@@ -79,7 +79,7 @@ export class CheckInLoop {
   }
 
   start(): void {
-    const target = this.#stopped ? undefined : (this.#next ?? this.#takeTurn());
+    const target = this.#stopped ? undefined : (this.#next ?? this.#rotate());
     this.#next = undefined;
     this.#target = target;
     if (target === undefined) return;
@@ -125,10 +125,10 @@ export class CheckInLoop {
     this.#cancelCall?.('the node is stopping');
   }
 
-  #takeTurn(): Address | undefined {
+  #rotate(): Address | undefined {
     const targets = this.#targets();
-    this.#turns += 1;
-    return targets[(this.#turns - 1) % targets.length];
+    this.#rotation += 1;
+    return targets[(this.#rotation - 1) % targets.length];
   }
 
   #onFailure(target: Address, trouble: string, code: ErrorCode | undefined): void {

@@ -15,7 +15,7 @@ import type { Joiner } from './join.ts';
 import type { LocalNode } from './local-node.ts';
 import { answerCheckIn, rejectOutdated } from './node-state.ts';
 
-export interface AdmissionHost {
+export interface JoinRequestHost {
   readonly options: Pick<NodeOptions, 'seeds' | 'onRejected'>;
   readonly local: LocalNode;
   readonly joiner: Joiner;
@@ -23,7 +23,7 @@ export interface AdmissionHost {
   readonly control: ControlPlane;
 }
 
-export function admit(host: AdmissionHost, request: CheckIn, reply: (body: ReplyBody) => void): void {
+export function answerJoinRequest(host: JoinRequestHost, request: CheckIn, reply: (body: ReplyBody) => void): void {
   const { options, local, joiner, bootstrap } = host;
   const { state, identity, contacts } = local;
   const outdated = rejectOutdated(state, request);
@@ -45,7 +45,7 @@ export function admit(host: AdmissionHost, request: CheckIn, reply: (body: Reply
 
 /** Proposes the layout change that the request calls for, if any. Returns the refusal of a replacement. */
 function updateLayout(
-  { local, control }: AdmissionHost,
+  { local, control }: JoinRequestHost,
   { instance, address, zone, replaces, volunteers }: CheckIn,
 ): CheckInState | undefined {
   const { groups } = local;

@@ -4,7 +4,7 @@
  *
  * 1. A heartbeat reply is _late_ if it takes an election timeout more than twice the time in which a majority replied.
  * 2. Replies wait behind bulk data, and would at any leader. On such a link only a _stall_ is late: nothing at all arrives for that
- *    long, and for twice the gap before the last progress, since a slow link may deliver in regular bursts.
+ *    long, and for twice the silence before the last progress, since a slow link may deliver in regular bursts.
  * 3. A peer is _erratic_ if it was late `LATE_COUNT_MIN` times within `lateReplyRounds`, and `LATE_RATIO` times as often as the median peer.
  *    It stays so while it was late more than twice as often, since the worst links have few, long stalls. For that reason a long stall
  *    also counts twice.
@@ -38,7 +38,7 @@ export class LateReplies {
   readonly #lateMs = new Map<NodeId, number[]>();
   readonly #heardMs = new Map<NodeId, number>();
   /** The silence before each link's last progress. */
-  readonly #gapMs = new Map<NodeId, number>();
+  readonly #silenceMs = new Map<NodeId, number>();
 
   constructor({ electionTimeoutMs, heartbeatRoundMs, lateReplyRounds }: Timings) {
     this.#timeoutMs = electionTimeoutMs;
@@ -71,13 +71,13 @@ export class LateReplies {
   /** Bulk data has moved over the peer's link. */
   onProgress(from: NodeId, nowMs: number): void {
     this.#checkStall(from, nowMs);
-    this.#gapMs.set(from, nowMs - (this.#heardMs.get(from) ?? nowMs));
+    this.#silenceMs.set(from, nowMs - (this.#heardMs.get(from) ?? nowMs));
     this.#heardMs.set(from, nowMs);
   }
 
   #checkStall(from: NodeId, nowMs: number): void {
     const heardMs = this.#heardMs.get(from) ?? nowMs;
-    if (nowMs - heardMs <= Math.max(this.#timeoutMs, 2 * (this.#gapMs.get(from) ?? 0))) return;
+    if (nowMs - heardMs <= Math.max(this.#timeoutMs, 2 * (this.#silenceMs.get(from) ?? 0))) return;
     const round = [...this.#rounds.values()].find(({ startMs, asked }) => startMs >= heardMs && asked.includes(from));
     if (round !== undefined) this.#countIfLate(from, round, nowMs);
   }

@@ -126,7 +126,7 @@ export class QuotaGuard {
     return [...this.#waiting.keys()].filter((name) => this.#resume(name)).length > 0;
   }
 
-  /** A session that has had a turn goes to the back. */
+  /** Decides a session's waiting writes, and returns whether any has left. The session then goes to the back. */
   #resume(name: string | Write): boolean {
     const queue = this.#waiting.get(name) ?? [];
     let decided = 0;

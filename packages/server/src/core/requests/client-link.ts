@@ -19,7 +19,7 @@ const OWN_FRAME_BYTES = 128 * 1024;
 /** The largest size of a reply without its value. */
 const REPLY_HEAD_BYTES = 128;
 
-/** What all links of a gateway share. */
+/** What all links of a client endpoint share. */
 export interface LinkHost {
   readonly backlogBytesMax: number;
   /** Watches wait once this many pushed bytes are unsent. */

@@ -24,7 +24,7 @@ import { MACHINE_RECORD } from '../state/state-machine.ts';
 import type { Prefetcher } from '../storage/prefetcher.ts';
 import { SkipBudget } from '../storage/skip-budget.ts';
 import type { AppliedStateStorage, StateRecord, StateSnapshot } from '../storage/storage-ports.ts';
-import type { Responder } from './gateway.ts';
+import type { Responder } from './client-endpoint.ts';
 
 export interface ExportHost {
   /** @internal */

@@ -83,7 +83,7 @@ export class ReadPacer {
   readonly #smallBytes: number;
   readonly #backlogged = new Set<ReadAccount>();
   readonly #shares = new Shares<ReadAccount>();
-  /** The accounts with deferred reads, in the order of their turns. */
+  /** The accounts with deferred reads, in round-robin order. */
   readonly #waiting = new Set<ReadAccount>();
   #backlogBytes = 0;
   #turnBytes = 0;
@@ -191,7 +191,7 @@ export class ReadPacer {
     for (const account of this.#backlogged) this.onSent(account, 0, account.link.backlogBytes());
     for (const account of this.#backlogged) if (this.#isStalled(account, nowMs)) account.link.closeAsSlow();
     for (const account of this.#waiting) this.#expire(account, nowMs);
-    this.#restartInTurns();
+    this.#restartRoundRobin();
     this.#gauges.deferred.set(this.#deferredReads);
     this.#pollLater();
   }
@@ -268,7 +268,7 @@ export class ReadPacer {
   }
 
   /** Restarts one read per connection and round. An account that is added again is visited again, after the others. */
-  #restartInTurns(): void {
+  #restartRoundRobin(): void {
     for (const account of this.#waiting) {
       if (account.forwarded >= FORWARDED_READS_MAX) continue;
       const bytes = Math.max(account.replyBytes, REPLY_BYTES_MIN);

@@ -1,5 +1,5 @@
 /**
- * Counts client requests, and times them from the gateway to the reply. `not_found` and `mismatch` count as answers; `refused`, `unknown`
+ * Counts client requests, and times them from the client endpoint to the reply. `not_found` and `mismatch` count as answers; `refused`, `unknown`
  * and `busy` are separate kinds of failure.
  */
 import type {

@@ -1,5 +1,5 @@
 /**
- * The interface between the gateway and the parts that serve requests.
+ * The interface between the client endpoint and the parts that serve requests.
  */
 import type { ReplyBody, RequestBody } from '@kvorum/common';
 import type { ReadBudget } from '../read-budget.ts';

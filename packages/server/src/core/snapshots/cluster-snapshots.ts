@@ -11,7 +11,7 @@ import { Shares } from '@kvorum/common/internal';
 import type { Waiter } from '../replication/group-replica.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
-import type { ClientLink, Responder } from '../requests/gateway.ts';
+import type { ClientLink, Responder } from '../requests/client-endpoint.ts';
 import type { AppliedStateStorage } from '../storage/storage-ports.ts';
 import { CLUSTER_SNAPSHOT, gate } from '../versions/feature-gate.ts';
 import { Barrier } from './barrier.ts';

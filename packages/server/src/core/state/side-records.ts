@@ -274,11 +274,11 @@ export function flushOf(records: readonly StateRecord[]): Flush {
 /** One flush of several tables, whose keys must ascend from each to the next. Calls `onFlushed` once it is on disk. */
 export function flushAll(tables: readonly Table[], onFlushed?: () => void): Flush {
   const parts = tables.map((table) => table.startFlush());
-  function* inTurn(): FlushSteps {
+  function* inSequence(): FlushSteps {
     for (const { steps } of parts) if (steps !== undefined) yield* steps;
   }
   return {
-    steps: parts.some(({ steps }) => steps !== undefined) ? inTurn() : undefined,
+    steps: parts.some(({ steps }) => steps !== undefined) ? inSequence() : undefined,
     records: { [Symbol.iterator]: () => inOneOrder(...parts.map(({ records }) => records)) },
     flushed: () => {
       for (const { flushed } of parts) flushed();

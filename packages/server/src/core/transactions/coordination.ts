@@ -267,8 +267,8 @@ export class Coordination {
 
   /** Rule 5. A state machine never executes `distributed`, so only a stored result can come back. */
   #refuse(refused: GroupReply): void {
-    const probe = { ...this.#transaction.command, checks: [], operations: [] };
-    this.#submit(probe, 0, undefined, (reply) => {
+    const inquiry = { ...this.#transaction.command, checks: [], operations: [] };
+    this.#submit(inquiry, 0, undefined, (reply) => {
       const result = soleOutcome(reply);
       if (result.type !== 'refused') this.#done(reply);
       else if (result.code === 'outcome-unknown') this.#done(refusal('unavailable', result.message));

@@ -14,7 +14,7 @@ import { refusal } from '../replies.ts';
 import type { CoordinationParts } from './coordination.ts';
 import { Coordination } from './coordination.ts';
 import { Finisher } from './finisher.ts';
-import { LargeTurns } from './large-turns.ts';
+import { LargeQueue } from './large-queue.ts';
 import type { TransactionHost } from './transaction-host.ts';
 
 interface Running {
@@ -27,7 +27,7 @@ const REFUSED_ROUNDS = 5;
 const STOPPED = refusal('unavailable', 'this node is closing its replicas');
 
 export class Coordinator {
-  readonly large: LargeTurns;
+  readonly large: LargeQueue;
   readonly #node: TransactionHost;
   readonly #parts: CoordinationParts;
   readonly #running = new Map<string, Running>();
@@ -51,7 +51,7 @@ export class Coordinator {
     };
     this.#node = node;
     this.#parts = { host, finisher: new Finisher(host), attempts };
-    this.large = new LargeTurns(this.#parts);
+    this.large = new LargeQueue(this.#parts);
   }
 
   onHeartbeatRound(): void {

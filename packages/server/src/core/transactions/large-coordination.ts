@@ -1,5 +1,5 @@
 /**
- * Takes one large transaction through two-phase commit, from the start of its turn to its last finish. docs/internals/large-transactions.md
+ * Takes one large transaction through two-phase commit, from leaving the queue to its last finish. docs/internals/large-transactions.md
  * has the rules.
  *
  * State: the base, the intents of the parts that have succeeded, and the client's latest request. Invariants: one request runs at a time; as in
@@ -32,7 +32,7 @@ export class LargeCoordination {
   readonly #startMs: number;
   readonly #intents: IntentId[] = [];
   readonly #owners = new PageOwners();
-  /** Home's state at the start of the turn. */
+  /** Home's state when the transaction left the queue. */
   #served: Served | undefined;
   #bytes = 0;
   #timeMs = 0;
@@ -178,7 +178,7 @@ export class LargeCoordination {
     const result = soleOutcome(reply);
     if (result.type === 'refused' && result.code === 'busy') return this.#reply(reply);
     if (result.type === 'refused' && result.code === 'outcome-unknown') return this.#end('unknown', [], reply);
-    // A verdict without the last intent is the stored one of an earlier turn.
+    // A verdict without the last intent is the stored one of an earlier attempt.
     const last = this.#intents.at(-1) as IntentId;
     const isOwn =
       result.type === 'verdict' &&

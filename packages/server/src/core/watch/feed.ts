@@ -90,7 +90,7 @@ export class Feed {
   }
 
   /** The ring lost changes that were never matched. */
-  onGap(): void {
+  onMissed(): void {
     this.#forgetThrough(Math.max(this.#knownAbove, this.#source.ring.floor));
     this.#wake(this.#source.matchedThrough);
   }

@@ -3,7 +3,7 @@
  * quiet target costs a write nothing.
  *
  * State: the feeds by target, the position of the next change to look up, and the readers that wait for an intent. Invariant: while
- * there are feeds, each has been told of its matches up to `matchedThrough`, or of a gap.
+ * there are feeds, each has been told of its matches up to `matchedThrough`, or that it missed some.
  */
 import type { KeyRange, Version, WatchTarget } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
@@ -84,7 +84,7 @@ export class GroupFeeds implements FeedSource, KeyVisitor {
     this.#cost = 0;
     this.#releaseHeld();
     if (ring.floor > this.#matchedThrough) {
-      for (const feed of this.#feeds.values()) feed.onGap();
+      for (const feed of this.#feeds.values()) feed.onMissed();
       this.#position = ring.positionAfter(ring.floor);
     }
     for (; this.#position < ring.end && this.#cost < costMax; this.#position += 1) {

@@ -1,7 +1,7 @@
 /**
  * One watch request: its stream of replies, and a subscription for each of its groups.
  *
- * State: the groups that have not ended, and the subscriptions that are due, in the order of their turns. Invariants: changes and
+ * State: the groups that have not ended, and the subscriptions that are due, in round-robin order. Invariants: changes and
  * progress are sent only while the stream has credit; each group ends once, and the last one ends the stream.
  */
 import type {
@@ -21,7 +21,7 @@ import type { SubscribedGroup, Turn } from './subscription.ts';
 import { Subscription } from './subscription.ts';
 import { REPLY_COST } from './work.ts';
 
-/** A reply ends with the revision that reaches this size, so that other streams and replies get their turn. */
+/** A reply ends with the revision that reaches this size, so that other streams and replies are served too. */
 const REPLY_BYTES_MAX = 64 * 1024;
 /** The same limit on the work of a reply, because a scan may find nothing. */
 const REPLY_COST_MAX = 4 * REPLY_BYTES_MAX;
@@ -112,11 +112,11 @@ export class Watch {
   serve(turn: Turn): void {
     const costMax = turn.cost + REPLY_COST_MAX;
     let bytesLeft = Math.min(this.#responder.credit, REPLY_BYTES_MAX);
-    let turnsLeft = this.#due.size;
+    let visitsLeft = this.#due.size;
     const parts: WatchPart[] = [];
     for (const subscription of this.#due) {
-      if (turnsLeft === 0 || bytesLeft <= 0 || turn.cost >= costMax) break;
-      turnsLeft -= 1;
+      if (visitsLeft === 0 || bytesLeft <= 0 || turn.cost >= costMax) break;
+      visitsLeft -= 1;
       this.#due.delete(subscription);
       const read = subscription.read(turn, bytesLeft);
       if (subscription.isDue) this.#due.add(subscription);

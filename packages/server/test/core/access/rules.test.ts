@@ -353,7 +353,7 @@ function decisions(caller: Caller): Record<string, string> {
       const reply = wait();
       // Such a reply has the token's prefixes in place of any count.
       if (reply.type === 'usage' && reply.allowed.length > 0 && reply.rows.length === 0) return [name, 'forbidden'];
-      // The gateway answers `busy` before the check.
+      // The client endpoint answers `busy` before the check.
       const isDenied = reply.type === 'refused' && ['forbidden', 'unauthenticated', 'busy'].includes(reply.code);
       return [name, isDenied ? reply.code : 'allowed'];
     }),

@@ -1,4 +1,4 @@
-/** The pacing of reads, through the gateway. The test plays the replicas and the clients. */
+/** The pacing of reads, through the client endpoint. The test plays the replicas and the clients. */
 import type { Limits, Reply, ReplyBody, RequestBody } from '@kvorum/common';
 import { decodeReplies, defaultTimings, encodeRequests, MetricsRegistry, settingsWith } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
@@ -6,8 +6,8 @@ import { unlistedAccount } from '@kvorum/common/internal';
 import { FakeConnection, ManualClock, Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import { OVER_BUDGET } from '../../../src/core/read-budget.ts';
-import type { ClientLink, Responder } from '../../../src/core/requests/gateway.ts';
-import { Gateway } from '../../../src/core/requests/gateway.ts';
+import type { ClientLink, Responder } from '../../../src/core/requests/client-endpoint.ts';
+import { ClientEndpoint } from '../../../src/core/requests/client-endpoint.ts';
 import { PeerReadBudgets } from '../../../src/core/requests/peer-read-budgets.ts';
 import { RequestMetrics } from '../../../src/core/requests/request-metrics.ts';
 
@@ -19,14 +19,14 @@ const { readWaitMsMax, clientStallMsMax, congestedStallMsMax } = defaultTimings;
 class Client extends FakeConnection {
   readonly link: ClientLink;
   readonly account: ClientAccount | undefined;
-  readonly #gateway: Gateway;
+  readonly #endpoint: ClientEndpoint;
   #lastId = 0;
 
-  constructor(gateway: Gateway, account?: ClientAccount) {
+  constructor(endpoint: ClientEndpoint, account?: ClientAccount) {
     super();
     this.account = account;
-    this.#gateway = gateway;
-    this.link = gateway.open(this);
+    this.#endpoint = endpoint;
+    this.link = endpoint.open(this);
   }
 
   override send(frame: Uint8Array): void {
@@ -47,7 +47,7 @@ class Client extends FakeConnection {
       body,
       ...(credit && { credit }),
     }));
-    this.#gateway.onFrame(this.link, encodeRequests(requests));
+    this.#endpoint.onFrame(this.link, encodeRequests(requests));
     return this;
   }
 
@@ -63,7 +63,7 @@ class Client extends FakeConnection {
 class Rig {
   readonly clock = new ManualClock();
   readonly metrics = new MetricsRegistry();
-  readonly gateway: Gateway;
+  readonly endpoint: ClientEndpoint;
   /** A peer serves the reads: it does not see the connection's budget. */
   isForwarding = false;
   valuesRead = 0;
@@ -71,7 +71,7 @@ class Rig {
 
   constructor(limits: Partial<Limits> = {}) {
     const { clock, metrics } = this;
-    this.gateway = new Gateway(
+    this.endpoint = new ClientEndpoint(
       (body, responder) => {
         if (this.isForwarding) responder.budget?.onForwarded?.();
         this.started.push({ body, responder });
@@ -83,13 +83,13 @@ class Rig {
   }
 
   client(): Client {
-    return new Client(this.gateway);
+    return new Client(this.endpoint);
   }
 
   turns(count = 1): void {
     for (let n = 0; n < count; n += 1) {
       for (const { body, responder } of this.started.splice(0)) responder.reply(this.#serve(body, responder));
-      this.gateway.flush();
+      this.endpoint.flush();
     }
   }
 
@@ -113,7 +113,7 @@ describe('the reads of a connection', () => {
     const rig = new Rig({ readBytesPerConnectionMax: 1e6, readBytesPerNodeMax: 1e8 });
     rig.isForwarding = true;
     const client = rig.client().get(300, 'small');
-    rig.gateway.flush();
+    rig.endpoint.flush();
     const inFlight = [];
     for (; rig.started.length > 0; rig.turns()) inFlight.push(rig.started.length);
     expect([inFlight, client.values.length]).toEqual([[128, 128, 44], 300]);
@@ -131,7 +131,7 @@ describe('the reads of a connection', () => {
       rig.turns(2);
     }
     expect(client.replies.map(({ id }) => id)).toEqual([1, 2, 3, 4, 5, 6, 7]);
-    expect([rig.valuesRead, rig.gateway.unanswered, rig.metrics.value('deferred_reads')]).toEqual([7, 0, 0]);
+    expect([rig.valuesRead, rig.endpoint.unanswered, rig.metrics.value('deferred_reads')]).toEqual([7, 0, 0]);
   });
 
   it('are not deferred while they are small', () => {
@@ -158,7 +158,7 @@ describe('the reads of a connection', () => {
     const client = rig.client().get(4);
     const restarted = Array.from({ length: 3 }, () => {
       for (const { responder } of rig.started.splice(0)) responder.reply({ ...OVER_BUDGET });
-      rig.gateway.flush();
+      rig.endpoint.flush();
       return rig.started.length;
     });
     expect([restarted, client.replies]).toEqual([[4, 1, 1], []]);
@@ -180,7 +180,7 @@ describe('the reads of a connection', () => {
     const client = rig.client().get(10);
     rig.turns();
     client.backlog = 0;
-    rig.gateway.onClose(client.link);
+    rig.endpoint.onClose(client.link);
     rig.turns(2);
     expect(rig.valuesRead).toBe(2);
     expect(rig.metrics.value('reads_dropped_total', { reason: 'abandoned' })).toBe(8);
@@ -214,7 +214,7 @@ describe('a node', () => {
     rig.after(congestedStallMsMax);
     const closed = stalled.filter(({ closedWith }) => closedWith === 'replies are not being read');
     expect(closed).toEqual(stalled.filter(({ values }) => values.length > 0));
-    for (const { link } of closed) rig.gateway.onClose(link);
+    for (const { link } of closed) rig.endpoint.onClose(link);
     heavy.get(1);
     rig.turns();
     expect(heavy.values).toEqual([2]);
@@ -259,7 +259,7 @@ describe('a node', () => {
     const refused = new Set<string>();
     for (const [token, count] of Object.entries({ greedy: 30, modest: 5 })) {
       const account = unlistedAccount([token], () => refused.add(token));
-      new Client(rig.gateway, account).get(count);
+      new Client(rig.endpoint, account).get(count);
       rig.turns();
     }
     expect([[...refused], rig.metrics.value('deferred_reads')]).toEqual([['greedy'], 19]);
@@ -302,7 +302,7 @@ it('serves another token while the unread replies of one fill the node, and name
   const refused = new Set<string>();
   const client = (token: string) =>
     new Client(
-      rig.gateway,
+      rig.endpoint,
       unlistedAccount([token], () => refused.add(token)),
     );
   const greedy = Array.from({ length: 20 }, () => client('shop').get(1));

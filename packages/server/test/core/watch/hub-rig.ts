@@ -1,10 +1,10 @@
-/** A watch hub behind the real gateway. The test plays the replicas and their leaders. */
+/** A watch hub behind the real endpoint. The test plays the replicas and their leaders. */
 import type { Change, GroupId, Layout, Limits, Version } from '@kvorum/common';
 import { allOperationTypes, MetricsRegistry, settingsWith } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { ManualClock } from '@kvorum/testing';
-import type { ClientLink } from '../../../src/core/requests/gateway.ts';
-import { Gateway } from '../../../src/core/requests/gateway.ts';
+import type { ClientLink } from '../../../src/core/requests/client-endpoint.ts';
+import { ClientEndpoint } from '../../../src/core/requests/client-endpoint.ts';
 import { RequestMetrics } from '../../../src/core/requests/request-metrics.ts';
 import type { ChangeSink, PreparedChange } from '../../../src/core/state/change-sink.ts';
 import { keyLock, LockSet } from '../../../src/core/state/intents/lock-set.ts';
@@ -43,7 +43,7 @@ export class HubRig {
   queries = 0;
   /** Called after each turn. */
   onTurn = (): void => undefined;
-  readonly #gateway: Gateway;
+  readonly #endpoint: ClientEndpoint;
   readonly #replicas = new Map<GroupId, FakeReplica>();
   readonly #links = new Map<WireClient, ClientLink>();
   #isScheduled = false;
@@ -70,7 +70,7 @@ export class HubRig {
       },
     });
     this.hub = hub;
-    this.#gateway = new Gateway(
+    this.#endpoint = new ClientEndpoint(
       (body, responder, link) => {
         if (body.type === 'watch') hub.start(body, responder, link);
         else responder.reply({ type: 'status', json: '{}' });
@@ -98,14 +98,14 @@ export class HubRig {
 
   connect(protocolVersion?: number, account?: ClientAccount): WireClient {
     return new WireClient((connection) => {
-      const link = this.#gateway.open(Object.assign(connection, { protocolVersion, account }));
+      const link = this.#endpoint.open(Object.assign(connection, { protocolVersion, account }));
       this.#links.set(connection, link);
-      return (frame) => this.#gateway.onFrame(link, frame);
+      return (frame) => this.#endpoint.onFrame(link, frame);
     });
   }
 
   disconnect(client: WireClient): void {
-    this.#gateway.onClose(this.#links.get(client) as ClientLink);
+    this.#endpoint.onClose(this.#links.get(client) as ClientLink);
   }
 
   /** The group has applied entries up to this revision. */
@@ -144,7 +144,7 @@ export class HubRig {
     this.#isScheduled = true;
     this.clock.defer(() => {
       this.hub.endTurn();
-      this.#gateway.flush();
+      this.#endpoint.flush();
       this.#isScheduled = false;
       this.onTurn();
     });

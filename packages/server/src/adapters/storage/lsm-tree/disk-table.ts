@@ -83,7 +83,7 @@ export class DiskTable extends SharedFile implements SortedTable {
   }
 
   /** The unused bytes between the last block and the index. */
-  get gapBytes(): number {
+  get holeBytes(): number {
     if (this.blocks === 0) return 0;
     const last = this.blocks - 1;
     const page = this.#index.passingPageOf(last);

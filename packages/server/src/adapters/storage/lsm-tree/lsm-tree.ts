@@ -242,7 +242,7 @@ export class LsmTree {
       const garbage = await estimateGarbage(all, this.#options.isObsolete, onLive);
       // Negative while shadowed records refer to values that a collection has freed.
       const unreferencedBytes = values.bytes - referencedBytesOf(tables);
-      const unusedBytes = tables.reduce((sum, { gapBytes }) => sum + gapBytes, unreferencedBytes);
+      const unusedBytes = tables.reduce((sum, { holeBytes }) => sum + holeBytes, unreferencedBytes);
       return { ...garbage, bytes: Math.max(0, garbage.bytes + unusedBytes) };
     } finally {
       release();

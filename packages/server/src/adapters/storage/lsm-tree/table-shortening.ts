@@ -20,10 +20,10 @@ export async function shortenTable(tree: CompactionHost, number: number, isThoro
   if (table === undefined) return;
   const garbage = await estimateGarbage([table], (record) => !isNeeded(tree, record, table));
   const isWorthIt = isThorough || garbage.bytes >= GARBAGE_SHARE_MIN * (table.recordBytes + table.referencedBytes);
-  for (let rest = find(); rest !== undefined && (isWorthIt || rest.gapBytes > 0); rest = find()) {
+  for (let rest = find(); rest !== undefined && (isWorthIt || rest.holeBytes > 0); rest = find()) {
     // Shortening a file with hard links would corrupt the copies.
     const isShared = await tree.files.isShared(tableName(number));
-    await (rest.gapBytes > 0 && !isShared ? closeGap(tree, rest) : moveTail(tree, rest, isShared));
+    await (rest.holeBytes > 0 && !isShared ? closeHole(tree, rest) : moveTail(tree, rest, isShared));
   }
 }
 
@@ -63,10 +63,10 @@ async function moveTail(tree: CompactionHost, table: DiskTable, movesAll: boolea
 }
 
 /** Moves the index to the end of the blocks, and frees the rest of the file. */
-async function closeGap(tree: CompactionHost, table: DiskTable): Promise<void> {
-  const { summary, gapBytes, blocks } = table;
-  // The gap includes the former index, which was larger, so the new copy does not reach the one in use.
-  const rest = await writeIndexAt(tree.files, table, blocks, summary.indexAt - gapBytes);
+async function closeHole(tree: CompactionHost, table: DiskTable): Promise<void> {
+  const { summary, holeBytes, blocks } = table;
+  // The hole includes the former index, which was larger, so the new copy does not reach the one in use.
+  const rest = await writeIndexAt(tree.files, table, blocks, summary.indexAt - holeBytes);
   await replace(tree, table, rest, []);
   await retire(tree, table);
   await trimTable(tree.files, rest);

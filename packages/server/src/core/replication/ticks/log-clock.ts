@@ -10,7 +10,7 @@ import type { Timings } from '@kvorum/common';
 import type { Elapsed } from '../../state/batch.ts';
 
 export class LogClock {
-  /** A longer gap between two turns means that this node was paused. redundant-rounds.ts keeps normal gaps shorter. */
+  /** The longest normal interval between turns. More means that this node was paused. redundant-rounds.ts keeps intervals shorter. */
   readonly #stoodStillMs: number;
   #lastEntryMs: number;
   #lastTurnMs: number;

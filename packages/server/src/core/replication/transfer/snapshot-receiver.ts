@@ -124,7 +124,7 @@ export class SnapshotReceiver {
     return this.#fetches.size > 0;
   }
 
-  /** Whether the group's snapshot is being fetched, or waits for its turn. */
+  /** Whether the group's snapshot is being fetched, or waits for another fetch. */
   isAwaited(group: GroupId): boolean {
     return this.#fetches.has(group) || this.#demands.has(group);
   }

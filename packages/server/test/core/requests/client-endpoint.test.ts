@@ -14,8 +14,8 @@ import {
 import { unlistedAccount } from '@kvorum/common/internal';
 import { FakeConnection, ManualClock, Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
-import type { ClientLink, RequestHandler, Responder } from '../../../src/core/requests/gateway.ts';
-import { Gateway } from '../../../src/core/requests/gateway.ts';
+import type { ClientLink, RequestHandler, Responder } from '../../../src/core/requests/client-endpoint.ts';
+import { ClientEndpoint } from '../../../src/core/requests/client-endpoint.ts';
 import { RequestMetrics } from '../../../src/core/requests/request-metrics.ts';
 
 class Rig {
@@ -25,7 +25,7 @@ class Rig {
   scheduled = 0;
   onRequest = (): void => undefined;
   readonly clock = new ManualClock();
-  readonly gateway: Gateway;
+  readonly endpoint: ClientEndpoint;
   #id = 0;
 
   constructor(limits: Limits = defaultLimits) {
@@ -35,7 +35,7 @@ class Rig {
       this.responders.push(responder);
       this.onRequest();
     };
-    this.gateway = new Gateway(
+    this.endpoint = new ClientEndpoint(
       handler,
       () => (this.scheduled += 1),
       { limits, timings: defaultTimings },
@@ -49,12 +49,12 @@ class Rig {
 
   open(): { connection: FakeConnection; link: ClientLink } {
     const connection = new FakeConnection();
-    return { connection, link: this.gateway.open(connection) };
+    return { connection, link: this.endpoint.open(connection) };
   }
 
   ask(link: ClientLink, count = 1): void {
     const requests = Array.from({ length: count }, (): Request => ({ id: (this.#id += 1), body: { type: 'layout' } }));
-    this.gateway.onFrame(link, encodeRequests(requests));
+    this.endpoint.onFrame(link, encodeRequests(requests));
   }
 
   put(link: ClientLink, bytes: number, credit = 0): void {
@@ -62,7 +62,7 @@ class Rig {
       { sequence: 1, command: { type: 'put', key: Uint8Array.of(1), value: new Uint8Array(bytes) } },
     ]);
     const request = { type: 'execute', group: 1, session: 1, floor: 1, after: 0, commands } as const;
-    this.gateway.onFrame(
+    this.endpoint.onFrame(
       link,
       encodeRequests([{ id: (this.#id += 1), body: { type: 'group', forward: false, request }, credit }]),
     );
@@ -82,12 +82,12 @@ describe('a client frame', () => {
     rig.answers[0]?.({ type: 'status', json: 'first' });
     expect(connection.sent).toEqual([]);
     expect(rig.scheduled).toBeGreaterThan(0);
-    rig.gateway.flush();
+    rig.endpoint.flush();
     expect(connection.sent.flatMap(decodeReplies)).toEqual([
       { id: 3, body: { type: 'status', json: 'third' } },
       { id: 1, body: { type: 'status', json: 'first' } },
     ]);
-    rig.gateway.flush();
+    rig.endpoint.flush();
     expect(connection.sent).toHaveLength(1);
   });
 
@@ -95,27 +95,27 @@ describe('a client frame', () => {
     const rig = new Rig();
     const { connection, link } = rig.open();
     const good = encodeRequests([{ id: 1, body: { type: 'layout' } }]);
-    rig.gateway.onFrame(link, Uint8Array.from([...good, 0xff]));
+    rig.endpoint.onFrame(link, Uint8Array.from([...good, 0xff]));
     expect(connection.closedWith).toBe('bad frame: unexpected end');
-    expect(rig.gateway.badFrames).toBe(1);
+    expect(rig.endpoint.badFrames).toBe(1);
     expect(rig.asked).toEqual([]);
-    rig.gateway.onFrame(link, good);
+    rig.endpoint.onFrame(link, good);
     expect(rig.asked).toEqual([]);
   });
 
-  it('never throws past the gateway', () => {
+  it('never throws past the client endpoint', () => {
     const rig = new Rig();
     const noise = new Noise(9);
     let closed = 0;
     for (let round = 0; round < 20_000; round += 1) {
       const { connection, link } = rig.open();
-      rig.gateway.onFrame(link, noise.bytes(1 + noise.below(30)));
+      rig.endpoint.onFrame(link, noise.bytes(1 + noise.below(30)));
       closed += Number(connection.closedWith?.startsWith('bad frame: ') === true);
-      rig.gateway.onClose(link);
+      rig.endpoint.onClose(link);
     }
-    expect(rig.gateway.badFrames).toBe(closed);
+    expect(rig.endpoint.badFrames).toBe(closed);
     expect(closed).toBeGreaterThan(15_000);
-    expect(rig.gateway.connections).toBe(0);
+    expect(rig.endpoint.connections).toBe(0);
   });
 
   it('with too many requests is a bad one', () => {
@@ -135,8 +135,8 @@ describe('a client frame', () => {
         { id: repeated, body: { type: 'layout' } },
         { id: 6, body: { type: 'status' } },
       ]);
-      rig.gateway.onFrame(link, frame);
-      rig.gateway.onFrame(link, frame);
+      rig.endpoint.onFrame(link, frame);
+      rig.endpoint.onFrame(link, frame);
       expect(rig.asked).toHaveLength(2);
       expect(connection.closedWith).toBe(`request id ${repeated} after 5: ids must increase within a connection`);
     }
@@ -147,7 +147,7 @@ describe('a client frame', () => {
     const { link } = rig.open();
     rig.ask(link);
     expect(rig.responders.map((responder) => responder.isAbandoned())).toEqual([false]);
-    rig.gateway.onClose(link);
+    rig.endpoint.onClose(link);
     expect(rig.responders.map((responder) => responder.isAbandoned())).toEqual([true]);
   });
 
@@ -155,7 +155,7 @@ describe('a client frame', () => {
     const rig = new Rig();
     const { link } = rig.open();
     rig.onRequest = () => link.closeAsSlow();
-    rig.gateway.onFrame(link, encodeRequests([1, 2].map((id) => ({ id, body: { type: 'layout' }, credit: 1 }))));
+    rig.endpoint.onFrame(link, encodeRequests([1, 2].map((id) => ({ id, body: { type: 'layout' }, credit: 1 }))));
     expect([rig.asked.length, link.streams.size]).toEqual([1, 0]);
   });
 });
@@ -171,7 +171,7 @@ describe('limits', () => {
     rig.ask(link, 2);
     rig.ask(other.link);
     expect(rig.asked).toHaveLength(defaultLimits.requestsPerConnectionMax + 1);
-    rig.gateway.flush();
+    rig.endpoint.flush();
     const refused = connection.sent.flatMap(decodeReplies);
     expect(refused).toHaveLength(2);
     expect(refused[0]?.body).toMatchObject({ type: 'refused', code: 'busy' });
@@ -186,11 +186,11 @@ describe('limits', () => {
     rig.ask(link, 2);
     connection.backlog = defaultLimits.clientBacklogBytesMax;
     rig.answer();
-    rig.gateway.flush();
+    rig.endpoint.flush();
     expect(connection.closedWith).toBeUndefined();
     connection.backlog = defaultLimits.clientBacklogBytesMax + 1;
     rig.answer();
-    rig.gateway.flush();
+    rig.endpoint.flush();
     expect(connection.closedWith).toBe('replies are not being read');
     rig.ask(link);
     expect(rig.asked).toHaveLength(2);
@@ -203,7 +203,7 @@ describe('limits', () => {
     const value = new Uint8Array(defaultLimits.valueBytesMax);
     const served = { node: 1, ballot: 1, revision: 1 };
     for (const reply of rig.answers) reply({ type: 'value', found: { version: 1, value }, served });
-    rig.gateway.flush();
+    rig.endpoint.flush();
     expect(connection.sent.length).toBeGreaterThan(1);
     for (const frame of connection.sent) expect(frame.length).toBeLessThan(FRAME_BYTES_MAX);
     expect(connection.sent.flatMap(decodeReplies)).toHaveLength(20);
@@ -215,7 +215,7 @@ class StreamRig extends Rig {
   readonly end = this.open();
 
   request(request: Request): Responder | undefined {
-    this.gateway.onFrame(this.end.link, encodeRequests([request]));
+    this.endpoint.onFrame(this.end.link, encodeRequests([request]));
     return this.responders.at(-1);
   }
 
@@ -226,7 +226,7 @@ class StreamRig extends Rig {
   }
 
   get replies(): [id: number, more: boolean, text: string][] {
-    this.gateway.flush();
+    this.endpoint.flush();
     return this.end.connection.sent
       .flatMap(decodeReplies)
       .map(({ id, more, body }) => [id, more === true, body.type === 'status' ? body.json : body.type]);
@@ -259,7 +259,7 @@ describe('a stream', () => {
     const rig = new StreamRig();
     const stream = rig.stream(1, 10_000);
     for (let n = 0; n < 5; n += 1) stream.push(event('x'.repeat(n * 100)));
-    rig.gateway.flush();
+    rig.endpoint.flush();
     const sent = rig.end.connection.sent.reduce((sum, frame) => sum + frame.length, 0);
     expect(10_000 - stream.credit).toBe(sent);
   });
@@ -344,22 +344,22 @@ describe('a stream', () => {
     const { connection } = rig.end;
     for (let sent = 0; stream.credit > 0; sent += 1) {
       stream.push(event('x'.repeat(400)));
-      rig.gateway.flush();
+      rig.endpoint.flush();
       // Nothing of it leaves.
       connection.backlog = connection.sent.reduce((sum, frame) => sum + frame.length, 0);
       expect(sent).toBeLessThan(50);
     }
     expect(connection.backlog).toBeGreaterThan(5000);
-    rig.gateway.flush();
+    rig.endpoint.flush();
     rig.request({ id: 2, body: { type: 'status' } });
     rig.responders.at(-1)?.reply(event('other'));
-    rig.gateway.flush();
+    rig.endpoint.flush();
     expect(connection.closedWith).toBeUndefined();
     // Ordinary replies that are not read close it as ever.
     rig.request({ id: 3, body: { type: 'status' } });
     connection.backlog += 1001;
     rig.responders.at(-1)?.reply(event('other'));
-    rig.gateway.flush();
+    rig.endpoint.flush();
     expect(connection.closedWith).toBe('replies are not being read');
   });
 
@@ -372,7 +372,7 @@ describe('a stream', () => {
     for (let id = 2; connection.closedWith === undefined; id += 1) {
       expect(id).toBeLessThan(100);
       stream.push(event(value));
-      rig.gateway.flush();
+      rig.endpoint.flush();
       connection.backlog = connection.sent.reduce((sum, frame) => sum + frame.length, 0);
       rig.request({ id, body: { type: 'credit', of: 1, bytes: 2 * value.length } });
     }
@@ -383,7 +383,7 @@ describe('a stream', () => {
   it('of a connection that is gone is abandoned', () => {
     const rig = new StreamRig();
     const stream = rig.stream(1, 10);
-    rig.gateway.onClose(rig.end.link);
+    rig.endpoint.onClose(rig.end.link);
     expect(stream.isAbandoned()).toBe(true);
     stream.push(event('a'));
     stream.reply(event('end'));
@@ -406,11 +406,11 @@ describe('a connection that is gone', () => {
     const { connection, link } = rig.open();
     rig.ask(link, 2);
     rig.answer();
-    rig.gateway.onClose(link);
+    rig.endpoint.onClose(link);
     rig.answer();
-    rig.gateway.flush();
+    rig.endpoint.flush();
     expect(connection.sent).toEqual([]);
-    expect(rig.gateway.connections).toBe(0);
+    expect(rig.endpoint.connections).toBe(0);
   });
 });
 
@@ -427,7 +427,7 @@ describe('unanswered commands', () => {
     rig.put(link, 1);
     rig.ask(link);
     rig.put(rig.open().link, 1);
-    rig.gateway.flush();
+    rig.endpoint.flush();
     expect(rig.asked).toHaveLength(4);
     expect(connection.sent.flatMap(decodeReplies).at(-1)).toMatchObject({
       id: 3,
@@ -440,7 +440,7 @@ describe('unanswered commands', () => {
     const refused: string[] = [];
     const put = (token: string, bytes: number): void => {
       const account = unlistedAccount([token], () => refused.push(token));
-      rig.put(rig.gateway.open(Object.assign(new FakeConnection(), { account })), bytes);
+      rig.put(rig.endpoint.open(Object.assign(new FakeConnection(), { account })), bytes);
     };
     for (const token of 'aaa') put(token, 1000);
     for (const token of 'babc') put(token, 300);
@@ -451,10 +451,10 @@ describe('unanswered commands', () => {
     const rig = new Rig({ ...limits, pendingBytesPerNodeMax: 2000 });
     const admits = (token: string, bytes: number): boolean => {
       const before = rig.asked.length;
-      const link = rig.gateway.open(Object.assign(new FakeConnection(), { account: unlistedAccount([token]) }));
+      const link = rig.endpoint.open(Object.assign(new FakeConnection(), { account: unlistedAccount([token]) }));
       rig.put(link, bytes);
-      rig.gateway.onClose(link);
-      rig.gateway.flush();
+      rig.endpoint.onClose(link);
+      rig.endpoint.flush();
       return rig.asked.length > before;
     };
     expect([admits('a', 1000), admits('a', 1000), admits('b', 100), admits('a', 1)]).toEqual([true, true, true, false]);
@@ -464,7 +464,7 @@ describe('unanswered commands', () => {
     const rig = new Rig({ ...limits, pendingBytesPerNodeMax: 8000 });
     const admits = (bytes: number, ...holder: string[]): boolean => {
       const before = rig.asked.length;
-      rig.put(rig.gateway.open(Object.assign(new FakeConnection(), { account: unlistedAccount(holder) })), bytes);
+      rig.put(rig.endpoint.open(Object.assign(new FakeConnection(), { account: unlistedAccount(holder) })), bytes);
       return rig.asked.length > before;
     };
     for (let n = 0; n < 8; n += 1) admits(1000, 'a', 'first');
@@ -476,7 +476,7 @@ describe('unanswered commands', () => {
     const rig = new Rig({ ...defaultLimits, pendingBytesPerGroupMax: 4000 });
     const admits = (token: string): boolean => {
       const before = rig.asked.length;
-      rig.put(rig.gateway.open(Object.assign(new FakeConnection(), { account: unlistedAccount([token]) })), 1000);
+      rig.put(rig.endpoint.open(Object.assign(new FakeConnection(), { account: unlistedAccount([token]) })), 1000);
       return rig.asked.length > before;
     };
     admits('b');
@@ -493,7 +493,7 @@ describe('unanswered commands', () => {
       for (let n = 0; n < 5; n += 1) {
         const { link } = rig.open();
         rig.put(link, 1000, credit);
-        rig.gateway.onClose(link);
+        rig.endpoint.onClose(link);
       }
       expect(rig.asked).toHaveLength(3);
       rig.answer();
@@ -513,6 +513,6 @@ it('a request that comes later in a turn than its first reply took no less than 
   }
   rig.put(link, 1);
   rig.put(link, 1);
-  rig.gateway.flush();
+  rig.endpoint.flush();
   expect(connection.sent.flatMap(decodeReplies).at(-1)?.body).toMatchObject({ code: 'busy', retryAfterMs: 1 });
 });

@@ -2,14 +2,14 @@
  * Asks nodes without a peer link for their layout. Layouts normally spread with heartbeats, but nodes link only if each is in the other's
  * layout. A node that was away may thus have been removed, or know none of the present members, and never hear of it.
  *
- * State: the addresses that wait for their turn. Invariant: at most one request starts per `layoutProbeMs`.
+ * State: the addresses that wait to be asked. Invariant: at most one request starts per `layoutProbeMs`.
  */
 import type { Address, Clock, Layout, Timings } from '@kvorum/common';
 import { isSameAddress, NODES_MAX } from '@kvorum/common';
 import type { Member } from '../membership/member.ts';
 import type { NodeCaller } from '../peers/node-caller.ts';
 
-export class LayoutProbe {
+export class LayoutPoll {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #timings: Timings;
   readonly #caller: NodeCaller;

@@ -23,7 +23,7 @@ import { Shares } from '@kvorum/common/internal';
 import { refusal } from '../replies.ts';
 import type { LinkHost, Stream } from './client-link.ts';
 import { ClientLink } from './client-link.ts';
-import { GroupShares } from './group-shares.ts';
+import { BusyGroups } from './busy-groups.ts';
 import { OneReply } from './one-reply.ts';
 import type { ReadHost } from './paced-read.ts';
 import { PacedRead } from './paced-read.ts';
@@ -33,17 +33,17 @@ import type { RequestHandler, Responder } from './responder.ts';
 
 export type { ClientLink, RequestHandler, Responder };
 
-export interface GatewayMeasures {
+export interface ClientEndpointMeasures {
   readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
   readonly metrics: Metrics;
   readonly requests: RequestMetrics;
 }
 
-export class Gateway {
+export class ClientEndpoint {
   readonly #handler: RequestHandler;
   readonly #schedule: () => void;
   readonly #limits: Limits;
-  readonly #measures: GatewayMeasures;
+  readonly #measures: ClientEndpointMeasures;
   /** When this turn's requests arrived, and when its replies were made. Each takes only one read of the clock. */
   #cameInMs = 0;
   #repliesMs: number | undefined;
@@ -52,7 +52,7 @@ export class Gateway {
   #dirty = new Set<ClientLink>();
   #badFrames = 0;
   readonly #pacer: ReadPacer;
-  readonly #groupShares: GroupShares;
+  readonly #busyGroups: BusyGroups;
   readonly #linkHost: LinkHost;
   readonly #readHost: ReadHost;
   /** Closed links whose commands are still in flight, and count against their holders. */
@@ -65,7 +65,7 @@ export class Gateway {
   #servedInMs = 0;
 
   /** `schedule` must cause `flush` to be called at the end of the turn. */
-  constructor(handler: RequestHandler, schedule: () => void, settings: Settings, measures: GatewayMeasures) {
+  constructor(handler: RequestHandler, schedule: () => void, settings: Settings, measures: ClientEndpointMeasures) {
     const { clock, metrics } = measures;
     const pacer = new ReadPacer({ clock, metrics, schedule }, settings);
     this.#handler = handler;
@@ -73,7 +73,7 @@ export class Gateway {
     this.#limits = settings.limits;
     this.#measures = measures;
     this.#pacer = pacer;
-    this.#groupShares = new GroupShares(settings.limits.pendingBytesPerGroupMax);
+    this.#busyGroups = new BusyGroups(settings.limits.pendingBytesPerGroupMax);
     this.#linkHost = {
       backlogBytesMax: settings.limits.clientBacklogBytesMax,
       pushBacklogBytesMax: settings.limits.watchBacklogBytesMax,
@@ -177,7 +177,7 @@ export class Gateway {
     const bytes = bytesOf(body);
     // A client that is idle still polls the layout.
     if (body.type !== 'layout') link.usage.requests += countOf(body) || 1;
-    const full = this.#whatIsFull(link, bytes) ?? this.#checkGroupShare(link, body);
+    const full = this.#whatIsFull(link, bytes) ?? this.#checkBusyGroup(link, body);
     if (full !== undefined) {
       this.#reply(link, { id, body: this.#withHint(refusal('busy', full)) });
       return;
@@ -219,9 +219,9 @@ export class Gateway {
     return `the node has reached its limit of ${pendingBytesPerNodeMax} bytes of commands in flight`;
   }
 
-  #checkGroupShare({ usage }: ClientLink, body: RequestBody): string | undefined {
+  #checkBusyGroup({ usage }: ClientLink, body: RequestBody): string | undefined {
     if (body.type !== 'group' || body.request.type !== 'execute') return undefined;
-    if (this.#groupShares.admit(body.request, usage.holder, this.#cameInMs)) return undefined;
+    if (this.#busyGroups.admit(body.request, usage.holder, this.#cameInMs)) return undefined;
     usage.onRefused('bytes');
     return `this client has its share of the undecided commands of group ${body.request.group}; retry later`;
   }
@@ -248,7 +248,7 @@ export class Gateway {
       this.#measures.requests.note(asked.request, body as GroupReply, this.#repliesMs - cameInMs);
       if (asked.request.type === 'execute') {
         const isBusy = body.type === 'refused' && body.code === 'busy';
-        this.#groupShares.onAnswered(asked.request, link.usage.holder, isBusy, this.#repliesMs);
+        this.#busyGroups.onAnswered(asked.request, link.usage.holder, isBusy, this.#repliesMs);
       }
       if (body.type !== 'refused') this.#servedInMs = this.#repliesMs - cameInMs;
     }

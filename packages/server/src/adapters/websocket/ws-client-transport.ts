@@ -38,7 +38,7 @@ export function closeWebSocket(socket: WebSocket, reason: string, code = POLICY_
   socket.close(code, Buffer.from(reason).subarray(0, REASON_BYTES_MAX));
 }
 
-export class WsClientGateway {
+export class WsClientTransport {
   readonly #clock: Clock;
   readonly #timings: Timings;
   readonly #scheduler: FrameScheduler;

@@ -18,7 +18,7 @@ interface BusyGroup {
   waiter: { readonly holder: Holder; readonly bytes: number; readonly refusedMs: number } | undefined;
 }
 
-export class GroupShares {
+export class BusyGroups {
   readonly #bytesMax: number;
   readonly #groups = new Map<GroupId, BusyGroup>();
 

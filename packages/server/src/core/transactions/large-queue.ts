@@ -1,7 +1,7 @@
 /**
- * Gives large transactions their turns, at the leader of their home. docs/internals/large-transactions.md has the rules.
+ * Runs large transactions one at a time, at the leader of their home. docs/internals/large-transactions.md has the rules.
  *
- * State: the transaction whose turn it is, and those that wait, in order of arrival. Invariant: a transaction keeps its place only while
+ * State: the running transaction, and those that wait, in order of arrival. Invariant: a transaction keeps its place only while
  * its client keeps asking.
  */
 import type { ExecuteRequest, Version } from '@kvorum/common';
@@ -15,7 +15,7 @@ import { LargeCoordination } from './large-coordination.ts';
 const PLACE_ROUNDS = 10;
 const WAITING_MAX = 1024;
 
-export class LargeTurns {
+export class LargeQueue {
   readonly #parts: CoordinationParts;
   /** The heartbeat rounds for which each keeps its place. */
   readonly #waiting = new Map<string, number>();
