@@ -59,9 +59,9 @@ export interface RecoveredLog<H> {
 
 /** One atomic write. */
 export interface Persist<T extends LogTypes> {
-  /** Undefined if it is unchanged. */
+  /** The new hard state; undefined if it is unchanged. */
   readonly hardState: T['hardState'] | undefined;
-  /** Entries below this position are dropped. Undefined if it is unchanged. */
+  /** The position below which entries are dropped; undefined if it is unchanged. */
   readonly compactedIndex: number | undefined;
   /** Truncates the log at `from`, then appends. Undefined if the log is unchanged. */
   readonly append: { readonly from: number; readonly entries: readonly Entry[] } | undefined;

@@ -58,7 +58,7 @@ export type RegisterOutcome =
   | { readonly ticket: number; readonly refusal: 'no-quorum' };
 
 export interface RegisterPersist<T extends RegisterTypes> {
-  /** Undefined if it is unchanged. */
+  /** The new hard state; undefined if it is unchanged. */
   readonly hardState: T['hardState'] | undefined;
   readonly cells: readonly { readonly key: Uint8Array; readonly cell: T['cell'] }[];
   /** Identifies this write. A `persisted` input with this receipt also confirms all earlier writes. */

@@ -14,9 +14,9 @@ interface RoundTrip {
 }
 
 export class RoundTrips {
-  /** Differences below this time do not matter. */
+  /** The smallest difference between round trips that matters. */
   readonly #msMin: number;
-  /** A longer sample is not a round trip: the peer was paused or cut off. */
+  /** The longest sample that counts as a round trip. After a longer one, the peer was paused or cut off. */
   readonly #msMax: number;
   /** The start time of each heartbeat round whose answers may still count. */
   readonly #startedMs = new Map<number, number>();

@@ -29,7 +29,7 @@ export interface ServerFlags {
   readonly join: Address | undefined;
   /** The initial nodes of the cluster, the first of which is the bootstrap node. The list is the same on every node. */
   readonly seeds?: readonly Address[];
-  /** Present if the only seed is a name that may stand for several servers. @internal */
+  /** The only seed, if it is a name that may stand for several servers. @internal */
   readonly seedName?: {
     readonly address: Address;
     /** Whether the flags also fit a cluster of this node alone, which advertises the name. */
@@ -135,7 +135,7 @@ function warn(message: string): void {
   logOutput().stream.write(`warning: ${message}\n`);
 }
 
-/** An error message names flags, although the operator may have used a variable or the file. These lines name the real source. */
+/** The lines that say where the flags in an error message were set, since the operator may have used a variable or the file. */
 function origins(message: string, settings: readonly Setting[]): string[] {
   const words = message.split(/[^\w-]+/);
   return settings
@@ -219,7 +219,10 @@ function combine(command: Command): ServerFlags {
   return { ...rest, advertise: raw.advertise, ...derived, ...(security !== undefined && { security }) };
 }
 
-/** A list of seeds gives the cluster's size. A seed name does not, because its DNS answer may still be incomplete. */
+/**
+ * Returns the flags with the cluster size that the seeds imply. A list of seeds gives the cluster's size. A seed name does not, because its
+ * DNS answer may still be incomplete.
+ */
 function withSizeOfSeeds(command: Command): RawFlags {
   const raw = command.opts<RawFlags>();
   const { seeds } = raw;
@@ -245,7 +248,7 @@ function withSizeOfSeeds(command: Command): RawFlags {
   return { ...raw, clusterSize: seeds.length };
 }
 
-/** False for an IP address and for the names of this machine. */
+/** Whether the seed may name several servers; false for an IP address and for the names of this machine. */
 function mayBeShared(seedHost: string, ownHost: string): boolean {
   return isIP(seedHost) === 0 && !['localhost', hostname(), ownHost].includes(seedHost);
 }

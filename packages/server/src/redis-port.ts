@@ -30,7 +30,7 @@ export interface RedisPortParts {
   readonly metrics: Metrics;
   readonly budget: SocketBudget;
   readonly registry: ClientRegistry;
-  /** Undefined on a node without certificates. */
+  /** The check of callers' credentials; undefined on a node without certificates. */
   readonly guard: RequestGuard | undefined;
   readonly layout: () => Layout | undefined;
   readonly quotas: () => readonly QuotaStatus[];
@@ -47,7 +47,10 @@ export interface RedisPort {
 }
 
 const YOUNG_GENERATION_MIB = 8;
-/** Lua's patterns recurse without a limit. With this stack they get as far as in Redis, which crashes beyond that. */
+/**
+ * The stack size of the script thread. Lua's patterns recurse without a limit. With this stack they get as far as in Redis, which crashes
+ * beyond that.
+ */
 const STACK_MIB = 16;
 const BACKLOG = 4096;
 

@@ -14,7 +14,10 @@ import type { NodeRecords } from './core/storage/storage-ports.ts';
 import type { ServerFlags } from './flags.ts';
 import type { NodeSecurity } from './node-security.ts';
 
-/** `advertised` is the address that all parts of the server share; the port changes its host. Undefined without a seed name. */
+/**
+ * Opens the port of the seed name. `advertised` is the address that all parts of the server share; the port changes its host. Undefined
+ * without a seed name.
+ */
 export function openSeedName(
   { seedName, host, advertise }: ServerFlags,
   advertised: { host: string },

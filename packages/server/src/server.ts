@@ -107,8 +107,8 @@ const shutdown = new Shutdown(logger, writer, settings.timings);
 useNativeCrc32(crc32);
 
 /**
- * Must run after the storage thread has started: once flags change, V8 rejects the code cache of Node.js itself, and a thread takes
- * three times as long to start.
+ * Sets V8's flags. Must run after the storage thread has started: once flags change, V8 rejects the code cache of Node.js itself, and a
+ * thread takes three times as long to start.
  */
 function tuneV8(): void {
   // Buffers outside the small heap come and go fast, and would cause several full collections a second.

@@ -56,7 +56,7 @@ interface Running {
   roundsLeft: number;
 }
 
-/** Each incarnation of a node has its own range of operation numbers, so that none is reused after a restart. */
+/** The size of each incarnation's range of operation numbers, so that none is reused after a restart. */
 const OPERATIONS_PER_INCARNATION = 2 ** 28;
 
 export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
@@ -158,7 +158,7 @@ export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
     else this.#read(running, newest, cells);
   }
 
-  /** The clock has seen every tag of the first phase, so the new tag is above them all. */
+  /** Stores the operation's value under a new tag. The clock has seen every tag of the first phase, so the new tag is above them all. */
   #write(running: Running): void {
     const tag = this.#clock.next();
     const { next, result } = running.operation.apply(undefined, tag);

@@ -13,11 +13,11 @@ export interface Cell {
 
 export const emptyCell: Cell = { tag: 0, value: undefined };
 
-/** A member never reuses an `operation` number, so no answer can count for another operation. */
+/** A message of ABD. A member never reuses an `operation` number, so no answer can count for another operation. */
 export type Message =
   /** Asks for the receiver's cell. A write needs only the tag. */
   | { readonly type: 'query'; readonly operation: number; readonly key: Uint8Array; readonly tagOnly: boolean }
-  /** Sent once the cell is on disk: a crash must not undo what a client may have read. */
+  /** The answer to a query. It is sent once the cell is on disk: a crash must not undo what a client may have read. */
   | { readonly type: 'found'; readonly operation: number; readonly cell: Cell }
   /** Asks the receiver to store the cell, unless it has a higher tag. */
   | { readonly type: 'store'; readonly operation: number; readonly key: Uint8Array; readonly cell: Cell }

@@ -170,7 +170,10 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
     this.#asks = true;
   }
 
-  /** Messages get lost, and members may be down or idle. So whatever has waited for a whole round asks all members for their clocks. */
+  /**
+   * Retransmits, and times out reads. Messages get lost, and members may be down or idle. So whatever has waited for a whole round asks all
+   * members for their clocks.
+   */
   #onHeartbeatRound(): void {
     for (const member of this.#members.values()) member.sent = member.acknowledged;
     for (const waiting of this.#waiting) waiting.roundsLeft -= 1;

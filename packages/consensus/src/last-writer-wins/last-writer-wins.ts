@@ -62,7 +62,7 @@ export const lastWriterWinsCodec: RegisterCodec<LastWriterWinsTypes> = {
   readCell,
 };
 
-/** A write does not read the previous value. */
+/** The previous value that a write is given, since it reads none. */
 const UNSEEN = undefined;
 
 interface Written {

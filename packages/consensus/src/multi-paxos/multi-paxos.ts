@@ -69,7 +69,10 @@ export class MultiPaxos extends TermReplica<PhaseOneMessage, MultiPaxosHardState
     this.onSupport();
   }
 
-  /** The ballot is promised already, because a member always promises the highest ballot that it has seen. */
+  /**
+   * Answers a prepare with the accepted entries. The ballot is promised already, because a member always promises the highest ballot that
+   * it has seen.
+   */
   #onPrepare(to: NodeId, { term, from: asked }: PhaseOneMessageOf<'prepare'>): void {
     const { limits, outbox, state } = this.#parts;
     const { accepted, log, logTerms } = state;
@@ -108,7 +111,7 @@ export class MultiPaxos extends TermReplica<PhaseOneMessage, MultiPaxosHardState
     return (this.#place + ballot - 1) % (this.#parts.others.length + 1) === 0;
   }
 
-  /** A leader without a quorum does not step down: it leads until another member takes a higher ballot. */
+  /** Always false. A leader without a quorum does not step down: it leads until another member takes a higher ballot. */
   protected override isCutOff(): boolean {
     return false;
   }

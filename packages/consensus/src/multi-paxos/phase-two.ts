@@ -12,7 +12,7 @@ export class PhaseTwo extends TermLeader {
     super(parts, state.log.length);
   }
 
-  /** Unlike in Raft, an entry of an earlier ballot can be decided by counting, because it was accepted again in this one. */
+  /** Always true. Unlike in Raft, an entry of an earlier ballot can be decided by counting, because it was accepted again in this one. */
   protected override mayDecide(): boolean {
     return true;
   }

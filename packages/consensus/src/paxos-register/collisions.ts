@@ -52,7 +52,7 @@ export class Collisions {
     this.#mailbox = mailbox;
   }
 
-  /** `reached` is the number of reachable members, this one included. A picker waits for all their votes. */
+  /** Records an acceptor's vote. `reached` is the number of reachable members, this one included. A picker waits for all their votes. */
   onVoted(from: NodeId, { key, round, state }: Extract<Message, { type: 'voted' }>, reached: number): void {
     const { cell } = this.#cells.get(key);
     const order = compareRounds(round, cell.accepted);

@@ -29,7 +29,7 @@ export function changeOf(state: State, member: NodeId): Timestamp {
   return state.changes.find((change) => nodeOf(change) === member) ?? 0;
 }
 
-/** The timestamp of the last change identifies a state. */
+/** The timestamp of the last change, which identifies a state. */
 function lastChangeOf({ changes }: State): Timestamp {
   return Math.max(0, ...changes);
 }
@@ -64,7 +64,7 @@ export function compareVotes(a: Vote, b: Vote): number {
 
 /** An acceptor's copy of a register. Initially, every member has accepted the empty state. */
 export interface Cell {
-  /** The acceptor takes part in no round of a lower ballot. */
+  /** The promised ballot. The acceptor takes part in no round of a lower one. */
   readonly promised: Timestamp;
   readonly accepted: Round;
   readonly state: State;
@@ -72,7 +72,7 @@ export interface Cell {
 
 export const emptyCell: Cell = { promised: 0, accepted: { ballot: 0, step: 0 }, state: emptyState };
 
-/** A member never reuses a `phase` number. */
+/** A message between proposers and acceptors. A member never reuses a `phase` number. */
 export type Message =
   /** Proposer to acceptor: asks for the accepted state, without a promise. */
   | { readonly type: 'query'; readonly phase: number; readonly key: Uint8Array }

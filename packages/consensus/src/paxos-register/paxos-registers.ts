@@ -41,7 +41,7 @@ export const paxosRegisterCodec: RegisterCodec<PaxosRegisterTypes> = {
   readCell,
 };
 
-/** Each incarnation of a node has its own range of phase numbers, so that none is reused after a restart. */
+/** The size of each incarnation's range of phase numbers, so that none is reused after a restart. */
 const PHASES_PER_INCARNATION = 2 ** 28;
 
 export class PaxosRegisters implements ReplicatedRegisters<PaxosRegisterTypes> {

@@ -156,7 +156,7 @@ export class Proposer {
     this.#ask();
   }
 
-  /** A proposer that has lost races skips ahead, so that its ballot beats those of newly arriving proposers. */
+  /** Starts the prepare phase. A proposer that has lost races skips ahead, so that its ballot beats those of newly arriving proposers. */
   #prepare(): void {
     this.#enter({ type: 'prepare', ballot: this.#host.clock.next(LEAD_PER_RACE * this.#races) });
   }
@@ -270,8 +270,8 @@ export class Proposer {
   }
 
   /**
-   * Another proposer is ahead. Two proposers that retry at once could livelock, so each queries first, which gives the one with the
-   * higher ballot time to finish.
+   * Handles an acceptor's refusal. Another proposer is ahead. Two proposers that retry at once could livelock, so each queries first, which
+   * gives the one with the higher ballot time to finish.
    */
   onRefused(from: NodeId, { phase: number, promised }: Extract<Message, { type: 'refused' }>): void {
     if (number !== this.#number || this.#phase.type === 'idle' || !this.#host.clock.see(promised)) return;

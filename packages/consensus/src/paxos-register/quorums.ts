@@ -6,8 +6,8 @@ import type { Round, Vote } from './messages.ts';
 import { compareRounds, compareVotes, isSameState } from './messages.ts';
 
 /**
- * Any two fast quorums and any majority have a member in common, so at most one value can appear to be chosen. A fast quorum is 3 of
- * 3, 4 of 5, or 6 of 7.
+ * The size of a fast quorum. Any two fast quorums and any majority have a member in common, so at most one value can appear to be chosen. A
+ * fast quorum is 3 of 3, 4 of 5, or 6 of 7.
  */
 export function fastQuorumOf(members: number): number {
   return Math.ceil((3 * members) / 4);

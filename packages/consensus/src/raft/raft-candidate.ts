@@ -64,7 +64,7 @@ export class RaftCandidate {
     }
   }
 
-  /** The caller has checked that the vote is for the current term. */
+  /** Counts a vote. The caller has checked that the vote is for the current term. */
   onVote(from: NodeId): void {
     if (this.#stands) this.#supporters.add(from);
   }

@@ -9,7 +9,7 @@ import type { RaftHardState, RecoveredRaft } from './types.ts';
 const NO_VOTE = 0;
 
 export class RaftState extends TermState<RaftHardState> {
-  /** Set at most once per term. */
+  /** The candidate that has this member's vote. It is set at most once per term. */
   #votedFor: NodeId;
 
   constructor(recovered: RecoveredRaft) {

@@ -54,7 +54,7 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
     this.#firstEntry = { kind: 'command', payload: emptyPayload };
   }
 
-  /** Pre-vote messages name a term that has not begun, so they bypass the usual check of the term. */
+  /** Handles a message. Pre-vote messages name a term that has not begun, so they bypass the usual check of the term. */
   protected override onMessage(from: NodeId, message: RaftElectionMessage | TermLogMessage): void {
     if (message.type === 'ask-pre-vote') return this.#onAskPreVote(from, message);
     if (message.type !== 'pre-vote') return super.onMessage(from, message);
@@ -68,7 +68,10 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
     this.onSupport();
   }
 
-  /** A member that has heard from a leader recently grants no pre-vote, so that a rejoining member cannot depose the leader. */
+  /**
+   * Answers a request for a pre-vote. A member that has heard from a leader recently grants no pre-vote, so that a rejoining member cannot
+   * depose the leader.
+   */
   #onAskPreVote(from: NodeId, { term, lastTerm, logLength }: RaftMessageOf<'ask-pre-vote'>): void {
     const { outbox, state } = this.#parts;
     if (term <= state.term) return this.answerOutdated(from);
@@ -97,7 +100,7 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
     this.onSupport();
   }
 
-  /** A leadership transfer skips PreVote, because the leader itself asked for the election. */
+  /** Starts an election at once. A leadership transfer skips PreVote, because the leader itself asked for the election. */
   protected override takeOver(): void {
     const candidate = new RaftCandidate(this.#parts);
     this.role = candidate;

@@ -173,7 +173,10 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
     return { ...this.#instance.snapshotProof(), ...(configuration && { configuration }) };
   }
 
-  /** A replica snapshot beyond the decided prefix is from this configuration or a later one, and covers the stop-sign that started it. */
+  /**
+   * Whether a snapshot's proof can be genuine. A replica snapshot beyond the decided prefix is from this configuration or a later one, and
+   * covers the stop-sign that started it.
+   */
   isPlausible(proof: ChainTypes['proof'], index = Infinity): boolean {
     const { number, startIndex } = proof.configuration ?? this.#first;
     const coversStart = proof.configuration === undefined || (startIndex > 0 && startIndex <= index);

@@ -21,7 +21,7 @@ export class Mailbox<M> {
     this.#deliver = deliver;
   }
 
-  /** `receipt` identifies the write, of this step or an earlier one, that must be on disk before the message is sent. */
+  /** Queues a message. `receipt` identifies the write, of this step or an earlier one, that must be on disk before the message is sent. */
   send(to: NodeId, message: M, receipt = 0): void {
     const waits = receipt > this.#persisted;
     if (to !== this.#self) (waits ? this.#sendAfterPersist : this.#send).push({ to, message });

@@ -36,8 +36,8 @@ export const reservedCodec = {
 /** How many counters one disk write reserves. A restart skips the unused ones. */
 const RESERVED = 2 ** 20;
 /**
- * A counter this far above the highest known one is corrupt or foreign: a counter grows only by one per write, and by one reservation
- * per restart. Without this bound, a single message could exhaust the range.
+ * The largest accepted jump of a counter. A counter this far above the highest known one is corrupt or foreign: a counter grows only by one
+ * per write, and by one reservation per restart. Without this bound, a single message could exhaust the range.
  */
 const LEAP_MAX = 2 ** 32;
 

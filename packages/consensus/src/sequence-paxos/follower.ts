@@ -171,7 +171,7 @@ export class Follower {
     this.#behindAt = behind ? state.log.length : undefined;
   }
 
-  /** A decided index counts only if it comes from the leader of the ballot in which this whole log was accepted. */
+  /** Adopts a decided index. A decided index counts only if it comes from the leader of the ballot in which this whole log was accepted. */
   #learnDecided(word: Pick<MessageOf<'decide'>, 'ballot' | 'decidedIndex'>): void {
     const state = this.#state;
     if (this.#recovering || !sameBallot(word.ballot, state.promisedBallot)) return;

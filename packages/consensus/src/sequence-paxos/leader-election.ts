@@ -83,7 +83,7 @@ export class LeaderElection {
     if (heartbeat.happy && sameBallot(heartbeat.leaderBallot, heartbeat.ballot)) this.#onLeaderAtWork(heartbeat.ballot);
   }
 
-  /** A promise reveals an active leader that no heartbeat has announced yet. */
+  /** Notes the leader that a promise reveals, which no heartbeat may have announced yet. */
   onPromised(ballot: Ballot): void {
     this.#onLeaderAtWork(ballot);
   }
@@ -140,7 +140,10 @@ export class LeaderElection {
     return this.#hasFollowers;
   }
 
-  /** A leader that has lost its followers steps down if a neighbour sees an active higher leader, even one that it cannot reach itself. */
+  /**
+   * Adopts a higher leader that a neighbour sees. A leader that has lost its followers steps down if a neighbour sees an active higher
+   * leader, even one that it cannot reach itself.
+   */
   #yield(answers: readonly GroupHeartbeat[]): void {
     for (const { happy, leaderBallot } of answers) {
       if (!happy || compareBallots(leaderBallot, this.#leaderBallot) <= 0) continue;

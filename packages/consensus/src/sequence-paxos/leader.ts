@@ -24,7 +24,7 @@ import type { PersistReceipt, SequencePaxosTypes } from './types.ts';
 
 type MessageOf<T extends Message['type']> = Extract<Message, { type: T }>;
 
-/** For a sync above this size, sending it twice costs a slow link more time than waiting to detect a stall. */
+/** The size above which a sync is large: sending it twice costs a slow link more time than waiting to detect a stall. */
 const LARGE_SYNC_BYTES = 64 * 1024;
 
 /** A member's promise, as far as its suffix has arrived. */
@@ -163,7 +163,10 @@ export class Leader {
     this.#adoptIfPromised();
   }
 
-  /** A log of the same or a higher ballot holds every entry that is decided here, unless a member took part with outdated data. */
+  /**
+   * Whether the promise shows a diverged log. A log of the same or a higher ballot holds every entry that is decided here, unless a member
+   * took part with outdated data.
+   */
   #isOfOtherLog({ acceptedBallot, suffixFrom, before }: MessageOf<'promise'>): boolean {
     const state = this.#state;
     if (suffixFrom > state.decidedIndex || compareBallots(acceptedBallot, state.acceptedBallot) < 0) return false;
@@ -455,7 +458,7 @@ export class Leader {
     for (const ticket of served?.tickets ?? []) this.#outbox.readOutcome({ ticket, index: served?.index ?? 0 });
   }
 
-  /** The replica still leads, but cannot confirm reads for now. */
+  /** Refuses the pending reads. The replica still leads, but cannot confirm reads for now. */
   onQuorumLost(): void {
     this.#refuseReads('no-quorum');
     if (this.accepting) this.#outbox.emit({ type: 'quorum-lost', term: this.ballot });

@@ -82,7 +82,10 @@ export class Learner {
     }
   }
 
-  /** A learner follows only a leader in the accept phase, which needs neither its promise nor its log. */
+  /**
+   * Whether the learner may answer this prepare. A learner follows only a leader in the accept phase, which needs neither its promise nor
+   * its log.
+   */
   #mayFollow({ ballot, acceptedBallot }: Extract<Message, { type: 'prepare' }>): boolean {
     const highest = this.#highest();
     return highest !== undefined && sameBallot(ballot, acceptedBallot) && compareBallots(ballot, highest.ballot) >= 0;

@@ -37,8 +37,8 @@ export interface SequencePaxosOptions {
   /** The state recovered from disk; undefined for a new replica. */
   readonly recovered?: Recovered | undefined;
   /**
-   * Set if the disk may have lost a promise or an accepted entry. The replica is then a learner until it has recovered. The value must
-   * be a number that this member has never used.
+   * The number of this learner's run. Set if the disk may have lost a promise or an accepted entry. The replica is then a learner until it
+   * has recovered. The value must be a number that this member has never used.
    */
   readonly learnerRun?: number | undefined;
   /** Default: {@link defaultProtocolLimits}. */
@@ -65,7 +65,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   readonly #parts: RoleParts;
   readonly #election: LeaderElection;
   #role: Follower | Leader;
-  /** Defined while the replica recovers lost state. It does not lead then. */
+  /** The recovery of lost state, while it lasts. The replica does not lead then. */
   #learner: Learner | undefined;
   #knownLeaderBallot: Ballot;
   /** The heartbeat at the end of the last step. */
@@ -362,8 +362,9 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   }
 
   /**
-   * The snapshot's entries were decided in `ballot` or a lower one. This replica may never have seen that ballot, and its log may hold
-   * other entries there. So it promises the ballot, after which no leader of a lower ballot can count its log.
+   * Moves the log to the end of an installed snapshot. The snapshot's entries were decided in `ballot` or a lower one. This replica may
+   * never have seen that ballot, and its log may hold other entries there. So it promises the ballot, after which no leader of a lower
+   * ballot can count its log.
    */
   #onSnapshotInstalled(index: number, ballot: Ballot): void {
     if (index <= this.decidedIndex) return;
@@ -399,7 +400,10 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     }
   }
 
-  /** An implausible ballot must be ignored: this replica would persist it as a promise, or start an election above it. */
+  /**
+   * Whether the heartbeat's ballots are plausible. An implausible ballot must be ignored: this replica would persist it as a promise, or
+   * start an election above it.
+   */
   #isHeartbeatPlausible(from: NodeId, { ballot, leaderBallot }: GroupHeartbeat): boolean {
     return this.#isKnownOrNear(from, maxBallot(ballot, leaderBallot));
   }

@@ -8,7 +8,7 @@ export interface HardState {
   readonly promisedBallot: Ballot;
   /** The ballot in which the whole log was accepted. */
   readonly acceptedBallot: Ballot;
-  /** May lag behind the real decided index, and is never beyond the log that was written with it. */
+  /** The stored decided index. It may lag behind the real one, and is never beyond the log that was written with it. */
   readonly decidedIndex: number;
   /** The configuration that the ballots belong to. Absent for the first one. */
   readonly configuration?: Configuration;

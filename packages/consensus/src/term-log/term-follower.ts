@@ -21,7 +21,10 @@ export class TermFollower {
     this.#answerAppended(from, matchedIndex);
   }
 
-  /** The hint saves the leader one probe per entry, and never points below the decided prefix. */
+  /**
+   * Rejects an append, with a hint of where the logs may match. The hint saves the leader one probe per entry, and never points below the
+   * decided prefix.
+   */
   #answerUnmatched(to: NodeId, { from, termBefore }: TermMessageOf<'append'>): void {
     const { outbox, state } = this.#parts;
     const agreed = state.logTerms.mayAgree(Math.min(from, state.log.length), termBefore);
@@ -50,7 +53,9 @@ export class TermFollower {
     outbox.sendAfterPersist(to, { type: 'appended', term: state.term, matchedIndex });
   }
 
-  /** The answer needs no disk write: a vote in a later term, which would invalidate it, is on disk before it counts. */
+  /**
+   * Confirms the leader. The answer needs no disk write: a vote in a later term, which would invalidate it, is on disk before it counts.
+   */
   onCheckLeader(from: NodeId, { term, round }: TermMessageOf<'check-leader'>): void {
     this.#parts.outbox.send(from, { type: 'leader-checked', term, round });
   }

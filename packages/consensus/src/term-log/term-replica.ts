@@ -35,7 +35,9 @@ interface ReplicaParts<M, H extends TermHardState> extends TermParts {
   readonly outbox: Outbox<TermLogTypes<M | TermLogMessage, H>>;
 }
 
-/** `M` is the type of the election messages, `H` that of the hard state, and `C` that of the candidate role. */
+/**
+ * A replica of a log with terms. `M` is the type of the election messages, `H` that of the hard state, and `C` that of the candidate role.
+ */
 export abstract class TermReplica<
   M extends { readonly type: string; readonly term: number },
   H extends TermHardState,
@@ -183,7 +185,7 @@ export abstract class TermReplica<
     else this.onElectionMessage(from, message);
   }
 
-  /** Without this answer, the sender would retry in its old term forever. */
+  /** Tells the sender of the current term. Otherwise it would retry in its old term forever. */
   protected answerOutdated(to: NodeId): void {
     this.#outbox.sendAfterPersist(to, { type: 'outdated', term: this.#state.term });
   }
@@ -285,15 +287,18 @@ export abstract class TermReplica<
   protected abstract hasTurn(term: number): boolean;
 
   /**
-   * A heartbeat replaces an empty append and its answer: it shows that a leader is alive, or that this leader's term is over. Only
-   * what a member reports about itself counts.
+   * Learns the term and the leader from a heartbeat. A heartbeat replaces an empty append and its answer: it shows that a leader is alive,
+   * or that this leader's term is over. Only what a member reports about itself counts.
    */
   #onHeartbeat(from: NodeId, { term, leading }: TermHeartbeat): void {
     if (term > this.#state.term && (leading || this.leading)) this.#enterTerm(term);
     if (term === this.#state.term && leading) this.#followerOf(from);
   }
 
-  /** The snapshot's entries may have been decided in a later term than this member has seen. */
+  /**
+   * Moves the log to the end of an installed snapshot. The snapshot's entries may have been decided in a later term than this member has
+   * seen.
+   */
   #onSnapshotInstalled(index: number, terms: LogTerms): void {
     if (index <= this.decidedIndex) return;
     const lastTerm = terms.runs.at(-1)?.term ?? 0;

@@ -8,7 +8,7 @@ import { DecodeError } from '@kvorum/common';
 
 /** The highest term that is ever decoded or issued. */
 export const TERM_MAX = 2 ** 48;
-/** A term this far above the highest known one is corrupt, because each election adds only 1. */
+/** The largest accepted jump of a term. A term this far above the highest known one is corrupt, because each election adds only 1. */
 const TERM_LEAP_MAX = 2 ** 32;
 
 export function isPlausibleTerm(term: number, known: number): boolean {
@@ -28,7 +28,7 @@ export class LogTerms {
     this.#runs = runs;
   }
 
-  /** The list is immutable: a change replaces it. */
+  /** The runs of entries with the same term. The list is immutable: a change replaces it. */
   get runs(): readonly TermRun[] {
     return this.#runs;
   }
@@ -87,7 +87,7 @@ export function writeTermRuns(writer: Writer, runs: readonly TermRun[]): void {
 /** Only bounds the count: a list cannot be longer than its record anyway. */
 const RUNS_MAX = 2 ** 31;
 
-/** The terms must grow from run to run, or fall if `areFalling`. */
+/** Decodes runs of terms. The terms must grow from run to run, or fall if `areFalling`. */
 export function readTermRuns(reader: Reader, areFalling = false): TermRun[] {
   const runs = reader.list(RUNS_MAX, (r) => ({ from: r.uint(), term: r.uint(TERM_MAX) }));
   let before: TermRun = { from: -1, term: areFalling ? Infinity : 0 };

@@ -11,7 +11,7 @@ export interface TermHardState {
   readonly term: number;
   /** Where each term begins in the log. */
   readonly logTerms: readonly TermRun[];
-  /** May lag behind the real decided index, and is never beyond the log that was written with it. */
+  /** The stored decided index. It may lag behind the real one, and is never beyond the log that was written with it. */
   readonly decidedIndex: number;
 }
 

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 
-/** An absent limit is `Infinity`, or on cgroup v1 about 2^63. */
+/** The memory limits of a cgroup. An absent limit is `Infinity`, or on cgroup v1 about 2^63. */
 export interface CgroupMemory {
   /** The hard limit, at which the kernel kills the process. */
   readonly limitBytes: number;
@@ -14,7 +14,7 @@ export interface CgroupMemory {
 
 export function cgroupMemory(read = readIfPresent): CgroupMemory {
   const cgroups = read('/proc/self/cgroup') ?? '';
-  /** A container may see its own cgroup at the root of the mount, whatever path /proc gives. */
+  /** Reads one limit. A container may see its own cgroup at the root of the mount, whatever path /proc gives. */
   const bytesOf = (mount: string, own: string | undefined, file: string): number => {
     const text = own === undefined ? undefined : (read(`${mount}${own}/${file}`) ?? read(`${mount}/${file}`));
     return Number(text) > 0 ? Number(text) : Infinity;

@@ -6,11 +6,14 @@ import { MEMORY_BYTES_DEFAULT, MEMORY_BYTES_MIN } from './memory-shares.ts';
 
 export interface MemoryBudget {
   readonly bytes: number;
-  /** Present if the system allows less than the node needs, or was told to use. */
+  /** The warning if the system allows less than the node needs, or was told to use. */
   readonly warning?: string;
 }
 
-/** Only the hard limit bounds `--memory`. The default also stays below the point where the kernel throttles. */
+/**
+ * Chooses the node's memory budget. Only the hard limit bounds `--memory`. The default also stays below the point where the kernel
+ * throttles.
+ */
 export function memoryBudget(
   givenBytes: number | undefined,
   { limitBytes, throttleBytes } = cgroupMemory(),

@@ -46,7 +46,7 @@ export type MemoryPlan = Readonly<Record<keyof typeof SHARES, number>>;
 
 /** Client queues are rarely full together, so each may take this multiple of its share until memory is short. */
 const OVERDRAFT = 2;
-/** Beyond this, memory serves better as the system's page cache. */
+/** The largest size of the caches. Beyond this, memory serves better as the system's page cache. */
 const CACHE_BYTES_MAX = 1792 * MIB;
 /** What a follower needs besides the leases themselves, to receive them in a replica snapshot and to end them. */
 const BESIDE_LEASES_BYTES = 58 * MIB;
@@ -69,7 +69,7 @@ export function ceilingOf(budgetBytes: number): number {
   return Math.max(budgetBytes, MEMORY_BYTES_MIN) - runtime - lookups - reserve;
 }
 
-/** Leases have no share. They may displace all caches and queues. */
+/** The most memory that leases may take. They have no share, and may displace all caches and queues. */
 export function leaseBytesWithin(budgetBytes: number): number {
   return ceilingOf(budgetBytes) - BESIDE_LEASES_BYTES;
 }

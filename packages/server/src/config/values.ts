@@ -119,7 +119,7 @@ export function addresses(text: string): readonly Address[] {
   });
 }
 
-/** An empty value would silently mean all interfaces for a host, or the working directory for a path. */
+/** Refuses an empty value, which would silently mean all interfaces for a host, or the working directory for a path. */
 export function notEmpty(text: string): string {
   if (text === '') throw new InvalidArgumentError('It must not be empty.');
   return text;

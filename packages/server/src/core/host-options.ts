@@ -32,13 +32,13 @@ export interface HostPorts {
   readonly stateStorage: AppliedStateStorage;
   /** Without it, a removed node keeps the data that it would set aside. @internal */
   readonly disposal?: Disposal;
-  /** Without it, the storages are assumed to keep no copy of deleted data. @internal */
+  /** The files that an erasure rewrites. Without them, the storages are assumed to keep no copy of deleted data. @internal */
   readonly purgedFiles?: PurgedFiles;
   /** @internal */
   readonly nodeRecords?: NodeRecords;
   /** Without it, a node with a full disk waits for space. @internal */
   readonly rebuildStorage?: RebuildStorage;
-  /** Absent if the process has no memory budget. @internal */
+  /** The memory budget of the process, if it has one. @internal */
   readonly memory?: ProcessMemory;
 }
 

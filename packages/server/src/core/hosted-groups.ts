@@ -401,19 +401,25 @@ export class HostedGroups implements Member {
     this.#options.access?.onHeartbeatRound();
   }
 
-  /** No other node can take over from a sole member, so it keeps serving reads while its WAL waits for disk space. */
+  /** Whether the replica is a sole member whose WAL waits for disk space. No other node can take over, so it keeps serving reads. */
   #leadsReadOnly(replica: Pick<GroupReplica, 'hosts' | 'leader'>): boolean {
     return this.#walWaitsForSpace && replica.hosts.length === 1 && replica.leader === this.self;
   }
 
-  /** A stalled read does not stop the heartbeats, so it must make the node unfit to lead, as a stalled WAL write does. */
+  /**
+   * How long a stalled read has lasted, if there is one. A stalled read does not stop the heartbeats, so it must make the node unfit to
+   * lead, as a stalled WAL write does.
+   */
   get #hungReadMs(): number | undefined {
     const { stalledCommitRoundsMax, heartbeatRoundMs } = this.#options.settings.timings;
     const { longestLoadMs = 0 } = this.#ports.stateStorage;
     return longestLoadMs > stalledCommitRoundsMax * heartbeatRoundMs ? longestLoadMs : undefined;
   }
 
-  /** A node whose flush is stalled can still serve for a while, so it leads until another can. The disk guard handles waits for space. */
+  /**
+   * How long a stalled flush has lasted, if there is one. A node whose flush is stalled can still serve for a while, so it leads until
+   * another can. The disk guard handles waits for space.
+   */
   get #hungFlushMs(): number | undefined {
     return this.#ports.logStorage.isFull || this.#parts.diskGuard.isLow ? undefined : this.#parts.flusher.hungMs;
   }

@@ -93,14 +93,14 @@ export interface MemberHost {
   readonly ports: HostPorts;
   readonly options: HostOptions;
   readonly loop: NodeLoop;
-  /** Available once `wireParts` has returned. */
+  /** Returns all parts, once `wireParts` has returned. */
   readonly parts: () => MemberParts;
   readonly createReplica: (group: GroupLayout) => GroupReplica;
   readonly onClosed: (group: GroupId) => void;
   readonly onHeartbeatRound: (replies: HeartbeatReplies) => void;
   readonly connect: (layout: Layout) => void;
   readonly onLayoutAdopted: (layout: Layout, former: Layout) => void;
-  /** A request has waited for a slow link. */
+  /** Called when a request has waited for a slow link. */
   readonly onDelayed: () => void;
   readonly isFlushHung: () => boolean;
   readonly leadsReadOnly: (replica: Pick<GroupReplica, 'hosts' | 'leader'>) => boolean;

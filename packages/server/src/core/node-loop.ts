@@ -229,7 +229,7 @@ export class NodeLoop {
     for (const outgoing of effects.sendAfterPersist) this.#next.messages.push({ replica, outgoing });
   }
 
-  /** If the next batch has no writes, its messages wait only for the commit in flight, if there is one. */
+  /** Releases the messages of a next batch without writes. They wait only for the commit in flight, if there is one. */
   #releaseIfNothingToWrite(): void {
     if (!this.#next.isEmpty || this.#next.messages.length === 0) return;
     const holder = this.#committing;
@@ -275,7 +275,10 @@ export class NodeLoop {
     frame.writer.endSized(start);
   }
 
-  /** The end of a commit usually sends acknowledgements, so decisions wait for it, though not beyond the heartbeat round. */
+  /**
+   * Sends the frames for the peers. The end of a commit usually sends acknowledgements, so decisions wait for it, though not beyond the
+   * heartbeat round.
+   */
   #flushOutbox(): void {
     if (this.#outbox.size === 0) return;
     const outbox = this.#outbox;
@@ -304,8 +307,8 @@ function isHeartbeat(message: PeerMessage): boolean {
 }
 
 /**
- * Clients wait until a leader has applied all decided entries, which after a restart is its whole log. Meanwhile the other replicas apply
- * one entry per turn.
+ * Whether the replica leads and is behind in applying. Clients wait until a leader has applied all decided entries, which after a restart
+ * is its whole log. Meanwhile the other replicas apply one entry per turn.
  */
 function isUrgent(replica: GroupReplica): boolean {
   return replica.applied?.isBehind === true && replica.serves;

@@ -24,7 +24,7 @@ export interface SeedNamePort {
 
 export interface NodePorts extends HostPorts {
   readonly dialer: Dialer;
-  /** Present if `seeds` is one name whose addresses are the founders. @internal */
+  /** The port of the seed name, if `seeds` is one name whose addresses are the founders. @internal */
   readonly seedName?: SeedNamePort | undefined;
   readonly nodeRecords: NodeRecords;
   readonly digest: Digest;

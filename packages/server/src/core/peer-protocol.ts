@@ -87,7 +87,7 @@ export type PeerMessage =
       readonly partBytes: number;
       readonly isFull: boolean;
     }
-  /** Sent to every peer in every round. */
+  /** Asks for a heartbeat reply. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
    * Answers a heartbeat request with the state of the groups that both nodes share. Round 0 marks an unsolicited update, which is sent as

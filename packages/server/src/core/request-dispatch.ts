@@ -30,7 +30,7 @@ export interface RequestHandlers extends JoinRequestHost {
 const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster yet');
 /** Sent as `wrong-group`, which makes clients of every release refresh their layout and retry. */
 const REMOVED = 'this node has been removed from the cluster';
-/** Listing the clients visits every connection, so one frame of such requests could stall the node. */
+/** The most client listings per principal and turn. Each visits every connection, so one frame of them could stall the node. */
 const CLIENT_LISTS_PER_TURN_MAX = 4;
 
 export class RequestDispatcher {

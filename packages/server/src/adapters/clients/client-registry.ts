@@ -196,13 +196,13 @@ function keyOf({ holder }: Origin): string {
   return holder.join(' ');
 }
 
-/** An address also matches the clients that came through a proxy there. */
+/** Whether the filter selects this origin. An address also matches the clients that came through a proxy there. */
 function matches(origin: Origin, { token = origin.token, name = origin.name, address }: ClientFilter): boolean {
   const isAtAddress = address === undefined || address === origin.address || (address !== '' && address === origin.via);
   return isAtAddress && token === origin.token && name === origin.name;
 }
 
-/** A connection that only waits for the events of its watches is still in use. */
+/** Whether `a` is less in use than `b`. A connection that only waits for the events of its watches is still in use. */
 function isLessUsed(a: ClientConnection, b: ClientConnection): boolean {
   return (Math.sign(a.watches) - Math.sign(b.watches) || a.usedMs - b.usedMs) < 0;
 }

@@ -19,7 +19,7 @@ interface Traffic {
   sent: number;
 }
 
-/** `accepted` is the TCP socket. `stream` is the same, or the TLS socket on it. */
+/** The sockets of a connection. `accepted` is the TCP socket. `stream` is the same, or the TLS socket on it. */
 export interface Sockets {
   readonly accepted: Duplex;
   readonly stream: Socket;
@@ -28,7 +28,7 @@ export interface Sockets {
 export class ClientConnection implements ClientAccount {
   readonly sockets: Sockets;
   readonly openedMs: number;
-  /** These two change when an HTTP or Redis connection presents another token or name. */
+  /** The client's claim. It and the next field change when an HTTP or Redis connection presents another token or name. */
   claim: Claim;
   group: ConnectionGroup;
   requests = 0;

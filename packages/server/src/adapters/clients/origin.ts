@@ -19,7 +19,7 @@ export interface TokenDirectory {
 export interface Claim {
   readonly credential: Credential;
   readonly protocol: Exclude<ClientGroup['protocol'], 'gateway'>;
-  /** Empty if the client gave none, like `forwardedFor`. */
+  /** The client's name; empty if it gave none, like `forwardedFor`. */
   readonly name: string;
   readonly forwardedFor: string;
 }
@@ -96,7 +96,7 @@ export function originOf(claim: Claim, remoteAddress: string, tokens: TokenDirec
   };
 }
 
-/** A socket that listens on IPv6 reports IPv4 addresses with this prefix. */
+/** Removes the prefix with which a socket that listens on IPv6 reports IPv4 addresses. */
 function withoutMapping(address: string): string {
   return address.replace(/^::ffff:(?=\d+\.)/i, '');
 }

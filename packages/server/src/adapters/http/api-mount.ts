@@ -6,7 +6,7 @@ import type { ClientConnection } from '../clients/connection-group.ts';
 import type { Refusal } from './origin-check.ts';
 
 export interface Api {
-  /** If `refusal` is given, it is sent as the response. */
+  /** Answers a request. If `refusal` is given, it is sent as the response. */
   serve(request: IncomingMessage, response: ServerResponse, refusal?: Refusal): void;
   close(graceMs: number): Promise<void>;
 }

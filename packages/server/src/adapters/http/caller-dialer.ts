@@ -17,10 +17,13 @@ export interface DialingNode {
   readonly node: LocalEndpoint & { readonly heartbeatRoundMs: number };
   /** The advertised address. */
   readonly address: Address;
-  /** Undefined on a node without certificates. */
+  /** The node's TLS settings; undefined without certificates. */
   readonly tls: NodeTls | undefined;
   readonly registry: Pick<ClientRegistry, 'localAccount'>;
-  /** One turn of the event loop can deliver many large replies, and a gateway copies each several times. */
+  /**
+   * The memory watch, which is told of traffic. One turn of the event loop can deliver many large replies, and a gateway copies each
+   * several times.
+   */
   readonly memory?: { onTraffic(bytes: number): void } | undefined;
 }
 

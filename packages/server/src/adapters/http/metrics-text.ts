@@ -6,7 +6,7 @@ import { exposedBounds } from '@kvorum/common';
 
 const PREFIX = 'kvorum_';
 
-/** `showsQuota` selects the series of quotas by their prefix. */
+/** Renders the metrics as text. `showsQuota` selects the series of quotas by their prefix. */
 export function metricsText(registry: MetricsRegistry, showsQuota: (prefix: string) => boolean = () => true): string {
   const shown = (view: FamilyView): FamilyView =>
     'prefix' in view.family.labels

@@ -13,7 +13,7 @@ export interface PageSources extends ProbeSources {
 
 const JSON_TYPE = 'application/json';
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
-/** The probes need no credentials. Every other page needs the right to monitor. */
+/** The paths of the health probes, which need no credentials. Every other page needs the right to monitor. */
 const probes = ['/livez', '/readyz', '/servingz', '/healthz'];
 const paths = [...probes, '/status', '/metrics'];
 
@@ -23,7 +23,7 @@ interface Page {
   readonly body: string;
 }
 
-/** `checkMonitor` returns the caller, or a refusal if it may not monitor this node. */
+/** Answers a request for one of the node's pages. `checkMonitor` returns the caller, or a refusal if it may not monitor this node. */
 export function answerHttp(
   request: IncomingMessage,
   response: ServerResponse,

@@ -91,7 +91,10 @@ export function servingChecks({ reachesQuorum, caughtUpSinceStart, diskFull, joi
   ];
 }
 
-/** Only a new node fails this check. If every member that receives a replica failed it, a drain would empty the load balancer. */
+/**
+ * Checks that the node's first replicas have arrived. Only a new node fails this check. If every member that receives a replica failed it,
+ * a drain would empty the load balancer.
+ */
 export function newcomerCheck(node: Service | undefined): Check {
   const trouble =
     'the node is new, and its replicas are still moving to it; "kvorum cluster status" shows the progress';
@@ -143,7 +146,7 @@ export function healthChecks(
   return [{ name: 'leaders', trouble: healthy ? undefined : trouble }];
 }
 
-/** `name` is the response's boolean field: live, ready, serving or healthy. */
+/** Builds the response to a health probe. `name` is the response's boolean field: live, ready, serving or healthy. */
 export function answerProbe(name: string, checks: readonly Check[], verbose: boolean): ProbeAnswer {
   const troubles = checks.flatMap(({ trouble }) => trouble ?? []);
   const well = troubles.length === 0;

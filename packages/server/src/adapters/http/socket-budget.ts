@@ -16,7 +16,7 @@ import { Shares } from '@kvorum/common/internal';
 /** The descriptors that accepted sockets never get: they are for tables, journals, log segments, outgoing peer links and Node.js itself. */
 const RESERVED = { min: 64, share: 1 / 4, max: 1024 };
 const NOT_FOR_CLIENTS = { share: 1 / 4, max: 256 };
-/** The alert KvorumConnectionsNearLimit has the same threshold. */
+/** The fraction of the connection limit at which the node warns. The alert KvorumConnectionsNearLimit has the same threshold. */
 const WARNING_SHARE = 0.8;
 const SOCKETS_MIN = 8;
 const UNANSWERED_REQUESTS_MAX = 16;

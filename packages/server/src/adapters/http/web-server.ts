@@ -44,7 +44,7 @@ export interface WebHandlers {
   readonly settings: Settings;
   /** The host names that this server accepts, besides IP addresses and localhost. */
   readonly hostNames: HostNames;
-  /** Undefined on a node without certificates. */
+  /** The check of callers' credentials; undefined on a node without certificates. */
   readonly guard?: RequestGuard | undefined;
   readonly pages: PageSources;
   readonly budget: SocketBudget;
@@ -81,7 +81,10 @@ export interface WebServer {
 
 const ANONYMOUS: Credential = { type: 'anonymous' };
 const API_IS_OFF = 'this node serves no HTTP API and no dashboard; start it without --no-http-api';
-/** The status is not 426, which released clients interpret as a mismatch of protocol versions. */
+/**
+ * The refusal of a plain request for a WebSocket path. The status is not 426, which released clients interpret as a mismatch of protocol
+ * versions.
+ */
 const NO_UPGRADE: Refusal = {
   status: 400,
   reason:

@@ -22,7 +22,10 @@ export interface ThrottledLogger extends Logger {
   flush(): void;
 }
 
-/** `subjectsMax` bounds the pairs of event and subject that are tracked at once. Beyond it, further subjects of an event share one count. */
+/**
+ * Wraps a logger so that it suppresses repeated lines. `subjectsMax` bounds the pairs of event and subject that are tracked at once. Beyond
+ * it, further subjects of an event share one count.
+ */
 export function throttledLogger(
   logger: Logger,
   clock: Clock,

@@ -26,8 +26,8 @@ export function unblockTerminal(): boolean {
 }
 
 /**
- * libuv opens the terminal anew, under another descriptor, so the mode does not affect the shell. If that failed, as after `su`, the
- * open file is shared with the shell and stays as it is.
+ * Makes a terminal non-blocking, and returns false if it cannot. libuv opens the terminal anew, under another descriptor, so the mode does
+ * not affect the shell. If that failed, as after `su`, the open file is shared with the shell and stays as it is.
  */
 function unblock(stream: WriteStream & { readonly fd: number }): boolean {
   if (!stream.isTTY) return true;

@@ -4,10 +4,10 @@ import { runInNewContext } from 'node:vm';
 
 const OPTIMIZED_BYTES_DEFAULT = 60 * 1024;
 
-/** Not named `gc`: a thread that starts later has that global, and its bundle could not declare the name. */
+/** V8's collection function. Not named `gc`: a thread that starts later has that global, and its bundle could not declare the name. */
 let exposedGc: ((options?: { type: 'minor' }) => void) | undefined;
 
-/** Both figures include garbage. `limitShare` is the used fraction of V8's heap limit, at which V8 ends the process. */
+/** Measures the heap. Both figures include garbage. `limitShare` is the used fraction of V8's heap limit, at which V8 ends the process. */
 export function heapUse(): { readonly bytes: number; readonly limitShare: number } {
   const heap = getHeapStatistics();
   return {
@@ -16,7 +16,10 @@ export function heapUse(): { readonly bytes: number; readonly limitShare: number
   };
 }
 
-/** For a node that is short of memory. From then on, all threads free dead buffers before a collection returns, which costs speed. */
+/**
+ * Collects garbage, for a node that is short of memory. From then on, all threads free dead buffers before a collection returns, which
+ * costs speed.
+ */
 export function collectGarbage(generation: 'young' | 'all'): void {
   setFlagsFromString('--no-concurrent-array-buffer-sweeping');
   collect(generation);
@@ -32,7 +35,10 @@ function collect(generation: 'young' | 'all'): void {
   else exposedGc();
 }
 
-/** Each full collection discards optimized code. While they are frequent, compiling it again costs more than the collections. */
+/**
+ * Switches V8's optimizing compiler on or off. Each full collection discards optimized code. While they are frequent, compiling it again
+ * costs more than the collections.
+ */
 export function setOptimizing(isOn: boolean): void {
   setFlagsFromString(`--max-optimized-bytecode-size=${isOn ? OPTIMIZED_BYTES_DEFAULT : 0}`);
 }

@@ -65,7 +65,7 @@ export class MemoryWatch {
     this.#ceilingBytes = ceilingBytes;
   }
 
-  /** To be called whenever much may have been allocated, as after each of V8's own collections. */
+  /** Checks the memory in use. Call it whenever much may have been allocated, as after each of V8's own collections. */
   check(): void {
     const { clock } = this.#host;
     const [loadBefore, residentBefore] = [this.#load, this.residentBytes];
@@ -91,7 +91,7 @@ export class MemoryWatch {
     return this.#load;
   }
 
-  /** Step 1. Collecting the young generation takes a millisecond or two, and collecting all takes tens. */
+  /** Collects garbage (step 1). The young generation takes a millisecond or two, and the whole heap takes tens. */
   #collect(isCritical: boolean): void {
     this.#host.collectGarbage('young');
     const load = (this.#leastLoad = this.#measure());

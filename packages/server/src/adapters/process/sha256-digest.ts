@@ -1,7 +1,7 @@
 /** Implements the Digest port with SHA-256. */
 import { hash } from 'node:crypto';
 
-/** A digest is the first six bytes of the hash. */
+/** The length of a digest, which is the first six bytes of the hash. */
 const HEX_DIGITS = 12;
 
 export function sha256Digest(text: string): number {

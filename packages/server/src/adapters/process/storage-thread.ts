@@ -11,7 +11,10 @@ import { hasWorkingDirectory, startThread } from './start-thread.ts';
 
 /** The same path from `src` and from `dist`. */
 const PROGRAM = '../../../dist/bundle/tree-thread.cjs';
-/** Half of V8's default. A much smaller size would promote the garbage of a flush, and cost a fifth more CPU time. */
+/**
+ * The size of a thread's young generation: half of V8's default. Much less would promote the garbage of a flush, and cost a fifth more CPU
+ * time.
+ */
 const YOUNG_GENERATION_MIB = 24;
 
 let early: Worker | undefined;

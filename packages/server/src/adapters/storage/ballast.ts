@@ -12,7 +12,7 @@ import { Serial } from './lsm-tree/serial.ts';
 export const START_BYTES = 256 * 1024;
 const PIECE_BYTES = 1024 * 1024;
 
-/** The file is hidden, so every release ignores it as a system file. */
+/** The path of the ballast file. It is hidden, so every release ignores it as a system file. */
 export function ballastPath(directory: string): string {
   return path.join(directory, 'state', '.reserve');
 }

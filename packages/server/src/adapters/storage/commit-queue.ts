@@ -27,7 +27,7 @@ export class CommitQueue {
   readonly #onFailure: (error: Error) => void;
   readonly #hooks: CommitHooks | undefined;
   #waiting: Write[] = [];
-  /** Stays true after a failure, so that nothing more is written. */
+  /** Whether a write is in flight. It stays true after a failure, so that nothing more is written. */
   #isBusy = false;
   #isAbandoned = false;
   #work: Promise<void> = Promise.resolve();

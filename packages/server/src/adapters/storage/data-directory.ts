@@ -101,7 +101,7 @@ function isThere(file: string): boolean {
   return statSync(file, { throwIfNoEntry: false }) !== undefined;
 }
 
-/** A start creates new files before it can report a full disk, so this much space must be free beforehand. */
+/** The free space that a start needs, because it creates new files before it can report a full disk. */
 const FREE_BYTES_MIN = 1024 * 1024;
 
 function checkRoom(directory: string): void {
@@ -193,7 +193,9 @@ function lockDirectory(directory: string): () => void {
   throw new DirectoryInUse(beingClaimed(directory));
 }
 
-/** A quota is invisible to `checkRoom`, and shows only when a write fails. */
+/**
+ * Writes, and retries without the spare files if space runs out. A quota is invisible to `checkRoom`, and shows only when a write fails.
+ */
 function writeMakingRoom(directory: string, write: () => void): void {
   try {
     write();

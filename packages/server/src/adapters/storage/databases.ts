@@ -118,7 +118,7 @@ interface Database {
   readonly close: () => Promise<void>;
 }
 
-/** Only the state tree has `generations`, and only that tree is large enough for a thread of its own. */
+/** Opens an LSM tree. Only the state tree has `generations`, and only that tree is large enough for a thread of its own. */
 function openTree(directory: string, options: DatabaseOptions, generations?: Generations): Promise<Tree> {
   const { limits, onFailure, readOnly = false, host, reads, hasValueFiles } = options;
   const treeOptions = {

@@ -17,7 +17,10 @@ const GONE_CODES = ['ENOENT', 'ENOTDIR', 'ESTALE'];
 /** Each part has one of these files at all times, and appends to it. */
 const APPENDED_NAME = /^(?:segment|journal)-/;
 
-/** Call this once the storage is open. It calls `onGone` at most once. `isErasing` tells whether the server itself is emptying the parts. */
+/**
+ * Watches for the removal of the data directory. Call this once the storage is open. It calls `onGone` at most once. `isErasing` tells
+ * whether the server itself is emptying the parts.
+ */
 export function watchDirectory(
   directory: string,
   intervalMs: number,

@@ -11,7 +11,7 @@ import { DirectoryUnusable } from './directory-unusable.ts';
 import { holdsLmdbFiles, migrationAdvice } from './lmdb-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
 
-/** Increases whenever the previous version could not read what this one writes. */
+/** The format of the data directory. It increases whenever the previous version could not read what this one writes. */
 export const DATA_FORMAT = NEWEST_VERSION.dataFormat;
 
 /** The first format whose state may have value files. */
@@ -115,7 +115,10 @@ function refuseWrongLevel(directory: string): void {
   );
 }
 
-/** Without its records a node starts as a new one. So the directory may hold only the leftovers of an interrupted first start. */
+/**
+ * Throws if a directory without node records holds data. Without its records a node starts as a new one. So the directory may hold only the
+ * leftovers of an interrupted first start.
+ */
 function refuseOrphanedFiles(directory: string): void {
   const files = dataFilesIn(directory);
   // WAL recovery refuses an unknown log that has commits, and a state cannot have keys without such commits.

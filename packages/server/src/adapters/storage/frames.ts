@@ -49,7 +49,7 @@ export function findFrame(file: Buffer, from: number, log: number, sequence: num
   return undefined;
 }
 
-/** The unit that a disk writes atomically is a multiple of this size. */
+/** A size that divides every unit that a disk writes atomically. */
 const SECTOR_BYTES = 32;
 
 /** Whether the invalid frame at `from` can be a torn write into a zero-filled file, because part of it is still zero. Anything else is corruption. */

@@ -15,7 +15,10 @@ export interface FreeSpace {
 }
 
 const DF_TIMEOUT_MS = 2000;
-/** File systems that prefer transfers of at most a page rarely count in another unit. */
+/**
+ * The largest block size that is trusted as the unit of free space. File systems that prefer transfers of at most a page rarely count in
+ * another unit.
+ */
 const USUAL_BLOCK_BYTES = 4096;
 
 /** The block size of each device; undefined where the system did not report it. */

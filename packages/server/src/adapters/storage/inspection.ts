@@ -28,7 +28,7 @@ export interface Inspection {
   /** The pid of the process that is using the directory. */
   readonly usedBy: number | undefined;
   readonly cluster: string;
-  /** 0 if the node is waiting for a cluster, and has no data. */
+  /** The node's id; 0 if it is waiting for a cluster, and has no data. */
   readonly node: NodeId;
   readonly starts: number;
   /** The last layout that the node stored. */
@@ -43,7 +43,7 @@ export interface Inspection {
 export interface GroupInspection {
   readonly group: number;
   readonly protocol: string;
-  /** Entries below `begin` are applied and compacted. `end` is the position of the next entry. */
+  /** The extent of the group's log. Entries below `begin` are applied and compacted. `end` is the position of the next entry. */
   readonly log: { readonly begin: number; readonly end: number; readonly bytes: number } | undefined;
   /** The largest sets of keys that a routing tag keeps together. */
   readonly largestTags: readonly (Omit<TagFigures, 'tag'> & { readonly tag: string })[];
@@ -54,7 +54,7 @@ export interface GroupInspection {
   readonly bytes: number | undefined;
 }
 
-/** A running server may recycle a file while it is being read, so reads are attempted this many times. */
+/** The most attempts at a read. A running server may recycle a file while it is being read. */
 const ATTEMPTS_MAX = 20;
 
 /** The options for the operator's tools, which open a data directory outside a server. Any failure ends the program. */

@@ -51,7 +51,10 @@ const SLOW_READ_MS = 0.1;
 /** One thread is allowed per this many descriptors of the limit. A thread takes four, so the threads use an eighth of storage's reserve. */
 const DESCRIPTOR_LIMIT_PER_THREAD = 128;
 const YOUNG_GENERATION_MIB = 1;
-/** Starting the threads takes far more CPU time than a burst of reads, so they outlast the pauses of a periodic load. */
+/**
+ * How long idle threads stay. Starting the threads takes far more CPU time than a burst of reads, so they outlast the pauses of a periodic
+ * load.
+ */
 const IDLE_MS = 120_000;
 const RETRY_MS = 60_000;
 const FAILED: ReadOutcome = { bytes: undefined, durationMs: 0 };

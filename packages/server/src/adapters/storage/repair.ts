@@ -53,7 +53,7 @@ export async function repair(directory: string, force: boolean): Promise<Repair>
   }
 }
 
-/** A repair often runs as root, so the files are given back to the owner of the directory, who runs the server. */
+/** Gives the files back to the owner of the directory, who runs the server. A repair often runs as root. */
 function giveToOwner(directory: string): void {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = statSync(directory);

@@ -58,7 +58,10 @@ export interface StorageView {
  * change as a write of the whole piece when it throttles and reports a process's I/O.
  */
 const PIECE_BYTES = 8 * 1024;
-/** A commit queues behind one batch of pieces in the thread pool. Each batch also waits for the event loop, so a slow one is followed by larger ones. */
+/**
+ * The number of pieces in the first batch. A commit queues behind one batch of pieces in the thread pool. Each batch also waits for the
+ * event loop, so a slow one is followed by larger ones.
+ */
 const PIECES_AT_ONCE = 64;
 const SLOW_PIECES_AT_ONCE = 1024;
 const SLOW_BATCH_MS = 50;

@@ -18,7 +18,7 @@ export function syncDirectory(directory: string): void {
   if (canSyncDirectories()) syncPathBlocking(directory, 'r');
 }
 
-/** A parent that this user may not read, or that is on a read-only or special file system, cannot be synced. */
+/** The error codes of a parent that cannot be synced: this user may not read it, or its file system is read-only or special. */
 const CANNOT_SYNC_PARENT = ['EACCES', 'EPERM', 'EROFS', 'EINVAL', 'ENOTSUP', 'ENOSYS'];
 
 /**

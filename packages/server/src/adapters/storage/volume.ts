@@ -8,7 +8,10 @@ import { SpaceMeter } from './free-space.ts';
 
 const MIB = 1024 * 1024;
 const RESERVE_SHARE_MAX = 1 / 10;
-/** A large volume that mostly holds other things needs no more than this, plus space to copy the index of the largest table. */
+/**
+ * The fixed part of the reserve. A large volume that mostly holds other things needs no more than this, plus space to copy the index of the
+ * largest table.
+ */
 const RESERVE_BYTES = 512 * MIB;
 const RESERVE_SHARE_OF_DATA = 1 / 16;
 

@@ -48,7 +48,7 @@ export class DelayedTransport implements Required<PeerTransport> {
     this.#delay(to, () => this.#transport.sendUrgent(to, frame));
   }
 
-  /** Timers of equal duration fire in the order in which they were set, so frames stay in order. */
+  /** Calls `send` after the peer's delay. Timers of equal duration fire in the order in which they were set, so frames stay in order. */
   #delay(to: NodeId, send: () => void): void {
     const ms = this.#byNode.get(to) ?? 0;
     if (ms === 0) send();

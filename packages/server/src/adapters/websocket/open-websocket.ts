@@ -10,7 +10,7 @@ import { WebSocket } from 'ws';
 import { systemClock } from '../process/system-clock.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 
-/** There is one resolver per process, as there is one pool of threads that run the lookups. */
+/** The process's only resolver, as there is one pool of threads that run the lookups. */
 const resolver = new HostResolver(systemClock, (host, options, done) => dns.lookup(host, options, done));
 
 export const lookup: LookupFunction = (host, options, done) => void resolver.lookup(host, options, done);
@@ -32,7 +32,7 @@ interface Handshake {
   readonly timeoutMs?: number;
   /** Called when the TLS handshake has completed. */
   readonly onSecured?: () => void;
-  /** Undefined on a node without certificates. */
+  /** The node's TLS settings; undefined without certificates. */
   readonly tls: Pick<NodeTls, 'dial'> | undefined;
 }
 

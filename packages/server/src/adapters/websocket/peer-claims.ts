@@ -80,7 +80,7 @@ export function refuseDuplicate(socket: WebSocket, reason: string): void {
   socket.close(DUPLICATE_NODE, Buffer.from(reason).subarray(0, CLOSE_REASON_BYTES_MAX));
 }
 
-/** A node of release b16603c sends no run id, so its address identifies it. */
+/** Identifies a peer's process. A node of release b16603c sends no run id, so its address identifies it. */
 function processOf({ run, address }: PeerIdentity): string {
   return run ?? formatAddress(address);
 }

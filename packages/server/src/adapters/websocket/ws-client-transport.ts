@@ -57,7 +57,7 @@ export class WsClientTransport {
     this.#slowReaders = metrics.counter('connections_evicted_total', { reason: 'slow-reader' });
   }
 
-  /** `stream` is the socket under the WebSocket. */
+  /** Serves a client's connection. `stream` is the socket under the WebSocket. */
   attach(
     socket: WebSocket,
     stream: Socket,

@@ -18,7 +18,7 @@ import { readRefusal } from './read-refusal.ts';
 
 const records = new PartialRecords(systemClock, CLIENT_RECORD_POLL_MS);
 
-/** `tls` is undefined on a node without certificates. */
+/** Creates a WebSocket dialer. `tls` is undefined on a node without certificates. */
 export const createWsDialer = (
   tls: Pick<NodeTls, 'dial'> | undefined,
   headers: Record<string, string> = { [CLIENT_NAME_HEADER]: ownClientNames.node },

@@ -53,7 +53,7 @@ const FIRST_STARTED_SECURED =
   'this data directory was first started secured, so it needs --security-dir or the --tls-* flags, and ignores --security-transition; ' +
   'it belongs to no cluster yet, so to join a cluster that is not secured, start again with an empty --data-dir';
 
-/** An empty range lies within every prefix. */
+/** The sample request for watches. An empty range lies within every prefix. */
 const EMPTY_RANGE = { type: 'range', start: new Uint8Array(0), end: new Uint8Array(0) } as const;
 
 /** Sample requests, each used to check the rights for all requests of its kind. */

@@ -109,7 +109,7 @@ function describeCommands(commands: CommandBlock): string | undefined {
   return undefined;
 }
 
-/** A user may give the token itself in place of its name. */
+/** Renders a filter without secrets. A user may give the token itself in place of its name. */
 function describeFilter(filter: ClientFilter): string {
   return JSON.stringify(filter).replaceAll(/kvorum_[\w-]+/g, '(withheld)');
 }

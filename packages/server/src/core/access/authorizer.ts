@@ -139,7 +139,7 @@ export class Authorizer {
   }
 }
 
-/** The first few, quoted and cut, so that a refusal stays one short line. */
+/** Renders the first few prefixes, quoted and cut, so that a refusal stays one short line. */
 function showPrefixes(prefixes: readonly Uint8Array[]): string {
   const shown = prefixes.slice(0, SHOWN_PREFIXES_MAX).map((prefix) => {
     const text = tryDecode(() => decodeUtf8(prefix));

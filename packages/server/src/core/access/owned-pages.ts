@@ -42,7 +42,9 @@ function isOwned(prefixes: readonly Uint8Array[], command: Command): boolean {
   return command.type === 'part' || new PageOwners().add(command).areKnown;
 }
 
-/** Rule 1. An id without its braces would spread the attachments over groups that lack the record. */
+/**
+ * Whether the step names a valid owner (rule 1). An id without its braces would spread the attachments over groups that lack the record.
+ */
 function namesOwner(prefixes: readonly Uint8Array[], step: Command | TransactionOperation): boolean {
   const owner = step.type === 'put' ? step.value : 'next' in step ? step.next : undefined;
   if (owner === undefined || ('expiry' in step && step.expiry.type !== 'none')) return false;

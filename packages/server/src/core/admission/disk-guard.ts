@@ -57,7 +57,7 @@ export interface DiskGuardHost {
   send(to: NodeId, report: SpaceReport): void;
 }
 
-/** More than any writer can use up between two measurements. A node with this much to spare checks and reports nothing. */
+/** The spare space from which a node checks and reports nothing. No writer can use it up between two measurements. */
 const AMPLE_BYTES = 2 ** 30;
 /** Writes in flight may take this share of the reserve, so that the measured space does cross the reserve. */
 const OVERDRAFT_SHARE = 1 / 4;

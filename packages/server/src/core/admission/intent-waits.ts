@@ -43,7 +43,7 @@ type Seat = Pick<StageSeat, 'clock' | 'stateStorage'>;
 /** Hands the request to the replica. If it is blocked again, `waiter` gets that reply. */
 type Submit = (request: GroupRequest, waiter: Waiter) => void;
 
-/** Below `forwardRoundsMax`, so that a forwarded request is answered in time. */
+/** The most heartbeat rounds that a request waits: below `forwardRoundsMax`, so that a forwarded request is answered in time. */
 const WAIT_ROUNDS_MAX = 5;
 /** An intent or commit record is stale once it has lasted this many whole heartbeat rounds. */
 const STALE_ROUNDS = 2;

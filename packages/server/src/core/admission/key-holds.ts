@@ -46,7 +46,7 @@ export class KeyHolds {
     return (hold.endsAtMs = Math.min(nowMs + HOLD_MS, hold.startMs + HOLD_MS_MAX));
   }
 
-  /** A delete by prefix passes, since it changes a key only once. */
+  /** Whether the write names a held key. A delete by prefix passes, since it changes a key only once. */
   blocks(written: Locks): boolean {
     if (this.size === 0 || 'start' in written) return false;
     return [...this.#holds.values()].some(({ keys }) => written.exclusive.some((key) => keys.has(key)));

@@ -58,7 +58,7 @@ export class MemberBudgets {
     this.#memory = memory;
   }
 
-  /** Undefined for the metadata group, and before the replica's first heartbeat round. */
+  /** The limits for the group's entries; undefined for the metadata group, and before the replica's first heartbeat round. */
   limitsOf(group: GroupId): GroupLimits | undefined {
     return this.#limits[group];
   }
@@ -123,7 +123,7 @@ export class MemberBudgets {
   }
 }
 
-/** Only an entry evicts sessions, so the leader of an idle group proposes one that merely takes a revision. */
+/** Proposes an entry that merely takes a revision, if an idle group's sessions exceed the limit. Only an entry evicts sessions. */
 function proposeEviction(replica: GuardedReplica, bytesMax: number): void {
   const { group, serves, log, logState } = replica;
   if (serves && logState !== undefined && logState.sessionBytes > bytesMax && logState.index === log?.logLength)

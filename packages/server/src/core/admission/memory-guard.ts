@@ -38,7 +38,7 @@ const LARGE_SHARE = 1 / 2;
 const SMALL_SHARE = 2;
 /** Leases that take less than this in all groups together are not what has filled the memory. */
 const LEASE_BYTES_MIN = 4 * 1024 * 1024;
-/** Likewise for the kept replies of one group, as a share of `keptReplyBytesPerNodeMax`. */
+/** The fraction of `keptReplyBytesPerNodeMax` up to which a group's kept replies are not what has filled the memory. */
 const KEPT_REPLY_SHARE = 1 / 4;
 /** A token may always have this many leases, lock claims and leased keys in a group, whatever other tokens hold. */
 const FEW_LEASES = 64;
@@ -53,7 +53,7 @@ export class MemoryGuard {
     this.#host = host;
   }
 
-  /** Rules 1 and 4. */
+  /** The refusal of a request under rules 1 and 4; undefined if it is admitted. */
   refusalOf(replica: Pick<GuardedReplica, 'logState'>, request: GroupRequest): Refused | undefined {
     if (request.type !== 'execute' || request.group === METADATA_GROUP) return undefined;
     const { commands, group } = request;
@@ -74,14 +74,17 @@ export class MemoryGuard {
     return undefined;
   }
 
-  /** Rule 2. The group is woken when it may continue. */
+  /** Whether the group must wait under rule 2. It is woken when it may continue. */
   shouldWait(group: GroupId): boolean {
     if (group === METADATA_GROUP || !this.#exceeds(1)) return false;
     this.#waiting.add(group);
     return true;
   }
 
-  /** Rule 3. The group is woken when it may ask again. On a full disk no flush ends, and reads and deletes must continue. */
+  /**
+   * Whether the group may apply entries (rule 3). It is woken when it may ask again. On a full disk no flush ends, and reads and deletes
+   * must continue.
+   */
   mayApply(group: GroupId): boolean {
     if (group === METADATA_GROUP || this.#host.disk.isFull) return true;
     const isNext = this.#granted.delete(group) || this.#toApply.size === 0;
@@ -104,7 +107,7 @@ export class MemoryGuard {
     groups.clear();
   }
 
-  /** Rule 4. Undefined if the command is admitted. */
+  /** The remedy for a command that rule 4 refuses; undefined if it is admitted. */
   #remedyFor(cursor: CommandCursor, { logState }: Pick<GuardedReplica, 'logState'>, principal = 0): string | undefined {
     if (cursor.type === 'put' || cursor.type === 'add' || logState === undefined) return undefined;
     const { replicas, limits, memory } = this.#host;

@@ -19,7 +19,7 @@ interface Gap {
   readonly onBegin: (() => void) | undefined;
 }
 
-/** Enough for a retry: a pause, a read and a commit. */
+/** The time that a gap leaves for a retry: a pause, a read and a commit. */
 const RETRY_MS = 50;
 /** The longest gap of rule 2, which is the longest pause of a client's `transaction()`. */
 const LOSER_GAP_MS_MAX = 1000;
@@ -39,7 +39,7 @@ export class ReservationGaps {
     return this.#gaps.size;
   }
 
-  /** Rule 1. The gap lasts until every other group has had the time to begin its own. */
+  /** Opens a coordinator's gap (rule 1). It lasts until every other group has had the time to begin its own. */
   open(name: string, locks: NamedLocks, onBegin: () => void): void {
     this.#add(name, { locks, ms: RESERVATION_MS + RETRY_MS, endsAtMs: Infinity, onBegin });
   }
@@ -50,7 +50,7 @@ export class ReservationGaps {
     if (gap !== undefined && gap.endsAtMs < Infinity) gap.endsAtMs = Math.min(gap.endsAtMs, nowMs + RETRY_MS);
   }
 
-  /** Rule 2: a conditional write of the key must wait. */
+  /** Records that a conditional write of the key must wait (rule 2). */
   onLoss(session: number, key: string, nowMs: number): void {
     const name = `${session}/${key}`;
     const sinceMs = nowMs - (this.#losses.get(name) ?? -Infinity);
@@ -61,7 +61,7 @@ export class ReservationGaps {
     this.#add(name, { locks: { shared: [], exclusive: [key] }, ms, endsAtMs: Infinity, onBegin: undefined });
   }
 
-  /** The session has reserved the keys, or has written them without waiting. */
+  /** Forgets the session's losses of keys that it has reserved, or has written without waiting. */
   forgetLosses(session: number, keys: readonly string[], nowMs: number): void {
     if (this.#losses.size === 0) return;
     for (const name of keys.map((key) => `${session}/${key}`)) if (this.#losses.delete(name)) this.onUsed(name, nowMs);
@@ -95,7 +95,7 @@ export class ReservationGaps {
     else gap.onBegin?.();
   }
 
-  /** A coordinator that waits for the gap continues without it. */
+  /** Removes a gap. A coordinator that waits for the gap continues without it. */
   #remove(name: string): void {
     const gap = this.#gaps.get(name);
     this.#gaps.delete(name);

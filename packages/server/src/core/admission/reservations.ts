@@ -66,7 +66,7 @@ interface Write {
   readonly dueMs: number;
 }
 
-/** Well below the time after which a client or a forwarding node sends a request again. */
+/** How long the request of a queued reservation is held: well below the time after which a client or a forwarding node resends it. */
 const POLL_MS = 200;
 /** How long a queued reservation keeps its place. A transaction that starts over in one group needs those in the others when it returns. */
 const PLACE_MS = 30_000;
@@ -191,7 +191,7 @@ export class Reservations {
     if (reservation.state === 'queued') reservation.endsAtMs = nowMs + PLACE_MS;
   }
 
-  /** Rule 8. */
+  /** Prolongs the reservation of a large transaction, and adds keys to it (rule 8). */
   #prolong(name: string, added: readonly string[], waiter: Waiter): void {
     const { clock, settings } = this.#seat;
     const reservation = this.#reservations.get(name);
@@ -279,7 +279,9 @@ export class Reservations {
     for (const locks of write.locks) this.#awaited.add(locks);
   }
 
-  /** Rules 1 and 4. `earlier` has the keys of the gaps, and gets those of the reservations that stay queued. */
+  /**
+   * Activates queued reservations (rules 1 and 4). `earlier` has the keys of the gaps, and gets those of the reservations that stay queued.
+   */
   #activate(earlier: LockUnion, nowMs: number): void {
     for (const reservation of this.#reservations.values()) {
       const { state, poll, locks } = reservation;
@@ -341,7 +343,10 @@ export class Reservations {
   }
 }
 
-/** An active reservation keeps its request. After `waiting`, the client would renew its other groups, and wait for their writes again. */
+/**
+ * When the pending request is answered with `waiting`. An active reservation keeps its request. After `waiting`, the client would renew its
+ * other groups, and wait for their writes again.
+ */
 function pollEndOf({ state, poll }: Reservation): number {
   return state === 'queued' && poll !== undefined ? poll.endsAtMs : Infinity;
 }

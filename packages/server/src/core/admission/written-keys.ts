@@ -4,7 +4,7 @@ import { decodeCommands, isBasicType, unwrapped } from '@kvorum/common';
 import type { Locks, NamedLocks } from '../state/intents/lock-set.ts';
 import { keyLock, rangeLock } from '../state/intents/lock-set.ts';
 
-/** One element for each command. */
+/** The keys that the request writes, with one element for each command. */
 export function writtenBy(request: GroupRequest): Locks[] {
   return request.type === 'execute' ? commandsOf(request).map(writtenByCommand) : [];
 }
@@ -13,7 +13,7 @@ export function commandsOf({ commands }: ExecuteRequest): Command[] {
   return decodeCommands(commands).map(({ command }) => unwrapped(command) as Command);
 }
 
-/** The keys that are deleted with a lease are left out, because a lease ends only once. */
+/** The keys that the command writes. The keys that are deleted with a lease are left out, because a lease ends only once. */
 export function writtenByCommand(command: Command): Locks {
   if (command.type === 'delete-range') return rangeLock({ start: command.key, end: command.end }, true);
   if ('operations' in command && command.type !== 'part')

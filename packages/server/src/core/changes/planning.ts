@@ -11,7 +11,7 @@ import type { Computation } from '@kvorum/common/internal';
 import { computePlacement } from '@kvorum/common/internal';
 import type { Placement, Planner } from '../layout/moves.ts';
 
-/** This much work takes a few milliseconds. */
+/** The most planning work in one turn. It takes a few milliseconds. */
 const WORK_PER_TURN_MAX = 50_000;
 
 const UNFINISHED = new Error('the plan is not finished');

@@ -80,7 +80,10 @@ function abd(name: string, fastReads: boolean): ReplicationProtocol {
   });
 }
 
-/** `successor` says who may change a key again without a new promise. `recovery` says how a collision between them is resolved. */
+/**
+ * The Paxos register. `successor` says who may change a key again without a new promise. `recovery` says how a collision between them is
+ * resolved.
+ */
 function paxosRegister(name: string, successor: Successor, recovery?: Recovery): ReplicationProtocol {
   return registerProtocol<PaxosRegisterTypes>({
     name,

@@ -229,7 +229,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
     return { type: 'session', session, served: this.#served };
   }
 
-  /** The router admits only requests with a single command. */
+  /** Starts a command, or attaches a retry to it. The router admits only requests with a single command. */
   #execute(ticket: number, { session, floor, commands, principal }: ExecuteRequest, nowMs: number): void {
     const [{ sequence, command }] = decodeCommands(commands) as [NumberedCommand];
     const name = `${principal ?? 0}/${session}/${sequence}`;

@@ -57,7 +57,10 @@ function keepRolledBackMembers(layout: Layout): Layout {
   return markNodes(layout, undefined, ({ id, leaving }) => leaving === 'drained' && isMember(id));
 }
 
-/** A started move is futile if it copies to a leaving node, or if silent leaving nodes leave its target members without a quorum. */
+/**
+ * Cancels the futile moves. A started move is futile if it copies to a leaving node, or if silent leaving nodes leave its target members
+ * without a quorum.
+ */
 function cancelFutileMoves(layout: Layout, isSilent: IsDown): Layout {
   const leaving = leavingNodes(layout);
   const isFutile = (group: GroupLayout): boolean =>

@@ -33,9 +33,9 @@ const SURVEY_PAUSE_MS = 500;
 const IDLE_PAUSE_MS = 30_000;
 /** A node that advertises the name, and has no `--cluster-size`, forms a cluster alone once the name has led only to it for this long. */
 const SOLE_AFTER_MS = 10_000;
-/** A member redials a peer more often than this. */
+/** The silence after which a member no longer counts as calling. It redials more often than this. */
 const CALLER_SILENCE_MS = 5000;
-/** More than the addresses of the largest cluster, in both families. */
+/** The most addresses that are surveyed: more than the largest cluster has, in both families. */
 const ADDRESSES_MAX = 2 * NODES_MAX + 1;
 
 export class SeedName {
@@ -228,7 +228,10 @@ export class SeedName {
     this.#problem = this.#host.joiner.problem ?? `waiting for ${formatAddress(first)} to form the cluster`;
   }
 
-  /** Without `--cluster-size 1`, the same flags may be on several servers whose DNS records are still to come. */
+  /**
+   * Forms a cluster of one node, when that is due. Without `--cluster-size 1`, the same flags may be on several servers whose DNS records
+   * are still to come.
+   */
   #foundAlone(): void {
     const nowMs = this.#ports.clock.monotonicMs();
     this.#aloneSinceMs ??= nowMs;

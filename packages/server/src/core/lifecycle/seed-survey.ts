@@ -22,7 +22,7 @@ export interface SeedServer {
   readonly advertised: Address;
   readonly clusterId: string;
   readonly isMember: boolean;
-  /** Undefined unless the server is empty and waits behind a seed name. */
+  /** The server's view of the seed name; undefined unless it is empty and waits behind one. */
   readonly view: SeedView | undefined;
 }
 

@@ -114,7 +114,7 @@ export class Formation {
     return this.#roster.length < length;
   }
 
-  /** A seed's id is its position in the list. Any other node gets the lowest free id. */
+  /** Chooses a node's id. A seed's id is its position in the list. Any other node gets the lowest free id. */
   #nextId(address: Address): NodeId {
     const { seeds } = this.#options;
     if (seeds !== undefined) return 1 + seeds.findIndex((seed) => isSameAddress(seed, address));

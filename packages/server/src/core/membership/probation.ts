@@ -50,7 +50,10 @@ export class Probation {
     this.#countFailure(history, nowMs);
   }
 
-  /** This node may learn of the outage and of the new leader in either order. */
+  /**
+   * Counts an outage as a failure if it cost the node a leadership. This node may learn of the outage and of the new leader in either
+   * order.
+   */
   #countFailure(history: History, nowMs: number): void {
     const { isOutageCounted, replacedMs, unavailableMs } = history;
     if (isOutageCounted || Math.abs(replacedMs - unavailableMs) >= this.#timings.leaderWarmUpMs) return;

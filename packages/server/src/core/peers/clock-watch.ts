@@ -17,7 +17,7 @@ import type { PeerMessage, PeerMessageOf } from '../peer-protocol.ts';
 const PROBE_INTERVAL_MS = 10_000;
 /** An offset is no longer reported this long after its measurement. */
 const OFFSET_LIFETIME_MS = 3 * PROBE_INTERVAL_MS;
-/** Wall clocks are read in whole milliseconds. */
+/** The resolution at which wall clocks are read. */
 const RESOLUTION_MS = 1;
 
 interface ClockWatchHost {
@@ -46,7 +46,7 @@ export class ClockWatch {
     return this.#clock.monotonicMs() - measuredMs <= OFFSET_LIFETIME_MS ? offsetMs : undefined;
   }
 
-  /** Probes follow the replies to heartbeats, which every live peer sends in turn, so they need no timer. */
+  /** Asks for the peer's clock if that is due. Every live peer answers heartbeats, so this needs no timer. */
   onHeartbeat(peer: NodeId): void {
     const lastMs = this.#probes.get(peer)?.monotonicMs ?? -Infinity;
     if (this.#clock.monotonicMs() - lastMs < PROBE_INTERVAL_MS || !supports(this.#host.layout(), 'clockProbes')) return;

@@ -91,7 +91,7 @@ export class LateReplies {
     this.#lateMs.set(from, times);
   }
 
-  /** Rule 4. The result includes `erratic`. */
+  /** The doubtful peers of rule 4, including `erratic`. */
   doubtful(answers: ReadonlyMap<NodeId, unknown>, erratic: readonly NodeId[]): readonly NodeId[] {
     const repeated = [...this.#lateMs].flatMap(([peer, times]) => (times[0] === times.at(-1) ? [] : peer));
     return this.erratic(answers, [...erratic, ...repeated]);

@@ -19,9 +19,12 @@ const COUNTS_RECORD = 'peer-commits';
 const COUNTS_FORMAT = 2;
 const SECRET_RECORD = 'commits-secret';
 const SECRET_FORMAT = 1;
-/** No node commits this often between two frames. A larger jump indicates corruption or a foreign program. */
+/** The largest accepted jump of a commit count between two frames. More indicates corruption or a foreign program. */
 const LEAP_MAX = 2 ** 32;
-/** A lone digest takes several times as long as one of many, because its code has left the CPU cache. */
+/**
+ * The number of proofs that are computed together. A lone digest takes several times as long as one of many, because its code has left the
+ * CPU cache.
+ */
 const PROOFS_AT_ONCE = 64;
 
 const none: CommitCount = { count: 0, proof: 0 };

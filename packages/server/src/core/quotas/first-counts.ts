@@ -27,7 +27,7 @@ interface Count {
   readonly ranges: KeyRange[];
 }
 
-/** The attachments are read only for the owner records that count. */
+/** The prefixes of the hidden keys that a count reads. The attachments are read only for the owner records that count. */
 const HIDDEN_PREFIXES = [hiddenKinds.owner, hiddenKinds.named].map((kind) => mapKeyToBytes(kind));
 const RECORD_KEY_BYTES = hiddenKinds.owner.length + ATTACHMENT_ID_BYTES;
 
@@ -80,7 +80,7 @@ export class FirstCounts {
     this.#schedule(0);
   }
 
-  /** Undefined if the replica is closed, or is getting a replica snapshot. */
+  /** The replica's tables; undefined if it is closed, or is getting a replica snapshot. */
   #tablesOf(replica: GroupReplica) {
     const isCurrent = this.#host.replicas.get(replica.group) === replica && replica.logState?.isBeingReplaced === false;
     return isCurrent ? replica.logState.coordination : undefined;

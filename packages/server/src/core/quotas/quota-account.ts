@@ -31,7 +31,7 @@ export interface Survey {
   readonly flushed: Set<GroupId>;
 }
 
-/** The two waits name the kind of survey that they need. */
+/** A quota's decision on a write. The two waits name the kind of survey that they need. */
 export type Verdict = 'admit' | 'wait' | 'wait-for-exact' | 'blocked' | Refused;
 
 const MEASURES = ['bytes', 'keys'] as const;
@@ -40,7 +40,7 @@ const OVERSHOOT_SHARE = 1 / 10;
 const OVERSHOOT_MIN: Use = { bytes: 8 * 2 ** 20, keys: 10_000 };
 /** For this long a survey also refuses writes that arrive after its end, so that retries cause few flushes. */
 const REFUSES_FOR_MS = 500;
-/** Longer than an election takes. */
+/** How long incomplete surveys are discarded: longer than an election takes. */
 const DISCARDS_FOR_MS = 1000;
 
 /** The growth that was admitted in one group, or in all. */
@@ -79,7 +79,10 @@ export class QuotaAccount {
     return { ...this.quota, ...use, isEstimate: this.#survey === undefined || this.#incompleteSinceMs !== undefined };
   }
 
-  /** `prepared` is what the write's own intents add, which a survey since its arrival has found pending. */
+  /**
+   * Decides whether the growth fits the quota. `prepared` is what the write's own intents add, which a survey since its arrival has found
+   * pending.
+   */
   judge(group: GroupId, ballot: number, growth: Use, arrivedMs: number, prepared?: Use): Verdict {
     const survey = this.#survey;
     const { stored, pending, unflushed, assumed } = this.#found;
@@ -104,7 +107,10 @@ export class QuotaAccount {
     return verdict;
   }
 
-  /** `settle` must follow once the write is answered. Returns whether the group has spent half of its allowance. */
+  /**
+   * Counts an admitted write's growth. `settle` must follow once the write is answered. Returns whether the group has spent half of its
+   * allowance.
+   */
   charge(group: GroupId, growth: Use): boolean {
     this.#all.charge(growth);
     this.#ledgerOf(group).charge(growth);

@@ -44,9 +44,9 @@ interface Judgement {
   readonly growth: Growth<QuotaAccount>;
 }
 
-/** Shorter than a node waits for a request that it has forwarded. */
+/** The most heartbeat rounds that a write waits: fewer than a node waits for a request that it has forwarded. */
 const WAIT_ROUNDS_MAX = 8;
-/** Longer than a client pauses before a retry. */
+/** The heartbeat rounds for which an unused count of rule 5 is kept: longer than a client pauses before a retry. */
 const MOVE_IDLE_ROUNDS_MAX = 50;
 const UNCOUNTED = refusal(
   'busy',
@@ -108,7 +108,10 @@ export class QuotaGuard {
     for (const { request, waiter } of waiting) waiter.reply(notLeader(request.group, 0));
   }
 
-  /** Another survey follows at once only if it can tell more. Otherwise it waits for the next heartbeat round. */
+  /**
+   * Resumes the waiting writes after a survey. Another survey follows at once only if it can tell more. Otherwise it waits for the next
+   * heartbeat round.
+   */
   #onSurvey({ isExact, startMs }: Survey): void {
     const hasNewWrites = [...this.#waiting.values()].some(([first]) => (first as Write).arrivedMs > startMs);
     if (this.#resumeAll() || hasNewWrites || (!isExact && this.#wanted === 'wait-for-exact')) this.#survey();
@@ -169,7 +172,7 @@ export class QuotaGuard {
     this.#survey();
   }
 
-  /** Rule 1. Undefined while the write waits for the disk. */
+  /** Judges a write by rule 1. Returns undefined while it waits for the disk. */
   #judge(write: Write): Judgement | undefined {
     write.prefetcher ??= new Prefetcher(this.#host.stateStorage, () => {
       this.#resume(queueOf(write));
@@ -240,7 +243,7 @@ export class QuotaGuard {
     replica.submit(request, { reply });
   }
 
-  /** Rule 4. A sender without a token is a node, or a client of an open cluster. */
+  /** Whether the command belongs to an admin's restore (rule 4). A sender without a token is a node, or a client of an open cluster. */
   #isRestore(command: Command, { author }: ExecuteRequest, restoreVersion: Version | undefined): boolean {
     if (restoreVersion === undefined || (author !== undefined && !this.#host.isAdmin(author))) return false;
     if (command.type === 'cas-version') return command.expectedVersion === restoreVersion;
@@ -251,7 +254,10 @@ export class QuotaGuard {
   }
 }
 
-/** Rule 4. Such a write fails whatever is applied before it. Only an intent or a restore can still make an old version match. */
+/**
+ * Whether the write expects a past version (rule 4), and so fails whatever is applied before it. Only an intent or a restore can still make
+ * an old version match.
+ */
 function expectsPastVersion(outer: Command, tables: CoordinationView, revision: Version): boolean {
   const isPast = (key: Uint8Array, version: Version): boolean =>
     version > 0 &&
@@ -267,7 +273,7 @@ function expectsPastVersion(outer: Command, tables: CoordinationView, revision: 
   );
 }
 
-/** A node's own commands, other than a prepare, add nothing. */
+/** Whether the request is a node's own command other than a prepare. Those add nothing. */
 function isCleanup(request: ExecuteRequest): boolean {
   return request.session === 0 && soleCommand(request)?.type !== 'prepare';
 }

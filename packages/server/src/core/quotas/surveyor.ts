@@ -15,7 +15,7 @@ import type { Survey } from './quota-account.ts';
 import { QuotaAccount } from './quota-account.ts';
 import type { QuotaHost } from './quota-host.ts';
 
-/** In heartbeat rounds. With more partitions than that, an idle node asks one partition per round on average. */
+/** The fewest heartbeat rounds between idle surveys. With more partitions than that, a node asks one partition per round on average. */
 const INTERVAL_ROUNDS_MIN = 10;
 const TIMEOUT_ROUNDS = 20;
 /** The least time between two flushes of a group for the queries of clients. Their attempts time out after twice that. */
@@ -58,7 +58,7 @@ export class Surveyor {
     this.#inFlight = undefined;
   }
 
-  /** Does nothing while a survey is in flight. */
+  /** Starts a survey, unless one is in flight. */
   start(isExact: boolean): void {
     if (this.#inFlight !== undefined) return;
     const { clock } = this.#host;

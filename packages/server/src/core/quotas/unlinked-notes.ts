@@ -24,7 +24,7 @@ const KEPT_ROUNDS = 300;
 const IDS_PER_NOTE = 8;
 const NOTES_MAX = 4096;
 const NOTES_IN_FLIGHT_MAX = 64;
-/** A cluster may have no gateway. */
+/** The expiry of a note, since a cluster may have no gateway that deletes it. */
 const EXPIRY = { type: 'ttl', ttlMs: 300_000 } as const;
 
 export class UnlinkedNotes {
@@ -73,7 +73,7 @@ export class UnlinkedNotes {
   }
 }
 
-/** The tag routes the note to its group. */
+/** The key of a note, with a tag that routes it to its group. */
 function keyOf({ group, ids }: Note, layout: Layout): Uint8Array {
   for (let tag = 0; ; tag += 1) {
     const start = `${UNLINKED_NOTES}{${tag}}`;

@@ -34,7 +34,7 @@ export interface LogState extends AppliedState {
   readonly leaseBytes: number;
   /** Limits the tombstones of the entries that this replica proposes. */
   readonly expiryPacer: Pick<ExpiryPacer, 'bytesMax' | 'isInFlight'>;
-  /** Undefined if the group runs a custom state machine. */
+  /** The view of the built-in state machine; undefined if the group runs a custom one. */
   readonly coordination: CoordinationView | undefined;
   /** The payloads of the log entries that no completed flush covers. Unflushed values refer to them. @internal */
   unflushedEntries(): Uint8Array[];
@@ -111,7 +111,7 @@ export class AppliedView<T extends LogTypes> implements LogState {
     return this.#state.hasUnflushed;
   }
 
-  /** An entry stays in memory until a flush, even if it has changed nothing. */
+  /** The memory that a flush would free. An entry stays in memory until a flush, even if it has changed nothing. */
   get unflushedBytes(): number {
     return this.hasUnflushed ? Math.max(this.#state.machine.unflushedBytes, this.#state.unflushedLogBytes) : 0;
   }

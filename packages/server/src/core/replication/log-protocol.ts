@@ -78,7 +78,7 @@ export function refusalOfLog(
   return refusal('unavailable', `the leader of group ${group} cannot reach a quorum`);
 }
 
-/** The record names its protocol, so that a group never loads what another protocol wrote. */
+/** Encodes a hard state. The record names its protocol, so that a group never loads what another protocol wrote. */
 export function writeHardState<H>(protocol: HardStateFormat<H>, hardState: H): Uint8Array {
   return encodeAll((writer) => {
     writer.text(protocol.name).u8(protocol.format);

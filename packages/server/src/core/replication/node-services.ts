@@ -41,7 +41,7 @@ export interface NodeServices {
   readonly workBudget: Pick<WorkBudget, 'postpones' | 'charge' | 'costMs' | 'onRequest' | 'isIdle'>;
 }
 
-/** For a replica outside a node: it has no limits, no history and no watches, and applies entries at once. */
+/** The services of a replica outside a node: it has no limits, no history and no watches, and applies entries at once. */
 export const noServices: NodeServices = {
   changes: unwatched,
   isObserved: () => true,

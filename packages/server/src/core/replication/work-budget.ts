@@ -32,7 +32,7 @@ export class WorkBudget {
   #spentShare = 0;
   #costMs = COST.msAtFirst;
   #isResting = false;
-  /** Undefined after a request, until `isIdle` reads the clock. */
+  /** The time of the last request; undefined from that request until `isIdle` reads the clock. */
   #requestMs: number | undefined;
 
   constructor(clock: Pick<Clock, 'setTimer' | 'monotonicMs'>, limits: Limits, wake: (group: GroupId) => void) {

@@ -9,7 +9,7 @@ import type { ExecuteRequest, GroupId } from '@kvorum/common';
 import type { Holder } from '@kvorum/common/internal';
 import { Shares } from '@kvorum/common/internal';
 
-/** A refused client retries well within this time. */
+/** How long a refusal is remembered. A refused client retries well within this time. */
 const MEMORY_MS = 1000;
 
 interface BusyGroup {

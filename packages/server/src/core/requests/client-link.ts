@@ -58,7 +58,7 @@ export class ClientLink {
   unanswered = 0;
   /** The size of their commands. */
   pendingBytes = 0;
-  /** Request ids must increase on a connection. One that does not is a duplicate, and must not be served again. */
+  /** The highest request id so far. A request that does not exceed it is a duplicate, and must not be served again. */
   lastRequestId = -1;
   /** The open streams, by request id. */
   readonly streams = new Map<number, Stream>();

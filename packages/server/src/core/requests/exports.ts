@@ -220,7 +220,7 @@ export class Exports {
     return this.#open.has(one);
   }
 
-  /** A read that finds only tombstones sends an empty page, so that the client does not time out. */
+  /** Reads and sends the next page. A read that finds only tombstones sends an empty page, so that the client does not time out. */
   #sendPage(one: Export, prefetcher: Prefetcher): void {
     const { responder, view, served } = one;
     if (!this.#isWanted(one)) return;

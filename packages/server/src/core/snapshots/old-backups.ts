@@ -11,7 +11,10 @@ import { isHidden, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import type { Waiter } from '../replication/group-replica.ts';
 import type { SnapshotRead } from './snapshot-host.ts';
 
-/** Only a backup begins with a full page of values: a scan first asks for 100 keys at most, and a count for no values. */
+/**
+ * Whether the query is the first of a backup. Only a backup begins with a full page of values: a scan first asks for 100 keys at most, and
+ * a count for no values.
+ */
 export function beginsBackup(query: SnapshotRead['query']): boolean {
   return isToEnd(query) && query.key.length === 0 && query.detail === 'values' && query.keysMax === PAGE_KEYS_MAX;
 }

@@ -41,7 +41,7 @@ interface Pin {
 }
 
 const IDLE_ROUNDS_MAX = 10 * RENEWAL_ROUNDS;
-/** A pin that adds less is never refused for memory, so a retry can succeed once the groups have flushed. */
+/** The size up to which a pin is never refused for memory, so that a retry can succeed once the groups have flushed. */
 const SMALL_PIN_BYTES = 128 * 1024;
 
 export class Pins {
@@ -209,7 +209,7 @@ export class Pins {
   }
 }
 
-/** Both the changes and the buffers include the unflushed values, so the larger of the two counts. */
+/** The memory that the pins hold. Both the changes and the buffers include the unflushed values, so the larger of the two counts. */
 function bytesOf(pins: Iterable<Pin>): number {
   const views = [...pins].flatMap(({ parts }) => [...parts.values()]).flatMap(({ view }) => view ?? []);
   const buffers = [...new Set(views.flatMap((view) => view.buffers))];

@@ -6,7 +6,7 @@ import { AUTHOR_BYTES_MAX } from '@kvorum/common/internal';
 /** `principal` is the authenticated sender, who must own the session. It is absent for an anonymous client, and needs cluster version 2. */
 export type LoggedCommand =
   | { readonly type: 'open-session'; readonly principal?: number }
-  /** Session 0 is the node's own. Its commands are idempotent, and are not deduplicated. */
+  /** The commands of a session. Session 0 is the node's own. Its commands are idempotent, and are not deduplicated. */
   | {
       readonly type: 'execute';
       readonly session: number;
@@ -38,7 +38,7 @@ export interface EntryHeader {
   readonly shares: number;
   /** The disk space that the fullest member can spare for history; undefined if all have ample space. */
   readonly spareBytes: number | undefined;
-  /** Present from cluster version 4. The history stores neither this field nor the later ones. */
+  /** The cluster version, from 4 on. The history stores neither this field nor the later ones. */
   readonly clusterVersion?: number | undefined;
   /** The group's share of memory for kept replies, at its smallest host. It needs `clusterVersion`. */
   readonly keptReplyBytesMax?: number | undefined;
@@ -56,7 +56,7 @@ export interface Batch extends Elapsed {
   readonly tombstoneBytesMax?: number | undefined;
   /** Lowers the number of keys, and of idempotency results, that the entry expires. It comes next, and needs cluster version 3. @internal */
   readonly expiredKeysMax?: number | undefined;
-  /** It comes last, and needs cluster version 3. @internal */
+  /** The entry's header. It is encoded last, and needs cluster version 3. @internal */
   readonly header?: EntryHeader | undefined;
 }
 
@@ -70,7 +70,7 @@ const kinds = [
   'execute-as',
   'execute-by',
 ] as const;
-/** Longer than any cluster lives, and small enough to keep the sum of all entries a safe integer. */
+/** The cap on an entry's elapsed time: longer than any cluster lives, and small enough to keep the sum of all entries a safe integer. */
 const ELAPSED_MS_MAX = 2 ** 42;
 /** The cap on `after`, whatever a node forwards. It leaves more revisions above it than a group can need. */
 const AFTER_MAX = 2 ** 52;
@@ -80,9 +80,9 @@ const COMMANDS_MAX = 2 ** 31;
 const NO_TOMBSTONE_LIMIT = 2 ** 34;
 /** Likewise for an absent `expiredKeysMax` before a header. */
 const NO_EXPIRY_LIMIT = 2 ** 14 - 1;
-/** Likewise for an absent `keptReplyBytesMax` before `isBusy`. */
+/** Stands for an absent `keptReplyBytesMax` before `isBusy`. */
 const NO_REPLY_LIMIT = 2 ** 34;
-/** Likewise for the span of an absent `deferred` before `sessionBytesMax`. */
+/** Stands for the span of an absent `deferred` before `sessionBytesMax`. */
 const NO_SPAN = Number.MAX_SAFE_INTEGER;
 /** The largest size of a span's deferred values. It exceeds every budget of the history. @internal */
 export const DEFERRED_BYTES_MAX = 2 ** 46;
@@ -152,7 +152,9 @@ export function loggedCount(logged: LoggedCommand): number {
   return logged.type === 'execute' ? logged.commands.length : 1;
 }
 
-/** `revision` is one that the group has reached. An `after` at or below it has no effect, and is omitted. */
+/**
+ * Encodes the payload of an entry. `revision` is one that the group has reached. An `after` at or below it has no effect, and is omitted.
+ */
 export function encodeBatch(
   { elapsedMs, outageMs, commands, tombstoneBytesMax, expiredKeysMax, header }: Batch,
   revision: Version = 0,

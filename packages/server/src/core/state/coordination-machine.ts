@@ -50,7 +50,7 @@ import { UsageTable } from './usage/usage-table.ts';
 
 /** A longer command may name many keys. */
 const SHORT_COMMAND_BYTES = 512;
-/** Only a large transaction writes more. */
+/** The size above which a command counts as large. Only a large transaction writes more. */
 const LARGE_COMMAND_BYTES = 1.5 * 1024 * 1024;
 
 export interface MachineOptions {
@@ -145,7 +145,7 @@ export class CoordinationMachine implements StateMachine {
     this.#tables = this.#load();
   }
 
-  /** Only for the files of state/. */
+  /** The machine's tables, only for the files of state/. */
   get tables(): Tables {
     return this.#tables;
   }

@@ -2,14 +2,14 @@
 import type { CommandResult } from '@kvorum/common';
 import { valueBytesOf } from '@kvorum/common/internal';
 
-/** No key has this version. It is stored, and never sent. */
+/** Stands for a reply that a purge has erased. No key has this version. It is stored, and never sent. */
 export const ERASED_REPLY = { type: 'mismatch', version: Number.MAX_SAFE_INTEGER, value: undefined } as const;
 
 export function isErased({ type, version }: CommandResult): boolean {
   return type === ERASED_REPLY.type && version === ERASED_REPLY.version;
 }
 
-/** The sum of a counter is a value too. */
+/** Whether the result contains stored values. The sum of a counter is a value too. */
 export function holdsValues(result: CommandResult): boolean {
   if (result.type === 'added') return true;
   if (result.type === 'failed') return result.breach !== undefined;

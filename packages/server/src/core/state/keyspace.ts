@@ -228,7 +228,7 @@ export class Keyspace implements Records {
     else if (cause === 'delete' || cause === 'expired') this.changes[cause](key, version);
   }
 
-  /** Must precede the change. Returns whether the previous value is deferred, so that the keys' table must keep it. */
+  /** Records a change before it is made. Returns whether the previous value is deferred, so that the keys' table must keep it. */
   #record(
     kind: number,
     revision: Version,
@@ -247,7 +247,10 @@ export class Keyspace implements Records {
     return history.add(kind, revision, key, keyStart, keyEnd, value, valueStart, valueEnd, lifetime, previous);
   }
 
-  /** The rule before cluster version 5. The removal of a leased key keeps no previous value, so that the end of a lease reads nothing. */
+  /**
+   * Reads the previous value, by the rule before cluster version 5. The removal of a leased key keeps none, so that the end of a lease
+   * reads nothing.
+   */
   #readPrevious(
     kind: number,
     key: Uint8Array,

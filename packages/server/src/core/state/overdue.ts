@@ -57,12 +57,12 @@ export class OverdueTable implements Table {
     return hasLeases || this.#timers.peekDue({ logMs, expiredKeysMax: 1 }).length > 0;
   }
 
-  /** Called first for every entry. */
+  /** Adopts the time of an entry, before its commands. */
   begin({ header, logMs, leaseMs }: ApplyContext): void {
     if (this.isInForce || header?.clusterVersion !== undefined) this.#time.set({ logMs, leaseMs });
   }
 
-  /** Valid until the state changes. Undefined if the caller need not look at deadlines. */
+  /** A view of what is overdue, valid until the state changes; undefined if the caller need not look at deadlines. */
   view(query?: QueryTime): Overdue | undefined {
     if (!this.mayExist && !this.mayExistAt(query?.horizon)) return undefined;
     return new Overdue(this.#time.value as LogTime, this.#leases, this.#intents, query);

@@ -110,7 +110,7 @@ export class PurgeTable implements Table {
     return this.#record.value.logMs;
   }
 
-  /** Without a range, the purge covers all keys and so replaces the open ones. With a range, the table must not be full. */
+  /** Opens a purge. Without a range, the purge covers all keys and so replaces the open ones. With a range, the table must not be full. */
   add(range: KeyRange | undefined, revision: Version, { logMs }: ApplyContext): Purge {
     const { history, results } = this.#swept;
     const purge = purgeOf(range ?? { start: new Uint8Array(), end: undefined }, revision, results.end);
@@ -133,7 +133,7 @@ export class PurgeTable implements Table {
     this.#swept.results.resultsToSweep(result);
   }
 
-  /** Called before the commands of every entry. */
+  /** Advances the open purges, before the commands of every entry. */
   step(context: ApplyContext): void {
     if (!this.#isStepDue(context)) return;
     const { history, results } = this.#swept;
@@ -153,7 +153,7 @@ export class PurgeTable implements Table {
     return this.isSweeping && logMs - this.logMs >= STEP_MS && !this.#awaitsIntents;
   }
 
-  /** An intent from before the purge holds values, which are past ones if it aborts. */
+  /** Whether an intent from before the purge is open. Its values are past ones if it aborts. */
   get #awaitsIntents(): boolean {
     const [oldest] = this.#swept.intents.all;
     return oldest !== undefined && oldest.revision < this.latest;

@@ -49,7 +49,7 @@ export type Admission =
   | { readonly type: 'beyond-window' };
 
 const execute: Admission = { type: 'execute' };
-/** Like an eviction, the loss of its reply leaves a retry with an unknown outcome. */
+/** The verdict on a retry whose reply was erased. Like an eviction, the loss of its reply leaves a retry with an unknown outcome. */
 const erased: Admission = { type: 'expired' };
 
 /** A repeated reply is decoded and encoded again. At this weight, those of one entry also fit into a frame. */
@@ -305,7 +305,9 @@ export class Sessions implements Table {
       this.#evictOne(this.#leastRecentlyUsed() as Session);
   }
 
-  /** The session in use stays, so that its client can retry however small the share is. */
+  /**
+   * Evicts large sessions, least recently used first. The session in use stays, so that its client can retry however small the share is.
+   */
   #evictLarge(shareBytes: number, inUse: Session): void {
     const large = [...this.#byId.values()].filter((session) => session !== inUse && isLarge(session));
     for (const session of large.sort((a, b) => a.use - b.use))

@@ -11,7 +11,7 @@ import type { StoredLog } from './storage-ports.ts';
 import { CorruptRecord } from './storage-ports.ts';
 
 const HEAD_FORMAT = 1;
-/** Format 1 had no commands with an `after` revision from other groups. */
+/** The format of stored entries. Format 1 had no commands with an `after` revision from other groups. */
 const ENTRIES_FORMAT = 2;
 const ENTRIES_FORMAT_OLDEST = 1;
 

@@ -2,7 +2,7 @@ import { compareKey } from './key-order.ts';
 
 export interface StateRecord {
   readonly key: Uint8Array;
-  /** Undefined if the key was removed. */
+  /** The value; undefined if the key was removed. */
   readonly value: Uint8Array | undefined;
 }
 
@@ -58,7 +58,10 @@ export function spansOf(records: Iterable<StateRecord>): Iterable<RecordSpan> {
   };
 }
 
-/** A lookup is answered as `lookUpIn` does. A read is repeated until it is not cold. A write is on disk before the next step. @internal */
+/**
+ * A storage operation that a flush asks for. A lookup is answered as `lookUpIn` does. A read is repeated until it is not cold. A write is
+ * on disk before the next step. @internal
+ */
 export type FlushStep =
   | { readonly type: 'look-up'; readonly keys: Uint8Array }
   | { readonly type: 'read'; readonly read: () => void }
@@ -69,7 +72,10 @@ export type FlushSteps<Result = void> = Generator<FlushStep, Result, Uint8Array 
 
 /** The changes that a flush writes, as of its start. Call `flushed` once they are on disk. */
 export interface Flush {
-  /** These run to their end before `records` is read. Without that, the history lacks the values that the flush overwrites. @internal */
+  /**
+   * The steps that run to their end before `records` is read. Without that, the history lacks the values that the flush overwrites.
+   * @internal
+   */
   readonly steps?: FlushSteps | undefined;
   /** Whether a replica snapshot is replacing, or has replaced, the state. The flush must then not be written. @internal */
   isVoid?(): boolean;

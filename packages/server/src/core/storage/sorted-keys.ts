@@ -1,7 +1,7 @@
 /** Sorts many keys that lie in one buffer, by a radix sort from their first byte on. Stateless. */
 import { compareKey } from './key-order.ts';
 
-/** Key `place` lies between `bounds[place * stride]` and the next element. */
+/** Keys in one buffer. Key `place` lies between `bounds[place * stride]` and the next element. */
 export interface PackedKeys {
   readonly bytes: Uint8Array;
   readonly bounds: Int32Array;
@@ -12,7 +12,7 @@ export interface PackedKeys {
 const FEW = 6;
 /** The most of a common prefix that one pass skips. It bounds the bytes that are compared in vain. */
 const SKIPPED_BYTES_MAX = 32;
-/** A digit is a byte plus one, or 0 at the end of a key. */
+/** The radix of the sort. A digit is a byte plus one, or 0 at the end of a key. */
 const DIGITS = 257;
 
 /** Returns the places from `from` up to `to` in the order of their keys. */
@@ -84,7 +84,7 @@ function sortByInsertion(keys: PackedKeys, places: Int32Array, start: number, en
   }
 }
 
-/** Negative if the key at place `a` comes first. The keys share their first `known` bytes. */
+/** Compares two keys. Negative if the key at place `a` comes first. The keys share their first `known` bytes. */
 export function comparePlaces({ bytes, bounds, stride }: PackedKeys, a: number, b: number, known = 0): number {
   return compareKey(
     bytes,

@@ -55,7 +55,7 @@ export interface ReplicatedLogStorage {
   readonly commitCount: number;
   /** Whether a write is waiting for disk space, so that other nodes should lead. */
   readonly isFull: boolean;
-  /** Undefined for a group that was never written. Throws {@link CorruptRecord} rather than return corrupt data. */
+  /** Reads a group's log; undefined if it was never written. Throws {@link CorruptRecord} rather than return corrupt data. */
   readLog(group: GroupId): StoredLog | undefined;
   /** The records of a group whose protocol keeps some, in key order. Throws {@link CorruptRecord}, too. */
   readRecords(group: GroupId): readonly StateRecord[];

@@ -68,7 +68,7 @@ export interface Vote {
   readonly timeMs: number | undefined;
 }
 
-/** An ordered attempt fails only at a reservation, or if the watermark or an expiry overtakes it. */
+/** The most attempts at a transaction. An ordered attempt fails only at a reservation, or if the watermark or an expiry overtakes it. */
 const ATTEMPTS_MAX = 3;
 
 export class Coordination {
@@ -238,7 +238,7 @@ export class Coordination {
     else this.attempt();
   }
 
-  /** Rule 2. The rejection goes through the log, so that no earlier request of this transaction can commit after it. */
+  /** Rejects the transaction (rule 2). The rejection goes through the log, so that no earlier request of it can commit afterwards. */
   #yield(): void {
     const nothing = { checks: [], operations: [] };
     const others: Verdict = { type: 'verdict', outcome: { type: 'rejected', failed: [] }, intents: [] };
@@ -249,7 +249,7 @@ export class Coordination {
     });
   }
 
-  /** Rule 2. Whatever the groups answer, the attempt follows. */
+  /** Asks the groups for gaps (rule 2). Whatever they answer, the attempt follows. */
   #awaitGaps(): void {
     const { request } = this.#transaction;
     const reservation = this.#reservation;

@@ -96,8 +96,8 @@ export class LargeCoordination {
   }
 
   /**
-   * Rule 1. The base is above that of all earlier parts, so resolving those does not abort this transaction. A new leader may not have applied
-   * the last base yet, so it asks for the latest revision first.
+   * Takes the transaction's base. Rule 1. The base is above that of all earlier parts, so resolving those does not abort this transaction.
+   * A new leader may not have applied the last base yet, so it asks for the latest revision first.
    */
   #begin(atLeast = 0): void {
     const reply = (answer: GroupReply): void => {

@@ -60,7 +60,7 @@ export class LargeQueue {
   }
 }
 
-/** A quorum confirms the leader first, so that no client waits at one that is deposed. */
+/** Replies with the transaction's state. A quorum confirms the leader first, so that no client waits at one that is deposed. */
 function replyState(home: GroupReplica, state: Reserved['state'], waiter: Waiter): void {
   const results = [{ type: 'reserved', state }] as const;
   home.submit(

@@ -36,7 +36,10 @@ export class RingBudget {
     this.#gauge.set(this.#bytes);
   }
 
-  /** Max-min fairness: what a small ring leaves of its share goes to the larger ones. A ring with prepared events goes first. */
+  /**
+   * Divides the budget among the rings. Max-min fairness: what a small ring leaves of its share goes to the larger ones. A ring with
+   * prepared events goes first.
+   */
   #share(bytes: number): void {
     const rankOf = (ring: ChangeRing): number => (ring.hasPreparedEvents ? -1 : ring.bytes);
     const rings = [...this.#charged.keys()].sort((a, b) => rankOf(a) - rankOf(b));

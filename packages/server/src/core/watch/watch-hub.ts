@@ -206,7 +206,10 @@ export class WatchHub implements WatchOwner {
     return isLeaseFeed(target) ? this.#leaseWatchesByLink : this.#watchesByLink;
   }
 
-  /** On a full node, the largest holder loses its oldest watches to a client that is below its share. */
+  /**
+   * Returns the refusal of a watch, if any. On a full node, the largest holder loses its oldest watches to a client that is below its
+   * share.
+   */
   #admit(request: WatchRequest, responder: Responder, link: WatchLink): Refused | undefined {
     const { watchesPerConnectionMax } = this.#host.settings.limits;
     if (responder.credit === 0) return refusal('bad-request', 'a watch is a stream and needs initial credit');

@@ -62,7 +62,7 @@ export class BlockWriter {
     return this.#writer.length - this.#start;
   }
 
-  /** Records must be added in key order. `prefix` is prepended to the key. */
+  /** Appends a record. Records must be added in key order. `prefix` is prepended to the key. */
   add(record: RecordSpan, prefix?: Uint8Array): void {
     this.#starts.push(this.bytes);
     writeRecord(this.#writer, record, prefix);

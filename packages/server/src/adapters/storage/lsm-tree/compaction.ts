@@ -37,7 +37,7 @@ export function tablesToMerge(sizes: readonly number[]): number {
 
 /** A cursor that reads a table from its beginning to its end. */
 class Source {
-  /** 0 for the newest table. */
+  /** The table's rank by age; 0 for the newest. */
   readonly age: number;
   readonly #blocks: Iterator<IndexedBlock, undefined>;
   readonly #onRead: (bytes: number) => void;

@@ -19,7 +19,10 @@ export interface Garbage {
 /** On a volume that is filling up, a compaction leaves a file alone that has a smaller share of garbage. */
 export const GARBAGE_SHARE_MIN = 1 / 128;
 
-/** The samples are divided among the tables by size. The standard error of the garbage share is then at most 4.5 percentage points. */
+/**
+ * The number of samples per estimate. The samples are divided among the tables by size. The standard error of the garbage share is then at
+ * most 4.5 percentage points.
+ */
 const SAMPLES = 128;
 /** A small table may hold all the tombstones. */
 const SAMPLES_PER_TABLE_MIN = 8;

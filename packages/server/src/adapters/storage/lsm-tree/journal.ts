@@ -186,7 +186,7 @@ function writeRecords(writer: Writer, records: Block): void {
   }
 }
 
-/** The keys and values are views of the reader's bytes. */
+/** Decodes records. The keys and values are views of the reader's bytes. */
 function readRecords(reader: Reader): StateRecord[] {
   const { remaining } = reader;
   return reader.list(remaining, () => {

@@ -561,7 +561,10 @@ export class LsmTree {
     }
   }
 
-  /** After a failure it is unknown which journal the next start will read, so every later write fails too. */
+  /**
+   * Runs a write of the journal after the earlier ones. After a failure it is unknown which journal the next start will read, so every
+   * later write fails too.
+   */
   #writeJournal(write: () => Promise<unknown>): Promise<void> {
     return this.#journalWrites.run(async () => {
       if (this.#journalFailure !== undefined) throw this.#journalFailure;

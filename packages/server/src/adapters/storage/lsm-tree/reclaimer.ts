@@ -20,9 +20,9 @@ const IDLE_BYTES_MAX = MIB / 4;
 const WHEN_IDLE = { share: 1 / 5, bytes: 4 * MIB };
 const WHEN_BUSY = { share: 2 / 3, bytes: 256 * MIB };
 /**
- * Value files that are almost all garbage, like those of a trimmed history, are cheap to drop. So under write load a sweep drops them
- * once both the garbage and the writes since the last compaction reach all of these: a share of the tree, a size, and a multiple of
- * the tables, which the sweep must rewrite.
+ * The thresholds of a sweep. Value files that are almost all garbage, like those of a trimmed history, are cheap to drop. So under write
+ * load a sweep drops them once both the garbage and the writes since the last compaction reach all of these: a share of the tree, a size,
+ * and a multiple of the tables, which the sweep must rewrite.
  */
 const SWEEP = { share: 1 / 16, bytes: 32 * MIB, timesTables: 4, toleratedShare: 7 / 8 };
 /** A compaction leaves a value file alone if its share of garbage is at most this fraction of the `WHEN_IDLE` or `WHEN_BUSY` share. */
@@ -30,7 +30,7 @@ const TOLERATED_OF_THRESHOLD = 3 / 4;
 /** Tombstones are small but slow scans down. From this number on, each justifies rewriting `BYTES_PER_TOMBSTONE` of an idle tree. */
 const TOMBSTONES_MIN = 256;
 const BYTES_PER_TOMBSTONE = 4096;
-/** An attempt that fills the disk delays commits, so the next one waits for this many intervals. */
+/** The intervals to wait after an attempt that filled the disk, because such an attempt delays commits. */
 const INTERVALS_AFTER_NO_ROOM = 12;
 /** Below the reserve, garbage of this share of the reserve is worth a compaction. */
 const RESERVE_SHARE_MIN = 1 / 16;

@@ -44,7 +44,7 @@ export function merged(
   onShadowed?: (record: RecordSpan) => void,
 ): IterableIterator<RecordSpan> {
   const iterators = sources.map((source) => source[Symbol.iterator]());
-  /** A head is undefined if the source's record was consumed, and its next one is not read yet. */
+  /** The next record of each source; undefined if the last was consumed and the next is not read yet. */
   const heads = iterators.map((): IteratorResult<RecordSpan> | undefined => undefined);
   const advance = (place: number): unknown => (heads[place] = (iterators[place] as Iterator<RecordSpan>).next());
   const direction = reverse ? -1 : 1;

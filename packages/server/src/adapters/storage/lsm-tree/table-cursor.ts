@@ -24,7 +24,7 @@ export class TableCursor {
   #filterEnd = 0;
   #block: Block | undefined;
   #memory = new Uint8Array(0);
-  /** Undefined in the last block. */
+  /** The index entry of the next block; undefined in the last block. */
   #next: RecordSpan | undefined;
 
   constructor(index: TableIndex, read: ReadBlock) {
@@ -33,7 +33,7 @@ export class TableCursor {
     this.#next = index.length === 0 ? undefined : index.pageOf(0).show(0, new RecordSpan());
   }
 
-  /** The result is valid until the next call. `hash` is the `fnv1a` of the key. */
+  /** Looks up a key. The result is valid until the next call. `hash` is the `fnv1a` of the key. */
   find(key: Uint8Array, hash: number): Found {
     if (this.#isPast(key)) {
       this.#moveTo(this.#place + 1);

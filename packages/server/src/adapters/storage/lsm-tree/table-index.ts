@@ -25,7 +25,7 @@ export interface IndexDirectory {
   readonly length: number;
   /** The first key of each page, encoded as a block. */
   readonly firstKeys: Uint8Array;
-  /** Each of these arrays has one more element than there are pages. */
+  /** The start of each page. Each of these arrays has one more element than there are pages. */
   readonly starts: Uint32Array;
   readonly entryChecksums: Uint32Array;
   readonly offsetChecksums: Uint32Array;

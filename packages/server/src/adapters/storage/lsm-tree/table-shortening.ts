@@ -10,7 +10,7 @@ import type { TableSummary } from './table-format.ts';
 import { fileBytesOf, tableName } from './table-format.ts';
 import { copyTail, trimTable, writeIndexAt } from './table-tail.ts';
 
-/** Each part becomes a table, so a table is split into at most this many parts. */
+/** The most parts into which a table is split. Each becomes a table. */
 const PARTS_MAX = 256;
 
 /** Skips a table in whose sample it finds little garbage, unless it `isThorough`. May reject with NoRoom. */

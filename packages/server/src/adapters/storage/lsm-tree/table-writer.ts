@@ -58,7 +58,7 @@ export class TableWriter {
     return this.#part.length >= PART_BYTES;
   }
 
-  /** Records must be added in key order, without duplicates. */
+  /** Appends a record. Records must be added in key order, without duplicates. */
   add(record: RecordSpan): void {
     this.#firstKey ??= copyBytes(record.key);
     this.#hasRemoved ||= record.isRemoved;
@@ -93,7 +93,7 @@ export class TableWriter {
     await this.#index.spill();
   }
 
-  /** The whole table is on disk when this resolves. */
+  /** Completes the table. It is on disk when this resolves. */
   async finish(): Promise<TableSummary> {
     await this.writePart();
     const indexAt = this.#partAt;

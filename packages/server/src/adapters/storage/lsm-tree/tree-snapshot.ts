@@ -19,7 +19,7 @@ type Budget = Parameters<StateSnapshot['next']>[1];
 interface Taken {
   readonly record: { readonly key: Uint8Array; value: Uint8Array | undefined };
   readonly bytes: number;
-  /** Defined until the value has been read. */
+  /** The location of the value, until it has been read. */
   reference: ValueReference | undefined;
 }
 

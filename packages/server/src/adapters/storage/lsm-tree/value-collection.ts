@@ -21,7 +21,7 @@ import type { ValueWriter } from './value-writer.ts';
 /** Each file takes a descriptor. With this many files, a collection merges all but the `VALUE_FILES_KEPT` largest. */
 export const VALUE_FILES_MAX = 32;
 const VALUE_FILES_KEPT = 24;
-/** Each step reads all tables, so a file is moved in at most this many steps. */
+/** The most steps in which a file is moved. Each step reads all tables. */
 const STEPS_MAX = 256;
 /** The rest of the space of a step is for its table. */
 const VALUE_SHARE_OF_STEP = 3 / 4;

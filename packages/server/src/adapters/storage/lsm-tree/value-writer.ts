@@ -36,13 +36,13 @@ export async function writeRecords(
   await values.sync();
 }
 
-/** Its methods reject with NoRoom if the disk is full. */
+/** Writes a value file. Its methods reject with NoRoom if the disk is full. */
 export class ValueWriter {
   readonly #files: StorageFiles;
   readonly #takeNumber: () => number;
   /** The file's number; 0 until the first value is added. */
   #number = 0;
-  /** The file is created when the first part is written. */
+  /** The file, which is created when the first part is written. */
   #file: FreshFile | undefined;
   readonly #part = new Writer();
   /** Where the part begins in the file. */
@@ -86,7 +86,7 @@ export class ValueWriter {
     if (this.#partAt - this.#syncedTo >= SYNC_BYTES) await this.sync();
   }
 
-  /** All values are on disk when this resolves. The file's directory entry is synced together with that of the table. */
+  /** Syncs the file. All values are on disk when this resolves. The file's directory entry is synced together with that of the table. */
   async sync(): Promise<void> {
     await this.writePart();
     if (this.#syncedTo === this.#partAt) return;

@@ -11,7 +11,7 @@ import { errorToSend, receivedError } from './sent-error.ts';
 type Calls<Side> = Record<keyof Side, (...args: never[]) => unknown>;
 
 type Message =
-  /** A call without an id gets no reply. */
+  /** A call of a method. Without an id it gets no reply. */
   | { readonly type: 'call'; readonly id?: number; readonly name: PropertyKey; readonly args: readonly unknown[] }
   | { readonly type: 'result'; readonly id: number; readonly result: unknown }
   | { readonly type: 'error'; readonly id: number; readonly error: SentError };

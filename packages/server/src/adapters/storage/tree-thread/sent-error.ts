@@ -3,7 +3,7 @@ import { CorruptRecord } from '../../../core/index.ts';
 import { NoRoom } from '../disk-room.ts';
 
 export interface SentError {
-  /** Also holds the error's enumerable properties, such as `code` and `syscall`. */
+  /** The error's standard fields and its enumerable properties, such as `code` and `syscall`. */
   readonly fields: Pick<Error, 'name' | 'message' | 'stack'>;
   readonly cause: SentError | undefined;
 }

@@ -9,9 +9,9 @@ import { copyBytes, Writer } from '@kvorum/common';
 import { RecordSpan } from '../../../core/index.ts';
 import { Block, BlockWriter, storedBytes } from '../lsm-tree/block.ts';
 
-/** Large enough for a typical flush. The system allocates only the pages that are used. */
+/** The size of the buffer that both threads use, enough for a typical flush. The system allocates only the pages that are used. */
 const SHARED_BYTES = 12 * 1024 * 1024;
-/** The main thread makes one block per turn, unless other work makes the turns long. */
+/** The size of a block of staged records. The main thread makes one block per turn, unless other work makes the turns long. */
 const BLOCK_BYTES = 256 * 1024;
 /** Small records make a block slow to fill. So the main thread also yields after this time, or after as long as its last pause took. */
 const TURN_MS_MIN = 2;
@@ -55,7 +55,7 @@ export class RecordSender {
   }
 }
 
-/** Each yielded block overwrites the previous one. */
+/** Packs the records into blocks. Each yielded block overwrites the previous one. */
 async function* blocksOf(runs: readonly RecordRun[]): AsyncIterable<Uint8Array> {
   const writer = new Writer();
   let block = new BlockWriter(writer);

@@ -145,7 +145,7 @@ export class ThreadedTree implements Tree {
     return this.#commits.run(() => this.#commit('commit', [{ records: spansOf(records) }]));
   }
 
-  /** The keys must ascend within each run, and from one run to the next. */
+  /** Commits sorted runs of records. The keys must ascend within each run, and from one run to the next. */
   commitInOrder(runs: readonly RecordRun[]): Promise<void> {
     return this.#commits.run(() => this.#commit('commitInOrder', runs));
   }

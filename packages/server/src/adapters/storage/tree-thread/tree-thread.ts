@@ -23,7 +23,9 @@ import { errorToSend } from './sent-error.ts';
 import { RecordReceiver } from './staging.ts';
 import { VersionPublisher } from './version-publisher.ts';
 
-/** Only garbage estimates and compactions in parts use the cache here, and the latter read in order. */
+/**
+ * The size of the thread's block cache. Only garbage estimates and compactions in parts use the cache here, and the latter read in order.
+ */
 const CACHE_BYTES = 4 * 1024 * 1024;
 
 /** On a slow disk a lookup answers for fewer keys after this time, so that the flush does not count as stalled. */

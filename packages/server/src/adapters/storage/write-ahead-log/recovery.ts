@@ -88,7 +88,7 @@ class SegmentReader {
     this.#files = files;
   }
 
-  /** The result is valid until the next segment is read. */
+  /** Reads a segment. The result is valid until the next segment is read. */
   async read(segment: number): Promise<Segment> {
     const header = await readHeader(this.#files, segment);
     if (this.#memory.length < header.bytes) this.#memory = Buffer.allocUnsafeSlow(header.bytes);

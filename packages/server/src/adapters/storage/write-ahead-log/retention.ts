@@ -31,7 +31,7 @@ export interface Retention {
   readonly filesMax: number;
 }
 
-/** `newest` is the active segment. */
+/** Decides which segments to keep. `newest` is the active segment. */
 export function retention(groups: Iterable<GroupNeed>, newest: number, segmentBytes: number): Retention {
   let oldest = newest;
   let oldestBytes = 0;

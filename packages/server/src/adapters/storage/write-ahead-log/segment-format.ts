@@ -36,7 +36,7 @@ export function encodeHeader({ bytes, log, segment, oldest, sequence }: SegmentH
   return Buffer.concat([MAGIC, record]);
 }
 
-/** Throws CorruptRecord or UnknownFormat. `what` names the file in their messages. */
+/** Decodes a segment's header. Throws CorruptRecord or UnknownFormat. `what` names the file in their messages. */
 export function decodeHeader(bytes: Uint8Array, what: string): SegmentHeader {
   if (!MAGIC.equals(bytes.subarray(0, MAGIC.length))) throw new CorruptRecord(`${what} is not a WAL segment`);
   return readSealed(bytes.subarray(MAGIC.length, HEADER_BYTES), `the header of ${what}`, FORMAT, (reader) => {

@@ -57,7 +57,10 @@ const RECORD_FORMAT = 1;
 
 /** How long a due erasure waits at most for other purges and for moves, and then for followers. */
 const WAIT_ROUNDS_MAX = 300;
-/** Nobody waits for an old purge, and every replica that a rebalance moves carries its record, so its erasure may wait longer. */
+/**
+ * The age from which a purge is old, and the longest wait of its erasure. Nobody waits for an old purge, and every replica that a rebalance
+ * moves carries its record, so its erasure may wait longer.
+ */
 const OLD_PURGE = { ageMs: 3_600_000, waitRoundsMax: 36_000 };
 const CONFIRM_ROUNDS = 600;
 /** The first pause after a lack of space. Each further one is twice as long. */
@@ -83,7 +86,7 @@ export class Eraser {
   #retryRounds = 0;
   /** The rounds left in the pause between erasures. It grows during a rewrite, and counts down afterwards. */
   #pauseRounds = 0;
-  /** False once a drained node has erased. */
+  /** Whether the files may hold data; false once a drained node has erased. */
   #mayHoldData = true;
   /** The readers that were open at the end of the last erasure. */
   #oldReaders: readonly string[] = [];
@@ -103,7 +106,7 @@ export class Eraser {
     this.#setAside = ports.purgedFiles?.setAsideFolders() ?? [];
   }
 
-  /** Undefined on a node that knows of no purge, unless it is drained. */
+  /** The progress of erasure; undefined on a node that knows of no purge, unless it is drained. */
   get status(): ErasureStatus | undefined {
     const groups = this.#replicas.flatMap((replica) => {
       const { group, logState } = replica;
@@ -150,7 +153,7 @@ export class Eraser {
     return this.#isRewriting && this.#ports.purgedFiles?.awaitsReaders() === true;
   }
 
-  /** A node without data groups hears of no purge. */
+  /** Whether the node has no data groups, and so hears of no purge. */
   get #isDrained(): boolean {
     return this.#ports.purgedFiles !== undefined && this.#replicas.length === 0;
   }
@@ -172,7 +175,7 @@ export class Eraser {
     );
   }
 
-  /** Steps 1 and 2. */
+  /** Begins an erasure if one is due (steps 1 and 2). */
   #beginIfDue(): void {
     const host = this.#host;
     const replicas = this.#replicas;
@@ -201,7 +204,7 @@ export class Eraser {
     host.flusher.flushAll(() => undefined);
   }
 
-  /** A log is compacted only after the flush, and not while a replica snapshot needs its entries. */
+  /** Compacts the logs of the targets. A log is compacted only after the flush, and not while a replica snapshot needs its entries. */
   #compactLogs(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles): void {
     const host = this.#host;
     this.#waitedRounds += 1;
@@ -219,14 +222,16 @@ export class Eraser {
     return this.#waitedRounds <= WAIT_ROUNDS_MAX && replica.hosts.some(isBehind) ? 0 : index;
   }
 
-  /** Step 3. */
+  /** Rewrites the files (step 3). */
   #rewrite(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles): void {
     this.#isRewriting = true;
     const done = (isErased: boolean): void => this.#end(targets, files, isErased);
     this.#host.whenCommitted(() => this.#isStopped || files.erase(done, this.#retryRounds > 0));
   }
 
-  /** A new purge starts over at once, because an operator who has freed space repeats the purge. */
+  /**
+   * Repeats a failed rewrite after its pause. A new purge starts over at once, because an operator who has freed space repeats the purge.
+   */
   #retry(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles): void {
     this.#waitedRounds += 1;
     if ([...targets.values()].some(({ replica, purge }) => completedBy(replica) > purge)) this.#reset();
@@ -239,7 +244,7 @@ export class Eraser {
     this.#retryRounds = 0;
   }
 
-  /** Step 4. */
+  /** Records the result of a rewrite, or schedules a retry (step 4). */
   #end(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles, isErased: boolean): void {
     if (this.#isStopped) return;
     const { logger } = this.#ports;
@@ -262,7 +267,7 @@ export class Eraser {
     if (targets.size > 0) logger.info('the purged values are erased from the files', { event: 'purge.erased' });
   }
 
-  /** Step 5. */
+  /** Counts the calm rounds that confirm an erasure (step 5). */
   #confirm(isCalm: boolean): void {
     if (this.#erased.size === 0 || this.#calmRounds === CONFIRM_ROUNDS) return;
     this.#calmRounds = isCalm ? this.#calmRounds + 1 : 0;

@@ -273,7 +273,7 @@ export class Flusher {
     runFlushSteps(host, one.replica.group, one.flush.steps, () => this.#prepare(started, place + 1, done));
   }
 
-  /** While the steps run, the replica may be closed or get a replica snapshot. */
+  /** Whether the flush may continue. While the steps run, the replica may be closed or get a replica snapshot. */
   #isValid({ replica, flush }: Started): boolean {
     return !this.#stopped && this.#host.replicas.get(replica.group) === replica && flush.isVoid?.() !== true;
   }

@@ -9,7 +9,10 @@ import type { ReplicaInput } from '../replication-protocol.ts';
 
 type Message = Extract<ReplicaInput, { type: 'message' }>;
 
-/** Further messages, and those beyond the group's share of memory, are dropped, and the leader sends their entries again. */
+/**
+ * The most messages that are held. Further messages, and those beyond the group's share of memory, are dropped, and the leader sends their
+ * entries again.
+ */
 const MESSAGES_MAX = 256;
 const NONE: readonly never[] = [];
 

@@ -24,11 +24,14 @@ import type { ReplicaSeat } from '../replication-protocol.ts';
 
 /** The storage takes keys of up to 14 bits of length, its own prefix included. */
 const KEY_BYTES_MAX = 2 ** 14 - 64;
-/** A larger entry or value could not be sent to another peer. */
+/** The largest key and value that are accepted. Larger ones could not be sent to another peer. */
 const BYTES_MAX = FRAME_BYTES_MAX / 2;
 /** The leader's limits may differ from this node's. The index records of timers, leases and locks add some bytes to a key. */
 const STORABLE = { keyBytesMax: KEY_BYTES_MAX - 64, valueBytesMax: BYTES_MAX };
-/** A replica snapshot must leave its counters room to grow: positions are stored with 48 bits, revisions and times with 53. */
+/**
+ * The highest accepted log position. A replica snapshot must leave its counters room to grow: positions are stored with 48 bits, revisions
+ * and times with 53.
+ */
 const INDEX_MAX = 2 ** 47;
 const COUNTER_MAX = 2 ** 52 + 2 ** 51;
 

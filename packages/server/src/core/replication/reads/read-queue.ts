@@ -107,7 +107,7 @@ export class ReadQueue {
     this.#scheduler = seat.readScheduler ?? this.#ownScheduler();
   }
 
-  /** Outside a node, each step is a turn. */
+  /** Creates the scheduler of a replica outside a node, where each step is a turn. */
   #ownScheduler(): ReadScheduler {
     const { clock, stateStorage, settings, wake } = this.#seat;
     const defer = (slice: () => void): void => {
@@ -267,7 +267,7 @@ export class ReadQueue {
     return { reader, operations, isRange: request !== undefined && 'query' in request && isRangeQuery(request.query) };
   }
 
-  /** A query for the revision reads nothing, so it is never parked. */
+  /** Hands a ready read to the scheduler. A query for the revision reads nothing, so it is never parked. */
   #start(read: Read): void {
     if (this.#seat.awaited(read.ticket)?.type !== 'revision') this.#scheduler.run(this.#source, read);
     else if (this.#isEarly(read)) this.#awaitTick(read);

@@ -32,7 +32,7 @@ export interface ReadSource<Read> {
   claimOf(read: Read): ReadClaim;
   /** Answers the read, and returns the bytes that it has read. It is called again if it leaves `prefetcher` loading. */
   attempt(read: Read, prefetcher: Prefetcher): number;
-  /** Absent if the reads may wait for any time. */
+  /** Refuses a read that was parked for too long. Absent if the reads may wait for any time. */
   refuse?(read: Read, why: GroupReply): void;
 }
 
@@ -49,11 +49,11 @@ interface Parked extends Omit<ReadClaim, 'reader'> {
 const SLICE_MS_MIN = 2;
 /** The time of every holder is halved after this much reading. */
 const HALF_LIFE_US = 200_000;
-/** Enough to keep the reader threads busy. */
+/** The most ranges that load at once: enough to keep the reader threads busy. */
 const COLD_RANGES_MAX = 32;
 /** The cold keys that a read may have to wait for, and the most that a token loads ahead of others. */
 const FEW_COLD_KEYS = 64;
-/** A refusal is work too, and thousands would hold up the replies to other clients. */
+/** The most reads that are refused at once. A refusal is work too, and thousands would hold up the replies to other clients. */
 const REFUSALS_AT_ONCE_MAX = 128;
 const KEY_QUERIES: readonly (Query | GetBlock)['type'][] = [
   'get',
@@ -76,7 +76,7 @@ export class ReadScheduler {
   readonly #settings: Settings;
   /** The reads that can run, weighed by their operations. */
   readonly #ready = new Shares<Parked>();
-  /** Those among them that are not ranges. */
+  /** The ready reads that are not ranges. */
   readonly #readyKeys = new Set<Parked>();
   /** The ranges that rule 4 holds back. */
   readonly #held = new Shares<Parked>();
@@ -86,10 +86,10 @@ export class ReadScheduler {
   readonly #coldRanges = new Set<Parked>();
   /** The reads of single keys that are loading, weighed by their operations. */
   readonly #coldKeys = new Shares<Parked>();
-  /** Those among them that load ahead. */
+  /** The cold reads of single keys that load ahead. */
   readonly #ahead = new Set<Parked>();
   readonly #usedUs = new Shares<string>();
-  /** Shared by all reads. A cold read takes it over, and a new one replaces it. */
+  /** The prefetcher that all reads use. A cold read takes it over, and a new one replaces it. */
   #prefetcher: Prefetcher;
   #spentMs = 0;
   #spentBytes = 0;
@@ -136,12 +136,12 @@ export class ReadScheduler {
     this.#spentBytes = 0;
   }
 
-  /** Held reads expire even if no load completes. */
+  /** Refuses overdue reads, so that held ones expire even if no load completes. */
   onHeartbeatRound(): void {
     if (this.#held.total > 0) this.#refuseOverdue();
   }
 
-  /** No parked read runs afterwards. Their sources answer them. */
+  /** Stops running parked reads. Their sources answer them. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -171,7 +171,7 @@ export class ReadScheduler {
     this.#clock.defer(() => this.#runSlice(this.#clock.monotonicMs() - scheduledMs));
   }
 
-  /** Rules 2 and 4. */
+  /** Runs parked reads for one slice (rules 2 and 4). */
   #runSlice(waitedMs: number): void {
     if (this.#isStopped) return;
     const sliceMs = Math.max(SLICE_MS_MIN, Math.min(waitedMs, this.#settings.timings.turnSliceMs));
@@ -231,7 +231,7 @@ export class ReadScheduler {
     this.#spentMs += this.#clock.monotonicMs() - startedMs;
   }
 
-  /** A pause of the process can make any read look long, so none is charged more than a turn. */
+  /** Adds a read's time to its holder. A pause of the process can make any read look long, so none is charged more than a turn. */
   #charge(holder: Holder, ms: number): void {
     this.#usedUs.add(holder.join(), holder, 1 + Math.floor(1000 * Math.min(ms, this.#settings.timings.turnSliceMs)));
     if (this.#usedUs.total >= 2 * HALF_LIFE_US) this.#usedUs.halve();

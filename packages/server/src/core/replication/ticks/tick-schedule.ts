@@ -64,7 +64,7 @@ export class TickSchedule<T extends LogTypes> {
     return hasNearDeadline(this.#state.machine, this.#state.applied);
   }
 
-  /** Undefined unless a deadline may lie between the applied time and the horizon of a read that arrives now. */
+  /** The horizon of a read that arrives now; undefined unless a deadline may lie between the applied time and it. */
   readHorizon(nowMs: number): LogTime | undefined {
     const { coordination } = this.#state;
     if (coordination?.canExpire !== true) return undefined;
@@ -95,7 +95,10 @@ export class TickSchedule<T extends LogTypes> {
     return { elapsedMs, outageMs };
   }
 
-  /** Stop-signs carry no time, and neither does the blank entry with which the leaders of some protocols begin their term. */
+  /**
+   * Whether the entry carries elapsed time. Stop-signs carry no time, and neither does the blank entry with which the leaders of some
+   * protocols begin their term.
+   */
   #tellsTime({ kind, payload }: Entry): boolean {
     return kind === 'command' && !(this.#log.leading && isBlank(payload));
   }

@@ -14,7 +14,7 @@ import type { LogTime, StateMachine } from '../../state/state-machine.ts';
 const PAUSE_MS_MIN = 25;
 /** Log time is rounded down, so a deadline in it may be this much before the real one. */
 const ROUNDING_MS = 1;
-/** Longer than a tick usually takes, so that reads seldom wait. */
+/** The grace period of reads: longer than a tick usually takes, so that they seldom wait. */
 const READ_GRACE_MS = 50;
 const NEAR_MS = 60_000;
 const NEAR_INTERVAL_MS = 1000;

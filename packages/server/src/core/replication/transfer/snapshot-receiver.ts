@@ -82,7 +82,7 @@ interface Transfer {
   idleRounds: number;
 }
 
-/** A replica repeats its demand for a snapshot once per round trip, so the demand outlasts some heartbeat rounds. */
+/** The heartbeat rounds for which a demand for a snapshot lasts. A replica repeats it once per round trip. */
 const DEMAND_ROUNDS = 10;
 
 const isLast = ({ records, isChanges }: Part): boolean => records.length === 0 && isChanges !== true;

@@ -158,7 +158,7 @@ export class SnapshotSender {
     return sending;
   }
 
-  /** Throws CorruptRecord, so that corruption never spreads to another replica. */
+  /** Adds records to the transfer. Throws CorruptRecord, so that corruption never spreads to another replica. */
   #addRecords(sending: Sending, read: readonly StateRecord[]): void {
     const { applied, source } = sending;
     const { index, proof } = source.position;

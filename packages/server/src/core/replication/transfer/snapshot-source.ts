@@ -41,7 +41,9 @@ export class SnapshotSource {
   #nextKey: Uint8Array;
   #view: StateSnapshot;
   readonly #changes: Changes[] = [];
-  /** The position does not show every miss, because the writes ahead of a flush leave it unchanged. */
+  /**
+   * Whether the source has missed a change. The position does not show every miss, because the writes ahead of a flush leave it unchanged.
+   */
   #hasMissed = false;
 
   /** Reads the currently stored state, from the key `start` on. */

@@ -9,7 +9,7 @@ import { SIDE_RECORD, sideKinds } from '../../state/side-records.ts';
 import { compareKey } from '../../storage/key-order.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
 
-/** No valid record of a leased key is this long. */
+/** The most bytes that are kept of a leased key's record. No valid one is this long. */
 const LEASE_BYTES_MAX = 64;
 
 export class TrialRecords {

@@ -56,7 +56,10 @@ export function executeOnce(
   return result;
 }
 
-/** Undefined for a `decide` that does not name the keys of the other groups, because it returns their values too. */
+/**
+ * The keys whose values the result may hold. Undefined for a `decide` that does not name the keys of the other groups, because it returns
+ * their values too.
+ */
 function keysOf(command: WrappedCommand): Uint8Array[] | undefined {
   const keys =
     command.type === 'decide'

@@ -71,7 +71,7 @@ export const onRange: Footprint<DeleteRangeCommand> = {
     probe.read(() => firstKeysOf(keys, command).batch.forEach(({ key }) => keys.probe(key, false, probe))),
 };
 
-/** Only a command that ends the lease needs its lock. */
+/** The footprint of a command on a lease. Only a command that ends the lease needs its lock. */
 export const onLease: Footprint<Extract<LeaseCommand, { lease: number }>> = {
   locks: ({ leases }, command) => {
     if (command.type === 'lease-grant') return undefined;

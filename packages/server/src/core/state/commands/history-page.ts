@@ -17,7 +17,7 @@ const READ_AHEAD = 16;
 
 interface Match {
   readonly change: PastChange;
-  /** -1 unless the previous value is deferred. */
+  /** The change's number among the segment's deferred changes; -1 if its previous value is not deferred. */
   readonly ordinal: number;
 }
 
@@ -85,7 +85,10 @@ function withPrevious(change: PastChange, found: Previous): PastChange {
   return { ...change, previous, details: details && { ...details, previousExpiry: pastExpiryOf(found) } };
 }
 
-/** With a version, it also returns the changes whose deferred previous value may have that version. */
+/**
+ * Returns the segment's matching changes before the position. With a version, it also returns the changes whose deferred previous value may
+ * have that version.
+ */
 function matchesBefore(
   { segment, offset }: HistoryPosition,
   bytes: Uint8Array,
@@ -108,7 +111,10 @@ function matchesBefore(
   return matches;
 }
 
-/** Without a trace of a purged change, the revert of a prefix would take a later change for the first one after its moment. */
+/**
+ * A purged change without its values. Without this trace, the revert of a prefix would take a later change for the first one after its
+ * moment.
+ */
 function traceOf(change: SegmentCursor, segment: number): PastChange {
   const details = { ...change.details, isPurged: true } as const;
   const decoded = change.decode(segment);

@@ -51,7 +51,7 @@ export function compareVersion(
   return { type: 'written', version };
 }
 
-/** An overdue key in the range expires, and is not counted. */
+/** Deletes keys of a range. An overdue key in the range expires, and is not counted. */
 export function deleteRange(
   keys: Keyspace,
   overdue: Overdue | undefined,

@@ -75,7 +75,7 @@ export function decide(
   return { type: 'verdict', outcome, intents: others.intents };
 }
 
-/** The client needs only the latest intent of each group, for its session. */
+/** Commits the parts of a large transaction. The client needs only the latest intent of each group, for its session. */
 export function decideParts({ decisions, history }: Tables, command: DecidePartsCommand, version: Version): Execution {
   if (command.base < decisions.partsWatermark) return ENDED;
   history.advanceTo(command.timeMs);

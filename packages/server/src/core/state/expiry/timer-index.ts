@@ -131,7 +131,7 @@ export class TimerIndex implements Table {
     return undefined;
   }
 
-  /** Reads nothing, so the answer may be too early until an entry has moved the horizon. */
+  /** The time until the next timer is due. It reads nothing, so it may be too early until an entry has moved the horizon. */
   dueInMs({ logMs }: LogTime): number {
     return Math.min(this.#queue.first?.atMs ?? Infinity, this.#horizon.atMs) - logMs;
   }

@@ -191,7 +191,7 @@ export class HistoryTable implements Table {
     return this.#summary.openNumber;
   }
 
-  /** The bytes are valid until any group applies an entry. Undefined if the segment is trimmed. Throws `COLD`. */
+  /** Returns a segment. The bytes are valid until any group applies an entry. Undefined if the segment is trimmed. Throws `COLD`. */
   segment(number: number): Segment | undefined {
     const { openNumber, open, spans } = this.#summary;
     if (number < (spans[0]?.first ?? Infinity) || number > openNumber) return undefined;
@@ -249,7 +249,7 @@ export class HistoryTable implements Table {
 
   // ---- Applying ----
 
-  /** Called first for every entry. */
+  /** Adopts the header and the time of an entry, before its commands. */
   begin({ header, logMs, revision }: ApplyContext): void {
     const summary = this.#summary;
     this.previousBytes = 0;
@@ -313,7 +313,10 @@ export class HistoryTable implements Table {
     return this.#prefixes.length > 0 && prefixOf(key, start, end, this.#prefixes) !== undefined;
   }
 
-  /** The key and the value lie between the given offsets. `previous` is undefined if it was not read. Returns whether it is deferred. */
+  /**
+   * Records a change. The key and the value lie between the given offsets. `previous` is undefined if it was not read. Returns whether it
+   * is deferred.
+   */
   add(
     kind: number,
     revision: Version,
@@ -460,7 +463,7 @@ export class HistoryTable implements Table {
     return true;
   }
 
-  /** Before cluster version 4, an origin depends only on the entry and the author. */
+  /** Makes the next change write its origin again. Before cluster version 4, an origin depends only on the entry and the author. */
   #endOrigin(): void {
     if (this.#summary.timeline !== undefined) this.#writtenAuthor = undefined;
   }
@@ -538,7 +541,10 @@ export class HistoryTable implements Table {
     this.#record.set(summary);
   }
 
-  /** A span cannot end at values whose size is not known yet, so one span may hold most of the history. That span may exceed the budget. */
+  /**
+   * Whether the oldest span must be dropped. A span cannot end at values whose size is not known yet, so one span may hold most of the
+   * history. That span may exceed the budget.
+   */
   #mustTrim(budget: number, spareBytes: number | undefined): boolean {
     if (this.#bytes <= budget) return false;
     const { bytes, deferredBytes } = this.spans[0] as Span;

@@ -194,7 +194,7 @@ export class PreviousFlush {
     }
   }
 
-  /** Few segments have parts, so the others' heads are not read. */
+  /** Removes the previous values of the segments. Few segments have parts, so the others' heads are not read. */
   *#remove(segments: readonly number[]): FlushSteps {
     const lookups = new Lookups();
     for (const segment of segments) lookups.add().bytes(partKey(segment, 0));

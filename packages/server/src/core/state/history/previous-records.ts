@@ -19,7 +19,7 @@ export type Previous = KeyRecord | 'absent' | undefined;
 
 /** The part number of a head. It sorts last, so a replica snapshot that has a head also has its parts. */
 export const HEAD = 2 ** 32 - 1;
-/** An entry is the body of a key's record, or empty if the key was absent, or this. */
+/** The entry of a purged value. Any other is the body of a key's record, or empty if the key was absent. */
 export const ERASED_ENTRY = Uint8Array.of(0);
 
 const FORMAT = 1;
@@ -39,7 +39,7 @@ export interface PackedRecord {
   readonly valueStart: number;
 }
 
-/** The parts follow their segment, so that a replica snapshot passes both at once and chases neither. */
+/** The storage key of a part. The parts follow their segment, so that a replica snapshot passes both at once and chases neither. */
 export function partKey(segment: number, part: number): Uint8Array {
   return mapKeyToBytes(
     PREFIX +

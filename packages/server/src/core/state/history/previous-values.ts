@@ -23,7 +23,7 @@ import { decodeEntry, decodePart, ERASED_ENTRY, HEAD, isPartKey, partKey } from 
 export interface PreviousReader {
   /** The bytes that it has read. */
   readonly bytes: number;
-  /** `ordinal` counts the segment's deferred changes. Throws `COLD`. */
+  /** Returns a previous value. `ordinal` counts the segment's deferred changes. Throws `COLD`. */
   get(ordinal: number): Previous;
 }
 
@@ -137,7 +137,7 @@ export class PreviousValues implements Table {
     return this.#flushing?.flush.records() ?? [];
   }
 
-  /** Called after the keys' table has started its flush. */
+  /** Starts this table's flush. The keys' table must have started its own. */
   startFlush(): Flush {
     const pending = this.#pending;
     const { runs, erased, removed, ceilings } = pending;

@@ -37,7 +37,7 @@ export function reachOf(summary: Summary, range: KeyRange): HistoryReach {
   return { floor, sinceMs: isRecording ? sinceMs : NEVER, bornMs, nowMs, gaps };
 }
 
-/** The times of cluster version 3 are no consistent cuts, so the timeline begins after them. */
+/** The first timeline of an upgraded history. The times of cluster version 3 are no consistent cuts, so the timeline begins after them. */
 export function timelineAfterUpgrade({ header, spans }: Summary): Timeline {
   return new Timeline(0, Math.max(header.wallMs, ...spans.map(({ wallMsMax }) => wallMsMax)));
 }

@@ -5,7 +5,7 @@ import type { Summary } from './summary.ts';
 
 /** With less disk space to spare than this, even a larger budget shrinks. */
 const AMPLE_BYTES = 2 ** 30;
-/** A revert records about as much as it undoes. The rest is for other writers. */
+/** The factor by which a hold raises the size limit. A revert records about as much as it undoes. The rest is for other writers. */
 const HELD_SIZE_FACTOR = 3;
 
 /** The policy as the holds extend it. They extend nothing on a disk that is too short for the policy itself. */

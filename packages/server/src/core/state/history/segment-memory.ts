@@ -24,7 +24,7 @@ export function limitSegmentPool(bytesMax: number): void {
 export class SegmentMemory {
   #taken: Uint8Array[] = [];
 
-  /** The copy is valid until the next flush that begins has ended. */
+  /** Copies the bytes. The copy is valid until the next flush that begins has ended. */
   copy(bytes: Uint8Array): Uint8Array {
     if (bytes.length < BUFFER_BYTES / 2 || bytes.length > BUFFER_BYTES) return copyBytes(bytes);
     const buffer = free.pop() ?? new Uint8Array(BUFFER_BYTES);

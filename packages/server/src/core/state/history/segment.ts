@@ -28,7 +28,7 @@ const ABSENT = 0x0c;
 const EXPIRY = 0x0d;
 /** A flag that is added to the kind of a change whose intent was aborted. */
 const VOID = 0x10;
-/** Likewise for a change whose values a purge has overwritten with zeros. It needs cluster version 4. */
+/** The flag of a change whose values a purge has overwritten with zeros. It needs cluster version 4. */
 const ERASED = 0x20;
 
 export interface Segment {
@@ -50,7 +50,10 @@ export const segmentRecord: RecordKind<Segment> = {
   check: ({ bytes }) => decodeStored('a segment of a history', () => checkSegment(bytes)),
 };
 
-/** The newest segment sorts first. A replica snapshot is sent in key order, and would otherwise chase the new segments of a busy group. */
+/**
+ * The name of a segment's record. The newest segment sorts first. A replica snapshot is sent in key order, and would otherwise chase the
+ * new segments of a busy group.
+ */
 export function segmentName(number: number): string {
   return numberToName(Number.MAX_SAFE_INTEGER - number);
 }
@@ -70,7 +73,7 @@ export function writeOrigin(writer: Writer, wallMs: number, author: string): voi
   writer.u8(ORIGIN).uint(wallMs).text(author);
 }
 
-/** `home` is 0 unless the changes are those of an intent. */
+/** Encodes an origin with its time. `home` is 0 unless the changes are those of an intent. */
 export function writeTimedOrigin(writer: Writer, timeMs: number, author: string, home: GroupId): void {
   if (home === 0) writer.u8(TIMED_ORIGIN).uint(timeMs).text(author);
   else writer.u8(INTENT_ORIGIN).f64(timeMs).f64(0).uint(home).text(author);

@@ -54,7 +54,7 @@ export interface Summary {
   open: Writer;
   /** The segment of each open intent that has changes, by the intent's revision. */
   readonly pending: Map<Version, number>;
-  /** Present from the first entry of cluster version 4 on. The fields below are stored only with it. */
+  /** The history's clock, from the first entry of cluster version 4 on. The fields below are stored only with it. */
   timeline: Timeline | undefined;
   /** The gaps above the floor. */
   gaps: HistoryGap[];

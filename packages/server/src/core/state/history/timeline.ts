@@ -64,7 +64,7 @@ export class Timeline {
     this.#lostThroughMs = Math.min(this.#lostThroughMs, wallMs);
   }
 
-  /** The history lacks a change of this time. */
+  /** Records that the history lacks a change of this time. */
   onLost(timeMs: number): void {
     this.#lostThroughMs = Math.max(this.#lostThroughMs, Math.min(timeMs, this.#nowMs));
   }

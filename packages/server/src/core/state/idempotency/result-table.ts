@@ -116,7 +116,7 @@ export class ResultTable implements Table {
     return found.length === 0 ? 0 : end - found.length;
   }
 
-  /** Reads nothing, so the answer is too early until an entry has read the first deadline. */
+  /** The time until the next result expires. It reads nothing, so it is too early until an entry has read the first deadline. */
   dueInMs({ leaseMs }: LogTime): number {
     return this.size === 0 ? Infinity : (this.#firstDeadline?.atMs ?? leaseMs) - leaseMs;
   }

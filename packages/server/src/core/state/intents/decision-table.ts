@@ -51,7 +51,7 @@ const commitRecords: RecordKind<CommitRecord> = {
   }),
 };
 
-/** Large transactions have a watermark of their own, which is stored only once it has risen. */
+/** The watermarks of ordinary and of large transactions. The latter is stored only once it has risen. */
 type Watermarks = Readonly<Record<'shares' | 'parts', Version>>;
 
 const watermarkRecord: RecordKind<Watermarks> = {

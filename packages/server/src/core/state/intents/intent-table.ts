@@ -42,7 +42,10 @@ export class IntentTable implements Table {
     return this.#byRevision.size;
   }
 
-  /** The last intent that is added may go beyond the limit of bytes. Parts do not count against it, because their home bounds them. */
+  /**
+   * Whether no further intent fits. The last intent that is added may go beyond the limit of bytes. Parts do not count against it, because
+   * their home bounds them.
+   */
   get isFull(): boolean {
     return this.size >= INTENTS_PER_GROUP_MAX || this.#bytes >= INTENT_BYTES_PER_GROUP_MAX;
   }

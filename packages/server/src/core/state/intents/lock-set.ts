@@ -43,7 +43,7 @@ export function rangeLock({ start, end }: KeyRange, isExclusive: boolean): Range
   return { start: keyLock(start), end: end === undefined ? LEASE : keyLock(end), isExclusive };
 }
 
-/** Most names have one owner, which needs no array. */
+/** The owners of each lock, by name. Most names have one owner, which needs no array. */
 type Holders = Map<string, number | number[]>;
 
 export class LockSet {

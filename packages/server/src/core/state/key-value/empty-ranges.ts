@@ -42,7 +42,7 @@ export class EmptyRanges {
     ranges.splice(from, to - from, { start: copyBytes(start), end: end && copyBytes(end), reverse });
   }
 
-  /** Must be called for every key that gets a value. The key lies between these offsets. */
+  /** Notes a write, and must be called for every key that gets a value. The key lies between these offsets. */
   onWrite(bytes: Uint8Array, keyStart: number, keyEnd: number): void {
     if (this.#ranges.length > 0) this.#exclude(bytes.subarray(keyStart, keyEnd));
   }

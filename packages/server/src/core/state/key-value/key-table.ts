@@ -246,7 +246,7 @@ export class KeyTable implements Table {
     }
   }
 
-  /** The key and the value lie between these offsets. The overlay refers to the value instead of copying it. */
+  /** Sets a key's value. The key and the value lie between these offsets. The overlay refers to the value instead of copying it. */
   put(
     key: Uint8Array,
     keyStart: number,

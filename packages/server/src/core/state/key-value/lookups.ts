@@ -15,7 +15,7 @@ export class Lookups {
   #taken = 0;
   #takenAtRefill = 0;
 
-  /** For the records of these keys of users. */
+  /** Creates the lookups for the records of these keys of users. */
   static of(keys: readonly Uint8Array[]): Lookups {
     const lookups = new Lookups();
     for (const key of keys)
@@ -37,7 +37,10 @@ export class Lookups {
     return this.#taken === this.#takenAtRefill + (this.#found?.count ?? 0);
   }
 
-  /** After a partial answer, a request for all the other keys would waste most of its reads. */
+  /**
+   * Looks up the next keys, at most twice as many as were last answered. After a partial answer, a request for all the other keys would
+   * waste most of its reads.
+   */
   *refill(): FlushSteps {
     const count = 2 * (this.#found?.count ?? Infinity);
     this.#takenAtRefill = this.#taken;

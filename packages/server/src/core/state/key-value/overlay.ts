@@ -68,7 +68,7 @@ export class Overlay {
     return this.#count + this.#appended;
   }
 
-  /** Has one entry for each change with `keepsReplaced`, and for each call of `keepPresent`. */
+  /** The replaced values: one for each change with `keepsReplaced`, and for each call of `keepPresent`. */
   get replaced(): ReplacedValues {
     this.#index();
     return this.#replaced;
@@ -87,14 +87,14 @@ export class Overlay {
     return change < 0 ? undefined : { found: this.#found(change) };
   }
 
-  /** -1 if the key has no change. */
+  /** The number of the key's latest change; -1 if it has none. */
   #latestOf(key: Uint8Array): number {
     this.#index();
     if (this.#count === 0) return -1;
     return (this.#slots[this.#slotOf(key, 0, key.length, this.#hashOf(key, 0, key.length))] as number) - 1;
   }
 
-  /** The copy is for reading keys. It shares only the values, which never change. */
+  /** Returns a copy for reading keys. It shares only the values, which never change. */
   copy(): Overlay {
     const copy = new Overlay();
     copy.#keys.raw(this.#keys.written);

@@ -34,7 +34,7 @@ export class RecordCache {
     return (this.#lastOwner += 1);
   }
 
-  /** The returned value is a view into the cache, and must not be kept. */
+  /** Looks up a key. The returned value is a view into the cache, and must not be kept. */
   get(owner: number, key: Uint8Array): Versioned | undefined {
     const mark = markOf(owner, key, 0, key.length);
     const slot = this.#slotOf(mark);

@@ -53,7 +53,7 @@ export class ReplacedValues {
     return this.#memoryOf(place).subarray(this.#of(place, START), this.#of(place, END));
   }
 
-  /** Only for a version that is neither `REMOVED` nor `OLDER`, as is `writeRecord`. */
+  /** The record at this place. Like `writeRecord`, it needs a version that is neither `REMOVED` nor `OLDER`. */
   recordAt(place: number): KeyRecord {
     return { version: this.versionAt(place), value: this.sliceAt(place), ...this.#lifetimes.get(place) };
   }

@@ -30,7 +30,10 @@ import { LockTable, stateIn } from './lock-table.ts';
 export const LINK_BYTES = 64;
 /** The approximate memory of a part, without its links, keys and claim. */
 const PART_BYTES = 512;
-/** The name of a removed key is copied into its two tombstones, the history and the change ring, and as often again by the flush. */
+/**
+ * The number of copies of a removed key's name. The name of a removed key is copied into its two tombstones, the history and the change
+ * ring, and as often again by the flush.
+ */
 const NAME_COPIES = 8;
 /** Marks a dropped part; see `endAll`. No grant has this TTL. */
 const DROPPED_TTL_MS = 0;

@@ -101,7 +101,7 @@ export class Growth<T extends { readonly prefix: string }> {
     for (const { key } of writes) this.offsetting.add(bytesToMapKey(key));
   }
 
-  /** A new owner brings the attachments under its quotas. */
+  /** Adds the attachments that a new owner brings under its quotas. */
   #addMove(record: Uint8Array, quotas: readonly T[], page: PageReader, net: Map<T, Use>): void {
     const owner = this.#keys().get(record)?.value;
     const entered = quotas.filter((quota) => owner !== undefined && !this.#index.covering(owner).includes(quota));

@@ -12,10 +12,10 @@ import type { LiveKeys } from '../key-value/key-table.ts';
 /** What a key costs a page besides its size, and what the start of a scan costs. */
 const KEY_COST_BYTES = 512;
 const SEEK_COST_BYTES = 8 * 1024;
-/** A name may go into the reply, which is smaller than what a page reads. */
+/** What each byte of a key's name costs a page. A name may go into the reply, which is smaller than what a page reads. */
 const NAME_COST_FACTOR = 8;
 
-/** `valueBytes` is undefined for an absent key. */
+/** What a key counts against a quota. `valueBytes` is undefined for an absent key. */
 export function useOf(key: Uint8Array, valueBytes: number | undefined): Use {
   if (valueBytes === undefined) return noUse();
   const nameStart = nameStartOf(key);
@@ -91,7 +91,10 @@ export function usagePage(keys: LiveKeys, query: UsageQuery): UsageAnswer {
   return { type: 'usage', rows, next: rest?.start, allowed: [] };
 }
 
-/** The separator that ends first counts, so that all keys that begin with a segment belong to it. */
+/**
+ * The offset at which the key's segment ends. The separator that ends first counts, so that all keys that begin with a segment belong to
+ * it.
+ */
 function segmentEndOf(key: Uint8Array, { offset, separators }: UsageQuery): number {
   for (let end = offset; end < key.length; end += 1)
     for (const separator of separators)

@@ -24,7 +24,7 @@ import { UsageFlush } from './usage-flush.ts';
 
 export interface Tally extends Use {
   readonly prefix: string;
-  /** Until it is set, the tally lacks some of the keys that were stored when it began. */
+  /** Whether the tally includes all keys that were stored when it began. */
   isCounted: boolean;
   /** What the stored intents would add. Undefined before the tally's first flush. */
   intended?: Use;
@@ -81,7 +81,10 @@ export class UsageTable implements Table {
     return this.tallies.filter(({ prefix }) => !known.has(prefix));
   }
 
-  /** An exact report is as of the last flush. Any other bounds the present use from above. Neither reads the storage. */
+  /**
+   * Reports the use of each quota. An exact report is as of the last flush. Any other bounds the present use from above. Neither reads the
+   * storage.
+   */
   report(isExact: boolean): GroupUse[] {
     const { changes, bytes, hasOwnerRecord } = this.#keys.unflushed;
     const bound = { keys: changes, bytes };
@@ -115,7 +118,7 @@ export class UsageTable implements Table {
     }));
   }
 
-  /** Called after the keys' table has started its flush. */
+  /** Starts this table's flush. The keys' table must have started its own. */
   startFlush(): Flush {
     const index = this.#index;
     if (index.all.length === 0 && !this.#mayBeStored) return flushOf([]);
@@ -153,7 +156,7 @@ export class UsageTable implements Table {
   }
 }
 
-/** Leaves out the touches. */
+/** The intent's writes, without the touches. */
 function writesOf({ revision, writes }: Intent): KeyWrite[] {
   return writes.flatMap(({ key, record }) =>
     record && record.version !== revision ? [] : { key, value: record?.value },
