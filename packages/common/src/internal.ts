@@ -28,8 +28,8 @@ export {
   toClientName,
   unlistedAccount,
 } from './client-protocol/clients.ts';
-export type { Holder } from './shares.ts';
-export { Shares } from './shares.ts';
+export type { Holder } from './holdings.ts';
+export { Holdings } from './holdings.ts';
 export { editDistance } from './closest-name.ts';
 export { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from './clock-offset.ts';
 export type { Symptom } from './errors.ts';

@@ -8,7 +8,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Limits } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 import { errorReply, HttpError } from './errors.ts';
 import type { Headers, Reply } from './reply.ts';
 import { commonHeaders } from './reply.ts';
@@ -30,7 +30,7 @@ export class Downloads {
   readonly #limits: Pick<Limits, 'httpBufferedBytesMax'>;
   readonly #timeoutMs: number;
   readonly #unread = new Map<ServerResponse, { readonly account: ClientAccount; readonly sinceMs: number }>();
-  readonly #shares = new Shares<ServerResponse>();
+  readonly #shares = new Holdings<ServerResponse>();
 
   constructor(limits: Pick<Limits, 'httpBufferedBytesMax'>, timeoutMs: number) {
     this.#limits = limits;

@@ -8,7 +8,7 @@
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import type { Settings } from '@kvorum/common';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 import { transferMsMax } from './downloads.ts';
 import { HttpError } from './errors.ts';
 import { commonHeaders } from './reply.ts';
@@ -56,8 +56,8 @@ export function formatEvent({ type, id, data }: ServerEvent): string {
 export class EventStreams {
   readonly #settings: Settings;
   readonly #waiters: (() => void)[] = [];
-  readonly #shares = new Shares<Call>();
-  readonly #unsent = new Shares<Call>();
+  readonly #shares = new Holdings<Call>();
+  readonly #unsent = new Holdings<Call>();
   #lastTurn = Promise.resolve();
 
   constructor(settings: Settings) {

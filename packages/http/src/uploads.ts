@@ -8,7 +8,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Limits, Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 import { badRequest, HttpError } from './errors.ts';
 
 export const SMALL_BODY_BYTES = 16 * 1024;
@@ -29,7 +29,7 @@ export class Uploads {
   readonly #stallMs: number;
   /** An upload must advance by this much in each period. */
   readonly #rateMin: { readonly bytes: number; readonly periodMs: number };
-  readonly #shares = new Shares<Upload>();
+  readonly #shares = new Holdings<Upload>();
   readonly #counted = new Map<ServerResponse, Upload>();
 
   constructor({ limits, timings }: Settings) {

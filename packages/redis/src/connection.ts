@@ -144,9 +144,9 @@ export class Connection implements Holder, Outlet {
     clearTimeout(this.#stallTimer);
     this.#slot.end();
     this.#session.onSocketClosed();
-    if (this.#isWorking && !this.#large.hasTurn) this.#session.abandon(this.#stepBytes);
+    if (this.#isWorking && !this.#large.hasSlot) this.#session.abandon(this.#stepBytes);
     // Only a running job keeps the slot. One that is still awaited would start, and hold up the other senders.
-    if (!this.#isWorking || !this.#large.hasTurn) this.#large.end();
+    if (!this.#isWorking || !this.#large.hasSlot) this.#large.end();
     this.#dropCommands();
     this.#outbox.clear();
     this.#session.shared.remove(this);
@@ -222,7 +222,7 @@ export class Connection implements Holder, Outlet {
 
   #account(): void {
     const session = this.#session;
-    const largeBytes = this.#large.hasTurn ? this.#inputBytes + session.multi.heldBytes : 0;
+    const largeBytes = this.#large.hasSlot ? this.#inputBytes + session.multi.heldBytes : 0;
     const heldBytes = this.#inputBytes + session.heldBytes + this.#outbox.bytes - largeBytes;
     if (session.account !== undefined) session.account.heldBytes = heldBytes;
     session.shared.hold(this, heldBytes);
@@ -234,7 +234,7 @@ export class Connection implements Holder, Outlet {
    */
   #isSlowed(inputBytes: number, isIdle: boolean): boolean {
     const unfinishedBytes = this.#parser.bufferedBytes + this.#session.multi.heldBytes;
-    if ((this.#large.hasTurn ? inputBytes : unfinishedBytes) > REQUEST_BYTES_MAX) {
+    if ((this.#large.hasSlot ? inputBytes : unfinishedBytes) > REQUEST_BYTES_MAX) {
       this.#slot.end();
       // The next request waits until this one has run, and then for a slot of its own.
       return !this.#large.request(this.account?.holder ?? ['']) || this.#stepBytes > 0;

@@ -13,7 +13,7 @@ export class InputSlot {
   readonly #gate: Gate;
   readonly #onStart: () => void;
   readonly #isExecuting: () => boolean;
-  #turn: Slot | undefined;
+  #slot: Slot | undefined;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(gate: Gate, onStart: () => void, isExecuting: () => boolean) {
@@ -24,17 +24,17 @@ export class InputSlot {
 
   /** Asks for the slot, and returns whether the connection has it. */
   request(holder: Holder): boolean {
-    this.#turn ??= this.#gate.enter(holder, () => {
+    this.#slot ??= this.#gate.enter(holder, () => {
       this.#timer = setInterval(() => this.#isExecuting() || this.end(), SEND_MS_MAX);
       queueMicrotask(this.#onStart);
     });
-    return this.#turn.startMs !== undefined;
+    return this.#slot.startMs !== undefined;
   }
 
   end(): void {
-    if (this.#turn === undefined) return;
+    if (this.#slot === undefined) return;
     clearInterval(this.#timer);
-    this.#gate.leave(this.#turn);
-    this.#turn = undefined;
+    this.#gate.leave(this.#slot);
+    this.#slot = undefined;
   }
 }

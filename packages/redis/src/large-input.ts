@@ -20,7 +20,7 @@ interface Sender {
 export class LargeInput {
   readonly #gate: Gate;
   readonly #sender: Sender;
-  #turn: Slot | undefined;
+  #slot: Slot | undefined;
   #timer: NodeJS.Timeout | undefined;
   #checkedBytes = 0;
   /** Whether the gateway has paused the sender since the last check, to execute its commands. */
@@ -31,26 +31,26 @@ export class LargeInput {
     this.#sender = sender;
   }
 
-  get hasTurn(): boolean {
-    return this.#turn?.startMs !== undefined;
+  get hasSlot(): boolean {
+    return this.#slot?.startMs !== undefined;
   }
 
   /** Asks for the slot, and returns whether the connection has it. */
   request(holder: Holder): boolean {
-    this.#turn ??= this.#gate.enter(holder, () => {
+    this.#slot ??= this.#gate.enter(holder, () => {
       [this.#checkedBytes, this.#hasExecuted] = [this.#sender.inputBytes(), false];
       this.#timer = setInterval(() => this.#check(), STALL_MS_MAX);
       queueMicrotask(() => this.#sender.onStart());
     });
-    this.#hasExecuted ||= this.hasTurn && this.#sender.isExecuting();
-    return this.hasTurn;
+    this.#hasExecuted ||= this.hasSlot && this.#sender.isExecuting();
+    return this.hasSlot;
   }
 
   end(): void {
-    if (this.#turn === undefined) return;
+    if (this.#slot === undefined) return;
     clearInterval(this.#timer);
-    this.#gate.leave(this.#turn);
-    this.#turn = undefined;
+    this.#gate.leave(this.#slot);
+    this.#slot = undefined;
   }
 
   #check(): void {

@@ -10,7 +10,7 @@ import type { Caller } from '@kvorum/client/internal';
 import { ClientPool, Gate, transactionPartsOf } from '@kvorum/client/internal';
 import type { Limits, Metrics, Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { Shares, unlistedAccount } from '@kvorum/common/internal';
+import { Holdings, unlistedAccount } from '@kvorum/common/internal';
 import { createServerClock } from './data/server-clock.ts';
 import { Executor } from './execution/scheduling/executor.ts';
 import { LargeRequests } from './execution/scheduling/large-requests.ts';
@@ -138,7 +138,7 @@ export class Shared {
     this.#bufferedBytes += bytes - (this.connections.get(holder) ?? 0);
     this.metrics.connections.set(this.connections.set(holder, bytes).size);
     while (this.#bufferedBytes > this.limits.redisBufferedBytesMax) {
-      const shares = Shares.of(this.connections, ([{ account }, held]) => [account?.holder ?? [''], held]);
+      const shares = Holdings.of(this.connections, ([{ account }, held]) => [account?.holder ?? [''], held]);
       const [largest] = [...shares.largest()].reduce((most, each) => (each[1] > most[1] ? each : most));
       largest.account?.onRefused('bytes');
       largest.evict('memory');

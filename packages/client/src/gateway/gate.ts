@@ -7,7 +7,7 @@
  */
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount, Holder } from '@kvorum/common/internal';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 
 const REMEMBERED_SLOTS = 32;
 
@@ -24,7 +24,7 @@ export class Gate {
   readonly #subject: string;
   readonly #waiting = new Set<Slot>();
   /** How long the recent slots were held, keyed by their number and summed by holder. */
-  readonly #usedMs = new Shares<number>();
+  readonly #usedMs = new Holdings<number>();
   #releases = 0;
   readonly #running = new Set<Slot>();
   readonly #capacity: number;

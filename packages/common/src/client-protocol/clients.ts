@@ -2,7 +2,7 @@
  * The names of clients, what a node records about each connection, and the request that lists or disconnects them.
  */
 import type { Reader, Writer } from '../codec.ts';
-import type { Holder } from '../shares.ts';
+import type { Holder } from '../holdings.ts';
 
 /** The header that carries a client's name, as UTF-8 that may be percent-encoded. @internal */
 export const CLIENT_NAME_HEADER = 'kvorum-client-name';

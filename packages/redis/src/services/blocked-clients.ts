@@ -11,7 +11,7 @@
 import type { Watch } from '@kvorum/client';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 import type { Wait } from '../commands/command.ts';
 import { CUT_OFF_MS_MAX } from '../limits.ts';
 import { ReplyError, toBytes } from '../resp/reply.ts';
@@ -123,7 +123,7 @@ export class BlockedClients {
       for (const { places } of this.#lines.values())
         for (const place of places) held.set(place, (held.get(place) ?? 0) + 1 / places.size);
       const largestFirst = [...held].sort((a, b) => b[1] - a[1]);
-      const shares = Shares.of(largestFirst, ([place, lines]) => [place.account.holder, lines]);
+      const shares = Holdings.of(largestFirst, ([place, lines]) => [place.account.holder, lines]);
       const [[victim] = []] = shares.yielding(account.holder, added);
       (victim?.account ?? account).onRefused('watches');
       if (victim === undefined) throw new ReplyError(FULL);

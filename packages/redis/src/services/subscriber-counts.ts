@@ -10,7 +10,7 @@ import type { Lease } from '@kvorum/client';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import { keyHash } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 import { LRUCache } from 'lru-cache';
 import { Glob, matches } from '../data/glob.ts';
 import { encodeItems, parseItems } from '../data/items.ts';
@@ -167,7 +167,7 @@ function makeRoom(table: Table, kind: SubscriptionKind, claimant: Claimant): boo
       for (const name of names) bytes += weightOf(kind, name) / (table.counts.get(name) as number);
       return { each, bytes };
     }).sort((a, b) => b.bytes - a.bytes);
-    const yielding = Shares.of(claims, ({ each, bytes }) => [holderOf(each), bytes]).yielding(holderOf(claimant), 0);
+    const yielding = Holdings.of(claims, ({ each, bytes }) => [holderOf(each), bytes]).yielding(holderOf(claimant), 0);
     if (yielding.size === 0) return false;
     for (const { each } of yielding) {
       if (table.bytes <= TABLE_BYTES_MAX) break;

@@ -16,7 +16,7 @@
 import type { Duplex } from 'node:stream';
 import type { CancelTimer, Clock, Credential, Logger, Metrics } from '@kvorum/common';
 import type { ClientAccount, ClientFilter, ClientList } from '@kvorum/common/internal';
-import { busiestFirst, ownClientNames, Shares, unlistedAccount } from '@kvorum/common/internal';
+import { busiestFirst, ownClientNames, Holdings, unlistedAccount } from '@kvorum/common/internal';
 import type { EvictionReason, SocketBudget } from '../http/socket-budget.ts';
 import { ClientLog } from './client-log.ts';
 import type { Sockets } from './connection-group.ts';
@@ -48,14 +48,14 @@ export class ClientRegistry {
   /** The connections, by their accepted socket. */
   readonly #connections = new Map<Duplex, ClientConnection>();
   readonly #groups = new Map<string, ConnectionGroup>();
-  readonly #shares: Shares<ClientConnection>;
+  readonly #shares: Holdings<ClientConnection>;
   #sampler: CancelTimer | undefined;
 
   constructor(ports: RegistryPorts) {
     const allowance = Math.min(Math.max(ports.budget.slots * ALLOWANCE.share, ALLOWANCE.min), ALLOWANCE.max);
     this.#ports = ports;
     this.#log = new ClientLog(ports.logger, ports.metrics);
-    this.#shares = new Shares((key) => Number(key[0]) * allowance);
+    this.#shares = new Holdings((key) => Number(key[0]) * allowance);
   }
 
   /** Returns undefined if the node has no room. A connection that was admitted before moves to the group of its new claim. */
@@ -110,7 +110,7 @@ export class ClientRegistry {
 
   /** Closes the connection that buffers the most, of the token that buffers the most. Returns those bytes; 0 if none has `bytesMin`. */
   disconnectLargest(reason: string, bytesMin = 1): number {
-    const buffers = Shares.of(this.#connections.values(), ({ group, bufferedBytes }) => [
+    const buffers = Holdings.of(this.#connections.values(), ({ group, bufferedBytes }) => [
       [group.origin.credentialId],
       bufferedBytes >= bytesMin ? bufferedBytes : 0,
     ]);

@@ -11,7 +11,7 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { CancelTimer, Clock, Counter, Gauge, Metrics, Settings } from '@kvorum/common';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 
 /** The descriptors that accepted sockets never get: they are for tables, journals, log segments, outgoing peer links and Node.js itself. */
 const RESERVED = { min: 64, share: 1 / 4, max: 1024 };
@@ -43,7 +43,7 @@ export class SocketBudget {
   readonly #settings: Settings;
   /** The pending connections, with the timers of their deadlines. */
   readonly #pending = new Map<Duplex, CancelTimer>();
-  readonly #pendingByAddress = new Shares<Duplex>();
+  readonly #pendingByAddress = new Holdings<Duplex>();
   readonly #peers = new Set<Duplex>();
   /** The descriptors that each client's connection holds. */
   readonly #upgraded = new Map<Duplex, number>();

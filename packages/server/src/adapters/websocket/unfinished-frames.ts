@@ -7,7 +7,7 @@
  */
 import type { CancelTimer, Clock, Counter, Gauge, Metrics, Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 
 export interface FrameSender {
   readonly account: ClientAccount;
@@ -58,7 +58,7 @@ export class UnfinishedFrames {
     this.#gauge.set(this.#bytes);
     const bytesMax = this.#settings.limits.unfinishedFrameBytesMax;
     while (this.#bytes > bytesMax) {
-      const [largest] = Shares.of(this.#senders, ([{ account }, held]) => [account.holder, held.bytes]).largest();
+      const [largest] = Holdings.of(this.#senders, ([{ account }, held]) => [account.holder, held.bytes]).largest();
       const [silent] = largest as [FrameSender, Unfinished];
       silent.account.onRefused('bytes');
       this.#evict(

@@ -7,13 +7,13 @@
  */
 import type { ExecuteRequest, GroupId } from '@kvorum/common';
 import type { Holder } from '@kvorum/common/internal';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 
 /** How long a refusal is remembered. A refused client retries well within this time. */
 const MEMORY_MS = 1000;
 
 interface BusyGroup {
-  readonly inFlight: Shares<ExecuteRequest>;
+  readonly inFlight: Holdings<ExecuteRequest>;
   refusedMs: number;
   waiter: { readonly holder: Holder; readonly bytes: number; readonly refusedMs: number } | undefined;
 }
@@ -44,7 +44,7 @@ export class BusyGroups {
     let group = this.#groups.get(request.group);
     group?.inFlight.delete(request);
     if (!isBusy) return;
-    group ??= { inFlight: new Shares(), refusedMs: nowMs, waiter: undefined };
+    group ??= { inFlight: new Holdings(), refusedMs: nowMs, waiter: undefined };
     this.#groups.set(request.group, group);
     group.refusedMs = nowMs;
     if (group.waiter === undefined || !group.inFlight.holdsMore(holder, group.waiter.holder))

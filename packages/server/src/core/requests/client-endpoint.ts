@@ -19,7 +19,7 @@ import type {
   Settings,
 } from '@kvorum/common';
 import { Arena, CREDIT_BYTES_MAX, DecodeError, decodeRequests, operationsIn, RETRY_AFTER_MS_MAX } from '@kvorum/common';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 import { refusal } from '../replies.ts';
 import type { LinkHost, Stream } from './client-link.ts';
 import { ClientLink } from './client-link.ts';
@@ -60,7 +60,7 @@ export class ClientEndpoint {
   /** The commands in flight on all links, open or closed. */
   #pendingBytes = 0;
   /** Who holds those bytes. It is built only in a turn that finds the node full, so other turns pay nothing for it. */
-  #byteShares: Shares<ClientLink> | undefined;
+  #byteShares: Holdings<ClientLink> | undefined;
   /** The duration of the last served request. It estimates when a client that gets `busy` should retry. */
   #servedInMs = 0;
 
@@ -212,7 +212,10 @@ export class ClientEndpoint {
     if (link.pendingBytes >= pendingBytesPerConnectionMax)
       return `the connection has reached its limit of ${pendingBytesPerConnectionMax} bytes of commands in flight`;
     if (this.#pendingBytes < pendingBytesPerNodeMax) return undefined;
-    this.#byteShares ??= Shares.of([...this.#links, ...this.#draining], (one) => [one.usage.holder, one.pendingBytes]);
+    this.#byteShares ??= Holdings.of([...this.#links, ...this.#draining], (one) => [
+      one.usage.holder,
+      one.pendingBytes,
+    ]);
     if (this.#pendingBytes < pendingBytesPerNodeMax * this.#byteShares.overdraft(link.usage.holder, bytes))
       return undefined;
     link.usage.onRefused('bytes');

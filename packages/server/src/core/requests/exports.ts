@@ -10,7 +10,7 @@
 import type { Clock, GroupId, GroupReply, GroupRequest, PageEntry, Served, Settings } from '@kvorum/common';
 import { ANY_PAGE, keysWith, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { isSaved, Shares, unlistedAccount } from '@kvorum/common/internal';
+import { isSaved, Holdings, unlistedAccount } from '@kvorum/common/internal';
 import type { ReaderId } from '../reader-id.ts';
 import { readerOfClient } from '../reader-id.ts';
 import { refusal } from '../replies.ts';
@@ -77,7 +77,7 @@ export class Exports {
   readonly #settings: Settings;
   readonly #host: ExportHost;
   /** All exports, including those that have no view yet. */
-  readonly #shares = new Shares<Responder>();
+  readonly #shares = new Holdings<Responder>();
   readonly #open = new Set<Export>();
   readonly #blocked = new Set<Blocked>();
   /** The exports that wait for a flush. */

@@ -9,7 +9,7 @@
  */
 import type { CancelTimer, Clock, Counter, Gauge, Limits, Metrics, Settings, Timings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 
 /** Replies up to this share of the connection's budget, in total, bypass the node's budget. */
 const SMALL_SHARE = 1 / 128;
@@ -82,7 +82,7 @@ export class ReadPacer {
   readonly #timings: Timings;
   readonly #smallBytes: number;
   readonly #backlogged = new Set<ReadAccount>();
-  readonly #shares = new Shares<ReadAccount>();
+  readonly #shares = new Holdings<ReadAccount>();
   /** The accounts with deferred reads, in round-robin order. */
   readonly #waiting = new Set<ReadAccount>();
   #backlogBytes = 0;
@@ -91,7 +91,7 @@ export class ReadPacer {
   #expectedBytes = 0;
   #deferredReads = 0;
   /** Who holds the deferred reads. It is built only in a turn that finds them at their limit. */
-  #deferredShares: Shares<ReadAccount> | undefined;
+  #deferredShares: Holdings<ReadAccount> | undefined;
   #poll: { readonly delayMs: number; readonly cancel: CancelTimer } | undefined;
   readonly #gauges: Readonly<Record<'backlog' | 'deferred', Gauge>>;
   readonly #counters: Readonly<Record<'deferred' | 'expired' | 'full' | 'abandoned', Counter>>;
@@ -217,7 +217,7 @@ export class ReadPacer {
   #mayDefer({ link }: ReadAccount): boolean {
     const { deferredReadsPerNodeMax } = this.#limits;
     if (this.#deferredReads < deferredReadsPerNodeMax) return true;
-    this.#deferredShares ??= Shares.of(this.#waiting, (one) => [one.link.usage.holder, one.deferred.length]);
+    this.#deferredShares ??= Holdings.of(this.#waiting, (one) => [one.link.usage.holder, one.deferred.length]);
     return this.#deferredReads < deferredReadsPerNodeMax * this.#deferredShares.overdraft(link.usage.holder, 1);
   }
 

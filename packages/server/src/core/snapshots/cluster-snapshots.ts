@@ -7,7 +7,7 @@
  */
 import type { CancelTimer, Metrics, NodeId } from '@kvorum/common';
 import { clusterVersionOf, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 import type { Waiter } from '../replication/group-replica.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
@@ -47,7 +47,7 @@ export class ClusterSnapshots {
   readonly #open = new Map<number, Snapshot>();
   /** The number of open snapshots that read the pins of each barrier. */
   readonly #readers = new Map<Barrier, number>();
-  readonly #streams = new Shares<Snapshot>();
+  readonly #streams = new Holdings<Snapshot>();
   #rounds = 0;
   #isStopped = false;
 
@@ -168,7 +168,7 @@ export class ClusterSnapshots {
   #yieldingPinsTo(clients: readonly Client[]): Snapshot[] {
     const open = [...this.#open.values()];
     const holdings = new Map(open.map((each) => [[each.barrier.id, ...each.link.usage.holder].join(), each]));
-    const shares = Shares.of(holdings.values(), ({ link }) => [link.usage.holder, 1]);
+    const shares = Holdings.of(holdings.values(), ({ link }) => [link.usage.holder, 1]);
     for (const holder of new Set(clients.map(({ link }) => link.usage.holder)))
       for (const { barrier } of [...shares.yielding(holder)].reverse()) {
         const readers = open.filter((each) => each.barrier === barrier);

@@ -22,7 +22,7 @@ import type {
   WatchTarget,
 } from '@kvorum/common';
 import { Arena, WATCH_PROGRESS_MS } from '@kvorum/common';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 import { instantOf } from '../instant.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
@@ -70,7 +70,7 @@ export class WatchHub implements WatchOwner {
   /** Counted apart, so that a client's leases leave the whole limit to the application's watches. */
   readonly #leaseWatchesByLink = new Map<WatchLink, number>();
   #subscriptions = 0;
-  readonly #shares = new Shares<Watch>();
+  readonly #shares = new Holdings<Watch>();
   readonly #queue = new SendQueue();
   readonly #budget: RingBudget;
   readonly #arena = new Arena();

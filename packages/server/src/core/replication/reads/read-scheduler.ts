@@ -14,7 +14,7 @@
  */
 import type { Clock, GetBlock, GroupReply, Query, Settings } from '@kvorum/common';
 import type { Holder } from '@kvorum/common/internal';
-import { Shares } from '@kvorum/common/internal';
+import { Holdings } from '@kvorum/common/internal';
 import { NO_TIME } from '../../read-budget.ts';
 import type { ReaderId } from '../../reader-id.ts';
 import { Prefetcher } from '../../storage/prefetcher.ts';
@@ -75,20 +75,20 @@ export class ReadScheduler {
   readonly #storage: Pick<AppliedStateStorage, 'prefetch'>;
   readonly #settings: Settings;
   /** The reads that can run, weighed by their operations. */
-  readonly #ready = new Shares<Parked>();
+  readonly #ready = new Holdings<Parked>();
   /** The ready reads that are not ranges. */
   readonly #readyKeys = new Set<Parked>();
   /** The ranges that rule 4 holds back. */
-  readonly #held = new Shares<Parked>();
+  readonly #held = new Holdings<Parked>();
   /** When rule 5 refuses each ready or held read, earliest first. */
   readonly #deadlines = new Map<Parked, number>();
   readonly #loading = new Map<Prefetcher, Parked>();
   readonly #coldRanges = new Set<Parked>();
   /** The reads of single keys that are loading, weighed by their operations. */
-  readonly #coldKeys = new Shares<Parked>();
+  readonly #coldKeys = new Holdings<Parked>();
   /** The cold reads of single keys that load ahead. */
   readonly #ahead = new Set<Parked>();
-  readonly #usedUs = new Shares<string>();
+  readonly #usedUs = new Holdings<string>();
   /** The prefetcher that all reads use. A cold read takes it over, and a new one replaces it. */
   #prefetcher: Prefetcher;
   #spentMs = 0;

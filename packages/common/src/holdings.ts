@@ -19,11 +19,11 @@ export type Holder = readonly string[];
  */
 const OVERDRAFT = 1.25;
 
-class Share<Item> {
+class Holding<Item> {
   amount = 0;
   /** The number of items in this subtree. */
   count = 0;
-  readonly children = new Map<string, Share<Item>>();
+  readonly children = new Map<string, Holding<Item>>();
   /** The key of the largest child; undefined after a change below, until it is needed again. */
   largest: string | undefined;
   /** The items of a leaf, oldest first. */
@@ -33,8 +33,8 @@ class Share<Item> {
 const NOTHING: ReadonlySet<never> = new Set();
 
 /** @internal */
-export class Shares<Item> {
-  readonly #root = new Share<Item>();
+export class Holdings<Item> {
+  readonly #root = new Holding<Item>();
   readonly #entries = new Map<Item, { readonly holder: Holder; readonly amount: number }>();
   readonly #allowanceOf: (key: string) => number;
 
@@ -44,13 +44,13 @@ export class Shares<Item> {
   }
 
   /** Builds the tree from the current items, for a resource that needs shares only when it is used up. */
-  static of<Item>(items: Iterable<Item>, weigh: (item: Item) => readonly [Holder, number]): Shares<Item> {
-    const shares = new Shares<Item>();
+  static of<Item>(items: Iterable<Item>, weigh: (item: Item) => readonly [Holder, number]): Holdings<Item> {
+    const holdings = new Holdings<Item>();
     for (const item of items) {
       const [holder, amount] = weigh(item);
-      if (amount > 0) shares.set(item, holder, amount);
+      if (amount > 0) holdings.set(item, holder, amount);
     }
-    return shares;
+    return holdings;
   }
 
   get total(): number {
@@ -85,22 +85,22 @@ export class Shares<Item> {
   }
 
   /** Removes and returns the oldest item of the holder that has the least in `used`, level by level. Equal holders alternate. */
-  takeLeast<Use>(used: Shares<Use>): Item | undefined {
-    let share = this.#root;
-    let usage: Share<Use> | undefined = used.#root;
-    while (share.children.size > 0) {
-      const { children } = share;
+  takeLeast<Use>(used: Holdings<Use>): Item | undefined {
+    let holding = this.#root;
+    let usage: Holding<Use> | undefined = used.#root;
+    while (holding.children.size > 0) {
+      const { children } = holding;
       let [chosen, least] = ['', Infinity];
       for (const key of children.keys()) {
         const amount = usage?.children.get(key)?.amount ?? 0;
         if (amount < least) [chosen, least] = [key, amount];
         if (least === 0) break;
       }
-      share = children.get(chosen) as Share<Item>;
+      holding = children.get(chosen) as Holding<Item>;
       usage = usage?.children.get(chosen);
-      if (children.size > 1 && children.delete(chosen)) children.set(chosen, share);
+      if (children.size > 1 && children.delete(chosen)) children.set(chosen, holding);
     }
-    const [item] = share.items;
+    const [item] = holding.items;
     if (item !== undefined) this.delete(item);
     return item;
   }
@@ -113,7 +113,7 @@ export class Shares<Item> {
   /** Returns the items that may be evicted in favour of the claimant, oldest first. Empty if the claimant already has its fair share. */
   yielding(claimant: Holder, amount = 1): ReadonlySet<Item> {
     const rival = this.#rivalOf(claimant, amount);
-    return rival === undefined ? NOTHING : this.#itemsOfLargest(rival.share);
+    return rival === undefined ? NOTHING : this.#itemsOfLargest(rival.holding);
   }
 
   /**
@@ -127,7 +127,7 @@ export class Shares<Item> {
 
   /** Compares two holders at the level where their paths diverge. */
   holdsMore(one: Holder, other: Holder): boolean {
-    let parent: Share<Item> | undefined = this.#root;
+    let parent: Holding<Item> | undefined = this.#root;
     for (const [level, key] of one.entries()) {
       if (parent === undefined) break;
       if (key !== other[level]) return this.#standing(parent, key) > this.#standing(parent, other[level] as string);
@@ -137,13 +137,13 @@ export class Shares<Item> {
   }
 
   /** Finds the first level at which the claimant is below its fair share, and returns the largest holder of that level. */
-  #rivalOf(claimant: Holder, amount: number): { share: Share<Item>; level: number } | undefined {
-    let parent: Share<Item> | undefined = this.#root;
+  #rivalOf(claimant: Holder, amount: number): { holding: Holding<Item>; level: number } | undefined {
+    let parent: Holding<Item> | undefined = this.#root;
     for (const [level, key] of claimant.entries()) {
       const largest = this.#largestChild(parent);
       if (largest === undefined) break;
       const lead = this.#standing(parent, largest) - this.#standing(parent, key);
-      if (lead > amount) return { share: parent.children.get(largest) as Share<Item>, level };
+      if (lead > amount) return { holding: parent.children.get(largest) as Holding<Item>, level };
       parent = parent.children.get(key);
       if (parent === undefined) break;
     }
@@ -151,26 +151,26 @@ export class Shares<Item> {
   }
 
   /** Adds the amount and the count along the holder's path, and returns its leaf. */
-  #change(holder: Holder, amount: number, count: number): Share<Item> {
-    let share = this.#root;
-    share.amount += amount;
+  #change(holder: Holder, amount: number, count: number): Holding<Item> {
+    let holding = this.#root;
+    holding.amount += amount;
     for (const key of holder) {
-      const { children } = share;
-      share.largest = undefined;
-      share = children.get(key) ?? new Share();
-      share.amount += amount;
-      share.count += count;
-      if (share.count === 0) children.delete(key);
-      else children.set(key, share);
+      const { children } = holding;
+      holding.largest = undefined;
+      holding = children.get(key) ?? new Holding();
+      holding.amount += amount;
+      holding.count += count;
+      if (holding.count === 0) children.delete(key);
+      else children.set(key, holding);
     }
-    return share;
+    return holding;
   }
 
-  #standing(parent: Share<Item>, key: string): number {
+  #standing(parent: Holding<Item>, key: string): number {
     return (parent.children.get(key)?.amount ?? 0) - (parent === this.#root ? this.#allowanceOf(key) : 0);
   }
 
-  #largestChild(parent: Share<Item>): string | undefined {
+  #largestChild(parent: Holding<Item>): string | undefined {
     if (parent.largest !== undefined) return parent.largest;
     let most = -Infinity;
     for (const key of parent.children.keys()) {
@@ -180,8 +180,8 @@ export class Shares<Item> {
     return parent.largest;
   }
 
-  #itemsOfLargest(share: Share<Item>): ReadonlySet<Item> {
-    const key = this.#largestChild(share);
-    return key === undefined ? share.items : this.#itemsOfLargest(share.children.get(key) as Share<Item>);
+  #itemsOfLargest(holding: Holding<Item>): ReadonlySet<Item> {
+    const key = this.#largestChild(holding);
+    return key === undefined ? holding.items : this.#itemsOfLargest(holding.children.get(key) as Holding<Item>);
   }
 }

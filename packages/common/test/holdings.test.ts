@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { Shares } from '../src/shares.ts';
+import { Holdings } from '../src/holdings.ts';
 
 /** Claims units of a resource of size `limit` in turn, and returns what each holder has in the end. */
-function contend(limit: number, claims: readonly string[], shares = new Shares<number>()): Record<string, number> {
+function contend(limit: number, claims: readonly string[], shares = new Holdings<number>()): Record<string, number> {
   const owners = new Map<number, string>();
   for (const [item, claim] of claims.entries()) {
     const holder = claim.split('/');
@@ -40,13 +40,13 @@ it('divides a token’s share among its hosts, and gives it no more for having m
 });
 
 it('admits a holder with an allowance where everyone else has one unit', () => {
-  const shares = new Shares<number>((key) => (key === 'admin' ? 2 : 0));
+  const shares = new Holdings<number>((key) => (key === 'admin' ? 2 : 0));
   const held = contend(4, ['a', 'b', 'c', 'd', 'e', ...times(4, 'admin'), 'a', 'b'], shares);
   expect(held).toEqual({ c: 1, d: 1, admin: 2 });
 });
 
 it('forgets a holder with its last item', () => {
-  const shares = new Shares<string>();
+  const shares = new Holdings<string>();
   shares.set('item', ['a', '1'], 5);
   shares.set('item', ['b', '1'], 7);
   expect([shares.total, shares.holdsMore(['b', '1'], ['a', '1'])]).toEqual([7, true]);
