@@ -38,14 +38,11 @@ function cyclesIn(graph: Graph): string[] {
 }
 
 describe('import cycles', () => {
-  it.each(['cli/src', 'client/src', 'common/src/client-protocol', 'server/src/core'])(
-    'packages/%s has none',
-    (folder) => {
-      const graph = importGraph(join(packages, folder));
-      expect([...graph.values()].flat().filter((file) => graph.has(file))).not.toEqual([]);
-      expect(cyclesIn(graph)).toEqual([]);
-    },
-  );
+  it.each(['cli/src', 'client/src', 'common/src', 'redis/src', 'server/src'])('packages/%s has none', (folder) => {
+    const graph = importGraph(join(packages, folder));
+    expect([...graph.values()].flat().filter((file) => graph.has(file))).not.toEqual([]);
+    expect(cyclesIn(graph)).toEqual([]);
+  });
 
   it('are found through type imports and re-exports', () => {
     const graph = new Map([
