@@ -63,7 +63,7 @@ export default tseslint.config(
   },
   // Only source is type-checked.
   {
-    files: ['**/*.js', 'packages/*/test/**', 'simulations/test/**', 'vitest.config.ts'],
+    files: ['**/*.js', 'packages/*/test/**', 'simulations/test/**', 'test-support/**', 'vitest.config.ts'],
     extends: [tseslint.configs.disableTypeChecked],
   },
   { files: ['examples/**'], rules: { 'no-console': 'off' } },

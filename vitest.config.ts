@@ -2,7 +2,7 @@
 import { defaultExclude, defineConfig } from 'vitest/config';
 import { bundleThreads } from './scripts/bundle/threads.js';
 import CpuBudget from './simulations/test/tiers/cpu-budget.ts';
-import { tierOfRun } from './simulations/test/tiers/tier.ts';
+import { tierOfRun } from './test-support/tier.ts';
 
 const tier = tierOfRun();
 const name = tier === 'ci' ? '*.ci.test.ts' : '*.test.ts';

@@ -1,8 +1,8 @@
 /** Every scenario, with a few seeds each; `npm run simulate -- --seeds N` runs more. */
 import { describe, expect, it } from 'vitest';
+import { seedsUpTo } from '@kvorum/test-support/sample';
 import { runScenario } from '../src/run/run.ts';
 import { scenarios } from '../src/scenarios/index.ts';
-import { seedsUpTo } from './sample.ts';
 
 const scripted = { secondsMax: 10, seeds: seedsUpTo(3) };
 const chaos = { secondsMax: 20, seeds: seedsUpTo(12) };

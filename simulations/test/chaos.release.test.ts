@@ -1,9 +1,9 @@
 /** Random mixes of faults; and that the checks do catch a cluster that loses data. */
 import { describe, expect, it } from 'vitest';
+import { seedsUpTo } from '@kvorum/test-support/sample';
 import type { Scenario } from '../src/run/run.ts';
 import { runScenario } from '../src/run/run.ts';
 import { scenarios } from '../src/scenarios/index.ts';
-import { seedsUpTo } from './sample.ts';
 
 const SEEDS = seedsUpTo(12);
 

@@ -1,8 +1,8 @@
 /** The power goes at every point of a small run at which a crash would leave something else behind. */
 import { describe, expect, it } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { crashAt, crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';
 import { processName } from '../src/world/process-name.ts';
-import { sampleOf } from './sample.ts';
 
 const SEED = 1;
 const points = crashPointsOf(SEED);

@@ -1,7 +1,7 @@
 /** Every run of the gallery has the events that are told of it: a scene throws if one of them is missing. */
 import { describe, expect, it } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { scenes } from '../src/gallery/scenes.ts';
-import { sampleOf } from './sample.ts';
 
 const PAGE_BYTES_MAX = 1_500_000;
 

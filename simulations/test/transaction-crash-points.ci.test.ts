@@ -1,9 +1,9 @@
 /** The power fails at every point of a transaction over three groups, of two that conflict, and of a large one. */
 import { describe, expect, it } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { crashAt, crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';
 import { wholeLargeTransaction, wholeTransactions } from '../src/scenarios/whole-transaction.ts';
 import { failuresAt, inPortions } from './crash-portions.ts';
-import { sampleOf } from './sample.ts';
 
 const SEED = 1;
 

@@ -3,6 +3,9 @@ import path from 'node:path';
 import type { NodeStatus, SecurityStatus } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
 import { describe, expect, it, vi } from 'vitest';
+import { useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { Streams } from '@kvorum/test-support/cli/terminal';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { parseExpiry } from '../src/access/expiry.ts';
 import { createToken, listTokens, revokeToken } from '../src/access/token-program.ts';
 import type { ClusterAction } from '../src/cluster/run-command.ts';
@@ -11,9 +14,6 @@ import { securityRows, viewSecurity } from '../src/cluster/security-view.ts';
 import { HistoryFile } from '../src/repl/history-file.ts';
 import { Output } from '../src/output/output.ts';
 import { escapeOutput, toJsonLine } from '../src/text/terminal-text.ts';
-import { useCluster } from './cluster-session.ts';
-import { temporaryDirectory } from './temporary-directory.ts';
-import { Streams } from './terminal.ts';
 
 const info = { name: 'app', role: 'reader', prefixes: [Uint8Array.of(0x61, 0x1b)], createdAtMs: 0 } as const;
 

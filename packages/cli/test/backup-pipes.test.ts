@@ -6,12 +6,12 @@ import { Writable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, test, vi } from 'vitest';
 import { KvorumError } from '@kvorum/client';
+import { useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { Streams } from '@kvorum/test-support/cli/terminal';
+import { systemError } from '@kvorum/test-support/system-error';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import type { SessionOptions } from '../src/index.ts';
 import { runCommands, runSession } from '../src/index.ts';
-import { useCluster } from './cluster-session.ts';
-import { temporaryDirectory } from './temporary-directory.ts';
-import { Streams } from './terminal.ts';
-import { systemError } from '../../server/test/support/system-error.ts';
 
 const { cluster } = useCluster();
 

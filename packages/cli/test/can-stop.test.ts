@@ -1,11 +1,11 @@
 import type { StopVerdict } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
 import { expect, it, vi } from 'vitest';
+import { useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { Streams } from '@kvorum/test-support/cli/terminal';
 import { runCanStop } from '../src/cluster/can-stop-command.ts';
 import { runClusterCommand } from '../src/cluster/run-command.ts';
 import { Output } from '../src/output/output.ts';
-import { useCluster } from './cluster-session.ts';
-import { Streams } from './terminal.ts';
 
 const { cluster } = useCluster();
 

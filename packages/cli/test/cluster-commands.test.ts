@@ -1,15 +1,15 @@
 import type { ChangePlan, RecoveryPlan } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
 import { describe, expect, it, vi } from 'vitest';
+import { useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { Streams } from '@kvorum/test-support/cli/terminal';
 import type { ChangeFlags } from '../src/cluster/change-commands.ts';
 import { runChange, runRecover } from '../src/cluster/change-commands.ts';
 import type { ClusterAction } from '../src/cluster/run-command.ts';
 import { runClusterCommand } from '../src/cluster/run-command.ts';
 import { runStatus } from '../src/cluster/status-command.ts';
 import { Output } from '../src/output/output.ts';
-import { useCluster } from './cluster-session.ts';
 import { layout, scriptNodes } from './scripted-nodes.ts';
-import { Streams } from './terminal.ts';
 
 const move = { group: 1, from: [1, 2, 3], to: [1, 2, 4] };
 const plan: ChangePlan = {

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
+import { useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { Streams } from '@kvorum/test-support/cli/terminal';
 import { diskWarnings } from '../src/cluster/disk-warnings.ts';
 import { reportStatus } from '../src/cluster/status-report.ts';
 import { viewCluster } from '../src/cluster/cluster-view.ts';
 import { runCommands } from '../src/index.ts';
-import { useCluster } from './cluster-session.ts';
 import type { Answers } from './scripted-nodes.ts';
 import { allUp, layout, scriptNodes } from './scripted-nodes.ts';
-import { Streams } from './terminal.ts';
 
 const { cluster } = useCluster();
 const clientWith = async (answers: Answers) => scriptNodes(await cluster().connect(), answers);

@@ -1,13 +1,13 @@
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { temporaryDirectory } from './temporary-directory.ts';
+import { newClient, newCluster, refuseConnections, useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { Streams } from '@kvorum/test-support/cli/terminal';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import type { Client } from '@kvorum/client';
 import { defaultLimits, KvorumError } from '@kvorum/common';
 import { runCommands } from '../src/index.ts';
-import { newClient, newCluster, refuseConnections, useCluster } from './cluster-session.ts';
 import { allUp, scriptNodes } from './scripted-nodes.ts';
-import { Streams } from './terminal.ts';
 
 interface Ran {
   readonly status: number;

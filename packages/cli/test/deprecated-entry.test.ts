@@ -3,9 +3,9 @@ import { copyFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import * as deprecated from '@kvorum/client/cli';
-import { newClient } from './cluster-session.ts';
-import { temporaryDirectory } from './temporary-directory.ts';
-import { Streams } from './terminal.ts';
+import { newClient } from '@kvorum/test-support/cli/cluster-session';
+import { Streams } from '@kvorum/test-support/cli/terminal';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 
 test('@kvorum/client/cli runs scripts and commands', async () => {
   const streams = new Streams();

@@ -2,8 +2,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { ConnectOptions } from '@kvorum/client';
 import { connect } from '@kvorum/client';
 import { startTestCluster } from '@kvorum/testing';
-import type { FakeServerOptions } from '../../client/test/fake-server.ts';
-import { FakeServer } from '../../client/test/fake-server.ts';
+import type { FakeServerOptions } from '@kvorum/test-support/fake-server';
+import { FakeServer } from '@kvorum/test-support/fake-server';
 import { explainError } from '../src/explain-error.ts';
 
 async function startServer(options?: FakeServerOptions): Promise<FakeServer> {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
+import { useCluster } from '@kvorum/test-support/cli/cluster-session';
 import { sections, topics, usageOf } from '../src/arguments/command-spec.ts';
 import { commandTable } from '../src/command-table.ts';
 import { complete } from '../src/repl/completion.ts';
 import { helpText } from '../src/arguments/help.ts';
-import { useCluster } from './cluster-session.ts';
 
 const session = useCluster();
 const run = (line: string, dashboard = 'http://db1:45678/ui/') => session.run(line, { dashboard });

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, lstatSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { temporaryDirectory } from './temporary-directory.ts';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { HISTORY_LINES_MAX, HistoryFile, historyPath } from '../src/repl/history-file.ts';
 import { ReverseSearch } from '../src/repl/reverse-search.ts';
 

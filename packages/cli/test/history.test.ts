@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
+import { newClient, objectsOf, start, useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { Streams } from '@kvorum/test-support/cli/terminal';
 import type { HistoryFlags } from '../src/cluster/history-commands.ts';
 import { runPurgeHistory, runSetHistory } from '../src/cluster/history-commands.ts';
 import { runClusterCommand } from '../src/cluster/run-command.ts';
 import { Output } from '../src/output/output.ts';
-import { newClient, objectsOf, start, useCluster } from './cluster-session.ts';
-import { Streams } from './terminal.ts';
 
 const { cluster, run } = useCluster();
 

@@ -1,6 +1,6 @@
 import { KvorumError } from '@kvorum/client';
 import { expect, test, vi } from 'vitest';
-import { objectsOf, useCluster } from './cluster-session.ts';
+import { objectsOf, useCluster } from '@kvorum/test-support/cli/cluster-session';
 
 const { cluster, begin, run } = useCluster();
 

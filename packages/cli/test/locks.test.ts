@@ -1,9 +1,9 @@
 import { startTestCluster } from '@kvorum/testing';
 import { describe, expect, test, vi } from 'vitest';
-import { skippableTime } from '../../client/test/skippable-time.ts';
+import { objectsOf, useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { skippableTime } from '@kvorum/test-support/skippable-time';
 import { diagnose, reportOutages } from '../src/locks/diagnose.ts';
 import { listProcesses } from '../src/locks/process-list.ts';
-import { objectsOf, useCluster } from './cluster-session.ts';
 
 const skipping = skippableTime();
 const { cluster, begin, run } = useCluster();

@@ -6,7 +6,7 @@ import { connect, createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { CommanderError } from 'commander';
 import { afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { FakeServer } from '../../client/test/fake-server.ts';
+import { FakeServer } from '@kvorum/test-support/fake-server';
 import { parseInvocation } from '../src/program.ts';
 
 const program = fileURLToPath(new URL('../bin/client.js', import.meta.url));

@@ -1,14 +1,14 @@
 /** `client du`, `cluster set quota`, and the quotas in `cluster status`. */
 import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import type { Ran } from '@kvorum/test-support/cli/cluster-session';
+import { objectsOf, useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { Streams } from '@kvorum/test-support/cli/terminal';
 import type { QuotaFlags } from '../src/cluster/quota-commands.ts';
 import { runSetQuota } from '../src/cluster/quota-commands.ts';
 import type { ClusterAction } from '../src/cluster/run-command.ts';
 import { runClusterCommand } from '../src/cluster/run-command.ts';
 import { runStatus } from '../src/cluster/status-command.ts';
 import { Output } from '../src/output/output.ts';
-import type { Ran } from './cluster-session.ts';
-import { objectsOf, useCluster } from './cluster-session.ts';
-import { Streams } from './terminal.ts';
 
 const { cluster, run } = useCluster();
 const quotas = () => cluster().client.cluster.quotas();

@@ -5,15 +5,15 @@ import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { Client } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
+import type { Ran } from '@kvorum/test-support/cli/cluster-session';
+import { objectsOf, refuseConnections, useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { CommandReader } from '../src/input/command-reader.ts';
 import { parseCommand } from '../src/command-table.ts';
 import { parseInvocation } from '../src/program.ts';
 import { checksumOf, promptLineOf } from '../src/writes/write-request.ts';
 import { ValueSource } from '../src/input/value-source.ts';
 import { shellWord } from '../src/text/words.ts';
-import type { Ran } from './cluster-session.ts';
-import { objectsOf, refuseConnections, useCluster } from './cluster-session.ts';
-import { temporaryDirectory } from './temporary-directory.ts';
 
 const { cluster, begin, run } = useCluster();
 const posix = test.skipIf(process.platform === 'win32');

@@ -2,13 +2,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import { temporaryDirectory } from './temporary-directory.ts';
+import { newCluster, recordCalls } from '@kvorum/test-support/cli/cluster-session';
+import { Streams } from '@kvorum/test-support/cli/terminal';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
+import { until } from '@kvorum/test-support/until';
 import type { TestCluster } from '@kvorum/testing';
 import { runSession } from '../src/index.ts';
 import { EventStream } from '@kvorum/client';
-import { newCluster, recordCalls } from './cluster-session.ts';
-import { Streams } from './terminal.ts';
-import { until } from '../../client/test/until.ts';
 
 const PROMPT = 'kvorum node-1.invalid:45678> ';
 const CTRL_C = '\x03';

@@ -2,12 +2,12 @@ import { Writable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { KvorumError } from '@kvorum/common';
+import { newClient, recordCalls, refuseConnections } from '@kvorum/test-support/cli/cluster-session';
+import { Streams } from '@kvorum/test-support/cli/terminal';
+import { systemError } from '@kvorum/test-support/system-error';
 import { runCommands, runSession } from '../src/index.ts';
 import type { Client } from '@kvorum/client';
 import { EventStream } from '@kvorum/client';
-import { newClient, recordCalls, refuseConnections } from './cluster-session.ts';
-import { Streams } from './terminal.ts';
-import { systemError } from '../../server/test/support/system-error.ts';
 
 async function script(text: string | Buffer | (string | Buffer)[], given?: Client, json = false, parallel = 1) {
   const client = given ?? (await newClient());

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { Streams } from '@kvorum/test-support/cli/terminal';
 import { Output } from '../src/output/output.ts';
 import { withSpinner } from '../src/output/spinner.ts';
-import { Streams } from './terminal.ts';
 
 test('progress of work that ends before the spinner starts leaves nothing on the terminal', async () => {
   const streams = new Streams();

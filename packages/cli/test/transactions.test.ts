@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { objectsOf, useCluster } from './cluster-session.ts';
+import { objectsOf, useCluster } from '@kvorum/test-support/cli/cluster-session';
 
 const { cluster, begin, run } = useCluster();
 const count = (prefix: string) => cluster().client.count({ prefix });

@@ -1,8 +1,8 @@
 import { Writable } from 'node:stream';
 import { expect, test } from 'vitest';
 import type { Client, WatchEvent } from '@kvorum/client';
-import { until } from '../../client/test/until.ts';
-import { objectsOf, start, useCluster } from './cluster-session.ts';
+import { objectsOf, start, useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { until } from '@kvorum/test-support/until';
 import { layout } from './scripted-nodes.ts';
 
 const { cluster, begin, run } = useCluster();

@@ -1,5 +1,7 @@
 import { ManualClock } from '@kvorum/testing';
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { FakeServer } from '@kvorum/test-support/fake-server';
+import { until } from '@kvorum/test-support/until';
 import { backgroundClock } from '../src/adapters/system-clock.ts';
 import {
   CLIENT_PROTOCOL_VERSION,
@@ -13,8 +15,6 @@ import type { Client, ConnectionEvent, ScanOptions } from '../src/index.ts';
 import { connect, createClient } from '../src/index.ts';
 import { formatToken } from '../src/api/options/session-token.ts';
 import { ClientCore, defaultClientTimings } from '../src/core/index.ts';
-import { FakeServer } from './fake-server.ts';
-import { until } from './until.ts';
 
 const cleanups: (() => Promise<void>)[] = [];
 afterEach(async () => {

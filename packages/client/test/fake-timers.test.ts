@@ -2,10 +2,10 @@
 import { mock } from 'node:test';
 import { startTestCluster } from '@kvorum/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { FakeServer } from '@kvorum/test-support/fake-server';
 import type { realTimers as loadedTimers } from '../src/adapters/real-timers.ts';
 import { SystemClock } from '../src/adapters/system-clock.ts';
 import { connect } from '../src/index.ts';
-import { FakeServer } from './fake-server.ts';
 
 describe.each([
   { name: 'Vitest', install: () => void vi.useFakeTimers(), uninstall: () => void vi.useRealTimers() },

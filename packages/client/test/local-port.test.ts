@@ -1,8 +1,8 @@
 /** A client with a fixed local port, whose seed is another name of a node's advertised address. */
 import { expect, it, onTestFinished } from 'vitest';
+import { FakeServer } from '@kvorum/test-support/fake-server';
+import { until } from '@kvorum/test-support/until';
 import { connect } from '../src/index.ts';
-import { FakeServer } from './fake-server.ts';
-import { until } from './until.ts';
 
 it('reaches the node over one connection from that port, also after losing it', async () => {
   const [server, placeholder] = [await FakeServer.start(), await FakeServer.start()];

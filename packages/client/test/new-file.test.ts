@@ -3,8 +3,8 @@ import fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { systemError } from '@kvorum/test-support/system-error';
 import { writeNewFile } from '../src/adapters/new-file.ts';
-import { systemError } from '../../server/test/support/system-error.ts';
 
 const content = [Buffer.from('one, '), Buffer.from('two')];
 let directory: string;

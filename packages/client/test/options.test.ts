@@ -1,12 +1,12 @@
 /** Unknown options and large timeouts. */
 import { Readable } from 'node:stream';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { FakeServer } from '@kvorum/test-support/fake-server';
 import type { RealTimer } from '../src/adapters/real-timers.ts';
 import { realTimers } from '../src/adapters/real-timers.ts';
 import { SystemClock } from '../src/adapters/system-clock.ts';
 import type { Client } from '../src/index.ts';
 import { connect, createClient } from '../src/index.ts';
-import { FakeServer } from './fake-server.ts';
 
 afterEach(() => {
   vi.useRealTimers();

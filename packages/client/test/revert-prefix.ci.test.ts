@@ -1,7 +1,7 @@
 import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { sampleOf } from '../../../simulations/test/sample.ts';
+import { sampleOf } from '@kvorum/test-support/sample';
 import type { Client, RevertPrefixOptions } from '../src/index.ts';
 import { RevertPlan } from '../src/api/history/revert-plan.ts';
 import { transactionPartsOf } from '../src/internal.ts';

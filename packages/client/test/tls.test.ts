@@ -6,11 +6,11 @@ import { inspect } from 'node:util';
 import type { CertificateOptions } from '@kvorum/security';
 import { createAuthority, issueCertificate } from '@kvorum/security';
 import { afterAll, afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import type { FakeServerOptions } from '@kvorum/test-support/fake-server';
+import { FakeServer } from '@kvorum/test-support/fake-server';
 import { generateToken } from '../src/api/options/secret.ts';
 import type { Client, ConnectOptions, TokenRequest } from '../src/index.ts';
 import { connect, createClient } from '../src/index.ts';
-import type { FakeServerOptions } from './fake-server.ts';
-import { FakeServer } from './fake-server.ts';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-tls-'));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -1,7 +1,7 @@
 /** TTLs, leases and guards on single writes, and deletion by prefix. */
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { FakeServer } from '@kvorum/test-support/fake-server';
 import { connect } from '../src/index.ts';
-import { FakeServer } from './fake-server.ts';
 import { collect, refusal, sharedCluster } from './shared-cluster.ts';
 
 const { client } = await sharedCluster();

@@ -4,12 +4,12 @@ import type { AddressInfo, Socket } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { Address, Connection } from '@kvorum/common';
 import { decodeReplies, encodeRequests, CLIENT_PROTOCOL_VERSION, CLIENT_SUBPROTOCOL } from '@kvorum/common';
+import type { FakeServerOptions } from '@kvorum/test-support/fake-server';
+import { FakeServer } from '@kvorum/test-support/fake-server';
+import { until } from '@kvorum/test-support/until';
 import { explainDialError } from '../src/adapters/dial-trouble.ts';
 import { defaultClientTimings } from '../src/core/index.ts';
 import { WsDialer } from '../src/index.ts';
-import type { FakeServerOptions } from './fake-server.ts';
-import { FakeServer } from './fake-server.ts';
-import { until } from './until.ts';
 
 const cleanups: (() => Promise<void> | void)[] = [];
 afterEach(async () => {

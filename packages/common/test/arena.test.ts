@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { fixed } from '@kvorum/test-support/core/arbitraries';
 import { Arena, ARENA_BYTES_MAX } from '../src/index.ts';
-import { fixed } from './arbitraries.ts';
 
 it('gives out zeros that nobody else has', () => {
   const property = fc.property(fc.array(fc.nat(ARENA_BYTES_MAX + 10), { minLength: 40 }), (lengths) => {

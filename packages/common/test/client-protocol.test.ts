@@ -1,6 +1,17 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { runsOf } from '../../../simulations/test/sample.ts';
+import {
+  command,
+  commandResult,
+  fixed,
+  groupReply,
+  groupRequest,
+  layout,
+  replies,
+  requests,
+} from '@kvorum/test-support/core/arbitraries';
+import { fuzz, survives } from '@kvorum/test-support/fuzz';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { ExecuteRequest, Reply, Request } from '../src/index.ts';
 import {
   decodeAll,
@@ -27,8 +38,6 @@ import {
   writeLayout,
   Writer,
 } from '../src/index.ts';
-import { command, commandResult, fixed, groupReply, groupRequest, layout, replies, requests } from './arbitraries.ts';
-import { fuzz, survives } from './fuzz.ts';
 
 /** How many different kinds the property saw: a kind that is never generated is not tested. */
 class Kinds {

@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { runsOf } from '../../../simulations/test/sample.ts';
+import { bytes, fixed, text, uint } from '@kvorum/test-support/core/arbitraries';
+import { fuzz } from '@kvorum/test-support/fuzz';
+import { runsOf } from '@kvorum/test-support/sample';
 import {
   bytesToMapKey,
   copyBytes,
@@ -14,8 +16,6 @@ import {
   Reader,
   Writer,
 } from '../src/index.ts';
-import { bytes, fixed, text, uint } from './arbitraries.ts';
-import { fuzz } from './fuzz.ts';
 
 type Value =
   | { readonly type: 'u8' | 'u32' | 'f64' | 'uint'; readonly value: number }

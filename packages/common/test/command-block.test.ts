@@ -1,6 +1,7 @@
 /** What passes over commands must agree with what reads them: a block that was let into a log is decoded by every member. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { command, fixed } from '@kvorum/test-support/core/arbitraries';
 import {
   commandBytes,
   decodeAll,
@@ -14,7 +15,6 @@ import {
   keyHash,
   readCommandBlock,
 } from '../src/index.ts';
-import { command, fixed } from './arbitraries.ts';
 
 const numbered = fc.array(fc.record({ sequence: fc.nat(), command }), { minLength: 1 });
 

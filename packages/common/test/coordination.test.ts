@@ -1,6 +1,7 @@
 /** Lease ids, the tag rule, and the argument checks of transactions, leases and locks. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { command, fixed } from '@kvorum/test-support/core/arbitraries';
 import type { AtomicCommand, Command, Routing, TransactionOperation } from '../src/index.ts';
 import {
   commandBytes,
@@ -21,7 +22,6 @@ import {
   sharePartition,
   tagProblem,
 } from '../src/index.ts';
-import { command, fixed } from './arbitraries.ts';
 
 const layoutOf = (partitions: number, routing: Routing = 'tag') => ({
   routing,

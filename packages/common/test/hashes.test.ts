@@ -2,8 +2,8 @@
 import zlib from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { fixed } from '@kvorum/test-support/core/arbitraries';
 import { crc32, encodeUtf8, murmur3 } from '../src/index.ts';
-import { fixed } from './arbitraries.ts';
 
 const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'hex'));
 

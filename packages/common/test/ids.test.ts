@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { fixed } from '@kvorum/test-support/core/arbitraries';
 import { formatAddress, nodeName, parseAddress } from '../src/index.ts';
-import { fixed } from './arbitraries.ts';
 
 describe('addresses', () => {
   it.each([

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { fixed } from '@kvorum/test-support/core/arbitraries';
 import { NumberMap } from '../src/index.ts';
-import { fixed } from './arbitraries.ts';
 
 /** Few numbers, so that they come again, and some that are far apart. */
 const number = fc.oneof(fc.integer({ min: 0, max: 60 }), fc.integer({ min: 0, max: 2 ** 53 - 1 }));

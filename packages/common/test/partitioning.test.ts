@@ -1,11 +1,11 @@
 /** From key to group: uniform for every kind of key, and the same for everyone. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { fixed } from '@kvorum/test-support/core/arbitraries';
+import { Noise } from '@kvorum/test-support/fuzz';
 import type { Layout } from '../src/index.ts';
 import { encodeUtf8, groupOfHash, groupOfKey, murmur3 } from '../src/index.ts';
 import { dataGroups, rangeOf } from '../src/layout/partitions.ts';
-import { fixed } from './arbitraries.ts';
-import { Noise } from './fuzz.ts';
 
 /** Above this a uniform distribution comes once in about 2,000 tries (Wilson and Hilferty's approximation). */
 function chiSquareMax(degrees: number): number {

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { fixed } from '@kvorum/test-support/core/arbitraries';
 import type { Layout, NodeId, NodeLayout } from '../src/index.ts';
 import { computeLayout, METADATA_GROUP, planPlacement } from '../src/index.ts';
-import { fixed } from './arbitraries.ts';
 
 const node = (id: NodeId): NodeLayout => ({ id, address: { host: `node-${id}`, port: 45678 }, instance: `i${id}` });
 const nodes = (count: number): NodeLayout[] => Array.from({ length: count }, (_, i) => node(i + 1));

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { fixed } from '@kvorum/test-support/core/arbitraries';
 import type { ChangeGoal, NodeId, NodeLayout } from '../src/index.ts';
 import { planPlacement } from '../src/index.ts';
-import { fixed } from './arbitraries.ts';
 
 type Node = Pick<NodeLayout, 'id' | 'zone' | 'leaving'> & { readonly isDown?: boolean };
 type Groups = readonly (readonly NodeId[])[];

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { fixed } from '@kvorum/test-support/core/arbitraries';
 import type { NodeId } from '../src/index.ts';
 import { complete } from '../src/layout/computation.ts';
 import { spreadLeaders } from '../src/layout/spread-leaders.ts';
-import { fixed } from './arbitraries.ts';
 
 function loads(groups: readonly (readonly NodeId[])[]): number[] {
   const led = new Map<NodeId, number>(groups.flat().map((node) => [node, 0]));

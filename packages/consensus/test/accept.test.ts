@@ -1,6 +1,6 @@
 /** The accept phase: Haridi, Kroll and Carbone (2020), section 4; rules 6, 7, 8, 9 and 15 of our protocol notes. */
 import { describe, expect, it } from 'vitest';
-import { expectMark } from '../../common/test/expect-mark.ts';
+import { expectMark } from '@kvorum/test-support/core/expect-mark';
 import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
 import type { Message } from '../src/sequence-paxos/messages.ts';
 import { Cluster as ClusterOfTests } from './cluster.ts';

@@ -1,7 +1,7 @@
 /** Ballot leader election: Ng, Haridi and Carbone (EuroSys 2023), section 5. */
 import type { NodeId } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { expectMark } from '../../common/test/expect-mark.ts';
+import { expectMark } from '@kvorum/test-support/core/expect-mark';
 import type { Ballot } from '../src/sequence-paxos/ballot.ts';
 import { compareBallots, maxBallot, sameBallot, ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
 import { formatTerm } from '../src/replicated-log.ts';

@@ -4,7 +4,7 @@
  */
 import { marked } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { runsOf } from '../../../simulations/test/sample.ts';
+import { runsOf } from '@kvorum/test-support/sample';
 import { runSchedule } from './schedule.ts';
 
 const batches = [

@@ -1,6 +1,6 @@
 /** Bugs that were found, each as the shortest story that shows it. */
 import { describe, expect, it } from 'vitest';
-import { expectMark } from '../../common/test/expect-mark.ts';
+import { expectMark } from '@kvorum/test-support/core/expect-mark';
 import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
 import type { Message } from '../src/sequence-paxos/messages.ts';
 import { Cluster, stopSign } from './cluster.ts';

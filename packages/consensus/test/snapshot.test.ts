@@ -1,6 +1,6 @@
 /** Rule 12: compaction and snapshots. */
 import { describe, expect, it } from 'vitest';
-import { expectMark } from '../../common/test/expect-mark.ts';
+import { expectMark } from '@kvorum/test-support/core/expect-mark';
 import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
 import { Cluster as ClusterOfTests } from './cluster.ts';
 import { ballot, entries, Lone as LoneOfTests } from './lone.ts';

@@ -3,10 +3,10 @@ import type { TestCluster } from '@kvorum/testing/cluster';
 import { startTestCluster } from '@kvorum/testing/cluster';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import type { ReceivedEvent } from '@kvorum/test-support/event-reader';
+import { EventReader } from '@kvorum/test-support/event-reader';
 import { formatEvent } from '../src/event-streams.ts';
 import { idOf } from '../src/routes/watch.ts';
-import type { ReceivedEvent } from './support/event-reader.ts';
-import { EventReader } from './support/event-reader.ts';
 import type { TestApi, TestApiOptions } from './support/test-api.ts';
 import { serveApi } from './support/test-api.ts';
 

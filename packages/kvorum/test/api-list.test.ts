@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { listExports } from '../../../scripts/api/src/exports.ts';
 import { checkList } from '../../../scripts/api/src/list.ts';
-import { temporaryDirectory } from '../../cli/test/temporary-directory.ts';
 
 it('fails on a removal, also after the list was regenerated', () => {
   const file = path.join(temporaryDirectory(), 'flags.txt');

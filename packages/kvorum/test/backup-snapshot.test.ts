@@ -5,8 +5,8 @@ import { defaultLimits } from '@kvorum/common';
 import type { TestCluster } from '@kvorum/testing';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { skippableTime } from '@kvorum/test-support/skippable-time';
 import { defaultClientTimings } from '../../client/src/core/index.ts';
-import { skippableTime } from '../../client/test/skippable-time.ts';
 
 const skipping = skippableTime();
 const { backupAttemptsMax } = defaultClientTimings;

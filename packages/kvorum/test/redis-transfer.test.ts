@@ -5,9 +5,9 @@ import { mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { sampleOf } from '../../../simulations/test/sample.ts';
-import { start } from '../../cli/test/cluster-session.ts';
-import { serveRedis } from '../../redis/test/support/gateway.ts';
+import { start } from '@kvorum/test-support/cli/cluster-session';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import { sampleOf } from '@kvorum/test-support/sample';
 
 const items = (count: number, bytes: number, fill = '.'): string[] =>
   Array.from({ length: count }, (_, at) => String(at).padEnd(bytes, fill));

@@ -5,7 +5,9 @@ import { ANY_PAGE, CommandCursor, encodeCommands, groupOfKey, KvorumError } from
 import { MemoryStateStorage } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { runsOf } from '../../../simulations/test/sample.ts';
+import { putWith, ttl } from '@kvorum/test-support/core/rig';
+import { b, createMachine, layoutOf, put, remove, text } from '@kvorum/test-support/core/values';
+import { runsOf } from '@kvorum/test-support/sample';
 import { encodeBlock } from '../../client/src/api/backup/backup-file.ts';
 import type { Execute } from '../../client/src/api/calls/command-scope.ts';
 import { restoreInto, verifyBackup } from '../../client/src/api/backup/restore.ts';
@@ -14,8 +16,6 @@ import { DELETED_BYTES_MAX, restoreMarkerOf } from '../../server/src/core/state/
 import type { StateMachine } from '../../server/src/core/state/state-machine.ts';
 import { MACHINE_RECORD } from '../../server/src/core/state/state-machine.ts';
 import { spansOf } from '../../server/src/core/storage/record-span.ts';
-import { putWith, ttl } from '../../server/test/core/state/coordination/rig.ts';
-import { b, createMachine, layoutOf, put, remove, text } from '../../server/test/core/values.ts';
 
 const layout = layoutOf(3);
 const GROUPS = [1, 2, 3];

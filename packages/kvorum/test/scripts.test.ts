@@ -4,8 +4,8 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { bundleThreads, REDIS_THREAD, TREE_THREAD } from '../../../scripts/bundle/threads.js';
-import { temporaryDirectory } from '../../cli/test/temporary-directory.ts';
 
 const root = new URL('../../../', import.meta.url);
 

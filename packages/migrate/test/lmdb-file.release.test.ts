@@ -3,10 +3,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Noise } from '@kvorum/testing';
 import { beforeEach, expect, it } from 'vitest';
-import { temporaryDirectory } from '../../cli/test/temporary-directory.ts';
+import { extract } from '@kvorum/test-support/fixture';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { MigrationError } from '../src/index.ts';
 import { LmdbFile } from '../src/lmdb/lmdb-file.ts';
-import { extract } from './fixture.ts';
 
 const PAGE = 4096;
 const HEADER = 24;

@@ -3,13 +3,13 @@ import path from 'node:path';
 import { claimDirectory } from '@kvorum/server';
 import { Noise } from '@kvorum/testing';
 import { beforeEach, expect, it } from 'vitest';
-import { temporaryDirectory } from '../../cli/test/temporary-directory.ts';
+import type { Contents } from '@kvorum/test-support/fixture';
+import { fingerprint, hex, unpack } from '@kvorum/test-support/fixture';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { readBlocks } from '../../client/src/api/backup/backup-file.ts';
 import { migrate, MigrationError } from '../src/index.ts';
 import type { StoppedNode } from '../src/stopped-cluster.ts';
 import { assembleCluster } from '../src/stopped-cluster.ts';
-import type { Contents } from './fixture.ts';
-import { fingerprint, hex, unpack } from './fixture.ts';
 
 let input: string;
 let output: string;

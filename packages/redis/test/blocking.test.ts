@@ -2,10 +2,10 @@
 import { unlistedAccount } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import type { Word } from '@kvorum/test-support/redis/resp-client';
+import { frame } from '@kvorum/test-support/redis/resp-client';
 import { BlockedClients, Place } from '../src/services/blocked-clients.ts';
-import { serveRedis } from './support/gateway.ts';
-import type { Word } from './support/resp-client.ts';
-import { frame } from './support/resp-client.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const other = await serveRedis(cluster);

@@ -4,6 +4,7 @@ import type { Reservation, TransactionParts } from '@kvorum/client/internal';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { Queued } from '../src/execution/scheduling/key-queues.ts';
 import { KeyQueues } from '../src/execution/scheduling/key-queues.ts';
 import { Reader } from '../src/execution/transaction/reader.ts';
@@ -11,7 +12,6 @@ import { requestOf } from '../src/commands/request.ts';
 import { Store } from '../src/execution/transaction/store.ts';
 import { ScriptLock } from '../src/execution/transaction/script-lock.ts';
 import { RequestParser } from '../src/resp/request-parser.ts';
-import { serveRedis } from './support/gateway.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const gateways = await Promise.all([serveRedis(cluster), serveRedis(cluster)]);

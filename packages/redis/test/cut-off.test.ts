@@ -2,11 +2,11 @@
 import { defaultTimings } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { skippableTime } from '../../client/test/skippable-time.ts';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import { frame } from '@kvorum/test-support/redis/resp-client';
+import { skippableTime } from '@kvorum/test-support/skippable-time';
 import { BlockedClients } from '../src/services/blocked-clients.ts';
 import { MessageHub } from '../src/services/message-hub.ts';
-import { serveRedis } from './support/gateway.ts';
-import { frame } from './support/resp-client.ts';
 const skipping = skippableTime();
 
 /** Lets the ticks see a time beyond the limit, until the returned function is called. */

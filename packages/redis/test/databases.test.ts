@@ -3,10 +3,10 @@ import { mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import type { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { KeyCounts } from '../src/services/key-counts.ts';
 import { OwnCluster } from '../src/services/own-cluster.ts';
-import { serveRedis } from './support/gateway.ts';
-import type { RespClient } from './support/resp-client.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const { client } = cluster;

@@ -3,10 +3,10 @@ import { transactionPartsOf } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { createServerClock } from '../src/data/server-clock.ts';
 import { requestOf } from '../src/commands/request.ts';
 import { runBatch } from '../src/execution/run-batch.ts';
-import { serveRedis } from './support/gateway.ts';
 import { FINALIZED } from './support/memory-store.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });

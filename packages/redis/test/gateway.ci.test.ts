@@ -3,10 +3,10 @@ import type { TransactionParts } from '@kvorum/client/internal';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import { frame } from '@kvorum/test-support/redis/resp-client';
 import { shaOf } from '../src/commands/scripts.ts';
 import { STALL_MS_MAX } from '../src/limits.ts';
-import { serveRedis } from './support/gateway.ts';
-import { frame } from './support/resp-client.ts';
 
 const MIB = 1024 * 1024;
 const DAY_MS = 86_400_000;

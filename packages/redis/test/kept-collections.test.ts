@@ -2,7 +2,7 @@
 import { linkOf } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it } from 'vitest';
-import { serveRedis } from './support/gateway.ts';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 2 });
 const gateway = await serveRedis(cluster);

@@ -2,12 +2,12 @@
 import { transactionPartsOf } from '@kvorum/client/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { ClientContext } from '../../client/src/api/context.ts';
 import { Reader } from '../src/execution/transaction/reader.ts';
 import { LargeRequests } from '../src/execution/scheduling/large-requests.ts';
 import { Store } from '../src/execution/transaction/store.ts';
 import { OutageWait } from '../src/session/outage-wait.ts';
-import { serveRedis } from './support/gateway.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 3 });
 const [gateway, other] = [await serveRedis(cluster), await serveRedis(cluster, { redisResultBytesMax: 4 * 2 ** 20 })];

@@ -1,7 +1,7 @@
 /** The programs of one token share a client, and take turns at the commands that read many keys. */
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it } from 'vitest';
-import { serveRedis } from './support/gateway.ts';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 1 });
 afterAll(() => cluster[Symbol.asyncDispose]());

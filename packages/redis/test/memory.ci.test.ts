@@ -5,12 +5,12 @@ import { runInNewContext } from 'node:vm';
 import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, vi } from 'vitest';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { ExecutorHost } from '../src/execution/scheduling/executor.ts';
 import { Executor } from '../src/execution/scheduling/executor.ts';
 import { limitGarbage } from '../src/execution/threads/garbage.ts';
 import { ReadBudget } from '../src/execution/transaction/read-budget.ts';
 import type { Step } from '../src/commands/request.ts';
-import { serveRedis } from './support/gateway.ts';
 
 const MIB = 1024 * 1024;
 

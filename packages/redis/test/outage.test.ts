@@ -3,13 +3,13 @@ import { transactionPartsOf } from '@kvorum/client/internal';
 import { defaultTimings, KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import { skippableTime } from '@kvorum/test-support/skippable-time';
 import { ClientContext } from '../../client/src/api/context.ts';
-import { skippableTime } from '../../client/test/skippable-time.ts';
 import { Store } from '../src/execution/transaction/store.ts';
 import { ORPHAN_MS_MAX, OrphanedJobs } from '../src/services/orphaned-jobs.ts';
 import { OwnCluster } from '../src/services/own-cluster.ts';
 import { OutageWait } from '../src/session/outage-wait.ts';
-import { serveRedis } from './support/gateway.ts';
 
 const skipping = skippableTime();
 const cluster = await startTestCluster({ nodes: 1, partitions: 3 });

@@ -1,7 +1,7 @@
 /** Trees in pages against a model, and the commands whose replies on a large collection Redis leaves open. */
 import { describe, expect, it } from 'vitest';
+import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { RandomStream } from '../../../simulations/src/world/random-stream.ts';
-import { sampleOf, seedsUpTo } from '../../../simulations/test/sample.ts';
 import type { PageHost } from '../src/data/pages.ts';
 import { headKeyOf, ownerKeyOf, PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from '../src/data/pages.ts';
 import type { Entry, Node } from '../src/data/tree.ts';

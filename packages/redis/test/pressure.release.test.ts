@@ -1,9 +1,9 @@
 /** Writers that send more than the gateway's buffers hold. */
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, vi } from 'vitest';
-import { serveRedis } from './support/gateway.ts';
-import type { Word } from './support/resp-client.ts';
-import { frame } from './support/resp-client.ts';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import type { Word } from '@kvorum/test-support/redis/resp-client';
+import { frame } from '@kvorum/test-support/redis/resp-client';
 
 const MIB = 1024 * 1024;
 const VALUE = 'v'.repeat(MIB - 1024);

@@ -1,10 +1,10 @@
 /** Pub/sub between gateways in this process. */
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { skippableTime } from '../../client/test/skippable-time.ts';
-import { serveRedis } from './support/gateway.ts';
-import type { RespClient, Word } from './support/resp-client.ts';
-import { frame } from './support/resp-client.ts';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import type { RespClient, Word } from '@kvorum/test-support/redis/resp-client';
+import { frame } from '@kvorum/test-support/redis/resp-client';
+import { skippableTime } from '@kvorum/test-support/skippable-time';
 
 const MIB = 1024 * 1024;
 const skipping = skippableTime();

@@ -1,10 +1,10 @@
 /** The Redis port under quotas. A sole node leads every partition, so its quotas are exact. */
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import type { Word } from '@kvorum/test-support/redis/resp-client';
 import { Store } from '../src/execution/transaction/store.ts';
 import { Sweeper } from '../src/services/sweeper.ts';
-import { serveRedis } from './support/gateway.ts';
-import type { Word } from './support/resp-client.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const { client } = cluster;

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { frame } from '@kvorum/test-support/redis/resp-client';
+import { seedsUpTo } from '@kvorum/test-support/sample';
 import { RandomStream } from '../../../simulations/src/world/random-stream.ts';
-import { seedsUpTo } from '../../../simulations/test/sample.ts';
 import { ARGUMENT_BYTES, INLINE_BYTES_MAX, REQUEST_BYTES_MAX, VALUE_BYTES_MAX } from '../src/limits.ts';
 import { ReplyError, toBytes } from '../src/resp/reply.ts';
 import type { Words } from '../src/resp/request-parser.ts';
 import { RequestParser } from '../src/resp/request-parser.ts';
-import { frame } from './support/resp-client.ts';
 
 /** The commands, the refusals as `skipped: …`, and a protocol error as `closed: …`. Any other exception escapes. */
 function parse(input: string, chunkBytes: () => number = () => Infinity) {

@@ -4,9 +4,9 @@ import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { LRUCache } from 'lru-cache';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { Reader } from '../src/execution/transaction/reader.ts';
 import { Residents } from '../src/execution/transaction/residents.ts';
-import { serveRedis } from './support/gateway.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const gateways = await Promise.all([serveRedis(cluster), serveRedis(cluster)]);

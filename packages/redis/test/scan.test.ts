@@ -1,12 +1,12 @@
 /** SCAN stores one record for many pages. Another token has none of the pages that were read ahead, like another node. */
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, beforeEach, expect, it, vi } from 'vitest';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import type { RespClient, Word } from '@kvorum/test-support/redis/resp-client';
 import { RandomStream } from '../../../simulations/src/world/random-stream.ts';
 import { cursorOf } from '../src/data/cursor.ts';
 import { ownKeys } from '../src/data/names.ts';
 import { toBytes } from '../src/resp/reply.ts';
-import { serveRedis } from './support/gateway.ts';
-import type { RespClient, Word } from './support/resp-client.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 2 });
 const gateways = await Promise.all([serveRedis(cluster), serveRedis(cluster), serveRedis(cluster, {}, 4)]);

@@ -1,8 +1,8 @@
 /** A gateway that closes while its clients have commands in flight. */
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it } from 'vitest';
-import { serveRedis } from './support/gateway.ts';
-import { frame } from './support/resp-client.ts';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import { frame } from '@kvorum/test-support/redis/resp-client';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 1 });
 const { client } = cluster;

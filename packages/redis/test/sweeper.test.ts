@@ -6,10 +6,10 @@ import { mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds, keyOfId, linkOf } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { OwnCluster } from '../src/services/own-cluster.ts';
 import { OwnerlessPages } from '../src/services/ownerless-pages.ts';
 import { Sweeper } from '../src/services/sweeper.ts';
-import { serveRedis } from './support/gateway.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const { client } = cluster;

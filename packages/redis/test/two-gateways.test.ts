@@ -2,9 +2,9 @@
 import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { skippableTime } from '../../client/test/skippable-time.ts';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import { skippableTime } from '@kvorum/test-support/skippable-time';
 import { shaOf } from '../src/commands/scripts.ts';
-import { serveRedis } from './support/gateway.ts';
 
 const skipping = skippableTime();
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { startTestCluster } from '@kvorum/testing';
 import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
-import { runsOf } from '../../../simulations/test/sample.ts';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import { runsOf } from '@kvorum/test-support/sample';
 import { Dictionary } from '../src/data/dictionary.ts';
 import { SortedSet } from '../src/data/sorted-set.ts';
 import type { Entry } from '../src/data/tree.ts';
@@ -12,7 +13,6 @@ import { decodeLink, decodeValue, encodeValue, STREAM_ID_BYTES } from '../src/da
 import { encodeReply } from '../src/resp/encode-reply.ts';
 import { fromBytes, toBytes } from '../src/resp/reply.ts';
 import { FIXTURE_COMMANDS } from './support/fixture-commands.ts';
-import { serveRedis } from './support/gateway.ts';
 import { MemoryStore } from './support/memory-store.ts';
 
 const MARKER = '\xff\0kvorum-redis-1:';

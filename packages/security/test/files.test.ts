@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { watchSyncs } from '../../server/test/support/synced-directories.ts';
+import { watchSyncs } from '@kvorum/test-support/synced-directories';
 import { write } from '../src/files.ts';
 
 it.runIf(process.platform === 'linux')('syncs each new folder and file in its parent', () => {

@@ -1,8 +1,8 @@
 /** Causal and sequential reads: the litmus tests of memory models, and many small histories against the plain definitions. */
 import { describe, expect, it } from 'vitest';
+import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import type { LevelRead, LevelWrite } from '../../src/checkers/index.ts';
 import * as checkers from '../../src/checkers/index.ts';
-import { sampleOf, seedsUpTo } from '../sample.ts';
 import type { Draw } from './random-history.ts';
 import { drawFrom } from './random-history.ts';
 

@@ -1,8 +1,8 @@
 /** What each level forbids is refused, and what it allows is not. */
 import { describe, expect, it } from 'vitest';
+import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import type { LevelRead, LevelWrite } from '../../src/checkers/index.ts';
 import { checkLevels } from '../../src/checkers/index.ts';
-import { sampleOf, seedsUpTo } from '../sample.ts';
 import type { Draw } from './random-history.ts';
 import { drawFrom } from './random-history.ts';
 

@@ -1,11 +1,11 @@
 /** A run as a URL fragment. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { randomRun } from '@kvorum/test-support/browser/random-run';
+import { seedsUpTo } from '@kvorum/test-support/sample';
 import { BadLink, LINK_LENGTH_MAX, readLink, releaseWarning, writeLink } from '../../src/playground/link.ts';
 import { ACTIONS_MAX } from '../../src/playground/plan.ts';
 import { RandomStream } from '../../src/world/random-stream.ts';
-import { seedsUpTo } from '../sample.ts';
-import { randomRun } from './random-run.ts';
 
 const run = randomRun(1);
 const link = writeLink(run, '0.3.0');

@@ -1,12 +1,12 @@
 /** Random plans under every protocol: the view of a run, its proof, and its replay with all checkers. */
 import { expect, it } from 'vitest';
+import { randomRun } from '@kvorum/test-support/browser/random-run';
+import { seedsUpTo } from '@kvorum/test-support/sample';
 import { checkHistory } from '../../src/checkers/index.ts';
 import { lessons } from '../../src/playground/lessons.ts';
 import { HOP_MS, plansOf } from '../../src/playground/plan.ts';
 import { replay } from '../../src/playground/replay.ts';
 import { Timeline } from '../../src/playground/timeline.ts';
-import { seedsUpTo } from '../sample.ts';
-import { randomRun } from './random-run.ts';
 
 const lessonPlan = (id: string) => lessons.find((lesson) => lesson.id === id).run.plan;
 

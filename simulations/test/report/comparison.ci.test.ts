@@ -1,8 +1,8 @@
 /** Two runs side by side in a browser. Needs Chromium, as page.ci.test.ts. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { writeComparison } from '@kvorum/report';
+import { describePage, open, ReportBrowser } from '@kvorum/test-support/browser/chromium';
 import { besideEachOther, recordFault } from '../../src/lab/side-by-side.ts';
-import { describePage, open, ReportBrowser } from './chromium.ts';
 import { leaderChange } from './sample-recordings.ts';
 
 const evil = '</script><img src=x onerror=alert(1)>';

@@ -3,8 +3,8 @@
  * test prints how long the page took to load and to draw.
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { describePage, open, ReportBrowser } from '@kvorum/test-support/browser/chromium';
 import { writeReport } from '../../src/report/index.ts';
-import { describePage, open, ReportBrowser } from './chromium.ts';
 import { largeRecording } from './sample-recordings.ts';
 
 const MESSAGES = 100_000;

@@ -1,9 +1,9 @@
 /** The report page in a browser. Needs Chromium: apt-get install chromium. */
 import { statSync, readdirSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { describePage, open, ReportBrowser } from '@kvorum/test-support/browser/chromium';
 import { writeReport } from '../../src/report/index.ts';
 import { get, put } from '../checkers/calls.ts';
-import { describePage, open, ReportBrowser } from './chromium.ts';
 import { groupColor, kindStyles } from '../../../packages/report/src/page/palette.ts';
 import { crowded, leaderChange } from './sample-recordings.ts';
 

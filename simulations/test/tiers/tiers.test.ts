@@ -1,6 +1,6 @@
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { tierOfRun } from '@kvorum/test-support/tier';
 import CpuBudget, { REFERENCE_MS } from './cpu-budget.ts';
-import { tierOfRun } from './tier.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 

@@ -6,11 +6,11 @@ import { fileURLToPath } from 'node:url';
 import fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { KvorumError } from '@kvorum/common';
-import { runsOf } from '../../../../simulations/test/sample.ts';
+import { objectsOf, useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { runsOf } from '@kvorum/test-support/sample';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import type { CommandContext } from '../../src/command.ts';
 import { importKeys } from '../../src/transfer/import-keys.ts';
-import { objectsOf, useCluster } from '../cluster-session.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
 
 const { cluster, begin, run } = useCluster();
 const fixture = (name: string): string => fileURLToPath(new URL(`../../../../fixtures/${name}`, import.meta.url));

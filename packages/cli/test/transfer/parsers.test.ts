@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { runsOf } from '../../../../simulations/test/sample.ts';
+import { runsOf } from '@kvorum/test-support/sample';
 import { EntrySpool } from '../../src/transfer/entry-spool.ts';
 import { BadInput } from '../../src/transfer/entry.ts';
 import { findDuplicates } from '../../src/transfer/find-duplicates.ts';

@@ -7,7 +7,7 @@ import { decodeUtf8, encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common'
 import { ManualClock } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { runsOf } from '../../../../simulations/test/sample.ts';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { OperationResult } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
 import type { Fault } from './model-cluster.ts';

@@ -20,7 +20,7 @@ import {
 } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
-import { expectMark } from '../../../common/test/expect-mark.ts';
+import { expectMark } from '@kvorum/test-support/core/expect-mark';
 import type { Freshness, Seen } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
 

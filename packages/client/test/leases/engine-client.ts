@@ -2,9 +2,9 @@
 import type { Credential, Dialer } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { countingRandom } from '@kvorum/testing';
-import type { MemoryCluster } from '../../../server/test/core/changes/memory-cluster.ts';
-import { at } from '../../../server/test/core/changes/memory-cluster.ts';
-import { b } from '../../../server/test/core/values.ts';
+import type { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { at } from '@kvorum/test-support/core/memory-cluster';
+import { b } from '@kvorum/test-support/core/values';
 import type { Callback, ClaimSpec, HeldClaim, KeptLease, Operation, OperationResult } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings, LeaseEngine } from '../../src/core/index.ts';
 import { listLeases } from '../../src/core/leases/lease-protocol.ts';

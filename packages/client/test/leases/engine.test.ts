@@ -2,9 +2,9 @@
 import type { LeaseStatus } from '@kvorum/common';
 import { defaultSettings, groupOfKey, homeOfLease, KvorumError, LEASES_PER_COMMAND_MAX, NO_KEY } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { create, formSecured, manage, token } from '../../../server/test/core/access/secured-cluster.ts';
-import { MemoryCluster } from '../../../server/test/core/changes/memory-cluster.ts';
-import { b } from '../../../server/test/core/values.ts';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { create, formSecured, manage, token } from '@kvorum/test-support/core/secured-cluster';
+import { b } from '@kvorum/test-support/core/values';
 import type { HeldClaim, Holder, KeptLease } from '../../src/core/index.ts';
 import { describeLease } from '../../src/core/leases/lease-protocol.ts';
 import { EngineClient, TIMEOUT_MS, TTL_MS } from './engine-client.ts';

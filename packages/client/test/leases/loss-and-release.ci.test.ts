@@ -2,9 +2,9 @@
 import { defaultSettings, KvorumError } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
-import { create, formSecured, manage, token } from '../../../server/test/core/access/secured-cluster.ts';
-import { MemoryCluster } from '../../../server/test/core/changes/memory-cluster.ts';
-import { b } from '../../../server/test/core/values.ts';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { create, formSecured, manage, token } from '@kvorum/test-support/core/secured-cluster';
+import { b } from '@kvorum/test-support/core/values';
 import type { Holder, KeptLease } from '../../src/core/index.ts';
 import { OWN_WATCHES_MAX } from '../../src/core/leases/claim-waits.ts';
 import { SHARING } from '../../src/core/leases/lease-feed.ts';

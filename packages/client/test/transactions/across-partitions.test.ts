@@ -3,10 +3,10 @@ import type { Layout } from '@kvorum/common';
 import { encodeUtf8, groupOfKey } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { skippableTime } from '@kvorum/test-support/skippable-time';
 import type { Client, Transaction } from '../../src/index.ts';
 import { parseToken } from '../../src/index.ts';
 import { refusal, sharedCluster } from '../shared-cluster.ts';
-import { skippableTime } from '../skippable-time.ts';
 
 const skipping = skippableTime();
 const cluster = await sharedCluster();

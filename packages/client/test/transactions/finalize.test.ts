@@ -1,9 +1,9 @@
 /** Keys without a common tag, in a cluster that cannot run transactions across partitions, or has just begun to. */
 import { decodeCommands } from '@kvorum/common';
 import { expect, it, onTestFinished } from 'vitest';
+import { FakeServer } from '@kvorum/test-support/fake-server';
 import type { Client } from '../../src/index.ts';
 import { connect } from '../../src/index.ts';
-import { FakeServer } from '../fake-server.ts';
 import { refusal } from '../shared-cluster.ts';
 
 async function start(settings: Partial<FakeServer>): Promise<{ server: FakeServer; client: Client }> {

@@ -1,10 +1,10 @@
 /** `client.transaction()` against a real cluster. */
 import fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
-import { runsOf } from '../../../../simulations/test/sample.ts';
+import { FakeServer } from '@kvorum/test-support/fake-server';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { Transaction } from '../../src/index.ts';
 import { createClient } from '../../src/index.ts';
-import { FakeServer } from '../fake-server.ts';
 import { refusal, sharedCluster } from '../shared-cluster.ts';
 
 const cluster = await sharedCluster();

@@ -3,10 +3,10 @@ import { Readable } from 'node:stream';
 import type { TestCluster } from '@kvorum/testing';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { skippableTime } from '@kvorum/test-support/skippable-time';
+import { until } from '@kvorum/test-support/until';
 import type { Watch, WatchEvent, WatchOptions } from '../../src/index.ts';
 import { limits } from '../../src/index.ts';
-import { skippableTime } from '../skippable-time.ts';
-import { until } from '../until.ts';
 
 const skipping = skippableTime();
 const isOutage = ({ type }: WatchEvent): boolean => type === 'stale' || type === 'resumed';

@@ -8,9 +8,9 @@ import type { Client, TokenRequest } from '@kvorum/client';
 import type { Browser, Page } from 'puppeteer-core';
 import { launch } from 'puppeteer-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { blockStorage, CHROMIUM, describePage } from '../../../../simulations/test/report/chromium.ts';
-import { sharedBench } from '../../../server/test/process/support/bench.ts';
-import { Cluster } from '../../../server/test/process/support/cluster.ts';
+import { blockStorage, CHROMIUM, describePage } from '@kvorum/test-support/browser/chromium';
+import { sharedBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 const HEALTH = '.health [role=status]';

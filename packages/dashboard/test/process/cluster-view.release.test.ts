@@ -1,10 +1,10 @@
 /** `/ui/api/cluster` on real servers. */
 import { expect, test } from 'vitest';
-import { testBench } from '../../../server/test/process/support/bench.ts';
-import { Cluster } from '../../../server/test/process/support/cluster.ts';
-import { until, WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
-import { bearer } from '../../../server/test/process/support/security-directory.ts';
-import type { ServerProcess } from '../../../server/test/process/support/server-process.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { bearer } from '@kvorum/test-support/servers/security-directory';
+import type { ServerProcess } from '@kvorum/test-support/servers/server-process';
 import type { ClusterView } from '../../src/index.ts';
 
 const PATH = '/ui/api/cluster';

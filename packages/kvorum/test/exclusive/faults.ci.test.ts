@@ -3,18 +3,18 @@
  * every fault that leaves a quorum. Each workload makes progress after every fault, and its history passes its checkers.
  */
 import { expect, it } from 'vitest';
-import { runsOf } from '../../../../simulations/test/sample.ts';
-import { startHistories } from '../../../redis/test/process/support/histories.ts';
-import { planRedisCluster } from '../../../redis/test/support/redis-cluster.ts';
-import { startBank } from '../../../server/test/process/support/bank.ts';
-import { testBench } from '../../../server/test/process/support/bench.ts';
-import { startCasCounters } from '../../../server/test/process/support/cas-counters.ts';
-import { startHttpLoad } from '../../../server/test/process/support/http-load.ts';
-import { behindLinks, Links } from '../../../server/test/process/support/links.ts';
-import { Load } from '../../../server/test/process/support/load.ts';
-import { isLinux } from '../../../server/test/process/support/platform.ts';
-import { print } from '../../../server/test/process/support/print.ts';
-import type { Workload } from '../../../server/test/process/support/workload.ts';
+import { startHistories } from '@kvorum/test-support/redis/histories';
+import { planRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
+import { runsOf } from '@kvorum/test-support/sample';
+import { startBank } from '@kvorum/test-support/servers/bank';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { startCasCounters } from '@kvorum/test-support/servers/cas-counters';
+import { startHttpLoad } from '@kvorum/test-support/servers/http-load';
+import { behindLinks, Links } from '@kvorum/test-support/servers/links';
+import { Load } from '@kvorum/test-support/servers/load';
+import { isLinux } from '@kvorum/test-support/servers/platform';
+import { print } from '@kvorum/test-support/servers/print';
+import type { Workload } from '@kvorum/test-support/servers/workload';
 import { startContenders } from '../process/support/contenders.ts';
 
 const PARTITIONS = 4;

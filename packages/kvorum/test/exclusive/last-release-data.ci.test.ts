@@ -6,12 +6,12 @@ import type { Client } from '@kvorum/client';
 import { connect, richJson } from '@kvorum/client';
 import { LocalCluster } from '@kvorum/local';
 import { expect, it } from 'vitest';
-import { extract, fixturePath } from '../../../migrate/test/fixture.ts';
-import { ioredisAt } from '../../../redis/test/process/support/library.ts';
-import type { Bench } from '../../../server/test/process/support/bench.ts';
-import { testBench } from '../../../server/test/process/support/bench.ts';
-import { WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
-import { outputOf, Release } from '../../../server/test/process/support/release.ts';
+import { extract, fixturePath } from '@kvorum/test-support/fixture';
+import { ioredisAt } from '@kvorum/test-support/redis/library';
+import type { Bench } from '@kvorum/test-support/servers/bench';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { outputOf, Release } from '@kvorum/test-support/servers/release';
 
 const MEMBERS = Array.from({ length: 3000 }, (_, i) => `member-${String(i).padStart(4, '0')}`.padEnd(50, '.'));
 const NUMBERED = MEMBERS.flatMap((member, i) => [member, `${i / 2}`]);

@@ -2,7 +2,7 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect } from 'vitest';
-import { fingerprint, unpack } from '../../../migrate/test/fixture.ts';
+import { fingerprint, unpack } from '@kvorum/test-support/fixture';
 import { it, LOCAL, served, valuesOf } from './stored-cluster.ts';
 
 describe.concurrent('kvorum local', () => {

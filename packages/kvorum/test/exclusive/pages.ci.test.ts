@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { launch } from 'puppeteer-core';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { CHROMIUM, describePage } from '../../../../simulations/test/report/chromium.ts';
-import { temporaryDirectory } from '../../../cli/test/temporary-directory.ts';
-import { until, WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
+import { CHROMIUM, describePage } from '@kvorum/test-support/browser/chromium';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 
 const KVORUM = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
 

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import type { Client } from '@kvorum/client';
 import { describe, expect, vi } from 'vitest';
-import type { Contents } from '../../../migrate/test/fixture.ts';
-import { extract, fixturePath, hex, unpack } from '../../../migrate/test/fixture.ts';
+import type { Contents } from '@kvorum/test-support/fixture';
+import { extract, fixturePath, hex, unpack } from '@kvorum/test-support/fixture';
 import { it, PROGRAM, served, valuesOf } from './stored-cluster.ts';
 
 // A node on a new port spends seconds on waiting for its old address.

@@ -9,8 +9,8 @@ import type { Client } from '@kvorum/client';
 import { connect } from '@kvorum/client';
 import { LocalCluster } from '@kvorum/local';
 import { test } from 'vitest';
-import type { Contents } from '../../../migrate/test/fixture.ts';
-import { hex } from '../../../migrate/test/fixture.ts';
+import type { Contents } from '@kvorum/test-support/fixture';
+import { hex } from '@kvorum/test-support/fixture';
 
 export const PROGRAM = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
 export const LOCAL = '.kvorum/local';

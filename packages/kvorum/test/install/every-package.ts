@@ -3,8 +3,8 @@ import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node
 import path from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { formatAddress } from '@kvorum/common';
-import type { Bench } from '../../../server/test/process/support/bench.ts';
-import type { ServerProcess } from '../../../server/test/process/support/server-process.ts';
+import type { Bench } from '@kvorum/test-support/servers/bench';
+import type { ServerProcess } from '@kvorum/test-support/servers/server-process';
 import { compile, install, packages, read, root, run, tarball } from './project.ts';
 
 export function testTarballs(): void {

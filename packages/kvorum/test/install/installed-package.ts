@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { cpSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { unpack } from '../../../migrate/test/fixture.ts';
-import type { Bench } from '../../../server/test/process/support/bench.ts';
+import { unpack } from '@kvorum/test-support/fixture';
+import type { Bench } from '@kvorum/test-support/servers/bench';
 import { expectDashboard } from './every-package.ts';
 import { compile, read, root, run, version } from './project.ts';
 

@@ -1,7 +1,7 @@
 /** Installs the tarball of the working tree outside the checkout, and uses it there. install.release.test.ts has the other ways. */
 import { beforeAll } from 'vitest';
 import { formatAddress } from '@kvorum/common';
-import { sharedBench } from '../../../server/test/process/support/bench.ts';
+import { sharedBench } from '@kvorum/test-support/servers/bench';
 import { testBundledFiles, testPackage, testProgram, testTypedClient } from './installed-package.ts';
 import { install, root, run, version } from './project.ts';
 

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { connect } from '@kvorum/client';
 import { initDirectory } from '@kvorum/security';
 import { expect, it } from 'vitest';
-import { freePort, testBench } from '../../../server/test/process/support/bench.ts';
+import { freePort, testBench } from '@kvorum/test-support/servers/bench';
 
 const kvorum = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
 const timeoutMs = 20_000;

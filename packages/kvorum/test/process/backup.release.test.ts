@@ -3,11 +3,11 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { fixturePath } from '../../../migrate/test/fixture.ts';
-import { testBench } from '../../../server/test/process/support/bench.ts';
-import { Cluster } from '../../../server/test/process/support/cluster.ts';
-import { outputOf, Release } from '../../../server/test/process/support/release.ts';
-import { keyInGroup } from '../../../server/test/process/support/test-client.ts';
+import { fixturePath } from '@kvorum/test-support/fixture';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { outputOf, Release } from '@kvorum/test-support/servers/release';
+import { keyInGroup } from '@kvorum/test-support/servers/test-client';
 
 const kvorum = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
 const KEYS = 3000;

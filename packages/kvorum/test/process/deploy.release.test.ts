@@ -8,8 +8,8 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { freePort, testBench } from '../../../server/test/process/support/bench.ts';
-import { until } from '../../../server/test/process/support/deadline.ts';
+import { freePort, testBench } from '@kvorum/test-support/servers/bench';
+import { until } from '@kvorum/test-support/servers/deadline';
 import type { DeployedNode, Deployment } from './support/deployments.ts';
 import { compose, docker, kubernetes, systemd } from './support/deployments.ts';
 

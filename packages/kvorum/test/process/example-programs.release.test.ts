@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { connect } from '@kvorum/client';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { sharedBench } from '../../../server/test/process/support/bench.ts';
-import { Cluster } from '../../../server/test/process/support/cluster.ts';
-import { until, WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
-import { isPosix } from '../../../server/test/process/support/platform.ts';
+import { sharedBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { isPosix } from '@kvorum/test-support/servers/platform';
 
 const bench = sharedBench();
 let servers: string;

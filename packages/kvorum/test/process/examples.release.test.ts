@@ -13,9 +13,9 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Bench } from '../../../server/test/process/support/bench.ts';
-import { Cluster } from '../../../server/test/process/support/cluster.ts';
-import { isPosix } from '../../../server/test/process/support/platform.ts';
+import { Bench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { isPosix } from '@kvorum/test-support/servers/platform';
 
 const EXAMPLE_PORTS = [45678, 45679, 45680];
 const PROMPT = /^kvorum \S+> /;

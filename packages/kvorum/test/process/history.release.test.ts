@@ -4,7 +4,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { initDirectory } from '@kvorum/security';
 import { expect, it } from 'vitest';
-import { freePort, testBench } from '../../../server/test/process/support/bench.ts';
+import { freePort, testBench } from '@kvorum/test-support/servers/bench';
 
 const kvorum = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
 

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { expect, it, vi } from 'vitest';
-import type { Bench } from '../../../server/test/process/support/bench.ts';
-import { testBench } from '../../../server/test/process/support/bench.ts';
-import { Cluster } from '../../../server/test/process/support/cluster.ts';
+import type { Bench } from '@kvorum/test-support/servers/bench';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
 
 const kvorum = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
 const hasEtcd = ['etcd', 'etcdctl'].every((name) => spawnSync(name, ['--help']).error === undefined);

@@ -2,11 +2,11 @@
 import { writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { expect, it } from 'vitest';
-import type { Bench } from '../../../server/test/process/support/bench.ts';
-import { freePort, testBench } from '../../../server/test/process/support/bench.ts';
-import { until, WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
-import type { ServerProcess } from '../../../server/test/process/support/server-process.ts';
-import { TestClient } from '../../../server/test/process/support/test-client.ts';
+import type { Bench } from '@kvorum/test-support/servers/bench';
+import { freePort, testBench } from '@kvorum/test-support/servers/bench';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import type { ServerProcess } from '@kvorum/test-support/servers/server-process';
+import { TestClient } from '@kvorum/test-support/servers/test-client';
 import { readClusterFile } from '../../src/cluster-file.ts';
 import { serverFlags } from '../../src/lab.ts';
 

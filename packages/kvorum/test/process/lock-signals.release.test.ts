@@ -8,12 +8,12 @@ import { fileURLToPath } from 'node:url';
 import type { Client } from '@kvorum/client';
 import { connect } from '@kvorum/client';
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { sharedBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { isPosix } from '@kvorum/test-support/servers/platform';
 import { listProcesses } from '../../../cli/src/locks/process-list.ts';
 import { sendSignal } from '../../../cli/src/locks/process-tree.ts';
 import { WATCHDOG_SCRIPT } from '../../../cli/src/locks/watchdog.ts';
-import { sharedBench } from '../../../server/test/process/support/bench.ts';
-import { Cluster } from '../../../server/test/process/support/cluster.ts';
-import { isPosix } from '../../../server/test/process/support/platform.ts';
 
 const WAIT = { timeout: 30_000 };
 const env = {

@@ -2,8 +2,8 @@ import { cpSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { testBench } from '../../../server/test/process/support/bench.ts';
-import { until, WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 
 const PACKAGE = fileURLToPath(new URL('../..', import.meta.url));
 

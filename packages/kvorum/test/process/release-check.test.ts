@@ -4,9 +4,9 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
+import { isPosix } from '@kvorum/test-support/servers/platform';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { partsOf } from '../../../../scripts/check/src/parts.ts';
-import { temporaryDirectory } from '../../../cli/test/temporary-directory.ts';
-import { isPosix } from '../../../server/test/process/support/platform.ts';
 
 const STRIP_TYPES = new URL('../../../../scripts/register-strip-types.js', import.meta.url).href;
 const RELEASE = fileURLToPath(new URL('../../../../scripts/check/src/release.ts', import.meta.url));

@@ -6,8 +6,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { connect } from '@kvorum/client';
 import { expect, it } from 'vitest';
-import { testBench } from '../../../server/test/process/support/bench.ts';
-import { Cluster } from '../../../server/test/process/support/cluster.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
 
 const kvorum = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
 const KEYS = 5000;

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { testBench } from '../../../server/test/process/support/bench.ts';
-import { isPosix } from '../../../server/test/process/support/platform.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { isPosix } from '@kvorum/test-support/servers/platform';
 
 const deployed = (name: string) => fileURLToPath(new URL(`../../../../deploy/kubernetes/${name}`, import.meta.url));
 

@@ -1,11 +1,11 @@
 /** Three real servers serve the library, the command line, HTTP and Redis, and lose nothing when they are killed. */
 import { expect, it } from 'vitest';
-import { formRedisCluster } from '../../../redis/test/support/redis-cluster.ts';
-import { RespClient } from '../../../redis/test/support/resp-client.ts';
-import { testBench } from '../../../server/test/process/support/bench.ts';
-import { WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
-import { outputOf, Release } from '../../../server/test/process/support/release.ts';
-import { keyOfEachGroup } from '../../../server/test/process/support/test-client.ts';
+import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
+import { RespClient } from '@kvorum/test-support/redis/resp-client';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { outputOf, Release } from '@kvorum/test-support/servers/release';
+import { keyOfEachGroup } from '@kvorum/test-support/servers/test-client';
 
 it('serves every interface, survives the kill of a leader, and has everything after a kill of all', async () => {
   const { cluster, ports, start } = await formRedisCluster(testBench(), 3, { partitions: 2 });

@@ -3,10 +3,10 @@ import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { testBench } from '../../../server/test/process/support/bench.ts';
-import { Cluster } from '../../../server/test/process/support/cluster.ts';
-import { removeLast, StateRecord } from '../../../server/test/process/support/damage.ts';
-import { SMALL } from '../../../server/test/process/support/stopped-cluster.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { removeLast, StateRecord } from '@kvorum/test-support/servers/damage';
+import { SMALL } from '@kvorum/test-support/servers/stopped-cluster';
 
 const KEYS = 20;
 const kvorum = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));

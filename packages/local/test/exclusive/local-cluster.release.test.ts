@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
-import { until } from '../../../client/test/until.ts';
-import { RespClient } from '../../../redis/test/support/resp-client.ts';
-import { asPlatform, isLinux, isPosix } from '../../../server/test/process/support/platform.ts';
+import { RespClient } from '@kvorum/test-support/redis/resp-client';
+import { asPlatform, isLinux, isPosix } from '@kvorum/test-support/servers/platform';
+import { until } from '@kvorum/test-support/until';
 import { LocalCluster } from '../../src/local-cluster.ts';
 import type { ServerProcess } from '../../src/server-process.ts';
 

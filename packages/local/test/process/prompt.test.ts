@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { temporaryDirectory } from '../../../cli/test/temporary-directory.ts';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 
 const KVORUM = fileURLToPath(new URL('../../../kvorum/bin/kvorum.js', import.meta.url));
 

@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it as onEveryPlatform } from 'vitest';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { preload } from '@kvorum/test-support/servers/planted';
 import { systemClock } from '../../src/node/stdio.ts';
 import { processHost } from '../../src/workbench/hosts.ts';
 import { runWorkload } from '../../src/workbench/run.ts';
 import type { Workload } from '../../src/workbench/workload.ts';
 import { workloads } from '../../src/workbench/workloads/index.ts';
 import { usual } from '../workbench/simulate.ts';
-import { WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
-import { preload } from '../../../server/test/process/support/planted.ts';
 
 /** The nodes are started by their shebang line, and some are shell scripts. */
 const it = onEveryPlatform.skipIf(process.platform === 'win32');

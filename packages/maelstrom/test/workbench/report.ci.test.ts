@@ -1,7 +1,7 @@
 /** The page of a run. That it can be looked at is tested in a browser, if there is one. */
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { describePage, open, ReportBrowser } from '../../../../simulations/test/report/chromium.ts';
+import { describePage, open, ReportBrowser } from '@kvorum/test-support/browser/chromium';
 import type { MaelstromNode } from '../../src/index.ts';
 import { loadProgram } from '../../src/programs/index.ts';
 import { describe as textOfOperation, firstTimeIn } from '../../src/workbench/history.ts';

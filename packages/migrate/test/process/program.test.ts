@@ -3,9 +3,9 @@ import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { temporaryDirectory } from '../../../cli/test/temporary-directory.ts';
-import { outputOf, Release } from '../../../server/test/process/support/release.ts';
-import { hex, unpack } from '../fixture.ts';
+import { hex, unpack } from '@kvorum/test-support/fixture';
+import { outputOf, Release } from '@kvorum/test-support/servers/release';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 
 it('writes a backup that restores every key', async () => {
   const directory = temporaryDirectory();

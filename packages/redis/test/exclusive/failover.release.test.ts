@@ -1,14 +1,14 @@
 /** BullMQ and pub/sub under load on three real servers, also while each node is killed and restarted. */
 import { beforeAll, expect, it } from 'vitest';
-import { seedsUpTo } from '../../../../simulations/test/sample.ts';
-import { sharedBench, testBench } from '../../../server/test/process/support/bench.ts';
-import { until, WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
-import { print } from '../../../server/test/process/support/print.ts';
-import { Workers } from '../../../server/test/process/support/workers.ts';
-import { formRedisCluster } from '../support/redis-cluster.ts';
+import { Caller } from '@kvorum/test-support/redis/caller';
+import { ioredisAt } from '@kvorum/test-support/redis/library';
+import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
+import { seedsUpTo } from '@kvorum/test-support/sample';
+import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { print } from '@kvorum/test-support/servers/print';
+import { Workers } from '@kvorum/test-support/servers/workers';
 import { BullMq } from '../process/support/bullmq.ts';
-import { Caller } from '../process/support/caller.ts';
-import { ioredisAt } from '../process/support/library.ts';
 import { Messages } from '../process/support/messages.ts';
 
 const PLACES = [0, 1, 2];

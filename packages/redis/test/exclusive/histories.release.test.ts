@@ -4,13 +4,13 @@
  */
 import { RateLimiterRedis, RateLimiterRes } from 'rate-limiter-flexible';
 import { beforeAll, expect, it } from 'vitest';
-import { seedsUpTo } from '../../../../simulations/test/sample.ts';
-import { sharedBench, testBench } from '../../../server/test/process/support/bench.ts';
-import { WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
-import { print } from '../../../server/test/process/support/print.ts';
-import { formRedisCluster } from '../support/redis-cluster.ts';
-import { startHistories } from '../process/support/histories.ts';
-import { ioredisAt, TTL_S } from '../process/support/library.ts';
+import { startHistories } from '@kvorum/test-support/redis/histories';
+import { ioredisAt, TTL_S } from '@kvorum/test-support/redis/library';
+import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
+import { seedsUpTo } from '@kvorum/test-support/sample';
+import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { print } from '@kvorum/test-support/servers/print';
 
 const PLACES = [0, 1, 2];
 const PARTITIONS = 4;

@@ -1,11 +1,11 @@
 /** Scripts that nest deeply get the reply of a real Redis, and leave the engine intact for the next script. */
 import { Noise, startTestCluster } from '@kvorum/testing';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { runsOf, seedsUpTo } from '../../../../simulations/test/sample.ts';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import type { RespClient } from '@kvorum/test-support/redis/resp-client';
+import { runsOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { DEEP_SCRIPTS } from '../support/deep-scripts.ts';
-import { serveRedis } from '../support/gateway.ts';
 import { hasRedisServer, startRedisServer } from '../support/redis-server.ts';
-import type { RespClient } from '../support/resp-client.ts';
 
 /** It uses the engine's static data: the tables of the parser, of number formats and of cjson. */
 const PLAIN = `return ('%5.2f'):format(cjson.decode('{"price":1.5}').price * 2)`;

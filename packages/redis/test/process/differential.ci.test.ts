@@ -2,7 +2,9 @@
 import { createHash } from 'node:crypto';
 import { startTestCluster } from '@kvorum/testing/cluster';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { sampleOf, seedsUpTo } from '../../../../simulations/test/sample.ts';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import type { RespClient } from '@kvorum/test-support/redis/resp-client';
+import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { dataCommands } from '../../src/commands/table.ts';
 import { parseItems } from '../../src/data/items.ts';
 import { headKeyOf } from '../../src/data/pages.ts';
@@ -10,7 +12,6 @@ import { decodeLink } from '../../src/data/value.ts';
 import { inPairs } from '../../src/resp/encode-reply.ts';
 import { fromBytes, toBytes } from '../../src/resp/reply.ts';
 import { ComparableReplies, partsOf } from '../support/comparable-reply.ts';
-import { serveRedis } from '../support/gateway.ts';
 import { GrowingCollection, SHAPES, TYPES } from '../support/growing-collection.ts';
 import {
   DIFFERING_SCRIPTS,
@@ -24,7 +25,6 @@ import {
 import type { Round, Words } from '../support/random-commands.ts';
 import { DATABASES, GRAMMAR, KEYS, mayBlock, RandomCommands } from '../support/random-commands.ts';
 import { hasRedisServer, startRedisServer } from '../support/redis-server.ts';
-import type { RespClient } from '../support/resp-client.ts';
 
 const COMMANDS_PER_SEED = 500;
 const seeds = sampleOf(seedsUpTo(40), 8);

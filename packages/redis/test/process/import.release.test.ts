@@ -5,11 +5,11 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, vi } from 'vitest';
-import { testBench } from '../../../server/test/process/support/bench.ts';
+import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
+import { RespClient } from '@kvorum/test-support/redis/resp-client';
+import { testBench } from '@kvorum/test-support/servers/bench';
 import { startImportSource } from '../support/import-source.ts';
-import { formRedisCluster } from '../support/redis-cluster.ts';
 import { hasRedisServer } from '../support/redis-server.ts';
-import { RespClient } from '../support/resp-client.ts';
 
 const CLIENT = fileURLToPath(new URL('../../../cli/bin/client.js', import.meta.url));
 

@@ -4,11 +4,11 @@
  */
 import { groupOfKey } from '@kvorum/common';
 import { beforeAll, expect, it } from 'vitest';
-import { sharedBench, testBench } from '../../../server/test/process/support/bench.ts';
-import { WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
-import { print } from '../../../server/test/process/support/print.ts';
-import { Workers } from '../../../server/test/process/support/workers.ts';
-import { formRedisCluster } from '../support/redis-cluster.ts';
+import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
+import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { print } from '@kvorum/test-support/servers/print';
+import { Workers } from '@kvorum/test-support/servers/workers';
 import { installedClients } from './support/installed-clients.ts';
 import { nodeLibraries } from './support/node-libraries.ts';
 

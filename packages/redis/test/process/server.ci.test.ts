@@ -7,13 +7,13 @@ import { connect } from 'node:tls';
 import type { Client } from '@kvorum/client';
 import { keyOfId } from '@kvorum/common/internal';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { start } from '../../../cli/test/cluster-session.ts';
-import { sharedBench, testBench } from '../../../server/test/process/support/bench.ts';
-import { WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
+import { start } from '@kvorum/test-support/cli/cluster-session';
+import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
+import type { Word } from '@kvorum/test-support/redis/resp-client';
+import { frame, RespClient } from '@kvorum/test-support/redis/resp-client';
+import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { shaOf } from '../../src/commands/scripts.ts';
-import { formRedisCluster } from '../support/redis-cluster.ts';
-import type { Word } from '../support/resp-client.ts';
-import { frame, RespClient } from '../support/resp-client.ts';
 
 describe('a secured server', () => {
   const shared = sharedBench();

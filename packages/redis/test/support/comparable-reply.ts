@@ -1,8 +1,8 @@
 /** Removes from replies what Redis leaves open, and keeps all other bytes. */
+import { replyEnd } from '@kvorum/test-support/redis/resp-client';
 import { inPairs } from '../../src/resp/encode-reply.ts';
 import type { Words } from './random-commands.ts';
 import { CALLING_SCRIPTS, TTL_STEP_S } from './random-commands.ts';
-import { replyEnd } from './resp-client.ts';
 
 /** The first line of an aggregate, and its items as they were sent. Any other reply is all head. */
 export function partsOf(reply: string): [head: string, items: string[]] {

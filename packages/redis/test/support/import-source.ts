@@ -1,7 +1,7 @@
 /** A real Redis on a loopback port, as the source of an import. */
 import type { Client } from '@kvorum/client';
-import { start } from '../../../cli/test/cluster-session.ts';
-import { freePort } from '../../../server/test/process/support/bench.ts';
+import { start } from '@kvorum/test-support/cli/cluster-session';
+import { freePort } from '@kvorum/test-support/servers/bench';
 import { startRedisServer } from './redis-server.ts';
 
 export async function startImportSource() {

@@ -4,8 +4,8 @@ import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symli
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { isLinux, isPosix } from '@kvorum/test-support/servers/platform';
 import { claimDirectory, DirectoryInUse, DirectoryUnusable } from '../../src/adapters/storage/data-directory.ts';
-import { isLinux, isPosix } from '../process/support/platform.ts';
 
 let base: string;
 beforeEach(() => (base = mkdtempSync(path.join(tmpdir(), 'kvorum-directory-'))));

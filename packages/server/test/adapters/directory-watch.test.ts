@@ -4,8 +4,8 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { systemError } from '@kvorum/test-support/system-error';
 import { watchDirectory } from '../../src/adapters/storage/directory-watch.ts';
-import { systemError } from '../support/system-error.ts';
 
 const FILES = ['records/journal-000000000001', 'log/segment-000000000001', 'log/fresh', 'state/journal-000000000001'];
 

@@ -5,6 +5,8 @@ import path from 'node:path';
 import { defaultSettings, MetricsRegistry } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { b, entries } from '@kvorum/test-support/core/values';
+import { systemError } from '@kvorum/test-support/system-error';
 import { ballastPath, START_BYTES } from '../../src/adapters/storage/ballast.ts';
 import { asNoRoom } from '../../src/adapters/storage/disk-room.ts';
 import { DiskWatch } from '../../src/adapters/storage/disk-watch.ts';
@@ -14,8 +16,6 @@ import { inspect } from '../../src/adapters/storage/inspection.ts';
 import type { Storages } from '../../src/adapters/storage/storages.ts';
 import { logRecord, openStorages } from '../../src/adapters/storage/storages.ts';
 import { spansOf } from '../../src/core/index.ts';
-import { b, entries } from '../core/values.ts';
-import { systemError } from '../support/system-error.ts';
 
 const MARK = { name: 'mark', value: b('erased') };
 

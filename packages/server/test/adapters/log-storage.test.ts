@@ -4,6 +4,7 @@ import path from 'node:path';
 import { defaultSettings, MetricsRegistry } from '@kvorum/common';
 import { ManualClock, Noise } from '@kvorum/testing';
 import { expect, it, onTestFinished } from 'vitest';
+import { entries } from '@kvorum/test-support/core/values';
 import { systemClock } from '../../src/adapters/process/system-clock.ts';
 import { DiskRoom } from '../../src/adapters/storage/disk-room.ts';
 import type { RegisterStorage } from '../../src/adapters/storage/databases.ts';
@@ -11,7 +12,6 @@ import { openRecords } from '../../src/adapters/storage/databases.ts';
 import { LogStorage } from '../../src/adapters/storage/log-storage.ts';
 import { WriteAheadLog } from '../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
 import type { LogWrite } from '../../src/core/index.ts';
-import { entries } from '../core/values.ts';
 import { isInjected, SimulatedDirectory, SimulatedFiles } from './simulated-files.ts';
 
 const write = (from: number): LogWrite => ({

@@ -9,7 +9,7 @@ import type { Browser, Page } from 'puppeteer-core';
 import { launch } from 'puppeteer-core';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { CHROMIUM, describePage } from '../../../../simulations/test/report/chromium.ts';
+import { CHROMIUM, describePage } from '@kvorum/test-support/browser/chromium';
 import type { WebServer } from '../../src/adapters/http/web-server.ts';
 import { listen } from '../../src/adapters/http/web-server.ts';
 import type { FakeNode } from './web-handlers.ts';

@@ -9,15 +9,15 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { defaultSettings, MetricsRegistry } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { b, entries } from '@kvorum/test-support/core/values';
+import { watchSyncs } from '@kvorum/test-support/synced-directories';
+import { systemError } from '@kvorum/test-support/system-error';
 import { claimDirectory } from '../../src/adapters/storage/data-directory.ts';
 import { openFiles } from '../../src/adapters/storage/storage-files.ts';
 import type { Storages } from '../../src/adapters/storage/storages.ts';
 import { openStorages } from '../../src/adapters/storage/storages.ts';
 import { blockingCalls } from '../../src/adapters/storage/tree-thread/blocking-calls.ts';
-import { b, entries } from '../core/values.ts';
 import { openTree } from './lsm-tree/counted-tree.ts';
-import { systemError } from '../support/system-error.ts';
-import { watchSyncs } from '../support/synced-directories.ts';
 
 const TEXT = 'must-be-durable';
 const realPlatform = process.platform;

@@ -2,17 +2,17 @@
 import { keysWith, Writer } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { expect, it, onTestFinished } from 'vitest';
+import * as rig from '@kvorum/test-support/core/rig';
+import { b, historyOf, put, remove, setHistory, text } from '@kvorum/test-support/core/values';
+import { runsOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { spansOf } from '../../src/core/index.ts';
 import { runFlushSteps } from '../../src/core/replication/flush/flush-steps.ts';
 import { DEFERRED_BYTES_MAX } from '../../src/core/state/batch.ts';
 import { isPartKey } from '../../src/core/state/history/previous-records.ts';
 import { FoundRecords, lookUpSealed } from '../../src/core/storage/look-up.ts';
 import { seal } from '../../src/core/storage/sealed-record.ts';
-import { runsOf, seedsUpTo } from '../../../../simulations/test/sample.ts';
 import { storageKinds } from '../acceptance/storages.ts';
-import * as rig from '../core/state/coordination/rig.ts';
 import { abort, commit, intentOf, prepare } from '../core/transactions/commands.ts';
-import { b, historyOf, put, remove, setHistory, text } from '../core/values.ts';
 
 const { GROUP, Replica, Rig, step, VERSION_4 } = rig;
 const BUDGET = 2 * 1024 * 1024;

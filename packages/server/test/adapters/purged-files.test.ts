@@ -1,12 +1,12 @@
 /** A purge leaves no dropped byte in the files of the WAL or of a tree. */
 import { expect, it, vi } from 'vitest';
+import { b, entries } from '@kvorum/test-support/core/values';
 import { NoRoom } from '../../src/adapters/storage/disk-room.ts';
 import type { TreeOptions } from '../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import { LsmTree } from '../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import { purgedFiles } from '../../src/adapters/storage/purged-files.ts';
 import type { StorageFiles } from '../../src/adapters/storage/storage-files.ts';
 import { WriteAheadLog } from '../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
-import { b, entries } from '../core/values.ts';
 import { CountedFiles, keyOf, KIB, MIB, numbers } from './lsm-tree/counted-tree.ts';
 
 const SECRET = 'the-secret';

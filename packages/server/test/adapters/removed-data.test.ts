@@ -5,11 +5,11 @@ import path from 'node:path';
 import { defaultSettings, MetricsRegistry } from '@kvorum/common';
 import { ListLogger, ManualClock } from '@kvorum/testing';
 import { expect, it, onTestFinished } from 'vitest';
+import { b, entries } from '@kvorum/test-support/core/values';
 import { fileDisposal } from '../../src/adapters/storage/removed-data.ts';
 import { openStorages } from '../../src/adapters/storage/storages.ts';
 import { spansOf } from '../../src/core/index.ts';
 import { tombstoneWrite } from '../../src/core/storage/tombstone.ts';
-import { b, entries } from '../core/values.ts';
 
 const VALUE = 'a-value-of-a-user';
 

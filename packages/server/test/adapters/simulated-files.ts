@@ -3,10 +3,10 @@
  * process that works in it can be killed at every call, the power can fail, and calls can fail or write less than they should.
  */
 import type { Noise } from '@kvorum/testing';
+import { systemError } from '@kvorum/test-support/system-error';
 import { CorruptRecord } from '../../src/core/index.ts';
 import { asNoRoom } from '../../src/adapters/storage/disk-room.ts';
 import type { FreshFile, StorageFile, StorageFiles, StorageView } from '../../src/adapters/storage/storage-files.ts';
-import { systemError } from '../support/system-error.ts';
 
 /** Written as a whole or not at all. */
 const SECTOR_BYTES = 32;

@@ -3,11 +3,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { systemError } from '@kvorum/test-support/system-error';
 import { asNoRoom, NoRoom } from '../../src/adapters/storage/disk-room.ts';
 import { errorToSend, receivedError } from '../../src/adapters/storage/tree-thread/sent-error.ts';
 import { CorruptRecord } from '../../src/core/index.ts';
 import { describeFailure, describeStorageFailure } from '../../src/start-failure.ts';
-import { systemError } from '../support/system-error.ts';
 
 const where = { host: '127.0.0.1', port: 80, dataDir: '/data' };
 

@@ -6,6 +6,7 @@ import type { ReplyBody } from '@kvorum/common';
 import { defaultSettings, MetricsRegistry } from '@kvorum/common';
 import { ManualClock, MemoryStateStorage, untilCalled } from '@kvorum/testing';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { b, text } from '@kvorum/test-support/core/values';
 import type { OwnState } from '../../src/adapters/storage/databases.ts';
 import { openState } from '../../src/adapters/storage/databases.ts';
 import { optionsForPeople } from '../../src/adapters/storage/inspection.ts';
@@ -17,7 +18,6 @@ import { SnapshotSender } from '../../src/core/replication/transfer/snapshot-sen
 import { ReadScheduler } from '../../src/core/replication/reads/read-scheduler.ts';
 import { Exports } from '../../src/core/requests/exports.ts';
 import { installedRecord } from '../../src/core/state/group-state.ts';
-import { b, text } from '../core/values.ts';
 import { keyOf, KIB, MIB, numbers } from './lsm-tree/counted-tree.ts';
 
 const GROUP = 1;

@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { entries } from '@kvorum/test-support/core/values';
+import { isPosix } from '@kvorum/test-support/servers/platform';
 import type { FileCalls } from '../../src/adapters/storage/file-calls.ts';
 import { pooledCalls } from '../../src/adapters/storage/file-calls.ts';
 import { openFiles } from '../../src/adapters/storage/storage-files.ts';
 import type { KnownLog } from '../../src/adapters/storage/write-ahead-log/recovery.ts';
 import { WriteAheadLog } from '../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
-import { entries } from '../core/values.ts';
-import { isPosix } from '../process/support/platform.ts';
 import { showStored } from './write-ahead-log/log-model.ts';
 
 const SEGMENT_BYTES = 20_000;

@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Worker } from 'node:worker_threads';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { isLinux } from '@kvorum/test-support/servers/platform';
 import { NoRoom } from '../../src/adapters/storage/disk-room.ts';
 import { allKeys } from '../../src/adapters/storage/lsm-tree/sorted-table.ts';
 import { tableName } from '../../src/adapters/storage/lsm-tree/table-format.ts';
@@ -27,7 +28,6 @@ import { ThreadedTree } from '../../src/adapters/storage/tree-thread/threaded-tr
 import type { TreeSpace } from '../../src/adapters/storage/volume.ts';
 import { CorruptRecord, spansOf } from '../../src/core/index.ts';
 import { describeStorageFailure } from '../../src/start-failure.ts';
-import { isLinux } from '../process/support/platform.ts';
 import { keyOf, KIB, MIB, numbers } from './lsm-tree/counted-tree.ts';
 
 const KEYS = numbers(0, 2000);

@@ -4,11 +4,11 @@ import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSy
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { isLinux } from '@kvorum/test-support/servers/platform';
 import { restoreDuringStart, startThread } from '../../src/adapters/process/start-thread.ts';
 import type * as StorageThread from '../../src/adapters/process/storage-thread.ts';
 import { ReaderThreads } from '../../src/adapters/storage/reader-threads.ts';
 import type { StorageView } from '../../src/adapters/storage/storage-files.ts';
-import { isLinux } from '../process/support/platform.ts';
 
 function temporaryDirectory(): string {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-threads-'));

@@ -2,8 +2,8 @@
 import type { GroupRequest } from '@kvorum/common';
 import { encodeCommands } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import { MemoryCluster } from './changes/memory-cluster.ts';
-import { keyIn } from './values.ts';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { keyIn } from '@kvorum/test-support/core/values';
 
 const GROUP = 1;
 const PORTS = [1, 2, 3];

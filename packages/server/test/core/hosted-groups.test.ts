@@ -19,6 +19,7 @@ import {
   murmurDigest,
 } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { b, createMachine, keyIn, layoutOf, put, ScriptedProtocol } from '@kvorum/test-support/core/values';
 import type { AppliedState, PeerMessage, ProtocolTable, ReplicaEvent } from '../../src/core/index.ts';
 import {
   decodePeerFrame,
@@ -32,7 +33,6 @@ import type { CommitCount } from '../../src/core/peer-protocol.ts';
 import { PeerCommits } from '../../src/core/peers/peer-commits.ts';
 import { NodeLoop } from '../../src/core/node-loop.ts';
 import { NodeMeasures } from '../../src/core/node-measures.ts';
-import { b, createMachine, keyIn, layoutOf, put, ScriptedProtocol } from './values.ts';
 
 const withGroups = (layout: Layout, groups: readonly GroupLayout[], epoch = layout.epoch + 1): Layout => ({
   ...layout,

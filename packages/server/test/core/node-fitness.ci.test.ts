@@ -1,12 +1,12 @@
 /** What /healthz and /servingz learn from the core, on whole nodes in memory. */
 import { defaultTimings } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { at, MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import type { Check } from '../../src/adapters/http/probes.ts';
 import { catchUpCheck, servingChecks } from '../../src/adapters/http/probes.ts';
 import type { ProcessMetrics } from '../../src/adapters/process/process-metrics.ts';
 import { CatchUp } from '../../src/core/replication/catch-up.ts';
 import { nodeProbes } from '../../src/node-probes.ts';
-import { at, MemoryCluster } from './changes/memory-cluster.ts';
 
 function setUp(size = 3) {
   const cluster = MemoryCluster.form(size, { partitions: size });

@@ -9,14 +9,14 @@ import {
   murmurDigest,
 } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
+import type { ScriptedReplica } from '@kvorum/test-support/core/values';
+import { b, entries, scriptedReplica, text } from '@kvorum/test-support/core/values';
 import type { LogWrite, Outgoing, ReplicaEffects } from '../../src/core/index.ts';
 import { decodePeerFrame } from '../../src/core/index.ts';
 import { PeerCommits } from '../../src/core/peers/peer-commits.ts';
 import { NodeLoop } from '../../src/core/node-loop.ts';
 import { NodeMeasures } from '../../src/core/node-measures.ts';
 import type { GroupReplica } from '../../src/core/replication/group-replica.ts';
-import type { ScriptedReplica } from './values.ts';
-import { b, entries, scriptedReplica, text } from './values.ts';
 
 const STALLED_COMMIT_ROUNDS_MAX = 3;
 

@@ -24,6 +24,7 @@ import {
   murmurDigest,
 } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { layoutOf } from '@kvorum/test-support/core/values';
 import { CorruptRecord, Node, UnknownFormat, UnknownProtocol } from '../../src/core/index.ts';
 import {
   encodeLayoutRecord,
@@ -34,7 +35,6 @@ import {
   readStoredLayout,
 } from '../../src/core/membership/identity.ts';
 import { replaceNode } from '../../src/core/membership/formation.ts';
-import { layoutOf } from './values.ts';
 
 const at = (port: number): Address => ({ host: 'h', port });
 

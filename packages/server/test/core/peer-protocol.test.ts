@@ -1,11 +1,11 @@
 import { EPOCH_MAX, PARTITIONS_MAX, Writer } from '@kvorum/common';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { runsOf } from '../../../../simulations/test/sample.ts';
+import { bytes, groupReply, groupRequest, layout, uint } from '@kvorum/test-support/core/arbitraries';
+import { fuzz, survives } from '@kvorum/test-support/fuzz';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { PeerMessage } from '../../src/core/index.ts';
 import { decodePeerFrame, INCARNATION_MAX, writePeerMessage, beginReplicaMessage } from '../../src/core/index.ts';
-import { bytes, groupReply, groupRequest, layout, uint } from '../../../common/test/arbitraries.ts';
-import { fuzz, survives } from '../../../common/test/fuzz.ts';
 
 const group = fc.nat(PARTITIONS_MAX);
 const incarnation = fc.nat(INCARNATION_MAX);

@@ -1,7 +1,7 @@
 /** A single node whose WAL waits for disk space. */
 import { expect, it } from 'vitest';
-import { ANONYMOUS, Caller, OPEN, read, toGroup } from './access/secured-cluster.ts';
-import { MemoryCluster } from './changes/memory-cluster.ts';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { ANONYMOUS, Caller, OPEN, read, toGroup } from '@kvorum/test-support/core/secured-cluster';
 
 it('serves reads, refuses writes and is not healthy, until there is space', () => {
   const cluster = MemoryCluster.form(1, OPEN);

@@ -2,11 +2,11 @@ import type { Layout } from '@kvorum/common';
 import { mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
+import { layoutOf } from '@kvorum/test-support/core/values';
 import { UnknownFormat } from '../../src/core/index.ts';
 import { NEWEST_VERSION, versionOf } from '../../src/core/versions/cluster-version.ts';
 import { gateOperation } from '../../src/core/versions/feature-gate.ts';
 import { finalize } from '../../src/core/versions/finalize.ts';
-import { layoutOf } from './values.ts';
 
 const { number: newest, peerProtocol } = NEWEST_VERSION;
 

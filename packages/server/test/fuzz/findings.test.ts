@@ -4,11 +4,11 @@ import { DecodeError, encodeCommands, encodeRestoreMarker, encodeUtf8, groupOfKe
 import type { ChainMessage } from '@kvorum/consensus';
 import { SequencePaxos, ZERO_BALLOT } from '@kvorum/consensus';
 import { describe, expect, it } from 'vitest';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { seatOf } from '@kvorum/test-support/core/values';
 import { encodeStopSign } from '../../../consensus/src/reconfiguration/stop-sign.ts';
 import { encodeBatch, seal, writePeerMessage } from '../../src/core/index.ts';
 import { areStorable, canLoad, checkEntry } from '../../src/core/replication/inputs/peer-input.ts';
-import { MemoryCluster } from '../core/changes/memory-cluster.ts';
-import { seatOf } from '../core/values.ts';
 import { messageCodec } from './samples.ts';
 
 const { MAX_SAFE_INTEGER } = Number;

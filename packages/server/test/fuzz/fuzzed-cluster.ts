@@ -15,9 +15,9 @@ import {
   settingsWith,
 } from '@kvorum/common';
 import { FakeConnection, Noise } from '@kvorum/testing';
+import { at, MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import type { Node } from '../../src/core/index.ts';
 import { decodeBatch, examineState, isTombstone } from '../../src/core/index.ts';
-import { at, MemoryCluster } from '../core/changes/memory-cluster.ts';
 import { attempt, Mutator } from './mutator.ts';
 import { PeerTamperer } from './peer-tamperer.ts';
 import type { Target } from './samples.ts';

@@ -30,13 +30,13 @@ import {
 } from '@kvorum/common';
 import type { Ballot, ChainMessage, Entry } from '@kvorum/consensus';
 import { chainCodec, ZERO_BALLOT } from '@kvorum/consensus';
+import { at } from '@kvorum/test-support/core/memory-cluster';
 import { encodeStopSign } from '../../../consensus/src/reconfiguration/stop-sign.ts';
 import { tableChange } from '../../src/core/access/replicated-table.ts';
 import { initialAdmin, NO_TABLE } from '../../src/core/access/token-table.ts';
 import type { Node, PeerMessage } from '../../src/core/index.ts';
 import { encodeBatch } from '../../src/core/index.ts';
 import { layoutChange } from '../../src/core/layout/replicated-layout.ts';
-import { at } from '../core/changes/memory-cluster.ts';
 import type { Mutator } from './mutator.ts';
 import { codecOf } from './mutator.ts';
 

@@ -7,11 +7,11 @@ import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { freePort, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { mockServerDns } from '@kvorum/test-support/servers/host-names';
 import { packageVersion } from '../../src/flags.ts';
-import { freePort, testBench } from './support/bench.ts';
-import { Cluster, expectServing } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { mockServerDns } from './support/host-names.ts';
 
 describe('refuses with status 1 and a sentence', () => {
   it('a flag that is wrong: flags.test.ts has them all', async () => {

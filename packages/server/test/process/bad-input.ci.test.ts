@@ -14,13 +14,13 @@ import {
   groupOfKey,
   REQUESTS_PER_FRAME_MAX,
 } from '@kvorum/common';
-import { sharedBench } from './support/bench.ts';
-import { Cluster, expectServing } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { keyOfGroupOne, openSession, putTo, read } from './support/group-requests.ts';
-import { canMeasureRss } from './support/print.ts';
-import { openTcp, RawClient } from './support/raw.ts';
-import type { TestClient } from './support/test-client.ts';
+import { sharedBench } from '@kvorum/test-support/servers/bench';
+import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { keyOfGroupOne, openSession, putTo, read } from '@kvorum/test-support/servers/group-requests';
+import { canMeasureRss } from '@kvorum/test-support/servers/print';
+import { openTcp, RawClient } from '@kvorum/test-support/servers/raw';
+import type { TestClient } from '@kvorum/test-support/servers/test-client';
 
 const RSS_BYTES_MAX = 400 * 1024 * 1024;
 const POLICY_VIOLATION = 1008;

@@ -5,14 +5,14 @@
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
-import { seedsUpTo } from '../../../../simulations/test/sample.ts';
-import { contentsOf, PATIENT, startBank, unlessSnapshotFails } from './support/bank.ts';
-import { testBench } from './support/bench.ts';
-import type { ClusterNode } from './support/cluster-node.ts';
-import { Cluster } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { isPosix } from './support/platform.ts';
-import { print } from './support/print.ts';
+import { seedsUpTo } from '@kvorum/test-support/sample';
+import { contentsOf, PATIENT, startBank, unlessSnapshotFails } from '@kvorum/test-support/servers/bank';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import type { ClusterNode } from '@kvorum/test-support/servers/cluster-node';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { isPosix } from '@kvorum/test-support/servers/platform';
+import { print } from '@kvorum/test-support/servers/print';
 
 const ROUNDS = 6;
 const CLEAN_UP_MS = 5000;

@@ -4,8 +4,8 @@ import { cpSync, existsSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
 import { expect, it } from 'vitest';
+import { testBench } from '@kvorum/test-support/servers/bench';
 import { TestAuthority } from '../support/certificates.ts';
-import { testBench } from './support/bench.ts';
 
 it('a server with an expired certificate stops before it writes or listens', async () => {
   const bench = testBench();

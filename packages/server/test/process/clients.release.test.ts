@@ -7,9 +7,9 @@ import { clientsOf } from '@kvorum/client/internal';
 import { CLIENT_PATH, CLIENT_SUBPROTOCOL, identityHeaders } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { freePort, testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { outputOf } from './support/release.ts';
+import { freePort, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { outputOf } from '@kvorum/test-support/servers/release';
 
 const NAME = '<b>Zoë’s</b> 100%';
 

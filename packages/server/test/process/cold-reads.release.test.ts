@@ -1,10 +1,10 @@
 import { mkdirSync, rmdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { isPosix } from './support/platform.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { isPosix } from '@kvorum/test-support/servers/platform';
 
-const SLOW_READS = ['--import', new URL('support/slow-reads.js', import.meta.url).href];
+const SLOW_READS = ['--import', new URL('../../../../test-support/servers/slow-reads.js', import.meta.url).href];
 
 it('a server on a slow disk reads in the background, and serves and stops as usual', async () => {
   const cluster = await Cluster.form(testBench(), 1, { partitions: 2 });

@@ -4,11 +4,11 @@
 import { cpSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { freePort, testBench } from './support/bench.ts';
-import { Cluster, expectServing } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import type { ServerProcess } from './support/server-process.ts';
-import { TestClient } from './support/test-client.ts';
+import { freePort, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import type { ServerProcess } from '@kvorum/test-support/servers/server-process';
+import { TestClient } from '@kvorum/test-support/servers/test-client';
 
 /** As a snapshot of the volume would take it. Leaves the original paused. */
 function pauseAndCopy(cluster: Cluster, place: number): string {

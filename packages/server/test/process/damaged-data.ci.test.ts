@@ -5,17 +5,24 @@ import { spawnSync } from 'node:child_process';
 import { chownSync, cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { sampleOf } from '../../../../simulations/test/sample.ts';
+import { sampleOf } from '@kvorum/test-support/sample';
+import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import {
+  flipBitAt,
+  flipByte,
+  flipLastBit,
+  makeNewer,
+  OwnRecord,
+  StateRecord,
+} from '@kvorum/test-support/servers/damage';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { killedAtChange } from '@kvorum/test-support/servers/planted';
+import { Release } from '@kvorum/test-support/servers/release';
+import type { ServerProcess } from '@kvorum/test-support/servers/server-process';
+import { SMALL, stoppedCluster, valueOf, VALUES } from '@kvorum/test-support/servers/stopped-cluster';
+import type { TestClient } from '@kvorum/test-support/servers/test-client';
 import { DATA_FORMAT } from '../../src/adapters/storage/format-file.ts';
-import { sharedBench, testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { flipBitAt, flipByte, flipLastBit, makeNewer, OwnRecord, StateRecord } from './support/damage.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { killedAtChange } from './support/planted.ts';
-import { Release } from './support/release.ts';
-import type { ServerProcess } from './support/server-process.ts';
-import { SMALL, stoppedCluster, valueOf, VALUES } from './support/stopped-cluster.ts';
-import type { TestClient } from './support/test-client.ts';
 
 const SEGMENT = 'log/segment-000000000001';
 /** A user that every system has. */

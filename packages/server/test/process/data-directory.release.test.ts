@@ -4,12 +4,12 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { freePort, sharedBench, testBench } from './support/bench.ts';
-import { Cluster, expectServing } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { isLinux } from './support/platform.ts';
-import type { ServerProcess } from './support/server-process.ts';
-import { SMALL, stoppedCluster, valueOf } from './support/stopped-cluster.ts';
+import { freePort, sharedBench, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { isLinux } from '@kvorum/test-support/servers/platform';
+import type { ServerProcess } from '@kvorum/test-support/servers/server-process';
+import { SMALL, stoppedCluster, valueOf } from '@kvorum/test-support/servers/stopped-cluster';
 
 let template: Cluster;
 const templateBench = sharedBench();

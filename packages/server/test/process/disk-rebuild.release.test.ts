@@ -1,8 +1,8 @@
 /** A follower that the majority has outgrown catches up by itself once the data fits its volume again. */
 import { expect, it } from 'vitest';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { fill } from './support/disks.ts';
-import { onVolumes, usedShare } from './support/volumes.ts';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { fill } from '@kvorum/test-support/servers/disks';
+import { onVolumes, usedShare } from '@kvorum/test-support/servers/volumes';
 
 const VALUE = 'v'.repeat(50_000);
 const KEYS = 600;

@@ -1,9 +1,9 @@
 /** Volumes that fill up: growing writes are refused, everything else works, and deletes give the space back. */
 import type { Client } from '@kvorum/client';
 import { expect, it } from 'vitest';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { fill } from './support/disks.ts';
-import { onVolumes, usedShare } from './support/volumes.ts';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { fill } from '@kvorum/test-support/servers/disks';
+import { onVolumes, usedShare } from '@kvorum/test-support/servers/volumes';
 
 const VALUE = 'v'.repeat(50_000);
 const REFUSAL = {

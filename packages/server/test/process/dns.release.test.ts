@@ -5,10 +5,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { connect } from '@kvorum/client';
 import { expect, it } from 'vitest';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { hostOf, mockClientDns, underHostNames } from './support/host-names.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { hostOf, mockClientDns, underHostNames } from '@kvorum/test-support/servers/host-names';
 
 const SLOW_MS = 1200;
 

@@ -4,15 +4,15 @@
 import { readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { testBench } from './support/bench.ts';
-import { SNAPSHOT_BULK_MIB, writeBulk } from './support/bulk.ts';
-import type { ClusterNode } from './support/cluster-node.ts';
-import { Cluster } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { smallDisk } from './support/disks.ts';
-import { growAndShrink } from './support/grow-and-shrink.ts';
-import { Load, loadClient } from './support/load.ts';
-import { Release } from './support/release.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { SNAPSHOT_BULK_MIB, writeBulk } from '@kvorum/test-support/servers/bulk';
+import type { ClusterNode } from '@kvorum/test-support/servers/cluster-node';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { smallDisk } from '@kvorum/test-support/servers/disks';
+import { growAndShrink } from '@kvorum/test-support/servers/grow-and-shrink';
+import { Load, loadClient } from '@kvorum/test-support/servers/load';
+import { Release } from '@kvorum/test-support/servers/release';
 
 const THREE_PARTITIONS = { partitions: 3 };
 const MIB = 2 ** 20;

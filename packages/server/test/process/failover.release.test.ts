@@ -3,11 +3,11 @@
  * the server catches up.
  */
 import { beforeAll, beforeEach, expect, it } from 'vitest';
-import { sharedBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { Load } from './support/load.ts';
-import { isPosix } from './support/platform.ts';
+import { sharedBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { Load } from '@kvorum/test-support/servers/load';
+import { isPosix } from '@kvorum/test-support/servers/platform';
 
 /** Two for each partition. */
 const WORKERS = 24;

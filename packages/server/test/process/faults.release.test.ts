@@ -6,16 +6,16 @@
  */
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { seedsUpTo } from '../../../../simulations/test/sample.ts';
-import { Bench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { pause } from './support/deadline.ts';
-import { failWrites, fill, smallDisk } from './support/disks.ts';
-import { behindLinks, Links } from './support/links.ts';
-import { Load } from './support/load.ts';
-import { isPosix } from './support/platform.ts';
-import { print } from './support/print.ts';
-import { whyNoTrace } from './support/system-calls.ts';
+import { seedsUpTo } from '@kvorum/test-support/sample';
+import { Bench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { pause } from '@kvorum/test-support/servers/deadline';
+import { failWrites, fill, smallDisk } from '@kvorum/test-support/servers/disks';
+import { behindLinks, Links } from '@kvorum/test-support/servers/links';
+import { Load } from '@kvorum/test-support/servers/load';
+import { isPosix } from '@kvorum/test-support/servers/platform';
+import { print } from '@kvorum/test-support/servers/print';
+import { whyNoTrace } from '@kvorum/test-support/servers/system-calls';
 
 const COMBINATIONS = 10;
 const FAULT_MS: readonly [min: number, max: number] = [200, 2500];

@@ -5,10 +5,10 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { formatAddress } from '@kvorum/common';
-import { freePort, sharedBench, testBench } from './support/bench.ts';
-import { Cluster, expectServing } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { TestClient } from './support/test-client.ts';
+import { freePort, sharedBench, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { TestClient } from '@kvorum/test-support/servers/test-client';
 
 describe('a cluster of three', () => {
   const bench = sharedBench();

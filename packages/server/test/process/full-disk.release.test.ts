@@ -5,13 +5,13 @@
 import { rmSync, statfsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { smallDisk } from './support/disks.ts';
-import { isPosix } from './support/platform.ts';
-import { print } from './support/print.ts';
-import { missing } from './support/test-client.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { smallDisk } from '@kvorum/test-support/servers/disks';
+import { isPosix } from '@kvorum/test-support/servers/platform';
+import { print } from '@kvorum/test-support/servers/print';
+import { missing } from '@kvorum/test-support/servers/test-client';
 
 /** The largest that a file of the server may become. */
 const FILE_KIB_MAX = 8 * 1024;

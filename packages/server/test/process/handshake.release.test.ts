@@ -4,13 +4,13 @@
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { CLIENT_PROTOCOL_VERSION as client } from '@kvorum/common';
+import { sharedBench } from '@kvorum/test-support/servers/bench';
+import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { isPosix } from '@kvorum/test-support/servers/platform';
+import { peerHandshake, RawClient, refusedUpgrade } from '@kvorum/test-support/servers/raw';
+import type { TestClient } from '@kvorum/test-support/servers/test-client';
 import { PEER_PROTOCOL_VERSION as peer } from '../../src/adapters/websocket/peer-handshake.ts';
-import { sharedBench } from './support/bench.ts';
-import { Cluster, expectServing } from './support/cluster.ts';
-import { WAIT_MS_MAX } from './support/deadline.ts';
-import { isPosix } from './support/platform.ts';
-import { peerHandshake, RawClient, refusedUpgrade } from './support/raw.ts';
-import type { TestClient } from './support/test-client.ts';
 
 const bench = sharedBench();
 let cluster: Cluster;

@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it, onTestFinished } from 'vitest';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { UNBUNDLED } from './support/server-process.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { UNBUNDLED } from '@kvorum/test-support/servers/server-process';
 
 it.each([
   ['auto', /^\{"level":"info","message":"listens on /],

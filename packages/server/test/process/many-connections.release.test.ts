@@ -5,14 +5,14 @@
 import { afterEach, beforeAll, expect, it } from 'vitest';
 import { CLIENT_PATH, CLIENT_SUBPROTOCOL, encodeRequests, defaultLimits, REQUESTS_PER_FRAME_MAX } from '@kvorum/common';
 import { WebSocket } from 'ws';
-import { sharedBench, testBench } from './support/bench.ts';
-import { Cluster, expectServing } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { Load } from './support/load.ts';
-import { print, printRss } from './support/print.ts';
-import { openAll, RawClient } from './support/raw.ts';
-import type { TestClient } from './support/test-client.ts';
-import { keyInGroup } from './support/test-client.ts';
+import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { Load } from '@kvorum/test-support/servers/load';
+import { print, printRss } from '@kvorum/test-support/servers/print';
+import { openAll, RawClient } from '@kvorum/test-support/servers/raw';
+import type { TestClient } from '@kvorum/test-support/servers/test-client';
+import { keyInGroup } from '@kvorum/test-support/servers/test-client';
 
 const bench = sharedBench();
 let cluster: Cluster;

@@ -1,9 +1,9 @@
 /** `--memory` on a real server. benchmarks/memory.js measures whether a server stays within it. */
 import { expect, it } from 'vitest';
-import { RespClient } from '../../../redis/test/support/resp-client.ts';
-import { freePort, testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { outputOf } from './support/release.ts';
+import { RespClient } from '@kvorum/test-support/redis/resp-client';
+import { freePort, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { outputOf } from '@kvorum/test-support/servers/release';
 
 const MIB = 2 ** 20;
 

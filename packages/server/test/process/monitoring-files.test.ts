@@ -3,7 +3,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { alerts, alertTests, dashboard, panelQueries } from './support/monitoring-files.ts';
+import { alerts, alertTests, dashboard, panelQueries } from '@kvorum/test-support/servers/monitoring-files';
 
 const RUNBOOK = 'docs/operations/monitoring.md';
 const runbook = readFileSync(new URL(`../../../../${RUNBOOK}`, import.meta.url), 'utf8');

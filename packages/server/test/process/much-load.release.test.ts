@@ -1,11 +1,11 @@
 /** Real servers with more to do than they can at once: everybody is served. */
 import { beforeAll, expect, it } from 'vitest';
-import { sharedBench, testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { WAIT_MS_MAX } from './support/deadline.ts';
-import { Load } from './support/load.ts';
-import { isPosix } from './support/platform.ts';
-import type { TestClient } from './support/test-client.ts';
+import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { Load } from '@kvorum/test-support/servers/load';
+import { isPosix } from '@kvorum/test-support/servers/platform';
+import type { TestClient } from '@kvorum/test-support/servers/test-client';
 
 const bench = sharedBench();
 let client: TestClient;

@@ -4,12 +4,12 @@
  */
 import { Noise } from '@kvorum/testing';
 import { it } from 'vitest';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { pause, WAIT_MS_MAX } from './support/deadline.ts';
-import { Load, sharedKeys } from './support/load.ts';
-import { isPosix } from './support/platform.ts';
-import { print } from './support/print.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { pause, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { Load, sharedKeys } from '@kvorum/test-support/servers/load';
+import { isPosix } from '@kvorum/test-support/servers/platform';
+import { print } from '@kvorum/test-support/servers/print';
 
 const minutes = Number(process.env['SOAK_MINUTES'] ?? 0);
 /** At least so many. */

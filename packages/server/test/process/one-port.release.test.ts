@@ -7,10 +7,10 @@ import { connect } from '@kvorum/client';
 import { CLIENT_PATH, CLIENT_SUBPROTOCOL, identityHeaders } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { mockClientDns, underHostNames } from './support/host-names.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { mockClientDns, underHostNames } from '@kvorum/test-support/servers/host-names';
 
 it('runs every call through one port of five nodes, also after a node has died', async () => {
   const cluster = await Cluster.form(testBench(), 5, underHostNames());

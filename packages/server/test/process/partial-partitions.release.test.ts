@@ -3,10 +3,10 @@
  * EuroSys 2023, section 2), and writes go on in each before it heals.
  */
 import { it } from 'vitest';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { behindLinks, Links } from './support/links.ts';
-import { Load } from './support/load.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { behindLinks, Links } from '@kvorum/test-support/servers/links';
+import { Load } from '@kvorum/test-support/servers/load';
 
 const WORKERS = 10;
 const OPERATIONS = 20;

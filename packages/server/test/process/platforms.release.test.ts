@@ -1,9 +1,9 @@
 /** A real server that takes itself to be on another platform. sync.ci.test.ts checks the order of its system calls. */
 import { expect, it } from 'vitest';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { asPlatform, isPosix } from './support/platform.ts';
-import { SMALL } from './support/stopped-cluster.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { asPlatform, isPosix } from '@kvorum/test-support/servers/platform';
+import { SMALL } from '@kvorum/test-support/servers/stopped-cluster';
 
 it.runIf(isPosix).each(['darwin', 'win32'] as const)(
   'as on %s, a server starts, keeps a second one out, and has its data after a crash',

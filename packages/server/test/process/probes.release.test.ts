@@ -1,13 +1,13 @@
 /** What a real server says of itself to those who stop, start and scrape it. */
 import { describe, expect, it } from 'vitest';
+import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { preload } from '@kvorum/test-support/servers/planted';
+import { isPosix } from '@kvorum/test-support/servers/platform';
+import type { ServerProcess } from '@kvorum/test-support/servers/server-process';
 import { parseMetrics } from '../adapters/prometheus-text.ts';
 import { TestAuthority } from '../support/certificates.ts';
-import { sharedBench, testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { preload } from './support/planted.ts';
-import { isPosix } from './support/platform.ts';
-import type { ServerProcess } from './support/server-process.ts';
 
 async function probe(server: ServerProcess, path: string): Promise<{ status: number; body: unknown }> {
   const response = await server.http(path);

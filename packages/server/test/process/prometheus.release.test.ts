@@ -5,14 +5,20 @@
 import { writeFileSync } from 'node:fs';
 import { createClient } from '@kvorum/client';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { sharedBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { WAIT_MS_MAX } from './support/deadline.ts';
-import { Load, loadClient } from './support/load.ts';
-import { alerts, dashboard, monitoringFile, panelQueries, sampleConfig } from './support/monitoring-files.ts';
-import { HOST } from './support/platform.ts';
-import { hasPrometheus, Prometheus, promtool } from './support/prometheus.ts';
-import { bearer } from './support/security-directory.ts';
+import { sharedBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { Load, loadClient } from '@kvorum/test-support/servers/load';
+import {
+  alerts,
+  dashboard,
+  monitoringFile,
+  panelQueries,
+  sampleConfig,
+} from '@kvorum/test-support/servers/monitoring-files';
+import { HOST } from '@kvorum/test-support/servers/platform';
+import { hasPrometheus, Prometheus, promtool } from '@kvorum/test-support/servers/prometheus';
+import { bearer } from '@kvorum/test-support/servers/security-directory';
 
 const OPEN = 'kvorum-open';
 const SECURED = 'kvorum-secured';

@@ -4,16 +4,16 @@
  */
 import type { Call } from '@kvorum/linearizability';
 import { expect, it } from 'vitest';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { Load } from '@kvorum/test-support/servers/load';
+import { isPosix } from '@kvorum/test-support/servers/platform';
+import { onlyTo, TestClient } from '@kvorum/test-support/servers/test-client';
 import type { Final } from '../../../../simulations/src/checkers/index.ts';
 import { convergenceComplaints, sequentialComplaints } from '../../../../simulations/src/checkers/index.ts';
 import type { ReplicationProtocol } from '../../src/core/index.ts';
 import { protocols } from '../../src/core/index.ts';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { Load } from './support/load.ts';
-import { isPosix } from './support/platform.ts';
-import { onlyTo, TestClient } from './support/test-client.ts';
 
 const CLIENTS = 8;
 const PHASE_OPERATIONS = 60;

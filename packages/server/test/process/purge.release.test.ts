@@ -3,10 +3,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { createIdempotencyKey } from '@kvorum/client';
 import { expect, it } from 'vitest';
-import { testBench } from './support/bench.ts';
-import type { ClusterNode } from './support/cluster-node.ts';
-import { Cluster } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import type { ClusterNode } from '@kvorum/test-support/servers/cluster-node';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 
 const SECRET = 'correct-horse-battery';
 

@@ -4,13 +4,13 @@ import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import type { Bench } from './support/bench.ts';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { isLinux } from './support/platform.ts';
-import type { ServerProcess } from './support/server-process.ts';
-import { UNBUNDLED } from './support/server-process.ts';
+import type { Bench } from '@kvorum/test-support/servers/bench';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { isLinux } from '@kvorum/test-support/servers/platform';
+import type { ServerProcess } from '@kvorum/test-support/servers/server-process';
+import { UNBUNDLED } from '@kvorum/test-support/servers/server-process';
 
 const MIB = 2 ** 20;
 const POLL = { timeout: WAIT_MS_MAX };
@@ -36,7 +36,7 @@ function statusOf(cluster: Cluster): string {
 describe.runIf(has('cc'))('a volume', () => {
   async function startOnOddVolume(bench: Bench, ...variables: string[]) {
     const library = bench.directory('odd-volume.so');
-    const source = fileURLToPath(new URL('support/odd-volume.c', import.meta.url));
+    const source = fileURLToPath(new URL('../../../../test-support/servers/odd-volume.c', import.meta.url));
     execFileSync('cc', ['-shared', '-fPIC', '-o', library, source, '-ldl']);
     const cluster = await Cluster.plan(bench, 1, { partitions: 1 });
     const server = cluster.start(0, { wrapper: ['env', `LD_PRELOAD=${library}`, ...variables] });

@@ -6,8 +6,8 @@ import { connect } from 'node:net';
 import { CLIENT_PATH, CLIENT_SUBPROTOCOL, encodeRequests, formatAddress } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { testBench } from './support/bench.ts';
-import { Cluster, expectServing } from './support/cluster.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
 
 const DESCRIPTORS = 160;
 

@@ -8,13 +8,13 @@ import { buffer } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import type { BackupTokenOptions, Client, TokenReport } from '@kvorum/client';
 import { expect, it } from 'vitest';
-import { testBench } from './support/bench.ts';
-import type { Mode } from './support/cluster-node.ts';
-import { Cluster } from './support/cluster.ts';
-import { WAIT_MS_MAX } from './support/deadline.ts';
-import { HOST } from './support/platform.ts';
-import { outputOf, Release } from './support/release.ts';
-import { bearer } from './support/security-directory.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import type { Mode } from '@kvorum/test-support/servers/cluster-node';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { HOST } from '@kvorum/test-support/servers/platform';
+import { outputOf, Release } from '@kvorum/test-support/servers/release';
+import { bearer } from '@kvorum/test-support/servers/security-directory';
 
 const FIXTURE = fileURLToPath(new URL('../../../../fixtures/backup-3.kvorum', import.meta.url));
 /** The first admin token of the fixture's cluster, which has revoked it. */

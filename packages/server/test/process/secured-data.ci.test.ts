@@ -4,12 +4,12 @@
 import { createReadStream, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { expect, it, vi } from 'vitest';
-import type { Contents } from '../../../migrate/test/fixture.ts';
-import { hex, unpack } from '../../../migrate/test/fixture.ts';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { HOST } from './support/platform.ts';
+import type { Contents } from '@kvorum/test-support/fixture';
+import { hex, unpack } from '@kvorum/test-support/fixture';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { HOST } from '@kvorum/test-support/servers/platform';
 
 /** The initial admin token of the fixture. */
 const TOKEN = `kvorum_${'fixture'.padEnd(43, '0')}`;

@@ -3,12 +3,12 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { Load, loadClient } from './support/load.ts';
-import { HOST } from './support/platform.ts';
-import { secureLiveCluster } from './support/secure-live-cluster.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { Load, loadClient } from '@kvorum/test-support/servers/load';
+import { HOST } from '@kvorum/test-support/servers/platform';
+import { secureLiveCluster } from '@kvorum/test-support/servers/secure-live-cluster';
 
 const TEST_MS_MAX = 5 * WAIT_MS_MAX;
 

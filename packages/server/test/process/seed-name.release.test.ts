@@ -2,12 +2,12 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from '@kvorum/client';
 import { describe, expect, it } from 'vitest';
-import { freePort, testBench } from './support/bench.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { mockServerDns } from './support/host-names.ts';
-import { isLinux } from './support/platform.ts';
-import { SecurityDirectory } from './support/security-directory.ts';
-import type { ServerProcess } from './support/server-process.ts';
+import { freePort, testBench } from '@kvorum/test-support/servers/bench';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { mockServerDns } from '@kvorum/test-support/servers/host-names';
+import { isLinux } from '@kvorum/test-support/servers/platform';
+import { SecurityDirectory } from '@kvorum/test-support/servers/security-directory';
+import type { ServerProcess } from '@kvorum/test-support/servers/server-process';
 
 const ip = (last: number): string => `127.0.0.${last}`;
 

@@ -1,10 +1,10 @@
 /** Servers that are all started with the same --seeds. */
 import { rmSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { freePort, testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { TestClient } from './support/test-client.ts';
+import { freePort, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { TestClient } from '@kvorum/test-support/servers/test-client';
 
 const SEEDED = { seeds: true, partitions: 2 };
 

@@ -3,14 +3,14 @@ import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { afterEach, beforeAll, expect, it } from 'vitest';
 import { defaultTimings } from '@kvorum/common';
-import { sharedBench, testBench } from './support/bench.ts';
-import { Cluster, expectServing } from './support/cluster.ts';
-import { until, WAIT_MS_MAX } from './support/deadline.ts';
-import { isLinux } from './support/platform.ts';
-import { print, printRss } from './support/print.ts';
-import type { Closed } from './support/raw.ts';
-import { openAll, openTcp, RawClient } from './support/raw.ts';
-import type { TestClient } from './support/test-client.ts';
+import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { isLinux } from '@kvorum/test-support/servers/platform';
+import { print, printRss } from '@kvorum/test-support/servers/print';
+import type { Closed } from '@kvorum/test-support/servers/raw';
+import { openAll, openTcp, RawClient } from '@kvorum/test-support/servers/raw';
+import type { TestClient } from '@kvorum/test-support/servers/test-client';
 
 const TCP_CONNECTIONS = 10_000;
 /** Files that this process, and a server, need besides. */

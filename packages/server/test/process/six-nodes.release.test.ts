@@ -2,11 +2,11 @@
  * More nodes than replicas: partitions are spread, any node may die, and any single one will do for a client.
  */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { sharedBench } from './support/bench.ts';
-import { Cluster, expectServing } from './support/cluster.ts';
-import { WAIT_MS_MAX } from './support/deadline.ts';
-import { print } from './support/print.ts';
-import { keyOfEachGroup, onlyTo, TestClient } from './support/test-client.ts';
+import { sharedBench } from '@kvorum/test-support/servers/bench';
+import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { print } from '@kvorum/test-support/servers/print';
+import { keyOfEachGroup, onlyTo, TestClient } from '@kvorum/test-support/servers/test-client';
 
 describe('six servers, three replicas', () => {
   const bench = sharedBench();

@@ -6,12 +6,12 @@ import type { Socket } from 'node:net';
 import { beforeAll, expect, it } from 'vitest';
 import type { Layout } from '@kvorum/common';
 import { encodeRequests, encodeUtf8, defaultLimits, defaultTimings, FRAME_BYTES_MAX, groupOfKey } from '@kvorum/common';
-import { sharedBench, testBench } from './support/bench.ts';
-import { Cluster, expectServing } from './support/cluster.ts';
-import { until, WAIT_MS_MAX, within } from './support/deadline.ts';
-import { isLinux } from './support/platform.ts';
-import { print } from './support/print.ts';
-import { RawClient } from './support/raw.ts';
+import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster, expectServing } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX, within } from '@kvorum/test-support/servers/deadline';
+import { isLinux } from '@kvorum/test-support/servers/platform';
+import { print } from '@kvorum/test-support/servers/print';
+import { RawClient } from '@kvorum/test-support/servers/raw';
 
 const MIB = 1024 * 1024;
 /** What a server takes by itself, and the backlog of one connection, and a turn's replies above it. */

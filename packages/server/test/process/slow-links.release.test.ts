@@ -4,14 +4,14 @@
 import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { expect, it, vi } from 'vitest';
-import { freePort, testBench } from './support/bench.ts';
-import type { ClusterOptions } from './support/cluster.ts';
-import { Cluster } from './support/cluster.ts';
-import { WAIT_MS_MAX } from './support/deadline.ts';
-import { HOST } from './support/platform.ts';
-import type { LinkQuality } from './support/throttling-proxy.ts';
-import { Workers } from './support/workers.ts';
-import { ThrottlingProxy } from './support/throttling-proxy.ts';
+import { freePort, testBench } from '@kvorum/test-support/servers/bench';
+import type { ClusterOptions } from '@kvorum/test-support/servers/cluster';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { HOST } from '@kvorum/test-support/servers/platform';
+import type { LinkQuality } from '@kvorum/test-support/servers/throttling-proxy';
+import { ThrottlingProxy } from '@kvorum/test-support/servers/throttling-proxy';
+import { Workers } from '@kvorum/test-support/servers/workers';
 
 /** Two nodes by default, so that every write needs the link between them. */
 async function launch(options: ClusterOptions, quality: Partial<LinkQuality> = {}, size = 2) {

@@ -3,11 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { chownSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
-import { smallDisk } from './support/disks.ts';
-import { Release } from './support/release.ts';
-import { SMALL, stoppedCluster, valueOf } from './support/stopped-cluster.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { smallDisk } from '@kvorum/test-support/servers/disks';
+import { Release } from '@kvorum/test-support/servers/release';
+import { SMALL, stoppedCluster, valueOf } from '@kvorum/test-support/servers/stopped-cluster';
 
 const PARTS = ['records', 'log', 'state'];
 /** A user that every system has. */

@@ -2,10 +2,10 @@
  * Clusters that an earlier release founded grow and shrink during and after their upgrade, and older clients follow them.
  */
 import { beforeAll, expect, it } from 'vitest';
-import { testBench } from '../process/support/bench.ts';
-import { Cluster } from '../process/support/cluster.ts';
-import { growAndShrink } from '../process/support/grow-and-shrink.ts';
-import { Release } from '../process/support/release.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { growAndShrink } from '@kvorum/test-support/servers/grow-and-shrink';
+import { Release } from '@kvorum/test-support/servers/release';
 
 let v02: Release;
 let oldest: Release;

@@ -1,6 +1,6 @@
 /** The upgrade that most users make. rolling.release.test.ts has those from the earlier releases. */
 import { beforeAll, expect, it } from 'vitest';
-import { Release } from '../process/support/release.ts';
+import { Release } from '@kvorum/test-support/servers/release';
 import { admin, coordinate, expectEveryCall, form, startLoad, status } from './procedure.ts';
 
 const { current } = Release;

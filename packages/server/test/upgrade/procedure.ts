@@ -3,10 +3,10 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import type { Client } from '@kvorum/client';
 import { expect } from 'vitest';
-import { testBench } from '../process/support/bench.ts';
-import { Cluster } from '../process/support/cluster.ts';
-import { Load, loadClient, sharedKeys } from '../process/support/load.ts';
-import { Release } from '../process/support/release.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { Load, loadClient, sharedKeys } from '@kvorum/test-support/servers/load';
+import { Release } from '@kvorum/test-support/servers/release';
 
 const { current } = Release;
 const OPERATIONS_PER_STEP = 300;

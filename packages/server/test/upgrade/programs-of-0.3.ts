@@ -4,11 +4,11 @@
  */
 import { writeFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { freePort, sharedBench } from '../process/support/bench.ts';
-import { Cluster } from '../process/support/cluster.ts';
-import type { Release } from '../process/support/release.ts';
-import { outputOf } from '../process/support/release.ts';
-import { RespClient } from '../../../redis/test/support/resp-client.ts';
+import { RespClient } from '@kvorum/test-support/redis/resp-client';
+import { freePort, sharedBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import type { Release } from '@kvorum/test-support/servers/release';
+import { outputOf } from '@kvorum/test-support/servers/release';
 
 const json = JSON.stringify;
 const lines = (...records: object[]): string => records.map((record) => `${json(record)}\n`).join('');

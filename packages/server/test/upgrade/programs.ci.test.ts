@@ -1,4 +1,4 @@
-import { Release } from '../process/support/release.ts';
+import { Release } from '@kvorum/test-support/servers/release';
 import { describePrograms } from './programs-of-0.3.ts';
 
 describePrograms(() => Release.current);

@@ -1,10 +1,10 @@
 /** The programs of 0.3 on that release, and its backup job on this one. */
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { RespClient } from '../../../redis/test/support/resp-client.ts';
-import { freePort, testBench } from '../process/support/bench.ts';
-import { Cluster } from '../process/support/cluster.ts';
-import { outputOf, Release } from '../process/support/release.ts';
+import { RespClient } from '@kvorum/test-support/redis/resp-client';
+import { freePort, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { outputOf, Release } from '@kvorum/test-support/servers/release';
 import { describePrograms } from './programs-of-0.3.ts';
 
 describe('on 0.3', () => describePrograms(() => Release.of('0.3')));

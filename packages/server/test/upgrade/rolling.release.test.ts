@@ -4,10 +4,10 @@
 import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
-import { testBench } from '../process/support/bench.ts';
-import { Cluster } from '../process/support/cluster.ts';
-import { until, WAIT_MS_MAX } from '../process/support/deadline.ts';
-import { Release } from '../process/support/release.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { Release } from '@kvorum/test-support/servers/release';
 import { admin, coordinate, expectEveryCall, form, restart, seed, start, startLoad, status } from './procedure.ts';
 
 const { current } = Release;

@@ -2,11 +2,11 @@
  * A client of the oldest release, which knows neither TLS nor tokens, while its cluster is being secured.
  */
 import { expect, it } from 'vitest';
-import { testBench } from '../process/support/bench.ts';
-import { Cluster } from '../process/support/cluster.ts';
-import { WAIT_MS_MAX } from '../process/support/deadline.ts';
-import { Release } from '../process/support/release.ts';
-import { secureLiveCluster } from '../process/support/secure-live-cluster.ts';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { Release } from '@kvorum/test-support/servers/release';
+import { secureLiveCluster } from '@kvorum/test-support/servers/secure-live-cluster';
 
 it('serves the client throughout the transition, and tells it the cause after enforcement', async () => {
   const oldest = await Release.of('0.1');

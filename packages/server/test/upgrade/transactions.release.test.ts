@@ -5,12 +5,12 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import type { BackupKind, Client } from '@kvorum/client';
 import { beforeAll, expect, it } from 'vitest';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { Release } from '@kvorum/test-support/servers/release';
+import { Workers } from '@kvorum/test-support/servers/workers';
 import { readBlocks } from '../../../client/src/api/backup/backup-file.ts';
-import { testBench } from '../process/support/bench.ts';
-import { Cluster } from '../process/support/cluster.ts';
-import { WAIT_MS_MAX } from '../process/support/deadline.ts';
-import { Release } from '../process/support/release.ts';
-import { Workers } from '../process/support/workers.ts';
 
 /** Every transaction across partitions adds 1 to each of them. */
 const KEYS = ['{pair}/a', '{pair}/b', ...Array.from({ length: 10 }, (_, place) => `key/${place}`)];

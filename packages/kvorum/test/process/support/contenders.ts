@@ -3,8 +3,8 @@ import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { expect } from 'vitest';
-import type { Cluster } from '../../../../server/test/process/support/cluster.ts';
-import { until, WAIT_MS_MAX, within } from '../../../../server/test/process/support/deadline.ts';
+import type { Cluster } from '@kvorum/test-support/servers/cluster';
+import { until, WAIT_MS_MAX, within } from '@kvorum/test-support/servers/deadline';
 
 const CONTENDERS = 5;
 

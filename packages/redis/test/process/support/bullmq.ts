@@ -1,8 +1,8 @@
 /** The parts of a BullMQ application, each with connections of its own to one node. */
 import type { Processor, WorkerOptions } from 'bullmq';
 import { FlowProducer, Queue, QueueEvents, Worker } from 'bullmq';
-import type { Bench } from '../../../../server/test/process/support/bench.ts';
-import { HOST } from '../../../../server/test/process/support/platform.ts';
+import type { Bench } from '@kvorum/test-support/servers/bench';
+import { HOST } from '@kvorum/test-support/servers/platform';
 
 const RECONNECT_MS = 100;
 

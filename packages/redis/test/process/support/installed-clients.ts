@@ -4,10 +4,10 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
-import { WAIT_MS_MAX } from '../../../../server/test/process/support/deadline.ts';
-import { HOST } from '../../../../server/test/process/support/platform.ts';
-import { frame } from '../../support/resp-client.ts';
-import type { Place, Program } from './library.ts';
+import type { Place, Program } from '@kvorum/test-support/redis/library';
+import { frame } from '@kvorum/test-support/redis/resp-client';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { HOST } from '@kvorum/test-support/servers/platform';
 
 /** Debian's packages are for this interpreter, which need not be the first on the path. */
 export const PYTHON = '/usr/bin/python3';

@@ -1,9 +1,9 @@
 /** Numbered messages that are never resent, and subscribers that must get each acknowledged one once and in order. */
 import { expect } from 'vitest';
-import type { Bench } from '../../../../server/test/process/support/bench.ts';
-import { until, WAIT_MS_MAX } from '../../../../server/test/process/support/deadline.ts';
-import type { Answer, Send } from './caller.ts';
-import { ioredisAt } from './library.ts';
+import type { Answer, Send } from '@kvorum/test-support/redis/caller';
+import { ioredisAt } from '@kvorum/test-support/redis/library';
+import type { Bench } from '@kvorum/test-support/servers/bench';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 
 const CHANNELS = ['first', 'second', 'third'];
 

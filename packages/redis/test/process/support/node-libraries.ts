@@ -9,8 +9,8 @@ import { WatchError } from 'redis';
 import { Mutex, Semaphore } from 'redis-semaphore';
 import Redlock from 'redlock';
 import { expect } from 'vitest';
-import type { Program } from './library.ts';
-import { ioredisAt, nodeRedisAt, TTL_MS, TTL_S, urlOf } from './library.ts';
+import type { Program } from '@kvorum/test-support/redis/library';
+import { ioredisAt, nodeRedisAt, TTL_MS, TTL_S, urlOf } from '@kvorum/test-support/redis/library';
 
 const BINARY = Buffer.from([0, 13, 10, 255]);
 

@@ -5,7 +5,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { sampleOf, seedsUpTo } from '../../../../../simulations/test/sample.ts';
+import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { blockOf } from '../../../src/adapters/storage/lsm-tree/block.ts';
 import type { TreeOptions } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';

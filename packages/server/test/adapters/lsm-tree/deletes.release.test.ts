@@ -3,12 +3,12 @@ import type { Page, ScanQuery } from '@kvorum/common';
 import { answerQuery, ANY_PAGE } from '@kvorum/common';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { text } from '@kvorum/test-support/core/values';
 import type { LsmTree, TreeOptions } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import { KeyTable } from '../../../src/core/state/key-value/key-table.ts';
 import { RecordCache } from '../../../src/core/state/key-value/record-cache.ts';
 import type { GroupStorage } from '../../../src/core/state/side-records.ts';
 import { SkipBudget } from '../../../src/core/storage/skip-budget.ts';
-import { text } from '../../core/values.ts';
 import { CountedFiles, keyOf, KIB, MIB, numbers, openTree } from './counted-tree.ts';
 
 class Store {

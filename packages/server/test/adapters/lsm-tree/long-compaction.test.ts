@@ -6,7 +6,8 @@ import { setImmediate } from 'node:timers/promises';
 import { Noise } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { runsOf } from '../../../../../simulations/test/sample.ts';
+import { runsOf } from '@kvorum/test-support/sample';
+import { systemError } from '@kvorum/test-support/system-error';
 import { blockOf } from '../../../src/adapters/storage/lsm-tree/block.ts';
 import { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import type { FreshFile, StorageView } from '../../../src/adapters/storage/storage-files.ts';
@@ -14,7 +15,6 @@ import type { StateSnapshot } from '../../../src/core/index.ts';
 import { SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
 import { keyOf, numbers } from './counted-tree.ts';
 import { allKeys, contentOf } from './tree-model.ts';
-import { systemError } from '../../support/system-error.ts';
 
 const KEYS = 300;
 

@@ -1,6 +1,7 @@
 /** A table whose index has many pages, and is too large for its writer's memory. */
 import { Noise } from '@kvorum/testing';
 import { beforeAll, expect, it, vi } from 'vitest';
+import { systemError } from '@kvorum/test-support/system-error';
 import { Block } from '../../../src/adapters/storage/lsm-tree/block.ts';
 import { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import type { Pages } from '../../../src/adapters/storage/lsm-tree/page-cache.ts';
@@ -9,7 +10,6 @@ import { NoRoom } from '../../../src/adapters/storage/disk-room.ts';
 import { CorruptRecord, spansOf } from '../../../src/core/index.ts';
 import { SimulatedDirectory } from '../simulated-files.ts';
 import { CountedFiles, keyOf, KIB, numbers, openTree } from './counted-tree.ts';
-import { systemError } from '../../support/system-error.ts';
 
 const KEYS = 3000;
 const longKey = (number: number): Buffer => Buffer.concat([keyOf(number), Buffer.alloc(900)]);

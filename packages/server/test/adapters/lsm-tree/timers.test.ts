@@ -2,11 +2,11 @@
 import { NO_EXPIRY } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { deleteRange, names, putAll, Replica } from '@kvorum/test-support/core/rig';
+import { b, put } from '@kvorum/test-support/core/values';
 import type { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import type { AppliedStateStorage, Flush } from '../../../src/core/index.ts';
 import { QUEUED_TIMERS_MAX, TimerIndex } from '../../../src/core/state/expiry/timer-index.ts';
-import { deleteRange, names, putAll, Replica } from '../../core/state/coordination/rig.ts';
-import { b, put } from '../../core/values.ts';
 import { CountedFiles, openTree } from './counted-tree.ts';
 
 function storageOf(tree: LsmTree): AppliedStateStorage {

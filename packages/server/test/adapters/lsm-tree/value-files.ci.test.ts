@@ -1,6 +1,7 @@
 /** Large values in value files: what is written and read for them, and when their space comes back. */
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { systemError } from '@kvorum/test-support/system-error';
 import { NoRoom } from '../../../src/adapters/storage/disk-room.ts';
 import type { LsmTree, TreeOptions } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import { Reclaimer } from '../../../src/adapters/storage/lsm-tree/reclaimer.ts';
@@ -10,7 +11,6 @@ import { CorruptRecord } from '../../../src/core/index.ts';
 import { COLD } from '../../../src/core/storage/cold-read.ts';
 import { CountedFiles, keyOf, KIB, MIB, numbers, openTree } from './counted-tree.ts';
 import { allKeys, contentOf } from './tree-model.ts';
-import { systemError } from '../../support/system-error.ts';
 
 /** Watches the value files. */
 class WatchedFiles extends CountedFiles {

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Noise } from '@kvorum/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { sampleOf, seedsUpTo } from '../../../../../simulations/test/sample.ts';
+import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import type { KnownLog } from '../../../src/adapters/storage/write-ahead-log/recovery.ts';
 import { WriteAheadLog } from '../../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
 import { GROUPS, LogModel, showStored, someWrites } from './log-model.ts';

@@ -1,8 +1,8 @@
 /** What a log of several groups must hold, as lists; and random writes to one. */
 import type { GroupId } from '@kvorum/common';
 import type { Noise } from '@kvorum/testing';
+import { b, entries, text } from '@kvorum/test-support/core/values';
 import type { LogWrite, StoredLog } from '../../../src/core/index.ts';
-import { b, entries, text } from '../../core/values.ts';
 
 export const GROUPS: readonly GroupId[] = [1, 2, 3];
 

@@ -1,16 +1,16 @@
 /** The write-ahead log on a directory that nothing happens to but what the test does: damage, foreign files, room. */
 import { asNewerFormat, Noise } from '@kvorum/testing';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { b, entries } from '@kvorum/test-support/core/values';
+import { systemError } from '@kvorum/test-support/system-error';
 import type { KnownLog } from '../../../src/adapters/storage/write-ahead-log/recovery.ts';
 import type { LogOptions } from '../../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
 import { asNoRoom } from '../../../src/adapters/storage/disk-room.ts';
 import { WriteAheadLog } from '../../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
 import type { LogWrite } from '../../../src/core/index.ts';
 import { CorruptRecord, UnknownFormat } from '../../../src/core/index.ts';
-import { b, entries } from '../../core/values.ts';
 import { showStored } from './log-model.ts';
 import { SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
-import { systemError } from '../../support/system-error.ts';
 
 const SEGMENT_BYTES = 1024;
 const noise = new Noise(1);

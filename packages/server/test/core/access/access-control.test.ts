@@ -2,10 +2,7 @@
 import type { RequestBody } from '@kvorum/common';
 import { InvalidSettings } from '@kvorum/common';
 import { describe, expect, it, vi } from 'vitest';
-import { without } from '../../../src/core/layout/moves.ts';
-import { recordsOfMember } from '../../../src/core/index.ts';
-import { at, MemoryCluster, NODE_CERTIFICATE } from '../changes/memory-cluster.ts';
-import { add, b, put } from '../values.ts';
+import { at, MemoryCluster, NODE_CERTIFICATE } from '@kvorum/test-support/core/memory-cluster';
 import {
   ANONYMOUS,
   Caller,
@@ -28,7 +25,10 @@ import {
   toGroup,
   token,
   withTls,
-} from './secured-cluster.ts';
+} from '@kvorum/test-support/core/secured-cluster';
+import { add, b, put } from '@kvorum/test-support/core/values';
+import { without } from '../../../src/core/layout/moves.ts';
+import { recordsOfMember } from '../../../src/core/index.ts';
 
 const PORTS = [1, 2, 3];
 const admin = token('admin');

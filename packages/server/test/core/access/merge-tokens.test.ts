@@ -5,17 +5,6 @@ import type { TokenSet } from '@kvorum/common/internal';
 import { fingerprintOf, revocationsOf, REVOKED_TOKENS_MAX } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { mergeTokens } from '../../../src/core/access/merge-tokens.ts';
-import type { Token, TokenTable } from '../../../src/core/access/token-table.ts';
-import {
-  decodeTable,
-  encodeTable,
-  initialAdmin,
-  NO_TABLE,
-  withoutToken,
-  withSeed,
-  withToken,
-} from '../../../src/core/access/token-table.ts';
 import {
   access,
   Caller,
@@ -29,7 +18,18 @@ import {
   restart,
   revoke,
   token,
-} from './secured-cluster.ts';
+} from '@kvorum/test-support/core/secured-cluster';
+import { mergeTokens } from '../../../src/core/access/merge-tokens.ts';
+import type { Token, TokenTable } from '../../../src/core/access/token-table.ts';
+import {
+  decodeTable,
+  encodeTable,
+  initialAdmin,
+  NO_TABLE,
+  withoutToken,
+  withSeed,
+  withToken,
+} from '../../../src/core/access/token-table.ts';
 
 const reader = (name: string, secret = name): Token => ({
   name,

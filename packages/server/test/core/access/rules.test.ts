@@ -26,11 +26,8 @@ import type { TwoPhaseCommand } from '@kvorum/common/internal';
 import { definitionOf, hiddenKinds } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { hasKey, hasRange } from '../../../src/core/access/prefixes.ts';
-import { isWithin } from '../../../src/core/access/rules.ts';
-import type { MemoryCluster } from '../changes/memory-cluster.ts';
-import { at, NODE_CERTIFICATE } from '../changes/memory-cluster.ts';
-import { add, b, cas, casVersion, historyOf, put, remove, setHistory } from '../values.ts';
+import type { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { at, NODE_CERTIFICATE } from '@kvorum/test-support/core/memory-cluster';
 import {
   access,
   ANONYMOUS,
@@ -47,7 +44,10 @@ import {
   status,
   toGroup,
   token,
-} from './secured-cluster.ts';
+} from '@kvorum/test-support/core/secured-cluster';
+import { add, b, cas, casVersion, historyOf, put, remove, setHistory } from '@kvorum/test-support/core/values';
+import { hasKey, hasRange } from '../../../src/core/access/prefixes.ts';
+import { isWithin } from '../../../src/core/access/rules.ts';
 
 const ADMINS = ['node', 'admin'];
 const ALL_WRITERS = [...ADMINS, 'writer'];

@@ -1,6 +1,7 @@
 import { TOKEN_TABLE_BYTES_MAX, TOKENS_MAX } from '@kvorum/common';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { hashOf } from '@kvorum/test-support/core/secured-cluster';
 import type { Token, TokenTable } from '../../../src/core/access/token-table.ts';
 import {
   decodeTable,
@@ -11,7 +12,6 @@ import {
   withSeed,
   withToken,
 } from '../../../src/core/access/token-table.ts';
-import { hashOf } from './secured-cluster.ts';
 
 function reader(name: string, secret = name, prefixes: Uint8Array[] = []): Token {
   return { name, role: 'reader', prefixes, createdAtMs: 1, hash: hashOf(secret) };

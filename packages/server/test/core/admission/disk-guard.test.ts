@@ -3,6 +3,7 @@ import type { Command, ExecuteRequest, GroupReply, GroupRequest } from '@kvorum/
 import { defaultSettings, encodeCommands, MetricsRegistry, NO_EXPIRY } from '@kvorum/common';
 import { MemoryStateStorage } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { b, layoutOf } from '@kvorum/test-support/core/values';
 import { admitRequest } from '../../../src/core/admission/admit-request.ts';
 import type { GroupReplica, Waiter } from '../../../src/core/replication/group-replica.ts';
 import { tickInMs } from '../../../src/core/replication/ticks/ticker.ts';
@@ -14,7 +15,6 @@ import { growingCommands, isRepeat } from '../../../src/core/state/growing-comma
 import { RecordCache } from '../../../src/core/state/key-value/record-cache.ts';
 import type { StateMachine } from '../../../src/core/state/state-machine.ts';
 import { ColdStorage } from '../cold-storage.ts';
-import { b, layoutOf } from '../values.ts';
 
 const key = b('key');
 const put = { type: 'put', key, value: new Uint8Array(1000) } as const;

@@ -2,10 +2,10 @@
 import type { Command, GroupRequest } from '@kvorum/common';
 import { defaultLimits, encodeCommands, settingsWith } from '@kvorum/common';
 import { expect, it, vi } from 'vitest';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { grant, leased, names, putAll, renew, revoke } from '@kvorum/test-support/core/rig';
+import { put } from '@kvorum/test-support/core/values';
 import { MemberBudgets } from '../../../src/core/admission/member-budgets.ts';
-import { MemoryCluster } from '../changes/memory-cluster.ts';
-import { grant, leased, names, putAll, renew, revoke } from '../state/coordination/rig.ts';
-import { put } from '../values.ts';
 
 const MIB = 2 ** 20;
 

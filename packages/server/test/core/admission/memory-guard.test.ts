@@ -1,10 +1,10 @@
 import type { Command } from '@kvorum/common';
 import { defaultLimits, encodeCommands, NO_EXPIRY } from '@kvorum/common';
 import { expect, test, vi } from 'vitest';
+import { execute, grant, revoke, Rig } from '@kvorum/test-support/core/rig';
 import type { LogState } from '../../../src/core/replication/applied-view.ts';
 import { HeldMessages } from '../../../src/core/replication/inputs/held-messages.ts';
 import { MemoryGuard } from '../../../src/core/admission/memory-guard.ts';
-import { execute, grant, revoke, Rig } from '../state/coordination/rig.ts';
 
 const key = Uint8Array.of(1);
 const put = (bytes: number): Command => ({ type: 'put', key, value: new Uint8Array(bytes) });

@@ -2,7 +2,7 @@
 import type { ClusterChange } from '@kvorum/common';
 import { defaultTimings, encodeReplies, settingsWith } from '@kvorum/common';
 import { describe, expect, it, vi } from 'vitest';
-import { at, DEAD_AFTER_MS, MemoryCluster } from './memory-cluster.ts';
+import { at, DEAD_AFTER_MS, MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 
 const NO_HEALING = { settings: settingsWith({ timings: { deadAfterMs: 0 } }) };
 

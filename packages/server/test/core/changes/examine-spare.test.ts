@@ -1,8 +1,8 @@
 /** Which servers `cluster add` takes, judged by their status. */
 import { describe, expect, it } from 'vitest';
+import { layoutOf } from '@kvorum/test-support/core/values';
 import { examineSpare } from '../../../src/core/changes/examine-spare.ts';
 import type { CallResult } from '../../../src/core/peers/node-caller.ts';
-import { layoutOf } from '../values.ts';
 
 const layout = { ...layoutOf(1), clusterVersion: 2 };
 const [member, address] = [

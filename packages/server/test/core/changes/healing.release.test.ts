@@ -1,10 +1,10 @@
 /** Self-healing of whole nodes amid repairs, broken links and returning nodes. */
 import { defaultTimings } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { at, DEAD_AFTER_MS, MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { servingChecks } from '../../../src/adapters/http/probes.ts';
 import { protocols, recordsToRepair } from '../../../src/core/index.ts';
 import { isTombstone } from '../../../src/core/storage/tombstone.ts';
-import { at, DEAD_AFTER_MS, MemoryCluster } from './memory-cluster.ts';
 
 const CHECK_INS_MS = 2 * defaultTimings.spareCheckInMs;
 

@@ -3,9 +3,9 @@ import type { Command, GroupId, NodeId, TransactionOperation } from '@kvorum/com
 import { drawLeaseId, encodeCommands, NO_KEY, settingsWith } from '@kvorum/common';
 import { countingRandom } from '@kvorum/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { b, keyIn, text } from '@kvorum/test-support/core/values';
 import { Finisher } from '../../../src/core/transactions/finisher.ts';
-import { b, keyIn, text } from '../values.ts';
-import { MemoryCluster } from './memory-cluster.ts';
 
 const [HOME, PARTICIPANT] = [1, 3];
 const NO_HEALING = settingsWith({ timings: { deadAfterMs: 0 } });

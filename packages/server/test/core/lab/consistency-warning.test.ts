@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
+import { seatOf } from '@kvorum/test-support/core/values';
 import { warnUnlessLinearizable } from '../../../src/core/lab/consistency-warning.ts';
 import { protocols } from '../../../src/core/lab/protocols.ts';
-import { seatOf } from '../values.ts';
 
 const weak = ['broadcast-local-reads', 'last-writer-wins'];
 const warningOf = (protocol: string): unknown[] => [

@@ -1,8 +1,8 @@
 import type { GroupLayout, Layout } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { layoutOf } from '@kvorum/test-support/core/values';
 import type { HostedGroup } from '../../../src/core/layout/reconcile.ts';
 import { reconcile } from '../../../src/core/layout/reconcile.ts';
-import { layoutOf } from '../values.ts';
 
 const group = (id: number, members: readonly number[]): GroupLayout => ({ id, members, protocol: 'p' });
 const layoutWith = (...groups: readonly GroupLayout[]): Layout => ({ ...layoutOf(0, [1, 2, 3, 4]), groups });

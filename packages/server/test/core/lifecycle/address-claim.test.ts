@@ -1,9 +1,9 @@
 import { defaultTimings, encodeReplies } from '@kvorum/common';
 import { FakeDialer, ListLogger, ManualClock } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { layoutOf } from '@kvorum/test-support/core/values';
 import { AddressClaim } from '../../../src/core/lifecycle/address-claim.ts';
 import { moveNode } from '../../../src/core/membership/formation.ts';
-import { layoutOf } from '../values.ts';
 
 const layout = layoutOf(2);
 const own = { host: 'new', port: 1 };

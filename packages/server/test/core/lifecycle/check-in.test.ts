@@ -2,9 +2,9 @@ import type { Address, CheckInState, ReplyBody } from '@kvorum/common';
 import { decodeRequests, defaultTimings, encodeReplies } from '@kvorum/common';
 import { FakeDialer, ListLogger, ManualClock } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { b } from '@kvorum/test-support/core/values';
 import type { CheckInHost } from '../../../src/core/lifecycle/check-in.ts';
 import { CheckInLoop } from '../../../src/core/lifecycle/check-in.ts';
-import { b } from '../values.ts';
 
 type CheckedIn = Extract<ReplyBody, { type: 'checked-in' }>;
 const at = (port: number): Address => ({ host: 'h', port });

@@ -1,11 +1,11 @@
 import type { Address } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { layoutOf } from '@kvorum/test-support/core/values';
 import type { HostedGroups } from '../../../src/core/index.ts';
 import type { CheckIn } from '../../../src/core/membership/formation.ts';
 import { Formation } from '../../../src/core/membership/formation.ts';
 import type { NodeState } from '../../../src/core/lifecycle/node-state.ts';
 import { answerCheckIn } from '../../../src/core/lifecycle/node-state.ts';
-import { layoutOf } from '../values.ts';
 
 const at = (port: number): Address => ({ host: 'h', port });
 const checkIn = (instance: string, clusterId?: string, port = 1): CheckIn => ({

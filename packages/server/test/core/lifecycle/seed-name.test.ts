@@ -13,7 +13,7 @@ import {
 } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { runsOf } from '../../../../../simulations/test/sample.ts';
+import { runsOf } from '@kvorum/test-support/sample';
 import { Node } from '../../../src/core/index.ts';
 import { nearestHost } from '../../../src/seed-name-port.ts';
 

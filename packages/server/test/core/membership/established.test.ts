@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import { layoutOf } from '@kvorum/test-support/core/values';
 import { establish } from '../../../src/core/membership/established.ts';
 import type { LogView } from '../../../src/core/replication/replication-protocol.ts';
-import { layoutOf } from '../values.ts';
 
 const base = layoutOf(1);
 const layout = {

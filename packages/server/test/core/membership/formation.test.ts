@@ -2,9 +2,9 @@ import type { Address } from '@kvorum/common';
 import { EPOCH_MAX } from '@kvorum/common';
 import { MemoryNodeRecords } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { layoutOf } from '@kvorum/test-support/core/values';
 import { Formation, groupsOf, isReplacement, moveNode, replaceNode } from '../../../src/core/membership/formation.ts';
 import { encodeRoster, readRoster } from '../../../src/core/membership/identity.ts';
-import { layoutOf } from '../values.ts';
 
 const at = (port: number): Address => ({ host: 'h', port });
 const options = { clusterSize: 3, partitions: 4, replication: 3 };

@@ -1,5 +1,6 @@
 import { asNewerFormat, countingRandom, MemoryNodeRecords, withFlippedBit } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { layoutOf } from '@kvorum/test-support/core/values';
 import { CorruptRecord, UnknownFormat } from '../../../src/core/index.ts';
 import {
   encodeIdentity,
@@ -11,7 +12,6 @@ import {
 } from '../../../src/core/membership/identity.ts';
 import { randomId } from '../../../src/core/random-id.ts';
 import { INCARNATION_MAX } from '../../../src/core/peer-protocol.ts';
-import { layoutOf } from '../values.ts';
 
 const identity = { instance: '0123456789abcdef', clusterId: 'c', node: 3, incarnation: 9 };
 const roster = [{ id: 1, instance: 'a', address: { host: 'h', port: 1 } }];

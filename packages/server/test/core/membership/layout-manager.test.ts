@@ -1,8 +1,8 @@
 import { defaultSettings } from '@kvorum/common';
 import { ListLogger } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { layoutOf } from '@kvorum/test-support/core/values';
 import { LayoutManager } from '../../../src/core/membership/layout-manager.ts';
-import { layoutOf } from '../values.ts';
 
 it('dials every member that has reported a new address, while the metadata group records none', () => {
   const layout = layoutOf(1);

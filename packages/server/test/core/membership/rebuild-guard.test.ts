@@ -1,9 +1,9 @@
 /** When whole nodes with full disks erase their replicas, and when they must not. */
 import { decodeReplies } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import { ANONYMOUS, Caller, execute } from '../access/secured-cluster.ts';
-import { MemoryCluster } from '../changes/memory-cluster.ts';
-import { put } from '../values.ts';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { ANONYMOUS, Caller, execute } from '@kvorum/test-support/core/secured-cluster';
+import { put } from '@kvorum/test-support/core/values';
 
 const AMPLE_BYTES = 1000;
 const SEVERAL_REQUESTS_MS = 8000;

@@ -1,8 +1,8 @@
 import { ListLogger, ManualClock } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { layoutOf } from '@kvorum/test-support/core/values';
 import type { PeerMessage } from '../../../src/core/index.ts';
 import { ClockWatch } from '../../../src/core/peers/clock-watch.ts';
-import { layoutOf } from '../values.ts';
 
 function setUp(clusterVersion = 4) {
   const [clock, logger] = [new ManualClock(), new ListLogger()];

@@ -2,10 +2,10 @@ import type { NodeId, Timings } from '@kvorum/common';
 import { settingsWith } from '@kvorum/common';
 import { countingRandom, ListLogger, ManualClock } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { b } from '@kvorum/test-support/core/values';
 import type { HeartbeatHost } from '../../../src/core/peers/heartbeats.ts';
 import { answersByGroup, Heartbeats } from '../../../src/core/peers/heartbeats.ts';
 import type { PeerMessage } from '../../../src/core/index.ts';
-import { b } from '../values.ts';
 
 /** One for both, so that rounds without an answer are suspicions. */
 const ROUND_MS = 100;

@@ -5,10 +5,10 @@ import { decodeCommands, NO_EXPIRY } from '@kvorum/common';
 import { QUOTA_REFUSAL } from '@kvorum/common/internal';
 import { countingRandom } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { b } from '@kvorum/test-support/core/values';
 import { refusal } from '../../../src/core/replies.ts';
 import { Router } from '../../../src/core/requests/router.ts';
 import { errorOf, SnapshotRig } from '../snapshots/snapshot-rig.ts';
-import { b } from '../values.ts';
 
 const putIn = (rig, group) => ({ type: 'put', key: rig.key(group), value: b('v'), expiry: NO_EXPIRY });
 

@@ -2,10 +2,10 @@
 import { encodeCommands } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { expect, it, vi } from 'vitest';
-import { toGroup } from '../access/secured-cluster.ts';
-import { MemoryCluster } from '../changes/memory-cluster.ts';
-import { GROUP } from '../state/coordination/rig.ts';
-import { put } from '../values.ts';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { GROUP } from '@kvorum/test-support/core/rig';
+import { toGroup } from '@kvorum/test-support/core/secured-cluster';
+import { put } from '@kvorum/test-support/core/values';
 
 /** One of twelve partitions of the benchmarks' 100,000 keys. */
 const KEYS = 8333;

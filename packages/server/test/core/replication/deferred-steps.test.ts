@@ -2,9 +2,9 @@
 import type { GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { defaultTimings, equalBytes, Writer } from '@kvorum/common';
 import { beforeEach, expect, it, vi } from 'vitest';
+import { b, seatOf } from '@kvorum/test-support/core/values';
 import { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 import { sequencePaxos } from '../../../src/core/replication/protocols.ts';
-import { b, seatOf } from '../values.ts';
 
 const MEMBERS = [1, 2, 3];
 

@@ -1,12 +1,12 @@
 import { defaultSettings } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { execute, names, putAll, ttl } from '@kvorum/test-support/core/rig';
+import { put } from '@kvorum/test-support/core/values';
 import { ExpiryPacer } from '../../../src/core/replication/ticks/expiry-pacer.ts';
 import type { LogSeat } from '../../../src/core/replication/replication-protocol.ts';
 import type { LoggedCommand } from '../../../src/core/state/batch.ts';
 import type { GroupState } from '../../../src/core/state/group-state.ts';
 import { FEW_TOMBSTONE_BYTES } from '../../../src/core/state/tombstone-limit.ts';
-import { execute, names, putAll, ttl } from '../state/coordination/rig.ts';
-import { put } from '../values.ts';
 
 function rig({ overdueGroups = 1, limitsExpiry = true, costMs = 0.5, isIdle = false } = {}) {
   const group = { dueInMs: 0, needsPause: false, logLength: 5, applied: { index: 5, logMs: 0, leaseMs: 0 } };

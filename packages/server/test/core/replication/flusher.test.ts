@@ -2,12 +2,12 @@ import type { GroupId, Limits } from '@kvorum/common';
 import { defaultTimings, MetricsRegistry, settingsWith } from '@kvorum/common';
 import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import type { ScriptedReplica } from '@kvorum/test-support/core/values';
+import { b, scriptedReplica, text } from '@kvorum/test-support/core/values';
 import type { AppliedState } from '../../../src/core/index.ts';
 import { spansOf } from '../../../src/core/index.ts';
 import { Flusher } from '../../../src/core/replication/flush/flusher.ts';
 import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
-import type { ScriptedReplica } from '../values.ts';
-import { b, scriptedReplica, text } from '../values.ts';
 
 const INTERVAL_MS = 200;
 

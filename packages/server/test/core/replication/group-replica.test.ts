@@ -1,9 +1,9 @@
 import { encodeCommands } from '@kvorum/common';
 import type { GroupReply, GroupRequest } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { b, put, scriptedReplica } from '@kvorum/test-support/core/values';
 import type { ReplicaEvent } from '../../../src/core/index.ts';
 import { refusal } from '../../../src/core/index.ts';
-import { b, put, scriptedReplica } from '../values.ts';
 
 const read: GroupRequest = { type: 'read', group: 1, query: { type: 'get', key: b('k') } };
 const write: GroupRequest = {

@@ -12,6 +12,7 @@ import type { Effects, Entry, Input, LogTypes, ReplicatedLog } from '@kvorum/con
 import { entryBytes, InvariantViolation } from '@kvorum/consensus';
 import { MemoryLogStorage } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
+import { add, b, put, seatOf, text } from '@kvorum/test-support/core/values';
 import type { ReplicaEffects, ReplicaInput } from '../../../src/core/index.ts';
 import { CorruptRecord, decodeBatch, encodeBatch, UnknownFormat } from '../../../src/core/index.ts';
 import type { LogProtocol } from '../../../src/core/replication/log-protocol.ts';
@@ -20,7 +21,6 @@ import { OVER_BUDGET } from '../../../src/core/read-budget.ts';
 import { LogReplica } from '../../../src/core/replication/log-replica.ts';
 import type { ApplyContext } from '../../../src/core/state/state-machine.ts';
 import { ColdStorage } from '../cold-storage.ts';
-import { add, b, put, seatOf, text } from '../values.ts';
 
 /** Everything that the log has of its own is a text. */
 interface TextTypes extends LogTypes {

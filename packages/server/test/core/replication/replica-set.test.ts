@@ -1,7 +1,7 @@
 import { ListLogger, ManualClock, MemoryLogStorage, MemoryStateStorage } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { layoutOf, scriptedReplica } from '@kvorum/test-support/core/values';
 import { ReplicaSet } from '../../../src/core/replication/replica-set.ts';
-import { layoutOf, scriptedReplica } from '../values.ts';
 
 it('removes a replica before it refuses its requests, so that none can be submitted to it again', () => {
   const storages = { logStorage: new MemoryLogStorage(), stateStorage: new MemoryStateStorage() };

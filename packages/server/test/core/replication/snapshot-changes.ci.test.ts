@@ -4,8 +4,11 @@ import { decodeUtf8, encodeCommands, MetricsRegistry, settingsWith, Writer } fro
 import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { runsOf } from '../../../../../simulations/test/sample.ts';
-import { expectMark } from '../../../../common/test/expect-mark.ts';
+import { expectMark } from '@kvorum/test-support/core/expect-mark';
+import { at, MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { toGroup } from '@kvorum/test-support/core/secured-cluster';
+import { b, put, setHistory } from '@kvorum/test-support/core/values';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { PeerMessage, StateRecord, StateSnapshot } from '../../../src/core/index.ts';
 import type { LogState } from '../../../src/core/replication/applied-view.ts';
 import { decodePeerFrame, writePeerMessage } from '../../../src/core/peer-protocol.ts';
@@ -15,9 +18,6 @@ import { isInstalledRecord } from '../../../src/core/state/group-state.ts';
 import { SIDE_RECORD } from '../../../src/core/state/side-records.ts';
 import { MACHINE_RECORD } from '../../../src/core/state/state-machine.ts';
 import { spansOf } from '../../../src/core/storage/record-span.ts';
-import { toGroup } from '../access/secured-cluster.ts';
-import { at, MemoryCluster } from '../changes/memory-cluster.ts';
-import { b, put, setHistory } from '../values.ts';
 
 const GROUP = 1;
 const TOMBSTONE = new Uint8Array();

@@ -7,13 +7,13 @@ import { defaultSettings, MetricsRegistry } from '@kvorum/common';
 import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { runsOf } from '../../../../../simulations/test/sample.ts';
+import { b } from '@kvorum/test-support/core/values';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { AppliedState, PeerMessage, StateRecord, StateSnapshot } from '../../../src/core/index.ts';
 import { SnapshotReceiver } from '../../../src/core/replication/transfer/snapshot-receiver.ts';
 import { SnapshotSender } from '../../../src/core/replication/transfer/snapshot-sender.ts';
 import { installedRecord, isInstalledRecord } from '../../../src/core/state/group-state.ts';
 import { MACHINE_RECORD } from '../../../src/core/state/state-machine.ts';
-import { b } from '../values.ts';
 
 const GROUP = 3;
 const RECEIVER = 1;

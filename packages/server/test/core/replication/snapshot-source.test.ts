@@ -1,8 +1,8 @@
 import { MemoryStateStorage } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { b } from '@kvorum/test-support/core/values';
 import { spansOf } from '../../../src/core/index.ts';
 import { SnapshotSource } from '../../../src/core/replication/transfer/snapshot-source.ts';
-import { b } from '../values.ts';
 
 it('follows no flush after it has missed a write ahead of one', () => {
   const storage = new MemoryStateStorage();

@@ -2,7 +2,8 @@ import type { NodeId } from '@kvorum/common';
 import { crc32, defaultLimits, defaultSettings, MetricsRegistry } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
-import { expectMark } from '../../../../common/test/expect-mark.ts';
+import { expectMark } from '@kvorum/test-support/core/expect-mark';
+import { b, text } from '@kvorum/test-support/core/values';
 import { installedRecord, isInstalledRecord } from '../../../src/core/state/group-state.ts';
 import type { PeerMessage } from '../../../src/core/index.ts';
 import type { AppliedState } from '../../../src/core/index.ts';
@@ -11,7 +12,6 @@ import { SnapshotReceiver } from '../../../src/core/replication/transfer/snapsho
 import { SnapshotSender } from '../../../src/core/replication/transfer/snapshot-sender.ts';
 import { HEAD, partKey } from '../../../src/core/state/history/previous-records.ts';
 import { ColdStorage } from '../cold-storage.ts';
-import { b, text } from '../values.ts';
 
 const GROUP = 3;
 /** More than a part asks for. */

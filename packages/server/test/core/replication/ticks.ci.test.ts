@@ -3,12 +3,12 @@ import type { Command, CommandOutcome, ProtocolName, Query, ReplyBody } from '@k
 import { encodeCommands, settingsWith } from '@kvorum/common';
 import { NEVER } from '@kvorum/common/internal';
 import { describe, expect, it, vi } from 'vitest';
+import { at, MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { grant, GROUP, leased, lock, names, putAll, putWith, renew, ttl } from '@kvorum/test-support/core/rig';
+import { toGroup } from '@kvorum/test-support/core/secured-cluster';
+import { b, historyOf, put } from '@kvorum/test-support/core/values';
 import type { GroupView, NodeOptions } from '../../../src/core/index.ts';
 import { DiskGuard } from '../../../src/core/admission/disk-guard.ts';
-import { toGroup } from '../access/secured-cluster.ts';
-import { at, MemoryCluster } from '../changes/memory-cluster.ts';
-import { grant, GROUP, leased, lock, names, putAll, putWith, renew, ttl } from '../state/coordination/rig.ts';
-import { b, historyOf, put } from '../values.ts';
 
 const PORTS = [1, 2, 3];
 /** The most that an expiry may be late without an outage. */

@@ -2,13 +2,13 @@ import type { Command } from '@kvorum/common';
 import { defaultLimits, encodeCommands, groupOfKey, settingsWith } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
 import { expect, it, vi } from 'vitest';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { grant, names, putAll, Rig, ttl } from '@kvorum/test-support/core/rig';
+import { toGroup } from '@kvorum/test-support/core/secured-cluster';
+import { b, put } from '@kvorum/test-support/core/values';
 import { WorkBudget } from '../../../src/core/replication/work-budget.ts';
 import { encodeBatch } from '../../../src/core/state/batch.ts';
 import { KEY_WORK_BYTES } from '../../../src/core/state/state-machine.ts';
-import { toGroup } from '../access/secured-cluster.ts';
-import { MemoryCluster } from '../changes/memory-cluster.ts';
-import { grant, names, putAll, Rig, ttl } from '../state/coordination/rig.ts';
-import { b, put } from '../values.ts';
 
 it('postponed groups apply in their order, after a rest, and at once if they fall behind', () => {
   const woken: number[] = [];

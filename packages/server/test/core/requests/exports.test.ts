@@ -1,13 +1,13 @@
 import { defaultSettings } from '@kvorum/common';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
+import { execute, GROUP, Replica, step } from '@kvorum/test-support/core/rig';
+import { put, text } from '@kvorum/test-support/core/values';
 import { ReadScheduler } from '../../../src/core/replication/reads/read-scheduler.ts';
 import { Exports } from '../../../src/core/requests/exports.ts';
 import { ColdStorage } from '../cold-storage.ts';
-import { execute, GROUP, Replica, step } from '../state/coordination/rig.ts';
 import { commit, prepare } from '../transactions/commands.ts';
 import { LoneGroups } from '../transactions/lone-groups.ts';
-import { put, text } from '../values.ts';
 
 function coldExport() {
   const storage = new ColdStorage();

@@ -3,7 +3,7 @@ import { ANY_PAGE, decodeReplies, encodeRequests, settingsWith } from '@kvorum/c
 import { unlistedAccount } from '@kvorum/common/internal';
 import { FakeConnection } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { MemoryCluster } from '../changes/memory-cluster.ts';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 
 function rigOf(size: number, limits = {}) {
   const cluster = MemoryCluster.form(size, {

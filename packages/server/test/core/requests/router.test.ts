@@ -20,6 +20,8 @@ import {
   operationTypes,
 } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import type { ScriptedReplica } from '@kvorum/test-support/core/values';
+import { b, keyIn, layoutOf, ScriptedProtocol, scriptedReplica, text } from '@kvorum/test-support/core/values';
 import { isTableRequest, revisionRead, tableChange, tableRead } from '../../../src/core/access/replicated-table.ts';
 import { NO_TABLE } from '../../../src/core/access/token-table.ts';
 import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
@@ -28,8 +30,6 @@ import type { PeerMessage } from '../../../src/core/index.ts';
 import { nodeRequest } from '../../../src/core/sole-command.ts';
 import { Router } from '../../../src/core/requests/router.ts';
 import { distributed, once, resolve } from '../transactions/commands.ts';
-import type { ScriptedReplica } from '../values.ts';
-import { b, keyIn, layoutOf, ScriptedProtocol, scriptedReplica, text } from '../values.ts';
 
 const whole = layoutOf(4);
 const key = keyIn(whole, 1);

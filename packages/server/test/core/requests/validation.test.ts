@@ -10,9 +10,9 @@ import {
   withIdempotency,
 } from '@kvorum/common';
 import { expect, it } from 'vitest';
+import { b, historyOf, keyIn, layoutOf, ScriptedProtocol, setHistory, text } from '@kvorum/test-support/core/values';
 import type { RouterHost } from '../../../src/core/requests/router.ts';
 import { RequestValidator } from '../../../src/core/requests/validation.ts';
-import { b, historyOf, keyIn, layoutOf, ScriptedProtocol, setHistory, text } from '../values.ts';
 
 const released = layoutOf(4);
 const finalized = { ...released, clusterVersion: 2 };

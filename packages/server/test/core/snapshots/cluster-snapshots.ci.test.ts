@@ -4,11 +4,20 @@ import type { Expiry, GroupId, TransactionOperation } from '@kvorum/common';
 import { decodeCommands, defaultSettings, defaultTimings, settingsWith } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
+import {
+  ANONYMOUS,
+  Caller,
+  create,
+  formSecured,
+  get,
+  manage,
+  toGroup,
+  token,
+} from '@kvorum/test-support/core/secured-cluster';
+import { b, text } from '@kvorum/test-support/core/values';
 import type { PeerMessage } from '../../../src/core/index.ts';
 import { ReadScheduler } from '../../../src/core/replication/reads/read-scheduler.ts';
 import { PinReads } from '../../../src/core/snapshots/pin-reads.ts';
-import { ANONYMOUS, Caller, create, formSecured, get, manage, toGroup, token } from '../access/secured-cluster.ts';
-import { b, text } from '../values.ts';
 import { errorOf, isStep, SnapshotRig } from './snapshot-rig.ts';
 
 const { snapshotPauseMsMin, snapshotPauseMsMax } = defaultTimings;

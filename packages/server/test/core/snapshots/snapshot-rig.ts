@@ -7,10 +7,10 @@ import type { Connection, Dialer, GroupId, NodeId, TransactionOperation } from '
 import { ANY_PAGE, groupOfKey, KvorumError, Writer } from '@kvorum/common';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { countingRandom } from '@kvorum/testing';
+import { at, MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { b, keyIn, text } from '@kvorum/test-support/core/values';
 import type { NodeOptions, PeerMessage } from '../../../src/core/index.ts';
 import { decodePeerFrame, writePeerMessage } from '../../../src/core/index.ts';
-import { at, MemoryCluster } from '../changes/memory-cluster.ts';
-import { b, keyIn, text } from '../values.ts';
 
 const TIMEOUT_MS = 5000;
 

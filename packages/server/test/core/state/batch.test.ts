@@ -1,9 +1,9 @@
 import { DecodeError, encodeCommands } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { add, cas, put } from '@kvorum/test-support/core/values';
 import type { Batch, LoggedCommand } from '../../../src/core/index.ts';
 import { decodeBatch, encodeBatch, loggedBytes } from '../../../src/core/index.ts';
-import { add, cas, put } from '../values.ts';
 
 const commands: readonly LoggedCommand[] = [
   { type: 'open-session' },

@@ -2,6 +2,7 @@ import type { Command, CommandOutcome, Settings } from '@kvorum/common';
 import { defaultSettings, encodeCommands, MetricsRegistry, settingsWith } from '@kvorum/common';
 import { asNewerFormat, MemoryStateStorage, Noise, withFlippedBit } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { b, createMachine, put, remove, text } from '@kvorum/test-support/core/values';
 import type {
   AppliedStateStorage,
   Elapsed,
@@ -12,7 +13,6 @@ import type {
 import { CorruptRecord, checkBatch, encodeBatch, storedApplied, UnknownFormat } from '../../../src/core/index.ts';
 import type { AppliedReply } from '../../../src/core/state/group-state.ts';
 import { GroupState, installedRecord, isInstalledRecord } from '../../../src/core/state/group-state.ts';
-import { b, createMachine, put, remove, text } from '../values.ts';
 
 const GROUP = 4;
 

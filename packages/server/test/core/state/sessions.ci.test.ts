@@ -3,8 +3,8 @@ import { defaultLimits, defaultSettings, defaultTimings, MetricsRegistry, Reader
 import { MemoryStateStorage } from '@kvorum/testing';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { runsOf } from '../../../../../simulations/test/sample.ts';
-import { expectMark } from '../../../../common/test/expect-mark.ts';
+import { expectMark } from '@kvorum/test-support/core/expect-mark';
+import { runsOf } from '@kvorum/test-support/sample';
 import { Sessions } from '../../../src/core/state/sessions.ts';
 
 const written = (version: number): CommandResult => ({ type: 'written', version });

@@ -2,9 +2,9 @@
 import { decodeAll, DecodeError, Writer } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { b, entries, text } from '@kvorum/test-support/core/values';
 import type { LogRecord } from '../../../src/core/index.ts';
 import { CorruptRecord, GroupLog, viewLogRecord, writeLogRecord } from '../../../src/core/index.ts';
-import { b, entries, text } from '../values.ts';
 
 const record = (from: number, names: string, more: Partial<LogRecord> = {}): LogRecord => ({
   group: 3,

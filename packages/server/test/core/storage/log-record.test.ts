@@ -1,6 +1,7 @@
 import { writeEntries } from '@kvorum/consensus';
 import { asNewerFormat, Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { b, entries, text } from '@kvorum/test-support/core/values';
 import {
   CorruptRecord,
   decodeEntries,
@@ -11,7 +12,6 @@ import {
   seal,
   UnknownFormat,
 } from '../../../src/core/index.ts';
-import { b, entries, text } from '../values.ts';
 
 const names = (list: readonly { readonly payload: Uint8Array }[]): string =>
   list.map(({ payload }) => text(payload)).join(' ');

@@ -1,8 +1,8 @@
 import { readLayout } from '@kvorum/common';
 import { asNewerFormat, Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { b, text } from '@kvorum/test-support/core/values';
 import { checkSeal, CorruptRecord, readSealed, seal, UnknownFormat, unseal } from '../../../src/core/index.ts';
-import { b, text } from '../values.ts';
 
 const sealed = (body: string, format = 1): Uint8Array => seal(format, (writer) => writer.raw(b(body)));
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { runsOf } from '../../../../../simulations/test/sample.ts';
+import { runsOf } from '@kvorum/test-support/sample';
 import { sortedPlaces } from '../../../src/core/storage/sorted-keys.ts';
 
 it('sorts keys that share long prefixes, end in zeros or are equal', () => {

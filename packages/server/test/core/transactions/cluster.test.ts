@@ -2,12 +2,12 @@
 import type { Command, CommandOutcome, GroupId, GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { encodeCommands, encodeGets, groupOfKey, withIdempotency } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { putWith, step, ttl } from '@kvorum/test-support/core/rig';
+import { ANONYMOUS, Caller, get, toGroup } from '@kvorum/test-support/core/secured-cluster';
+import { b, put, text } from '@kvorum/test-support/core/values';
 import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 import { soleOutcome } from '../../../src/core/sole-command.ts';
-import { ANONYMOUS, Caller, get, toGroup } from '../access/secured-cluster.ts';
-import { MemoryCluster } from '../changes/memory-cluster.ts';
-import { putWith, step, ttl } from '../state/coordination/rig.ts';
-import { b, put, text } from '../values.ts';
 import { absent, commit, decide, distributed, forget, gist, once, prepare, resolve, tagsOf } from './commands.ts';
 
 const TAGS = tagsOf(3);

@@ -2,7 +2,7 @@
 import type { Command, CommandOutcome, TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { groupOfKey, NO_KEY, withIdempotency } from '@kvorum/common';
 import type { DecideCommand, DistributedCommand, IntentId, PrepareCommand } from '@kvorum/common/internal';
-import { b, layoutOf } from '../values.ts';
+import { b, layoutOf } from '@kvorum/test-support/core/values';
 
 type Operations = readonly TransactionOperation[];
 type Checks = readonly TransactionCheck[];

@@ -1,8 +1,8 @@
 /** The rules are those in the header of coordination.ts. */
 import type { Command } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { grant, leased, step } from '../state/coordination/rig.ts';
-import { b, put } from '../values.ts';
+import { grant, leased, step } from '@kvorum/test-support/core/rig';
+import { b, put } from '@kvorum/test-support/core/values';
 import { abort, distributed, exists, once, prepare, resolve } from './commands.ts';
 import { A, B, C, LoneGroups, Pending } from './lone-groups.ts';
 

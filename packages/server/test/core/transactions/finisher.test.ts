@@ -1,6 +1,6 @@
 /** The rules are those in the header of finisher.ts. */
 import { expect, it } from 'vitest';
-import { step } from '../state/coordination/rig.ts';
+import { step } from '@kvorum/test-support/core/rig';
 import { distributed, prepare } from './commands.ts';
 import { A, B, LoneGroups } from './lone-groups.ts';
 

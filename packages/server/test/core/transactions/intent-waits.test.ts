@@ -2,8 +2,8 @@
 import type { GroupRequest, Query, Version } from '@kvorum/common';
 import { ANY_PAGE, encodeCommands, encodeGets } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { atomic, deleteRange, fence, grant, leased, putWith, revoke, step } from '../state/coordination/rig.ts';
-import { b, put } from '../values.ts';
+import { atomic, deleteRange, fence, grant, leased, putWith, revoke, step } from '@kvorum/test-support/core/rig';
+import { b, put } from '@kvorum/test-support/core/values';
 import { abort, absent, commit, intentOf, prepare } from './commands.ts';
 import type { Pending } from './lone-groups.ts';
 import { B, LoneGroups } from './lone-groups.ts';

@@ -2,8 +2,8 @@
 import type { Command, ExecuteRequest, TransactionCheck } from '@kvorum/common';
 import { ATTACHMENT_ID_BYTES, keyOfId } from '@kvorum/common/internal';
 import { describe, expect, it, vi } from 'vitest';
-import { step } from '../state/coordination/rig.ts';
-import { b } from '../values.ts';
+import { step } from '@kvorum/test-support/core/rig';
+import { b } from '@kvorum/test-support/core/values';
 import { abort, exists, prepare, resolve } from './commands.ts';
 import { A, B, C, LoneGroups, Pending } from './lone-groups.ts';
 

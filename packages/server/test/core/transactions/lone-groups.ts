@@ -11,6 +11,7 @@ import type {
 } from '@kvorum/common';
 import { encodeCommands, groupOfKey, MetricsRegistry, unwrapped } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
+import { b, layoutOf, seatOf, text } from '@kvorum/test-support/core/values';
 import { admitRequest } from '../../../src/core/admission/admit-request.ts';
 import type { Waiter } from '../../../src/core/replication/group-replica.ts';
 import { GroupReplica } from '../../../src/core/replication/group-replica.ts';
@@ -20,7 +21,6 @@ import type { Refused } from '../../../src/core/replies.ts';
 import { notLeader, refusal } from '../../../src/core/replies.ts';
 import type { Tables } from '../../../src/core/state/tables.ts';
 import { Coordinator } from '../../../src/core/transactions/coordinator.ts';
-import { b, layoutOf, seatOf, text } from '../values.ts';
 import { gist, intentOf, tagsOf } from './commands.ts';
 
 const GROUPS = [1, 2, 3];

@@ -3,6 +3,8 @@ import type { Command } from '@kvorum/common';
 import { DecodeError, defaultSettings } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { execute, GROUP, names, putAll, Rig, step, ttl } from '@kvorum/test-support/core/rig';
+import { b, layoutOf, put } from '@kvorum/test-support/core/values';
 import { encodeBatch } from '../../../src/core/index.ts';
 import { protocols } from '../../../src/core/lab/protocols.ts';
 import { areStorable, checkEntry } from '../../../src/core/replication/inputs/peer-input.ts';
@@ -10,8 +12,6 @@ import { nodeRequest } from '../../../src/core/sole-command.ts';
 import type { RouterHost } from '../../../src/core/requests/router-host.ts';
 import { RequestValidator } from '../../../src/core/requests/validation.ts';
 import { isRepeat } from '../../../src/core/state/growing-commands.ts';
-import { execute, GROUP, names, putAll, Rig, step, ttl } from '../state/coordination/rig.ts';
-import { b, layoutOf, put } from '../values.ts';
 import { commit, decide, distributed, forget, gist, intentOf, prepare, resolve } from './commands.ts';
 
 const entryOf = (command: Command) => encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [execute([command])] });

@@ -2,8 +2,8 @@
 import type { Command } from '@kvorum/common';
 import { encodeCommands } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { step } from '../state/coordination/rig.ts';
-import { b, casVersion, put } from '../values.ts';
+import { step } from '@kvorum/test-support/core/rig';
+import { b, casVersion, put } from '@kvorum/test-support/core/values';
 import { abort, distributed, prepare } from './commands.ts';
 import type { Pending } from './lone-groups.ts';
 import { A, B, C, LoneGroups } from './lone-groups.ts';

@@ -2,9 +2,9 @@ import type { CommandOutcome, TransactionCheck, TransactionOperation } from '@kv
 import { TRANSACTION_BYTES_MAX } from '@kvorum/common';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { runsOf } from '../../../../../simulations/test/sample.ts';
-import { atomic, guard, lock, Rig, step } from '../state/coordination/rig.ts';
-import { b, put, text } from '../values.ts';
+import { atomic, guard, lock, Rig, step } from '@kvorum/test-support/core/rig';
+import { b, put, text } from '@kvorum/test-support/core/values';
+import { runsOf } from '@kvorum/test-support/sample';
 import { absent, distributed, exists, gist } from './commands.ts';
 import { A, B, C, LoneGroups } from './lone-groups.ts';
 

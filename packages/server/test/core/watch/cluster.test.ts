@@ -2,8 +2,8 @@
 import type { Command, Credential, TransactionOperation, Version } from '@kvorum/common';
 import { NO_KEY, settingsWith } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
-import { nodeRequest, soleOutcome } from '../../../src/core/sole-command.ts';
+import { at, MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { atomic, names, step, ttl } from '@kvorum/test-support/core/rig';
 import {
   ANONYMOUS,
   Caller,
@@ -14,10 +14,10 @@ import {
   restart,
   revoke,
   token,
-} from '../access/secured-cluster.ts';
-import { at, MemoryCluster } from '../changes/memory-cluster.ts';
-import { atomic, names, step, ttl } from '../state/coordination/rig.ts';
-import { b, createMachine, put, setHistory, text } from '../values.ts';
+} from '@kvorum/test-support/core/secured-cluster';
+import { b, createMachine, put, setHistory, text } from '@kvorum/test-support/core/values';
+import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
+import { nodeRequest, soleOutcome } from '../../../src/core/sole-command.ts';
 import type { Stream } from './wire-client.ts';
 import { prefix, WireClient } from './wire-client.ts';
 

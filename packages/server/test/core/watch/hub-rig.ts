@@ -3,13 +3,13 @@ import type { Change, GroupId, Layout, Limits, Version } from '@kvorum/common';
 import { allOperationTypes, MetricsRegistry, settingsWith } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { ManualClock } from '@kvorum/testing';
+import { b, layoutOf, ScriptedProtocol } from '@kvorum/test-support/core/values';
 import type { ClientLink } from '../../../src/core/requests/client-endpoint.ts';
 import { ClientEndpoint } from '../../../src/core/requests/client-endpoint.ts';
 import { RequestMetrics } from '../../../src/core/requests/request-metrics.ts';
 import type { ChangeSink, PreparedChange } from '../../../src/core/state/change-sink.ts';
 import { keyLock, LockSet } from '../../../src/core/state/intents/lock-set.ts';
 import { WatchHub } from '../../../src/core/watch/watch-hub.ts';
-import { b, layoutOf, ScriptedProtocol } from '../values.ts';
 import { WireClient } from './wire-client.ts';
 
 export interface FakeReplica {

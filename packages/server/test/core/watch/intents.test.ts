@@ -1,8 +1,8 @@
 /** How the hub serves watches while intents are open. */
 import { defaultTimings, WATCH_PROGRESS_MS } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { b } from '@kvorum/test-support/core/values';
 import type { PreparedChange } from '../../../src/core/state/change-sink.ts';
-import { b } from '../values.ts';
 import { HubRig } from './hub-rig.ts';
 import { key, prefix } from './wire-client.ts';
 

@@ -1,7 +1,7 @@
 import { defaultLimits, defaultTimings, WATCH_PROGRESS_MS } from '@kvorum/common';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
-import { b, keyIn, layoutOf } from '../values.ts';
+import { b, keyIn, layoutOf } from '@kvorum/test-support/core/values';
 import { HubRig, report } from './hub-rig.ts';
 import { key, prefix } from './wire-client.ts';
 

@@ -2,7 +2,7 @@
 import type { Change, GroupId, ReplyBody, RequestBody, Version, WatchEnd, WatchTarget } from '@kvorum/common';
 import { decodeChanges, decodeReplies, encodeRequests, keysWith } from '@kvorum/common';
 import { FakeConnection } from '@kvorum/testing';
-import { b, text } from '../values.ts';
+import { b, text } from '@kvorum/test-support/core/values';
 
 export const CREDIT = 1024 * 1024;
 

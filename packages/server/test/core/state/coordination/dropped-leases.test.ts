@@ -1,8 +1,20 @@
 /** A fence or a recovery that ends more leased keys than one entry may remove. */
 import { encodeRestoreMarker } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { b, put } from '../../values.ts';
-import { fence, grant, leased, lock, names, putAll, putWith, renew, Rig, VERSION_4, VERSION_5 } from './rig.ts';
+import {
+  fence,
+  grant,
+  leased,
+  lock,
+  names,
+  putAll,
+  putWith,
+  renew,
+  Rig,
+  VERSION_4,
+  VERSION_5,
+} from '@kvorum/test-support/core/rig';
+import { b, put } from '@kvorum/test-support/core/values';
 
 const LEASES = [1, 2, 3, 4, 5, 6];
 

@@ -3,13 +3,13 @@ import type { Command, KeyRange } from '@kvorum/common';
 import { Arena, bytesToMapKey, keysWith, mapKeyToBytes, NO_KEY } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
+import { deleteRange, execute, fence, Rig, VERSION_4, VERSION_3 } from '@kvorum/test-support/core/rig';
+import { b, casVersion, historyOf } from '@kvorum/test-support/core/values';
 import { growingCommands } from '../../../../src/core/state/growing-commands.ts';
 import type { HistoryTable } from '../../../../src/core/state/history/history-table.ts';
 import type { ChangeRing } from '../../../../src/core/watch/change-ring.ts';
 import { HistoryReader } from '../../../../src/core/watch/history-reader.ts';
-import { b, casVersion, historyOf } from '../../values.ts';
 import { HubRig, report } from '../../watch/hub-rig.ts';
-import { deleteRange, execute, fence, Rig, VERSION_4, VERSION_3 } from './rig.ts';
 
 const NAMED = `${hiddenKinds.named}1key`;
 const EVENT = `${hiddenKinds.event}12345678news`;

@@ -3,14 +3,27 @@ import { bytesToMapKey, decodeChanges, Arena, keysWith, NO_EXPIRY } from '@kvoru
 import type { HistoryQuery, PastChange } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { runsOf } from '../../../../../../simulations/test/sample.ts';
+import {
+  atomic,
+  deleteRange,
+  execute,
+  grant,
+  GROUP,
+  leased,
+  names,
+  putWith,
+  revoke,
+  Rig,
+  step,
+  ttl,
+} from '@kvorum/test-support/core/rig';
+import { b, historyOf, put, remove, setHistory, text } from '@kvorum/test-support/core/values';
+import { runsOf } from '@kvorum/test-support/sample';
 import { decodeBatch, encodeBatch } from '../../../../src/core/state/batch.ts';
 import type { HistoryTable } from '../../../../src/core/state/history/history-table.ts';
 import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
 import { HistoryReader } from '../../../../src/core/watch/history-reader.ts';
 import { abort, commit, intentOf, prepare } from '../../transactions/commands.ts';
-import { b, historyOf, put, remove, setHistory, text } from '../../values.ts';
-import { atomic, deleteRange, execute, grant, GROUP, leased, names, putWith, revoke, Rig, step, ttl } from './rig.ts';
 
 const HOUR_MS = 3_600_000;
 const HEADER = { wallMs: 5, shares: 1, spareBytes: undefined };

@@ -3,13 +3,26 @@ import type { Command, CommandOutcome, WrappedCommand } from '@kvorum/common';
 import { IDEMPOTENCY_RETENTION_MS, withIdempotency } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { expect, it, vi } from 'vitest';
+import {
+  atomic,
+  execute,
+  fence,
+  grant,
+  GROUP,
+  leaseId,
+  lock,
+  names,
+  revoke,
+  Rig,
+  step,
+  ttl,
+} from '@kvorum/test-support/core/rig';
+import { add, casVersion, put } from '@kvorum/test-support/core/values';
 import type { Batch } from '../../../../src/core/index.ts';
 import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
 import { seal } from '../../../../src/core/storage/sealed-record.ts';
 import { CorruptRecord } from '../../../../src/core/storage/storage-ports.ts';
-import { add, casVersion, put } from '../../values.ts';
 import { Nemesis } from './nemesis.ts';
-import { atomic, execute, fence, grant, GROUP, leaseId, lock, names, revoke, Rig, step, ttl } from './rig.ts';
 
 const conflict = { type: 'failed', code: 'idempotency-conflict' } as const;
 const digest = (number: number): Uint8Array => new Uint8Array(Uint32Array.of(number, 0, 0, 0).buffer);

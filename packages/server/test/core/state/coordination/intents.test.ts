@@ -2,20 +2,6 @@ import type { Command } from '@kvorum/common';
 import { encodeCommands, LEASE_KEYS_MAX } from '@kvorum/common';
 import { INTENTS_PER_GROUP_MAX } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
-import { tooMuchWork } from '../../../../src/core/state/state-machine.ts';
-import {
-  absent,
-  abort,
-  commit,
-  decide,
-  exists,
-  forget,
-  gist,
-  intentOf,
-  prepare,
-  resolve,
-} from '../../transactions/commands.ts';
-import { add, b, cas, casVersion, put, remove } from '../../values.ts';
 import {
   atomic,
   deleteRange,
@@ -35,7 +21,21 @@ import {
   step,
   ttl,
   leaseId,
-} from './rig.ts';
+} from '@kvorum/test-support/core/rig';
+import { add, b, cas, casVersion, put, remove } from '@kvorum/test-support/core/values';
+import { tooMuchWork } from '../../../../src/core/state/state-machine.ts';
+import {
+  absent,
+  abort,
+  commit,
+  decide,
+  exists,
+  forget,
+  gist,
+  intentOf,
+  prepare,
+  resolve,
+} from '../../transactions/commands.ts';
 
 const plant = (rig: Rig, ...share: Parameters<typeof prepare>): number => intentOf(rig.run(prepare(...share)));
 const isDue = ({ state }: Rig): boolean => (state.machine.dueInMs?.(state.applied) ?? Infinity) <= 0;

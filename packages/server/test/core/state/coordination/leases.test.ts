@@ -9,10 +9,6 @@ import {
   NO_KEY,
 } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { CorruptRecord } from '../../../../src/core/index.ts';
-import { KeptReplies } from '../../../../src/core/state/kept-replies.ts';
-import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
-import { add, b, put, remove } from '../../values.ts';
 import {
   atomic,
   fence,
@@ -31,7 +27,11 @@ import {
   Rig,
   step,
   ttl,
-} from './rig.ts';
+} from '@kvorum/test-support/core/rig';
+import { add, b, put, remove } from '@kvorum/test-support/core/values';
+import { CorruptRecord } from '../../../../src/core/index.ts';
+import { KeptReplies } from '../../../../src/core/state/kept-replies.ts';
+import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
 
 const failed = (code: string): unknown => ({ type: 'failed', code });
 const numbers = (from: number, count: number): number[] => Array.from({ length: count }, (_, place) => from + place);

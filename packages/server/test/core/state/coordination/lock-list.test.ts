@@ -2,10 +2,10 @@ import type { Command } from '@kvorum/common';
 import { decodeAll, encodeCommands, NO_KEY, Writer } from '@kvorum/common';
 import type { LockListAnswer } from '@kvorum/common/internal';
 import { expect, it } from 'vitest';
+import { leaseId, lock, names, revoke, Rig } from '@kvorum/test-support/core/rig';
+import { b, text } from '@kvorum/test-support/core/values';
 import type { Lease } from '../../../../src/core/state/leases/lease-record.ts';
 import { leaseRecords } from '../../../../src/core/state/leases/lease-record.ts';
-import { b, text } from '../../values.ts';
-import { leaseId, lock, names, revoke, Rig } from './rig.ts';
 
 const labelled = (name: string, lease: number, label: string) =>
   ({ ...lock(name, lease, { ttlMs: 9000 }), label }) as Command;

@@ -1,7 +1,6 @@
 /** What short commands can make a group hold. */
 import type { Command } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import { b, cas, put, setHistory } from '../../values.ts';
 import {
   atomic,
   execute,
@@ -18,7 +17,8 @@ import {
   VERSION_4,
   VERSION_3,
   VERSION_5,
-} from './rig.ts';
+} from '@kvorum/test-support/core/rig';
+import { b, cas, put, setHistory } from '@kvorum/test-support/core/values';
 
 const MIB = 1024 * 1024;
 

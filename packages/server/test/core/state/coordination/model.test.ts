@@ -4,11 +4,6 @@ import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { sampleOf, seedsUpTo } from '../../../../../../simulations/test/sample.ts';
-import type { Batch, LoggedCommand } from '../../../../src/core/index.ts';
-import { abort, commit, decide, forget, gist, intentOf, prepare, resolve } from '../../transactions/commands.ts';
-import { add, b, put, remove, text } from '../../values.ts';
-import { Nemesis } from './nemesis.ts';
 import {
   atomic,
   deleteRange,
@@ -25,7 +20,12 @@ import {
   step,
   ttl,
   VERSION_4,
-} from './rig.ts';
+} from '@kvorum/test-support/core/rig';
+import { add, b, put, remove, text } from '@kvorum/test-support/core/values';
+import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
+import type { Batch, LoggedCommand } from '../../../../src/core/index.ts';
+import { abort, commit, decide, forget, gist, intentOf, prepare, resolve } from '../../transactions/commands.ts';
+import { Nemesis } from './nemesis.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
 

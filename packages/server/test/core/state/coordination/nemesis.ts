@@ -1,8 +1,8 @@
 /** Flushes, restarts and snapshots at random, for the model tests. */
 import type { Noise } from '@kvorum/testing';
 import { expect } from 'vitest';
+import { GROUP, Rig } from '@kvorum/test-support/core/rig';
 import type { Batch, Flush } from '../../../../src/core/index.ts';
-import { GROUP, Rig } from './rig.ts';
 
 /** Disturbs a replica between two entries. */
 export class Nemesis {

@@ -1,9 +1,6 @@
 /** From cluster version 4, what is overdue counts as absent before expiry has removed it. */
 import { NO_KEY } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { PinnedGroup } from '../../../../src/core/snapshots/pinned-group.ts';
-import { abort, commit, exists, intentOf, prepare } from '../../transactions/commands.ts';
-import { add, b, cas, casVersion, put, remove, text } from '../../values.ts';
 import {
   atomic,
   deleteRange,
@@ -23,7 +20,10 @@ import {
   step,
   ttl,
   VERSION_4,
-} from './rig.ts';
+} from '@kvorum/test-support/core/rig';
+import { add, b, cas, casVersion, put, remove, text } from '@kvorum/test-support/core/values';
+import { PinnedGroup } from '../../../../src/core/snapshots/pinned-group.ts';
+import { abort, commit, exists, intentOf, prepare } from '../../transactions/commands.ts';
 
 const SCAN = { type: 'scan', key: NO_KEY, end: undefined, reverse: false, detail: 'keys', keysMax: 1000 };
 

@@ -2,6 +2,8 @@ import { deserialize, serialize } from 'node:v8';
 import type { AtomicCommand } from '@kvorum/common';
 import { encodeRestoreMarker, KEEP_EXPIRY, MetricsRegistry } from '@kvorum/common';
 import { expect, it } from 'vitest';
+import { atomic, grant, GROUP, leased, putWith, Rig, step, ttl } from '@kvorum/test-support/core/rig';
+import { b, put } from '@kvorum/test-support/core/values';
 import { loadTables } from '../../../../src/core/state/coordination-machine.ts';
 import { EntryContext } from '../../../../src/core/state/entry-context.ts';
 import { RecordCache } from '../../../../src/core/state/key-value/record-cache.ts';
@@ -9,8 +11,6 @@ import type { Draft } from '../../../../src/core/state/commands/transaction.ts';
 import { commit, prepare } from '../../../../src/core/state/commands/transaction.ts';
 import { flushAll } from '../../../../src/core/state/side-records.ts';
 import type { Flush } from '../../../../src/core/storage/record-span.ts';
-import { b, put } from '../../values.ts';
-import { atomic, grant, GROUP, leased, putWith, Rig, step, ttl } from './rig.ts';
 
 const contentsOf = ({ records }: Flush): unknown[] =>
   Array.from(records, ({ key, value }) => [[...key], value && [...value]]);

@@ -1,14 +1,6 @@
 /** After a probe has found its records in memory, an entry must not wait for the disk. */
 import { withIdempotency } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { encodeBatch } from '../../../../src/core/index.ts';
-import { IntentWaits } from '../../../../src/core/admission/intent-waits.ts';
-import { PinnedGroup } from '../../../../src/core/snapshots/pinned-group.ts';
-import { keyLock } from '../../../../src/core/state/intents/lock-set.ts';
-import { Prefetcher } from '../../../../src/core/storage/prefetcher.ts';
-import { ColdStorage } from '../../cold-storage.ts';
-import { abort, commit, exists, intentOf, prepare } from '../../transactions/commands.ts';
-import { add, b, cas, casVersion, put, remove } from '../../values.ts';
 import {
   atomic,
   deleteRange,
@@ -22,7 +14,15 @@ import {
   revoke,
   step,
   ttl,
-} from './rig.ts';
+} from '@kvorum/test-support/core/rig';
+import { add, b, cas, casVersion, put, remove } from '@kvorum/test-support/core/values';
+import { encodeBatch } from '../../../../src/core/index.ts';
+import { IntentWaits } from '../../../../src/core/admission/intent-waits.ts';
+import { PinnedGroup } from '../../../../src/core/snapshots/pinned-group.ts';
+import { keyLock } from '../../../../src/core/state/intents/lock-set.ts';
+import { Prefetcher } from '../../../../src/core/storage/prefetcher.ts';
+import { ColdStorage } from '../../cold-storage.ts';
+import { abort, commit, exists, intentOf, prepare } from '../../transactions/commands.ts';
 
 class ColdRig extends Replica<ColdStorage> {
   constructor() {

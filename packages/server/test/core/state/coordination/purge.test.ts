@@ -2,11 +2,11 @@ import type { Command } from '@kvorum/common';
 import { Arena, keysWith, withIdempotency } from '@kvorum/common';
 import type { HistoryAnswer, HistoryQuery } from '@kvorum/common/internal';
 import { expect, it } from 'vitest';
+import { atomic, execute, GROUP, names, putAll, Rig, step, ttl, VERSION_4 } from '@kvorum/test-support/core/rig';
+import { b, historyOf, put, remove, setHistory, text } from '@kvorum/test-support/core/values';
 import type { HistoryTable } from '../../../../src/core/state/history/history-table.ts';
 import { HistoryReader } from '../../../../src/core/watch/history-reader.ts';
 import { abort, decide, intentOf, prepare } from '../../transactions/commands.ts';
-import { b, historyOf, put, remove, setHistory, text } from '../../values.ts';
-import { atomic, execute, GROUP, names, putAll, Rig, step, ttl, VERSION_4 } from './rig.ts';
 
 const SECRET = 'the-secret';
 

@@ -1,9 +1,9 @@
 /** Entries that limit their tombstones. */
 import type { Command } from '@kvorum/common';
 import { expect, it } from 'vitest';
+import { execute, grant, leased, lock, names, putAll, renew, revoke, Rig, ttl } from '@kvorum/test-support/core/rig';
 import { encodeBatch } from '../../../../src/core/index.ts';
 import { FEW_TOMBSTONE_BYTES } from '../../../../src/core/state/tombstone-limit.ts';
-import { execute, grant, leased, lock, names, putAll, renew, revoke, Rig, ttl } from './rig.ts';
 
 function apply(rig: Rig, tombstoneBytesMax: number, elapsedMs: number, ...commands: Command[]) {
   rig.takeEvents();

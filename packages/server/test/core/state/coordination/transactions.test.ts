@@ -1,10 +1,10 @@
 import type { Command, CommandOutcome, TransactionCheck } from '@kvorum/common';
 import { encodeRestoreMarker, KEEP_EXPIRY, NO_EXPIRY, NO_KEY } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { atomic, deleteRange, execute, names, putAll, Rig, VERSION_4, step, ttl } from '@kvorum/test-support/core/rig';
+import { add, b, cas, put, remove } from '@kvorum/test-support/core/values';
 import { KeptReplies } from '../../../../src/core/state/kept-replies.ts';
 import { restoreMarkerOf } from '../../../../src/core/state/key-value/restore-table.ts';
-import { add, b, cas, put, remove } from '../../values.ts';
-import { atomic, deleteRange, execute, names, putAll, Rig, VERSION_4, step, ttl } from './rig.ts';
 
 const MIB = 'x'.repeat(1024 * 1024);
 const hasVersion = (key: string, version: number): TransactionCheck => ({ type: 'version', key: b(key), version });

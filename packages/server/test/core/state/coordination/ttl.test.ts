@@ -1,9 +1,9 @@
 import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { atomic, GROUP, names, putAll, putWith, Rig, step, ttl } from '@kvorum/test-support/core/rig';
+import { add, cas, put, remove } from '@kvorum/test-support/core/values';
 import { CorruptRecord, seal } from '../../../../src/core/index.ts';
 import { isReadOnDemand, SIDE_RECORD } from '../../../../src/core/state/side-records.ts';
-import { add, cas, put, remove } from '../../values.ts';
-import { atomic, GROUP, names, putAll, putWith, Rig, step, ttl } from './rig.ts';
 
 function withTtl(): Rig {
   const rig = new Rig();

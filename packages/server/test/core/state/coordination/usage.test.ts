@@ -2,8 +2,8 @@ import { mapKeyToBytes as raw, NO_KEY } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { runsOf } from '../../../../../../simulations/test/sample.ts';
-import { atomic, Rig, ttl, VERSION_5 } from './rig.ts';
+import { atomic, Rig, ttl, VERSION_5 } from '@kvorum/test-support/core/rig';
+import { runsOf } from '@kvorum/test-support/sample';
 
 const PREFIXES = ['a', 'a/', 'a/b', 'b'];
 const IDS = ['{aaaaaaaaaaaaaaaa}', '{bbbbbbbbbbbbbbbb}'];

@@ -1,10 +1,10 @@
 import { Writer } from '@kvorum/common';
 import { withFlippedBit, asNewerFormat } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { b } from '@kvorum/test-support/core/values';
 import { CorruptRecord, seal, sealAt, UnknownFormat } from '../../../../src/core/index.ts';
 import type { KeyRecord } from '../../../../src/core/state/key-value/key-record.ts';
 import { beginKeyRecord, decodeKeyRecord } from '../../../../src/core/state/key-value/key-record.ts';
-import { b } from '../../values.ts';
 
 function encode(record: KeyRecord): Uint8Array {
   const writer = new Writer();

@@ -10,11 +10,11 @@ import {
 } from '@kvorum/common';
 import { MemoryStateStorage, Noise } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
+import { add, b, cas, casVersion, createMachine, put, remove, text } from '@kvorum/test-support/core/values';
 import type { LoggedCommand } from '../../../../src/core/index.ts';
 import { decodeBatch, encodeBatch } from '../../../../src/core/index.ts';
 import type { AppliedReply } from '../../../../src/core/state/group-state.ts';
 import { GroupState } from '../../../../src/core/state/group-state.ts';
-import { add, b, cas, casVersion, createMachine, put, remove, text } from '../../values.ts';
 
 /** The machine in the state of a group, which knows sessions and versions. */
 class Machine {

@@ -1,9 +1,9 @@
 import { bytesToMapKey, fnv1a, mapKeyToBytes } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { b } from '@kvorum/test-support/core/values';
 import { decodeKeyRecord } from '../../../../src/core/state/key-value/key-record.ts';
 import { Overlay } from '../../../../src/core/state/key-value/overlay.ts';
-import { b } from '../../values.ts';
 
 const named = (name: string): Uint8Array => mapKeyToBytes(name);
 

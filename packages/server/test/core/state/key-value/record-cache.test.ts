@@ -1,7 +1,7 @@
 import { fnv1a } from '@kvorum/common';
 import { expect, it } from 'vitest';
+import { b } from '@kvorum/test-support/core/values';
 import { RecordCache } from '../../../../src/core/state/key-value/record-cache.ts';
-import { b } from '../../values.ts';
 
 const record = (version: number, bytes = 100) => ({ version, value: new Uint8Array(bytes).fill(version) });
 

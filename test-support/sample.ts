@@ -1,5 +1,5 @@
 /** Samples of seeds and cases. They are the same at every commit, and the release tier takes everything instead. */
-import { tierOfRun } from './tiers/tier.ts';
+import { tierOfRun } from './tier.ts';
 
 const takesAll = tierOfRun() === 'release';
 

@@ -9,7 +9,7 @@ import { UNBUNDLED } from './server-process.ts';
 /** How a server with the defect is started. */
 export type PlantedBug = Pick<Launch, 'nodeOptions' | 'program'>;
 
-const compiled = (module: string): string => JSON.stringify(new URL(`../../../../${module}`, import.meta.url).href);
+const compiled = (module: string): string => JSON.stringify(new URL(`../../packages/${module}`, import.meta.url).href);
 
 /** Long enough for an acknowledgement to overtake the delayed call, even on a fast disk. */
 const DELAY_MS = 50;

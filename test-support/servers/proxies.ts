@@ -15,7 +15,7 @@ import { openTcp } from './raw.ts';
 export const PROXIES = ['nginx', 'haproxy'] as const;
 export type Proxy = (typeof PROXIES)[number];
 
-const PAGE = readFileSync(new URL('../../../../../docs/operations/proxies.md', import.meta.url), 'utf8');
+const PAGE = readFileSync(new URL('../../docs/operations/proxies.md', import.meta.url), 'utf8');
 /** Debian installs both in /usr/sbin. */
 const env = { ...process.env, PATH: `${process.env['PATH']}${path.delimiter}/usr/sbin` };
 

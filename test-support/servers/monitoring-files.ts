@@ -29,7 +29,7 @@ interface Config {
 }
 
 export const monitoringFile = (name: string): string =>
-  fileURLToPath(new URL(`../../../../../deploy/monitoring/${name}`, import.meta.url));
+  fileURLToPath(new URL(`../../deploy/monitoring/${name}`, import.meta.url));
 
 const read = (name: string): unknown => parse(readFileSync(monitoringFile(name), 'utf8'));
 

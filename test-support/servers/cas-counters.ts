@@ -1,7 +1,7 @@
 /** Counters that two clients each increment with get and cas. No acknowledged increment may be lost, and none applied twice. */
 import type { KvorumError } from '@kvorum/common';
 import { expect } from 'vitest';
-import { runsOf } from '../../../../../simulations/test/sample.ts';
+import { runsOf } from '../sample.ts';
 import type { Cluster } from './cluster.ts';
 import { until, WAIT_MS_MAX } from './deadline.ts';
 import type { Workload } from './workload.ts';

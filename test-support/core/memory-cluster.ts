@@ -24,10 +24,10 @@ import {
   MemoryStateStorage,
   murmurDigest,
 } from '@kvorum/testing';
-import type { NodeOptions } from '../../../src/core/index.ts';
-import { Node } from '../../../src/core/index.ts';
-import type { RebuildStorage } from '../../../src/core/storage/rebuild-storage.ts';
-import { tombstoneWrite } from '../../../src/core/storage/tombstone.ts';
+import type { NodeOptions } from '../../packages/server/src/core/index.ts';
+import { Node } from '../../packages/server/src/core/index.ts';
+import type { RebuildStorage } from '../../packages/server/src/core/storage/rebuild-storage.ts';
+import { tombstoneWrite } from '../../packages/server/src/core/storage/tombstone.ts';
 
 export const at = (port: number): Address => ({ host: 'h', port });
 

@@ -9,7 +9,7 @@ export type Contents = Record<string, { version: number; value: string }>;
 
 export const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 
-export const fixturePath = (file: string) => fileURLToPath(new URL(`../../../fixtures/${file}`, import.meta.url));
+export const fixturePath = (file: string) => fileURLToPath(new URL(`../fixtures/${file}`, import.meta.url));
 
 export function extract(name: string, directory: string): void {
   tar.extract({ file: fixturePath(`${name}.tar.gz`), cwd: directory, sync: true, strict: true });

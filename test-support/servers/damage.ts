@@ -3,8 +3,8 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { asNewerFormat, withFlippedBit } from '@kvorum/testing';
-import { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
-import { openFiles } from '../../../src/adapters/storage/storage-files.ts';
+import { LsmTree } from '../../packages/server/src/adapters/storage/lsm-tree/lsm-tree.ts';
+import { openFiles } from '../../packages/server/src/adapters/storage/storage-files.ts';
 
 /** Tells the record from the others by its key. */
 export type RecordKind = (key: Buffer) => boolean;

@@ -1,8 +1,8 @@
 /** A sequential client of a history. It has a connection to each gateway, and uses them in turn. */
-import type { Bench } from '../../../../server/test/process/support/bench.ts';
-import { until, WAIT_MS_MAX, within } from '../../../../server/test/process/support/deadline.ts';
-import type { Word } from '../../support/resp-client.ts';
-import { RespClient } from '../../support/resp-client.ts';
+import type { Bench } from '../servers/bench.ts';
+import { until, WAIT_MS_MAX, within } from '../servers/deadline.ts';
+import type { Word } from './resp-client.ts';
+import { RespClient } from './resp-client.ts';
 
 export interface Answer {
   readonly outcome: 'committed' | 'not-applied' | 'unknown';

@@ -3,7 +3,7 @@
  */
 import { PassThrough } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
-import { until } from '../../client/test/until.ts';
+import { until } from '../until.ts';
 
 export class Streams {
   readonly input = new PassThrough();

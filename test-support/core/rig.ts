@@ -10,17 +10,17 @@ import type {
 } from '@kvorum/common';
 import { defaultSettings, encodeCommands, MetricsRegistry, NO_EXPIRY, NO_KEY } from '@kvorum/common';
 import { MemoryStateStorage } from '@kvorum/testing';
-import type { AppliedStateStorage, LoggedCommand } from '../../../../src/core/index.ts';
-import { encodeBatch } from '../../../../src/core/index.ts';
-import type { EntryHeader } from '../../../../src/core/state/batch.ts';
-import { CoordinationMachine } from '../../../../src/core/state/coordination-machine.ts';
-import type { AppliedReply } from '../../../../src/core/state/group-state.ts';
-import { GroupState } from '../../../../src/core/state/group-state.ts';
-import { RecordCache } from '../../../../src/core/state/key-value/record-cache.ts';
-import type { ChangeSink } from '../../../../src/core/state/change-sink.ts';
-import { b, text } from '../../values.ts';
-import type { Flush } from '../../../../src/core/storage/record-span.ts';
-import { lookUpSealed } from '../../../../src/core/storage/look-up.ts';
+import type { AppliedStateStorage, LoggedCommand } from '../../packages/server/src/core/index.ts';
+import { encodeBatch } from '../../packages/server/src/core/index.ts';
+import type { EntryHeader } from '../../packages/server/src/core/state/batch.ts';
+import { CoordinationMachine } from '../../packages/server/src/core/state/coordination-machine.ts';
+import type { AppliedReply } from '../../packages/server/src/core/state/group-state.ts';
+import { GroupState } from '../../packages/server/src/core/state/group-state.ts';
+import { RecordCache } from '../../packages/server/src/core/state/key-value/record-cache.ts';
+import type { ChangeSink } from '../../packages/server/src/core/state/change-sink.ts';
+import { b, text } from './values.ts';
+import type { Flush } from '../../packages/server/src/core/storage/record-span.ts';
+import { lookUpSealed } from '../../packages/server/src/core/storage/look-up.ts';
 
 export const GROUP = 1;
 

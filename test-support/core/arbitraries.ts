@@ -1,6 +1,14 @@
 /** Arbitrary values of the shared vocabulary, for properties. */
 import fc from 'fast-check';
-import type { CheckInState, Command, CommandResult, GroupReply, GroupRequest, Layout, Served } from '../src/index.ts';
+import type {
+  CheckInState,
+  Command,
+  CommandResult,
+  GroupReply,
+  GroupRequest,
+  Layout,
+  Served,
+} from '../../packages/common/src/index.ts';
 import type {
   AccessRequest,
   FailureCode,
@@ -9,11 +17,18 @@ import type {
   Request,
   RequestBody,
   WrappedCommand,
-} from '../src/index.ts';
-import { AGE_MS_MAX, CREDIT_BYTES_MAX, EPOCH_MAX, errorCodes, PARTITIONS_MAX, roles } from '../src/index.ts';
-import { isBasicType, withIdempotency } from '../src/index.ts';
-import { encodeCommands } from '../src/key-value/command-block.ts';
-import { encodeGets } from '../src/key-value/get-block.ts';
+} from '../../packages/common/src/index.ts';
+import {
+  AGE_MS_MAX,
+  CREDIT_BYTES_MAX,
+  EPOCH_MAX,
+  errorCodes,
+  PARTITIONS_MAX,
+  roles,
+} from '../../packages/common/src/index.ts';
+import { isBasicType, withIdempotency } from '../../packages/common/src/index.ts';
+import { encodeCommands } from '../../packages/common/src/key-value/command-block.ts';
+import { encodeGets } from '../../packages/common/src/key-value/get-block.ts';
 
 /** Same properties, same cases on every run. */
 export const fixed = { seed: 20260101, numRuns: 300 } as const;

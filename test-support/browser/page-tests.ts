@@ -10,10 +10,10 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { launch } from 'puppeteer-core';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { lessons } from '../../src/playground/lessons.ts';
-import { readLink, writeLink } from '../../src/playground/link.ts';
-import { RELEASE } from '../../src/playground/release.ts';
-import { CHROMIUM } from '../report/chromium.ts';
+import { lessons } from '../../simulations/src/playground/lessons.ts';
+import { readLink, writeLink } from '../../simulations/src/playground/link.ts';
+import { RELEASE } from '../../simulations/src/playground/release.ts';
+import { CHROMIUM } from './chromium.ts';
 import { randomRun } from './random-run.ts';
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');

@@ -7,7 +7,7 @@ import type { Limits } from '@kvorum/common';
 import { defaultTimings, MetricsRegistry, settingsWith } from '@kvorum/common';
 import { unlistedAccount } from '@kvorum/common/internal';
 import type { TestCluster } from '@kvorum/testing/cluster';
-import { RedisGateway } from '../../src/index.ts';
+import { RedisGateway } from '../../packages/redis/src/index.ts';
 import { RespClient } from './resp-client.ts';
 
 /** Each call stands for another node, which may see an earlier cluster version. Closing it throws the unexpected errors that it has had. */

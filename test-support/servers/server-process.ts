@@ -14,7 +14,7 @@ import type { Caller, SecurityDirectory } from './security-directory.ts';
 import { bearer } from './security-directory.ts';
 
 /** The program of `@kvorum/server`, which loads the compiled modules one by one. */
-export const UNBUNDLED = [fileURLToPath(new URL('../../../bin/server.js', import.meta.url))];
+export const UNBUNDLED = [fileURLToPath(new URL('../../packages/server/bin/server.js', import.meta.url))];
 
 /** How a server is started other than plainly. */
 export interface Launch {

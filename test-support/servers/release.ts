@@ -11,7 +11,7 @@ import type * as library from '@kvorum/client';
 import { expect } from 'vitest';
 
 const run = promisify(execFile);
-const ROOT = fileURLToPath(new URL('../../../../../', import.meta.url));
+const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
 /** The releases whose clients and clusters are supported. */
 const COMMITS = { '0.1': 'b16603c', '0.2': 'bef07cfe', '0.3': '6a8b7657', '0.4': '3d80a38d' };

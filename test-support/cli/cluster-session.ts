@@ -6,8 +6,8 @@ import type { Client } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
 import type { TestCluster } from '@kvorum/testing';
 import { startTestCluster } from '@kvorum/testing';
-import type { SessionOptions } from '../src/index.ts';
-import { runCommands, runSession } from '../src/index.ts';
+import type { SessionOptions } from '../../packages/cli/src/index.ts';
+import { runCommands, runSession } from '../../packages/cli/src/index.ts';
 import { Streams } from './terminal.ts';
 
 export interface Ran {

@@ -1,14 +1,14 @@
 /** Clients of every gateway that record histories of strings, transactions, scripts, paged collections and blocking pops. */
 import { Noise } from '@kvorum/testing';
 import { expect } from 'vitest';
-import { seedsUpTo } from '../../../../../simulations/test/sample.ts';
-import type { Bench } from '../../../../server/test/process/support/bench.ts';
-import { until, WAIT_MS_MAX } from '../../../../server/test/process/support/deadline.ts';
-import { print } from '../../../../server/test/process/support/print.ts';
-import { keyInGroup, keyOfEachGroup } from '../../../../server/test/process/support/test-client.ts';
-import { Workers } from '../../../../server/test/process/support/workers.ts';
-import type { Workload } from '../../../../server/test/process/support/workload.ts';
-import type { RedisCluster } from '../../support/redis-cluster.ts';
+import { seedsUpTo } from '../sample.ts';
+import type { Bench } from '../servers/bench.ts';
+import { until, WAIT_MS_MAX } from '../servers/deadline.ts';
+import { print } from '../servers/print.ts';
+import { keyInGroup, keyOfEachGroup } from '../servers/test-client.ts';
+import { Workers } from '../servers/workers.ts';
+import type { Workload } from '../servers/workload.ts';
+import type { RedisCluster } from './redis-cluster.ts';
 import type { Keys } from './appends.ts';
 import { Appends } from './appends.ts';
 import type { Answer, Eval, Send } from './caller.ts';

@@ -21,11 +21,11 @@ import type {
   ReplicationProtocol,
   StateMachineFactory,
   Traits,
-} from '../../src/core/index.ts';
-import type { ReplicaHost } from '../../src/core/replication/group-replica.ts';
-import { GroupReplica } from '../../src/core/replication/group-replica.ts';
-import { CoordinationMachine } from '../../src/core/state/coordination-machine.ts';
-import { RecordCache } from '../../src/core/state/key-value/record-cache.ts';
+} from '../../packages/server/src/core/index.ts';
+import type { ReplicaHost } from '../../packages/server/src/core/replication/group-replica.ts';
+import { GroupReplica } from '../../packages/server/src/core/replication/group-replica.ts';
+import { CoordinationMachine } from '../../packages/server/src/core/state/coordination-machine.ts';
+import { RecordCache } from '../../packages/server/src/core/state/key-value/record-cache.ts';
 
 export const b = encodeUtf8;
 export const text = decodeUtf8;

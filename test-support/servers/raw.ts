@@ -6,10 +6,10 @@ import type { Socket } from 'node:net';
 import type { Address, Reply, ReplyBody, RequestBody } from '@kvorum/common';
 import { CLIENT_PATH, CLIENT_SUBPROTOCOL, decodeReplies, encodeRequests, formatAddress } from '@kvorum/common';
 import { WebSocket } from 'ws';
-import { PEER_PATH } from '../../../src/adapters/websocket/peer-handshake.ts';
+import { PEER_PATH } from '../../packages/server/src/adapters/websocket/peer-handshake.ts';
 import type { Bench } from './bench.ts';
 import { until, WAIT_MS_MAX, within } from './deadline.ts';
-import { PEER_SUBPROTOCOL } from '../../peer-subprotocol.ts';
+import { PEER_SUBPROTOCOL } from '../../packages/server/test/peer-subprotocol.ts';
 
 export interface Closed {
   readonly code: number;

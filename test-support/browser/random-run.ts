@@ -1,8 +1,8 @@
 /** Seeded runs with every kind of action, including those that can have no effect. */
 import { protocolNames } from '@kvorum/common';
-import type { Action, SharedRun } from '../../src/playground/plan.ts';
-import { KEYS, LEVELS, START_MS } from '../../src/playground/plan.ts';
-import { RandomStream } from '../../src/world/random-stream.ts';
+import type { Action, SharedRun } from '../../simulations/src/playground/plan.ts';
+import { KEYS, LEVELS, START_MS } from '../../simulations/src/playground/plan.ts';
+import { RandomStream } from '../../simulations/src/world/random-stream.ts';
 
 export function randomRun(seed: number, count = 40): SharedRun {
   const random = new RandomStream(seed, 'playground');

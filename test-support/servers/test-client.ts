@@ -5,9 +5,9 @@ import type { Address, Dialer, KvorumError, Layout } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, formatAddress, groupOfKey, KvorumError as Failure } from '@kvorum/common';
 import type { Operation, OperationResult } from '@kvorum/client/core';
 import { ClientCore, defaultClientTimings } from '@kvorum/client/core';
-import { systemClock } from '../../../src/adapters/process/system-clock.ts';
-import { systemRandom } from '../../../src/adapters/process/system-random.ts';
-import { createWsDialer } from '../../../src/adapters/websocket/ws-dialer.ts';
+import { systemClock } from '../../packages/server/src/adapters/process/system-clock.ts';
+import { systemRandom } from '../../packages/server/src/adapters/process/system-random.ts';
+import { createWsDialer } from '../../packages/server/src/adapters/websocket/ws-dialer.ts';
 import type { Bench } from './bench.ts';
 import { WAIT_MS_MAX } from './deadline.ts';
 

@@ -1,8 +1,8 @@
 /** Real servers that each serve the Redis protocol on a port of their own. */
-import type { Bench } from '../../../server/test/process/support/bench.ts';
-import { freePort } from '../../../server/test/process/support/bench.ts';
-import type { ClusterOptions } from '../../../server/test/process/support/cluster.ts';
-import { Cluster } from '../../../server/test/process/support/cluster.ts';
+import type { Bench } from '../servers/bench.ts';
+import { freePort } from '../servers/bench.ts';
+import type { ClusterOptions } from '../servers/cluster.ts';
+import { Cluster } from '../servers/cluster.ts';
 
 /** Chooses the ports, and starts nothing. */
 export async function planRedisCluster(bench: Bench, size: number, options: ClusterOptions = {}) {

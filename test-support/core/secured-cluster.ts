@@ -13,9 +13,9 @@ import type {
 } from '@kvorum/common';
 import { decodeReplies, encodeCommands, encodeRequests, settingsWith } from '@kvorum/common';
 import { FakeConnection } from '@kvorum/testing';
-import type { ClientLink, NodeOptions, SecurityOptions } from '../../../src/core/index.ts';
-import { MemoryCluster } from '../changes/memory-cluster.ts';
-import { b } from '../values.ts';
+import type { ClientLink, NodeOptions, SecurityOptions } from '../../packages/server/src/core/index.ts';
+import { MemoryCluster } from './memory-cluster.ts';
+import { b } from './values.ts';
 
 export const STALENESS_MS = 5000;
 export const ANONYMOUS: Credential = { type: 'anonymous' };

@@ -4,9 +4,9 @@
  * The checker needs the order of each key's writes. A watch cannot give it, because commands share commits. So every write appends a
  * unique token to its key, and the final values are that order. A read is that of the last token, and its version is the number of tokens.
  */
-import { serializabilityComplaints } from '../../../../../simulations/src/checkers/serializability.ts';
-import type { Transaction } from '../../../../../simulations/src/checkers/transaction-history.ts';
-import type { DecidedChange } from '../../../../../simulations/src/checkers/watch-events.ts';
+import { serializabilityComplaints } from '../../simulations/src/checkers/serializability.ts';
+import type { Transaction } from '../../simulations/src/checkers/transaction-history.ts';
+import type { DecidedChange } from '../../simulations/src/checkers/watch-events.ts';
 import type { Answer, Eval, Send } from './caller.ts';
 
 /** Different keys. */

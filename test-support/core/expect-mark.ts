@@ -1,5 +1,5 @@
 import { expect, onTestFinished } from 'vitest';
-import { marked } from '../src/marks.ts';
+import { marked } from '../../packages/common/src/marks.ts';
 
 /** Fails the running test unless the rest of it passes the coverage mark. */
 export function expectMark(name: string): void {

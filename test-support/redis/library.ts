@@ -1,8 +1,8 @@
 /** What the programs of the library tests have in common. */
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
-import type { Bench } from '../../../../server/test/process/support/bench.ts';
-import { HOST } from '../../../../server/test/process/support/platform.ts';
+import type { Bench } from '../servers/bench.ts';
+import { HOST } from '../servers/platform.ts';
 
 /** Nothing expires during a test, however busy the machine is. */
 export const TTL_S = 3600;
