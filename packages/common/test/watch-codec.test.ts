@@ -57,6 +57,7 @@ const part: fc.Arbitrary<WatchPart> = fc.oneof(
     to: revision.map((to) => Math.max(to, 200)),
     changes: changes.map(encodeChanges),
     ageMs: optional(fc.nat()),
+    largeCommits: optional(fc.array(fc.record({ first: revision, last: revision }), { maxLength: 2 })),
   }),
 );
 
@@ -97,4 +98,11 @@ describe('the messages of a watch', () => {
     const body: WatchRequest = { type: 'watch', target: { type: 'key', key: Uint8Array.of(1) }, groups: [] };
     expect([10, 11].map((version) => dialectOf(version).supports(body))).toEqual([false, true]);
   });
+});
+
+it.each([11, 12, 13])('a client of protocol %i gets no large commits', (version) => {
+  const plain = { type: 'progress', group: 1, from: 0, to: 1, changes: new Uint8Array(), ageMs: 0 } as const;
+  const parts = [{ ...plain, largeCommits: [{ first: 1, last: 2 }] }];
+  const body = dialectOf(version).downgradeReply({ type: 'watched', parts });
+  expect(encodeReplies([{ id: 1, body }])).toEqual(frameOf([plain]));
 });

@@ -44,6 +44,13 @@ it.each(['a', '{b}'])('writes and deletes the keys of %s as a whole', async (nam
   expect(await count(name)).toBe(0);
 });
 
+it('shows a mirror the whole of a transaction that overflows the ring', async () => {
+  await using mirror = await cluster.client.mirror('{w}');
+  const size = new Promise((resolve) => mirror.onChange(() => resolve(mirror.size)));
+  expect(await redis.call('mset', ...times(KEYS, (at) => [`{w}${at}`, 'v'.repeat(940)]).flat())).toBe('+OK\r\n');
+  expect(await size).toBe(KEYS);
+});
+
 it('takes several requests that exceed the buffers together', async () => {
   await using small = await serveRedis(cluster, { redisBufferedBytesMax: 12 * 2 ** 20 });
   const set = async (at) =>

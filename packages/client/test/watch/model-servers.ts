@@ -14,6 +14,7 @@ import type {
   WatchRequest,
 } from '@kvorum/common';
 import { decodeUtf8, encodeChanges, encodeUtf8, KvorumError } from '@kvorum/common';
+import type { LargeCommit } from '@kvorum/common/internal';
 import { ManualClock } from '@kvorum/testing';
 import type { Answer, OnPushed, ReplyStream } from '../../src/core/links/node-link.ts';
 import type { ClientTimings } from '../../src/core/timings.ts';
@@ -40,6 +41,7 @@ interface Stream {
 export class ModelGroup {
   readonly log: Change[] = [];
   readonly floors = new Map<NodeId, { readonly floor: Version; readonly reason: FloorReason }>();
+  readonly largeCommits: LargeCommit[] = [];
   members = [1, 2, 3];
   revision = 1;
 
@@ -204,7 +206,9 @@ export class ModelServers implements WatchHost {
     groups.set(group, { sent: to, sentMs: nowMs });
     if (!isFirst && this.draw(100) < this.lossPercent) return undefined;
     const ageMs = to < applied ? undefined : nowMs - (isolation?.sinceMs ?? nowMs);
-    return { type: 'progress', group, from, to, changes: encodeChanges(changes), ageMs };
+    const overlapping = model.largeCommits.filter(({ first, last }) => last > from && first <= to);
+    const largeCommits = overlapping.length > 0 ? overlapping : undefined;
+    return { type: 'progress', group, from, to, changes: encodeChanges(changes), ageMs, largeCommits };
   }
 
   #end(stream: Stream, answer: Answer): void {

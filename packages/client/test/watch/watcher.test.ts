@@ -246,3 +246,39 @@ describe('the cursor of a stale event before the first layout', () => {
     expect([rig.after(1000), rig.error]).toEqual([expected, undefined]);
   });
 });
+
+describe('a watcher that has received some parts of a large transaction', () => {
+  const keys = Array.from({ length: 20 }, (_, at) => `k${10 + at}`);
+
+  function halfway(value = '1'): Rig {
+    const rig = started();
+    const group = rig.servers.group(1);
+    group.commit({ before: '1' });
+    group.largeCommits.push({ first: group.revision + 1, last: group.revision + keys.length });
+    for (const key of keys) group.commit({ [key]: value });
+    expect(rig.after(100)).toEqual(['before']);
+    return rig;
+  }
+
+  it('delivers other groups meanwhile, and gets the rest from another member', () => {
+    const rig = halfway();
+    rig.servers.group(2).commit({ other: '1' });
+    expect([rig.after(50), rig.watcher.cursor?.groups[0]?.revision]).toEqual([['other'], 2]);
+    rig.servers.setFault(1, 'down');
+    expect(rig.after(2000)).toEqual(keys);
+  });
+
+  it('drops them at a reset', () => {
+    const rig = halfway();
+    rig.servers.group(1).compact(NODES, 'fenced');
+    const items = [1, 2, 3, 4].flatMap(() => rig.after(2000));
+    expect(items).toEqual(['reset recovered 1', 'before', ...keys, 'synced']);
+  });
+
+  it('holds a bounded amount', () => {
+    const rig = halfway('v'.repeat(50_000));
+    const first = rig.after(2000);
+    expect(first.length).toBeLessThan(keys.length);
+    expect([...first, ...rig.after(2000)]).toEqual(keys);
+  });
+});

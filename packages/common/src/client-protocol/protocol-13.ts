@@ -9,8 +9,11 @@ export const protocol13 = {
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 4 } : request,
 
-  downgradeReply: (reply: ReplyBody): ReplyBody =>
-    reply.type === 'layout' && reply.layout?.quotas
+  downgradeReply: (reply: ReplyBody): ReplyBody => {
+    if (reply.type === 'watched' && reply.parts.some((part) => 'largeCommits' in part))
+      return { ...reply, parts: reply.parts.map((part) => ({ ...part, largeCommits: undefined })) };
+    return reply.type === 'layout' && reply.layout?.quotas
       ? { ...reply, layout: { ...reply.layout, quotas: undefined } }
-      : reply,
+      : reply;
+  },
 };

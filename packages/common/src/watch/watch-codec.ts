@@ -8,11 +8,11 @@ import { DecodeError } from '../codec.ts';
 import { readKind, readOptionalUint, writeOptionalUint } from '../key-value/fields.ts';
 import { FRAME_BYTES_MAX, PARTITIONS_MAX } from '../limits.ts';
 import { checkChanges } from './changes.ts';
-import type { WatchEnd, WatchPart, WatchReply, WatchRequest, WatchTarget } from './watch-protocol.ts';
-import { floorReasons } from './watch-protocol.ts';
+import type { LargeCommit, WatchEnd, WatchPart, WatchReply, WatchRequest, WatchTarget } from './watch-protocol.ts';
+import { floorReasons, LARGE_COMMITS_MAX } from './watch-protocol.ts';
 
 const targetKinds = ['key', 'range', 'lock'] as const;
-const partKinds = ['progress', 'ended'] as const;
+const partKinds = ['progress', 'ended', 'large-progress'] as const;
 const endKinds = ['compacted', 'future', 'moved', 'unavailable'] as const;
 
 export function writeWatchRequest(writer: Writer, { target, groups }: WatchRequest): void {
@@ -35,6 +35,16 @@ export function writeWatchReply(writer: Writer, { parts }: WatchReply): void {
 
 export function readWatchReply(reader: Reader): WatchReply {
   return { type: 'watched', parts: reader.list(PARTITIONS_MAX, readPart) };
+}
+
+/** @internal */
+export function writeLargeCommits(writer: Writer, commits: readonly LargeCommit[]): void {
+  writer.list(commits, (_, { first, last }) => writer.uint(first).uint(last));
+}
+
+/** @internal */
+export function readLargeCommits(reader: Reader): LargeCommit[] {
+  return reader.list(LARGE_COMMITS_MAX, () => ({ first: reader.uint(), last: reader.uint() }));
 }
 
 function writeTarget(writer: Writer, target: WatchTarget): void {
@@ -68,10 +78,12 @@ function readTarget(reader: Reader): WatchTarget {
 }
 
 function writePart(writer: Writer, part: WatchPart): void {
-  writer.u8(partKinds.indexOf(part.type)).uint(part.group);
+  const commits = part.type === 'progress' ? part.largeCommits : undefined;
+  writer.u8(partKinds.indexOf(commits === undefined ? part.type : 'large-progress')).uint(part.group);
   if (part.type === 'ended') return writeEnd(writer, part.end);
   writer.uint(part.from).uint(part.to - part.from);
   writeOptionalUint(writer.bytes(part.changes), part.ageMs);
+  if (commits !== undefined) writeLargeCommits(writer, commits);
 }
 
 function readPart(reader: Reader): WatchPart {
@@ -83,7 +95,8 @@ function readPart(reader: Reader): WatchPart {
   if (!Number.isSafeInteger(to)) throw new DecodeError('revision longer than 53 bits');
   const changes = reader.bytes(FRAME_BYTES_MAX);
   checkChanges(changes, from, to);
-  return { type, group, from, to, changes, ageMs: readOptionalUint(reader) };
+  const part = { type: 'progress', group, from, to, changes, ageMs: readOptionalUint(reader) } as const;
+  return type === 'progress' ? part : { ...part, largeCommits: readLargeCommits(reader) };
 }
 
 function writeEnd(writer: Writer, end: WatchEnd): void {

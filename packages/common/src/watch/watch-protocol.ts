@@ -79,6 +79,15 @@ export type WatchEnd =
   /** This member could not confirm or reach the starting revision in time. Try another member. */
   | { readonly type: 'unavailable' };
 
+/** The revisions of the first and last part that a large transaction has written in a group. Other writes may lie between. @internal */
+export interface LargeCommit {
+  readonly first: Version;
+  readonly last: Version;
+}
+
+/** The number of large commits that a group remembers. @internal */
+export const LARGE_COMMITS_MAX = 1024;
+
 /** All changes of the target in (from, to]; a progress report if there are none. @internal */
 export interface WatchProgress {
   readonly type: 'progress';
@@ -92,6 +101,8 @@ export interface WatchProgress {
    * member has no such proof, as while the watcher catches up. The age grows while the member is cut off from its leader.
    */
   readonly ageMs: number | undefined;
+  /** The large commits that overlap (from, to], if there are any and the part has changes. From protocol 14 on. */
+  readonly largeCommits?: readonly LargeCommit[] | undefined;
 }
 
 /** @internal */

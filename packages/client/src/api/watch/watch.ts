@@ -34,7 +34,7 @@ export interface WatchKeyEvent extends WatchPoint {
   readonly keyText: string;
   /** The key's version after the change; for a removal, the revision of the removal. */
   readonly version: Version;
-  /** The position of the change in its partition. All changes of a transaction in one partition share a revision. */
+  /** The position of the change in its partition. All changes of a transaction in one partition share a revision, unless it is a large one. */
   readonly revision: Version;
   /** The partition of the key. Revisions of different partitions are not comparable. */
   readonly group: GroupId;

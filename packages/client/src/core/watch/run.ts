@@ -5,6 +5,7 @@
  * Stateless, apart from the run's next index.
  */
 import type { Change, GroupId, Version } from '@kvorum/common';
+import type { LargeCommit } from '@kvorum/common/internal';
 import { keyAfter } from '@kvorum/common/internal';
 import type { GroupPosition, Load } from './cursor.ts';
 import type { Trail } from './journal.ts';
@@ -13,6 +14,7 @@ export interface Run {
   readonly type: 'run';
   readonly group: GroupId;
   readonly changes: readonly Change[];
+  readonly largeCommits: readonly LargeCommit[] | undefined;
   readonly isState: boolean;
   /** True if the cursors depend only on the subscription, so that all its watchers with this flag have the same items. */
   readonly isCommon: boolean;
@@ -52,11 +54,14 @@ export class ChangeItem {
     return this.#run.isState;
   }
 
-  /** True if the next item is a change of the same revision. */
+  /** True if the next item is a change of the same revision, or lies within the same large commit. */
   get hasMore(): boolean {
-    const { isState, changes } = this.#run;
+    const { isState, changes, largeCommits } = this.#run;
     const next = this.index + 1;
-    return !isState && next < changes.length && (changes[next] as Change).revision === this.change.revision;
+    if (isState || next === changes.length) return false;
+    const own = this.change.revision;
+    const { revision } = changes[next] as Change;
+    return revision === own || (largeCommits !== undefined && areInOneCommit(largeCommits, own, revision));
   }
 
   /** The position after this item. */
@@ -69,8 +74,13 @@ export class ChangeItem {
     if (isState) return { group, revision, skip, load: load && { ...load, next: keyAfter(this.change.key) } };
     if (this.index === changes.length - 1) return { group, revision, skip, load };
     const own = this.change.revision;
-    if (!this.hasMore) return { group, revision: own, skip: 0, load };
-    const first = changes.findIndex((change) => change.revision === own);
+    if (changes[this.index + 1]?.revision !== own) return { group, revision: own, skip: 0, load };
+    let first = this.index;
+    while (first > 0 && changes[first - 1]?.revision === own) first -= 1;
     return { group, revision: own - 1, skip: this.index - first + 1, load };
   }
+}
+
+function areInOneCommit(commits: readonly LargeCommit[], earlier: Version, later: Version): boolean {
+  return commits.some(({ first, last }) => first <= earlier && later <= last);
 }

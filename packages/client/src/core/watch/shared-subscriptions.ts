@@ -12,12 +12,12 @@ import type { Clock, GroupId, WatchStart, WatchTarget } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
 import type { KeySelection } from './key-selection.ts';
 import { targetOf } from './key-selection.ts';
-import type { Subscription, SubscriptionListener } from './subscription.ts';
+import type { ChangeListener, Subscription } from './subscription.ts';
 
 /** A watcher's handle on a subscription that may be shared. */
 export type Seat = Pick<Subscription, 'pause' | 'resume' | 'markStale' | 'requestProgress' | 'close'>;
 
-type Subscribe = (target: WatchTarget, starts: readonly WatchStart[], listener: SubscriptionListener) => Subscription;
+type Subscribe = (target: WatchTarget, starts: readonly WatchStart[], listener: ChangeListener) => Subscription;
 
 interface Topic {
   readonly name: string;
@@ -32,7 +32,7 @@ interface Cohort {
 }
 
 interface Member {
-  readonly listener: SubscriptionListener;
+  readonly listener: ChangeListener;
   cohort: Cohort | undefined;
 }
 
@@ -49,7 +49,7 @@ export class SharedSubscriptions {
     this.#subscribe = subscribe;
   }
 
-  join(keys: KeySelection, starts: readonly WatchStart[], listener: SubscriptionListener): Seat {
+  join(keys: KeySelection, starts: readonly WatchStart[], listener: ChangeListener): Seat {
     const name = `${keys.type} ${bytesToMapKey(keys.bytes)}`;
     const topic = this.#topics.get(name) ?? { name, target: targetOf(keys), cohorts: new Set() };
     this.#topics.set(name, topic);
@@ -123,13 +123,13 @@ export class SharedSubscriptions {
   }
 }
 
-function fanOut(members: ReadonlySet<Member>): SubscriptionListener {
-  const tell = (call: (listener: SubscriptionListener) => void): void => {
+function fanOut(members: ReadonlySet<Member>): ChangeListener {
+  const tell = (call: (listener: ChangeListener) => void): void => {
     for (const { listener } of members) call(listener);
   };
   return {
-    onProgress: (group, from, to, changes) => {
-      for (const { listener } of members) listener.onProgress(group, from, to, changes);
+    onProgress: (group, from, to, changes, largeCommits) => {
+      for (const { listener } of members) listener.onProgress(group, from, to, changes, largeCommits);
     },
     hasBacklog: () => {
       for (const { listener } of members) if (listener.hasBacklog?.() === true) return true;

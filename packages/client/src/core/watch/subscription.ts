@@ -25,6 +25,7 @@ import type {
   WatchTarget,
 } from '@kvorum/common';
 import { copyBytes, decodeChanges, KvorumError } from '@kvorum/common';
+import type { LargeCommit } from '@kvorum/common/internal';
 import { supports } from '@kvorum/common/internal';
 import type { Answer, ReplyStream } from '../links/node-link.ts';
 import type { ResetReason } from './followed-group.ts';
@@ -53,6 +54,17 @@ export interface SubscriptionListener {
   onError(error: KvorumError): void;
 }
 
+/** A listener that also takes the large transactions among the changes. */
+export interface ChangeListener extends SubscriptionListener {
+  onProgress(
+    group: GroupId,
+    from: Version,
+    to: Version,
+    changes: readonly Change[],
+    largeCommits?: readonly LargeCommit[],
+  ): void;
+}
+
 interface Stream {
   readonly node: NodeId;
   readonly groups: Map<GroupId, FollowedGroup>;
@@ -75,7 +87,7 @@ export class Subscription {
   readonly target: WatchTarget;
   readonly #host: WatchHost;
   readonly #traffic: WatchTraffic;
-  readonly #listener: SubscriptionListener;
+  readonly #listener: ChangeListener;
   readonly #onClosed: () => void;
   readonly #groups: readonly FollowedGroup[];
   readonly #streams = new Set<Stream>();
@@ -322,7 +334,7 @@ export class Subscription {
       changes = decodeChanges(mustCopy ? copyBytes(part.changes) : part.changes);
       this.#host.observe(group, to);
     }
-    this.#listener.onProgress(group, from, to, changes);
+    this.#listener.onProgress(group, from, to, changes, part.largeCommits);
     if (this.#stale.size === 0 || nowMs - followed.freshMs >= this.#host.timings.watchMoveMs) return;
     if (this.#stale.delete(followed) && this.#stale.size === 0 && !this.#isClosed) this.#listener.onResumed?.();
   }

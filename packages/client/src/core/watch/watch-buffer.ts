@@ -74,6 +74,7 @@ export class WatchBuffer {
   }
 }
 
-function bytesOf(change: Change): number {
+/** The approximate memory of a change. */
+export function bytesOf(change: Change): number {
   return ITEM_BYTES + change.key.length + (change.type === 'put' ? change.value.length : 0);
 }

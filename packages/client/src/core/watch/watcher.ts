@@ -6,7 +6,7 @@
  *
  * Invariants:
  * 1. A watch that resumes from an item's cursor delivers exactly what would have followed that item, also within a revision or a state.
- * 2. The changes of a revision are adjacent in the buffer.
+ * 2. The changes of a revision, and those of a large transaction, are adjacent in the buffer.
  * 3. A reset concerns all groups, and is followed by their whole state and `synced`.
  * 4. A full buffer pauses the subscription and the loader.
  * 5. A cursor that lacks a group's starting point resumes with a reset. To make that rare, items are withheld until every group has
@@ -17,12 +17,14 @@ import type { Change, GroupId, Layout, PageEntry, Version, WatchStart } from '@k
 import { FENCE_REVISION_JUMP, KvorumError } from '@kvorum/common';
 import type { Cursor, Load } from './cursor.ts';
 import type { ResetReason } from './followed-group.ts';
+import type { Delivery } from './held-changes.ts';
+import { HeldChanges } from './held-changes.ts';
 import { Journal } from './journal.ts';
 import type { KeySelection } from './key-selection.ts';
 import { groupsOf, rangeOf } from './key-selection.ts';
 import type { Seat } from './shared-subscriptions.ts';
 import { StateLoader } from './state-loader.ts';
-import type { SubscriptionListener } from './subscription.ts';
+import type { ChangeListener } from './subscription.ts';
 import type { WatchItem, WatchStatus } from './watch-buffer.ts';
 import { WatchBuffer } from './watch-buffer.ts';
 import type { WatchHost } from './watch-host.ts';
@@ -42,7 +44,7 @@ export interface WatcherListener {
 }
 
 export interface WatcherOwner {
-  subscribe(keys: KeySelection, starts: readonly WatchStart[], listener: SubscriptionListener): Seat;
+  subscribe(keys: KeySelection, starts: readonly WatchStart[], listener: ChangeListener): Seat;
   readonly read: WatchHost['read'];
   onReady(): void;
   /** Delays the client's writes to a group until the returned function is called. */
@@ -51,12 +53,15 @@ export interface WatcherOwner {
 }
 
 const EMPTY = new Uint8Array(0);
+/** The limit on held changes, as a multiple of the buffer's size. */
+const HELD_BUFFERS_MAX = 128;
 
 export class Watcher {
   readonly #owner: WatcherOwner;
   readonly #spec: WatchSpec;
   readonly #listener: WatcherListener;
   readonly #buffer: WatchBuffer;
+  readonly #held: HeldChanges;
   readonly #loader: StateLoader;
   /** The groups without a starting point, with the function that releases their writes. */
   readonly #unstarted = new Map<GroupId, (() => void) | undefined>();
@@ -88,6 +93,7 @@ export class Watcher {
     this.#taken = { trail: this.#journal.trail };
     this.#isWithholding = spec.start === 'now';
     this.#buffer = new WatchBuffer(host.timings.watchBufferBytes);
+    this.#held = new HeldChanges(HELD_BUFFERS_MAX * host.timings.watchBufferBytes);
     this.#loader = new StateLoader(host, rangeOf(spec.keys), {
       read: owner.read,
       isFull: () => this.#buffer.isFull,
@@ -132,9 +138,10 @@ export class Watcher {
       from: this.#unstarted.has(group) ? undefined : this.#journal.positionOf(group).revision,
     }));
     this.#subscription = this.#owner.subscribe(keys, starts, {
-      onProgress: (group, from, to, changes) => this.#onProgress(group, from, to, changes),
+      onProgress: (group, from, to, changes, largeCommits) =>
+        this.#onProgress(group, { from, to, changes, largeCommits }),
       onStart: (group, revision) => this.#start(group, revision),
-      hasBacklog: () => !this.#buffer.isEmpty,
+      hasBacklog: () => !this.#buffer.isEmpty || !this.#held.isEmpty,
       onReset: (group, reason) => {
         this.#reset(group, reason);
         this.#publish();
@@ -187,6 +194,7 @@ export class Watcher {
     this.#isClosed = true;
     this.#isWithholding = false;
     this.#subscription?.close();
+    this.#held.clear();
     this.#loader.clear();
     for (const releaseWrites of this.#unstarted.values()) releaseWrites?.();
     this.#owner.onClosed();
@@ -204,6 +212,7 @@ export class Watcher {
 
   #reset(group: GroupId, reason: ResetReason): void {
     this.#foreignCluster = undefined;
+    this.#held.clear();
     this.#loader.clear();
     this.#startFrom(this.#blank);
     this.#pushStatus({ type: 'reset', group, reason });
@@ -215,11 +224,13 @@ export class Watcher {
     this.#publish();
   }
 
-  #onProgress(group: GroupId, from: Version, to: Version, changes: readonly Change[]): void {
-    if (this.#unstarted.has(group)) this.#start(group, from);
+  #onProgress(group: GroupId, arrived: Delivery): void {
+    if (this.#unstarted.has(group)) this.#start(group, arrived.from);
     if (this.#isClosed) return;
     this.#unaccepted?.delete(group);
-    if (to > from) this.#pushChanges(group, from, to, changes);
+    const delivery = this.#held.pass(group, arrived);
+    const { from, to, changes } = delivery;
+    if (to > from) this.#pushChanges(group, delivery);
     if (this.#loading.has(group)) {
       const { load } = this.#journal.positionOf(group);
       this.#loader.onChanges(group, changes);
@@ -244,17 +255,18 @@ export class Watcher {
     releaseWrites?.();
   }
 
-  #pushChanges(group: GroupId, from: Version, to: Version, changes: readonly Change[]): void {
+  #pushChanges(group: GroupId, { from, to, changes, largeCommits }: Delivery): void {
     const { skip, load } = this.#journal.positionOf(group);
     let next = 0;
     while (next < skip && changes[next]?.revision === from + 1) next += 1;
     const before = this.#journal.trail;
-    const isCommon = this.#loading.size === 0 && this.#skipping.size === 0;
+    const isCommon = this.#loading.size === 0 && this.#skipping.size === 0 && this.#held.isEmpty;
     if (skip > 0) this.#skipping.delete(group);
     this.#buffer.push({
       type: 'run',
       group,
       changes,
+      largeCommits,
       isState: false,
       isCommon,
       before,
@@ -279,6 +291,7 @@ export class Watcher {
       type: 'run',
       group,
       changes,
+      largeCommits: undefined,
       isState: true,
       isCommon: false,
       before,

@@ -32,6 +32,7 @@ import { PreviousValues } from './history/previous-values.ts';
 import { ResultTable } from './idempotency/result-table.ts';
 import { DecisionTable } from './intents/decision-table.ts';
 import { IntentTable } from './intents/intent-table.ts';
+import { LargeCommitTable } from './intents/large-commit-table.ts';
 import type { NamedLocks } from './intents/lock-set.ts';
 import { keyLock } from './intents/lock-set.ts';
 import { decodeKeyRecord } from './key-value/key-record.ts';
@@ -81,6 +82,7 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
   const overdue = new OverdueTable(place, keys.timers, leases, intents);
   const purges = new PurgeTable(place, { history, results, intents });
   const usage = new UsageTable(place, table, intents);
+  const largeCommits = new LargeCommitTable(place);
   const all: Table[] = [
     keys.table,
     keys.restore,
@@ -95,9 +97,24 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
     purges,
     previous,
     usage,
+    largeCommits,
   ];
   const timed = all.filter((table) => 'expire' in table);
-  return { group: place.group, keys, leases, results, intents, decisions, history, overdue, purges, usage, all, timed };
+  return {
+    group: place.group,
+    keys,
+    leases,
+    results,
+    intents,
+    decisions,
+    history,
+    overdue,
+    purges,
+    usage,
+    largeCommits,
+    all,
+    timed,
+  };
 }
 
 /** The work of an entry beyond which a command of this type is not executed. No other command can crowd out renewals. */
@@ -123,6 +140,7 @@ export type CoordinationView = Pick<
   | 'purges'
   | 'leases'
   | 'usage'
+  | 'largeCommits'
   | 'keys'
   | 'restoreVersion'
   | 'canExpire'
@@ -152,6 +170,10 @@ export class CoordinationMachine implements StateMachine {
 
   get intents(): Pick<IntentTable, 'size' | 'all' | 'has' | 'blockerOf' | 'lastFinishedPart'> {
     return this.#tables.intents;
+  }
+
+  get largeCommits(): Pick<LargeCommitTable, 'overlapping'> {
+    return this.#tables.largeCommits;
   }
 
   get decisions(): Pick<DecisionTable, 'size' | 'commits' | 'recordOf'> {

@@ -34,6 +34,7 @@ export const sideKinds = {
   purges: 15,
   previousSizes: 16,
   usage: 17,
+  largeCommits: 18,
 } as const;
 
 const readOnDemand: readonly unknown[] = [

@@ -6,6 +6,7 @@ import type { ResultTable } from './idempotency/result-table.ts';
 import type { CommitRecord, DecisionTable } from './intents/decision-table.ts';
 import type { Intent } from './intents/intent-record.ts';
 import type { IntentTable } from './intents/intent-table.ts';
+import type { LargeCommitTable } from './intents/large-commit-table.ts';
 import type { KeyTable } from './key-value/key-table.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { LeaseTable } from './leases/lease-table.ts';
@@ -23,6 +24,7 @@ export interface Tables {
   readonly overdue: OverdueTable;
   readonly purges: PurgeTable;
   readonly usage: UsageTable;
+  readonly largeCommits: LargeCommitTable;
 }
 
 /** A copy of the tables for a cluster snapshot, which later entries do not change. */

@@ -8,6 +8,7 @@
 import type { Arena, FloorReason, GroupId, Version, WatchEnd, WatchProgress, WatchTarget } from '@kvorum/common';
 import { isCaughtUp } from '@kvorum/common/internal';
 import type { Instant } from '../instant.ts';
+import type { CoordinationView } from '../state/coordination-machine.ts';
 import type { HistoryTable } from '../state/history/history-table.ts';
 import type { Confirmations } from './confirmations.ts';
 import type { Batch, Feed, FeedReader } from './feed.ts';
@@ -33,6 +34,7 @@ export interface SubscribedGroup {
   readonly confirmations: Confirmations;
   readonly history: HistoryTable | undefined;
   readonly historyReader: HistoryReader;
+  readonly largeCommits: CoordinationView['largeCommits'] | undefined;
   /** Whether a replica snapshot is being installed. The storage may then hold another state than the history describes. */
   readonly isBeingReplaced: boolean;
 }
@@ -47,6 +49,8 @@ export class Subscription implements FeedReader {
   #scanned: Version;
   /** The position in the history; undefined while the subscription reads the ring. */
   #place: HistoryPlace | undefined;
+  /** The last revision of the latest large commit that was sent. The client holds changes back until it gets there. */
+  #awaited: Version = 0;
   #isHeld = false;
   #hasSent = false;
   #wasCaughtUp = false;
@@ -99,7 +103,8 @@ export class Subscription implements FeedReader {
     if (batch.isHeld) this.#group.feeds.hold(this, batch.to + 1);
     else if (!this.#isBehind) this.#feed.rest(this);
     turn.sentChanges += batch.count;
-    return batch.count > 0 || !this.#hasSent ? this.#part(turn, batch.changes) : undefined;
+    const endsWait = this.#sent < this.#awaited && this.#awaited <= batch.to;
+    return batch.count > 0 || !this.#hasSent || endsWait ? this.#part(turn, batch.changes) : undefined;
   }
 
   /** Undefined before the first part, which tells the client that this member can serve its cursor. */
@@ -151,7 +156,10 @@ export class Subscription implements FeedReader {
     turn.cost += PART_COST + changes.length;
     const part = { type: 'progress', group, from, to, changes, ageMs: confirmations.ageMsOf(to, turn.now) } as const;
     this.#wasCaughtUp = isCaughtUp(part);
-    return part;
+    const largeCommits = changes.length > 0 ? this.#group.largeCommits?.overlapping(from, to) : undefined;
+    if (largeCommits === undefined) return part;
+    this.#awaited = largeCommits.at(-1)?.last ?? 0;
+    return { ...part, largeCommits };
   }
 }
 

@@ -24,6 +24,7 @@ type WatchedState = Pick<AppliedState, 'revision' | 'isBeingReplaced'>;
 
 interface Start {
   from: Version | undefined;
+  readonly hasCursor: boolean;
   /** The number of queries that were sent before the request arrived. */
   readonly queries: number;
   readonly deadlineMs: number;
@@ -60,6 +61,10 @@ export class WatchedGroup implements SubscribedGroup {
     return this.#coordination?.history;
   }
 
+  get largeCommits(): SubscribedGroup['largeCommits'] {
+    return this.#coordination?.largeCommits;
+  }
+
   get isBeingReplaced(): boolean {
     return this.#applied.isBeingReplaced;
   }
@@ -80,7 +85,12 @@ export class WatchedGroup implements SubscribedGroup {
       watch.subscribe(this, from);
     } else {
       this.#needsQuery = true;
-      this.#starts.set(watch, { from, queries: this.confirmations.queries, deadlineMs: now.monotonicMs + waitMsMax });
+      this.#starts.set(watch, {
+        from,
+        hasCursor: from !== undefined,
+        queries: this.confirmations.queries,
+        deadlineMs: now.monotonicMs + waitMsMax,
+      });
     }
   }
 
@@ -101,7 +111,10 @@ export class WatchedGroup implements SubscribedGroup {
     for (const [watch, start] of this.#starts) {
       const confirmed = this.confirmations.revisionAfter(start.queries);
       start.from ??= confirmed;
-      if (confirmed !== undefined && confirmed < (start.from ?? 0)) {
+      // A start within a large transaction would deliver only its later parts.
+      if (!start.hasCursor && start.from !== undefined)
+        start.from = this.largeCommits?.overlapping(start.from, start.from)?.at(-1)?.last ?? start.from;
+      if (start.hasCursor && confirmed !== undefined && confirmed < (start.from ?? 0)) {
         watch.end(this.id, { type: 'future', revision: confirmed });
       } else if (start.from !== undefined && this.#canStart(watch.target, start.from)) {
         this.#starts.delete(watch);

@@ -2,9 +2,9 @@
 import type { Command, ExecuteRequest, TransactionCheck } from '@kvorum/common';
 import { ATTACHMENT_ID_BYTES, keyOfId } from '@kvorum/common/internal';
 import { describe, expect, it, vi } from 'vitest';
-import { step } from '@kvorum/test-support/core/rig';
+import { Rig, step } from '@kvorum/test-support/core/rig';
 import { b } from '@kvorum/test-support/core/values';
-import { abort, exists, prepare, resolve } from './commands.ts';
+import { abort, commit, exists, intentOf, prepare, resolve } from './commands.ts';
 import { A, B, C, LoneGroups, Pending } from './lone-groups.ts';
 
 const stateOf = ({ outcome, state }: Pending) => (outcome?.type === 'reserved' ? outcome.state : state);
@@ -175,4 +175,13 @@ describe('the decision', () => {
     groups.rounds(5);
     expect([groups.submit(request).state, groups.values(A, B)]).toEqual(['committed', ['v', 'v']]);
   });
+});
+
+it('a group stores the revisions of a committed transaction at its first finish', () => {
+  const rig = new Rig();
+  const [dropped = 0, first = 0, middle = 0, last = 0] = [1, 2, 2, 2, 1].map((base, at) =>
+    intentOf(rig.run(prepare([step.put(`k${at}`, 'v')], [], { kind: 'part', base }))),
+  );
+  for (const finish of [abort(dropped), commit(middle), commit(first)]) rig.run(finish);
+  expect(rig.flush().reopen().state.coordination?.largeCommits.overlapping(0, Infinity)).toEqual([{ first, last }]);
 });

@@ -8,6 +8,7 @@ import type { ClientLink } from '../../../src/core/requests/client-endpoint.ts';
 import { ClientEndpoint } from '../../../src/core/requests/client-endpoint.ts';
 import { RequestMetrics } from '../../../src/core/requests/request-metrics.ts';
 import type { ChangeSink, PreparedChange } from '../../../src/core/state/change-sink.ts';
+import type { CoordinationView } from '../../../src/core/state/coordination-machine.ts';
 import { keyLock, LockSet } from '../../../src/core/state/intents/lock-set.ts';
 import { WatchHub } from '../../../src/core/watch/watch-hub.ts';
 import { WireClient } from './wire-client.ts';
@@ -15,7 +16,9 @@ import { WireClient } from './wire-client.ts';
 export interface FakeReplica {
   readonly sink: ChangeSink;
   readonly applied: { revision: Version; readonly isBeingReplaced: boolean };
-  readonly logState: { readonly coordination: { readonly intents: LockSet } };
+  readonly logState: {
+    readonly coordination: { readonly intents: LockSet; largeCommits?: CoordinationView['largeCommits'] };
+  };
   /** What the leader confirms, if it is not the applied revision. */
   leader: Version | 'unreachable' | undefined;
 }

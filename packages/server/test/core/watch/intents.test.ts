@@ -96,3 +96,40 @@ describe('a start at or above an intent on its target', () => {
     expect(stream.of()).toMatchObject({ start: undefined, end: { type: 'unavailable' } });
   });
 });
+
+describe('a large commit', () => {
+  function record(rig: HubRig, first: number, last: number): void {
+    rig.replica().logState.coordination.largeCommits = {
+      overlapping: (from, to) => (last > from && first <= to ? [{ first, last }] : undefined),
+    };
+  }
+
+  it.each([
+    [undefined, []],
+    [1, ['b']],
+  ])('is entered halfway only from a cursor (%s)', (from, keys) => {
+    const rig = new HubRig();
+    const first = rig.prepare(puts('a'));
+    const stream = rig.connect().watch(prefix(''), { 1: from });
+    rig.clock.advance(10);
+    const last = rig.prepare(puts('b'));
+    record(rig, 1, 2);
+    for (const finish of [first, last]) {
+      finish(true);
+      rig.clock.settle();
+    }
+    expect([stream.of().start, stream.keys]).toEqual([from ?? 2, keys]);
+  });
+
+  it('is reported as complete at once, even without a further change', () => {
+    const rig = new HubRig();
+    const stream = rig.connect().watch(prefix('a'), { 1: 0 });
+    const [first, between] = ['a1', 'a2', 'b'].map((name) => rig.prepare(puts(name)));
+    record(rig, 1, 3);
+    first?.(true);
+    rig.clock.settle();
+    between?.(false);
+    rig.clock.settle();
+    expect(stream.of().cursor).toBe(5);
+  });
+});

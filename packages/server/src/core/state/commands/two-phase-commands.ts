@@ -120,6 +120,7 @@ function finishIntent(tables: Tables, revision: Version, isCommitted: boolean, c
   const { keys, leases, intents } = tables;
   const intent = intents.remove(revision);
   if (intent === undefined) return;
+  if (isCommitted && intent.isPart) tables.largeCommits.add(intent, intents.all);
   if (isCommitted) applyWrites(tables, intent, context);
   keys.changes.finished(revision, isCommitted);
   tables.history.finished(revision, isCommitted);
