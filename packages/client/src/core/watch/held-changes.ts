@@ -1,8 +1,8 @@
 /**
  * Holds back the changes of a large transaction until its last revision has arrived, so that they enter a watch as one run.
  *
- * State: the held changes of each group. Invariants: a group's deliveries have no gaps; at most `bytesMax` stay held, and a transaction
- * that exceeds that is delivered in pieces.
+ * State: the held changes of each group. Invariants: a group's deliveries have no gaps; a client's watchers together stay within
+ * one budget, and a transaction that exceeds it is delivered in pieces.
  */
 import type { Change, GroupId, Version } from '@kvorum/common';
 import type { LargeCommit } from '@kvorum/common/internal';
@@ -22,13 +22,17 @@ interface Held {
   readonly commit: LargeCommit;
 }
 
-export class HeldChanges {
-  readonly #bytesMax: number;
-  readonly #groups = new Map<GroupId, Held>();
-  #bytes = 0;
+/** The bytes that the watchers of one client may still hold. */
+export interface HeldBudget {
+  bytesLeft: number;
+}
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+export class HeldChanges {
+  readonly #budget: HeldBudget;
+  readonly #groups = new Map<GroupId, Held>();
+
+  constructor(budget: HeldBudget) {
+    this.#budget = budget;
   }
 
   get isEmpty(): boolean {
@@ -44,20 +48,24 @@ export class HeldChanges {
     const largeCommits = [...(held ? [held.commit] : []), ...(arrived.largeCommits ?? [])];
     for (const change of arrived.changes) {
       changes.push(change);
-      this.#bytes += bytesOf(change);
+      this.#budget.bytesLeft -= bytesOf(change);
     }
-    const commit = this.#bytes > this.#bytesMax ? undefined : largeCommits.find(({ last }) => last > arrived.to);
+    const commit = this.#budget.bytesLeft < 0 ? undefined : largeCommits.find(({ last }) => last > arrived.to);
     const to = commit === undefined ? arrived.to : Math.max(from, commit.first - 1);
     const firstHeld = changes.findIndex(({ revision }) => revision > to);
     const ready = changes.splice(0, firstHeld < 0 ? changes.length : firstHeld);
-    for (const change of ready) this.#bytes -= bytesOf(change);
+    this.#release(ready);
     if (commit === undefined) this.#groups.delete(group);
     else this.#groups.set(group, { from: to, changes, commit });
     return { from, to, changes: ready, largeCommits };
   }
 
   clear(): void {
+    for (const { changes } of this.#groups.values()) this.#release(changes);
     this.#groups.clear();
-    this.#bytes = 0;
+  }
+
+  #release(changes: readonly Change[]): void {
+    for (const change of changes) this.#budget.bytesLeft += bytesOf(change);
   }
 }

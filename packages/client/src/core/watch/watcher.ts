@@ -17,7 +17,7 @@ import type { Change, GroupId, Layout, PageEntry, Version, WatchStart } from '@k
 import { FENCE_REVISION_JUMP, KvorumError } from '@kvorum/common';
 import type { Cursor, Load } from './cursor.ts';
 import type { ResetReason } from './followed-group.ts';
-import type { Delivery } from './held-changes.ts';
+import type { Delivery, HeldBudget } from './held-changes.ts';
 import { HeldChanges } from './held-changes.ts';
 import { Journal } from './journal.ts';
 import type { KeySelection } from './key-selection.ts';
@@ -45,6 +45,8 @@ export interface WatcherListener {
 
 export interface WatcherOwner {
   subscribe(keys: KeySelection, starts: readonly WatchStart[], listener: ChangeListener): Seat;
+  /** @internal */
+  readonly heldBudget: HeldBudget;
   readonly read: WatchHost['read'];
   onReady(): void;
   /** Delays the client's writes to a group until the returned function is called. */
@@ -53,8 +55,6 @@ export interface WatcherOwner {
 }
 
 const EMPTY = new Uint8Array(0);
-/** The limit on held changes, as a multiple of the buffer's size. */
-const HELD_BUFFERS_MAX = 128;
 
 export class Watcher {
   readonly #owner: WatcherOwner;
@@ -93,7 +93,7 @@ export class Watcher {
     this.#taken = { trail: this.#journal.trail };
     this.#isWithholding = spec.start === 'now';
     this.#buffer = new WatchBuffer(host.timings.watchBufferBytes);
-    this.#held = new HeldChanges(HELD_BUFFERS_MAX * host.timings.watchBufferBytes);
+    this.#held = new HeldChanges(owner.heldBudget);
     this.#loader = new StateLoader(host, rangeOf(spec.keys), {
       read: owner.read,
       isFull: () => this.#buffer.isFull,

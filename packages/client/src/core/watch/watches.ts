@@ -8,6 +8,7 @@ import type { CancelTimer, Layout, WatchStart, WatchTarget } from '@kvorum/commo
 import { KvorumError } from '@kvorum/common';
 import type { Denial } from '../routing/denial.ts';
 import { clientClosed } from '../steps/errors.ts';
+import type { HeldBudget } from './held-changes.ts';
 import { SharedSubscriptions } from './shared-subscriptions.ts';
 import { StartingPoints } from './starting-points.ts';
 import type { SubscriptionListener } from './subscription.ts';
@@ -20,6 +21,8 @@ import { WriteGate } from './write-gate.ts';
 
 /** The number of subscriptions that adds one tick to the interval between checks. */
 const SUBSCRIPTIONS_PER_CHECK = 2000;
+/** The limit on the held changes of all watchers, as a multiple of one watcher's buffer. */
+const HELD_BUFFERS_MAX = 128;
 
 export class Watches {
   readonly gate = new WriteGate();
@@ -31,6 +34,7 @@ export class Watches {
   readonly #shared: SharedSubscriptions;
   readonly #traffic: WatchTraffic;
   readonly #startingPoints: StartingPoints;
+  readonly #heldBudget: HeldBudget;
   #skippedChecks = 0;
   #cancelTimer: CancelTimer | undefined;
   #isClosed = false;
@@ -38,6 +42,7 @@ export class Watches {
   constructor(host: WatchHost, denial: () => Denial | undefined) {
     this.#host = host;
     this.#denial = denial;
+    this.#heldBudget = { bytesLeft: HELD_BUFFERS_MAX * host.timings.watchBufferBytes };
     this.#shared = new SharedSubscriptions(host.clock, (...args) => this.subscribe(...args));
     this.#traffic = new WatchTraffic(host, this.#subscriptions);
     this.#startingPoints = new StartingPoints(host);
@@ -57,6 +62,7 @@ export class Watches {
     const startMs = this.#host.clock.monotonicMs();
     const owner: WatcherOwner = {
       subscribe: (keys, starts, onChanges) => this.#shared.join(keys, starts, onChanges),
+      heldBudget: this.#heldBudget,
       read: this.#traffic.read,
       onReady: () => this.#shared.mergeSoon(),
       holdWrites: (group) => this.gate.hold(group, startMs),

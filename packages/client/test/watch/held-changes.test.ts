@@ -1,0 +1,12 @@
+import { expect, it } from 'vitest';
+import { HeldChanges } from '../../src/core/watch/held-changes.ts';
+
+it("bounds what a client's watchers hold together", () => {
+  const budget = { bytesLeft: 15_000 };
+  const [one, other] = [new HeldChanges(budget), new HeldChanges(budget)];
+  const changes = [{ type: 'put', revision: 1, key: new Uint8Array(1), value: new Uint8Array(10_000) }];
+  const part = { from: 0, to: 1, changes, largeCommits: [{ first: 1, last: 2 }] };
+  expect([one, other].map((held) => held.pass(1, part).changes.length)).toEqual([0, 1]);
+  one.clear();
+  expect(budget.bytesLeft).toBe(15_000);
+});
