@@ -83,10 +83,14 @@ export const idempotentCommand: CommandDefinition<IdempotentCommand> = {
     return { type: 'idempotent', key, idempotency, command: definitionOf(type).read(reader, key) };
   },
   payloadBytes: ({ command }) => 2 * IDEMPOTENCY_DIGEST_BYTES + 1 + definitionOf(command.type).payloadBytes(command),
-  problem: ({ idempotency: { key, fingerprint }, command }, limits) =>
-    key.length === IDEMPOTENCY_DIGEST_BYTES && fingerprint.length === IDEMPOTENCY_DIGEST_BYTES
-      ? definitionOf(command.type).problem(command, limits)
-      : badRequest(`an idempotency key and its fingerprint must have ${IDEMPOTENCY_DIGEST_BYTES} bytes each`),
+  problem: ({ idempotency: { key, fingerprint }, command }, limits) => {
+    if (key.length !== IDEMPOTENCY_DIGEST_BYTES || fingerprint.length !== IDEMPOTENCY_DIGEST_BYTES)
+      return badRequest(`an idempotency key and its fingerprint must have ${IDEMPOTENCY_DIGEST_BYTES} bytes each`);
+    // The rejection would be stored as the key's result.
+    if (command.type === 'distributed' && command.yields)
+      return badRequest('a transaction with an idempotency key cannot yield; omit one of the two');
+    return definitionOf(command.type).problem(command, limits);
+  },
   targetProblem: ({ command }, target) => definitionOf(command.type).targetProblem?.(command, target),
   newerOption: ({ command }) => {
     const definition = definitionOf(command.type);
