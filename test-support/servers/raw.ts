@@ -9,7 +9,7 @@ import { WebSocket } from 'ws';
 import { PEER_PATH } from '../../packages/server/src/adapters/websocket/peer-handshake.ts';
 import type { Bench } from './bench.ts';
 import { until, WAIT_MS_MAX, within } from './deadline.ts';
-import { PEER_SUBPROTOCOL } from '../../packages/server/test/peer-subprotocol.ts';
+import { PEER_SUBPROTOCOL } from './peer-subprotocol.ts';
 
 export interface Closed {
   readonly code: number;

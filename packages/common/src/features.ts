@@ -53,6 +53,8 @@ export const SINCE = {
   forwardedReaders: 5,
   /** Reports of memory between peers, and the limit on sessions in an entry. */
   memoryReports: 5,
+  /** A commit across groups can yield to a reservation. */
+  yielding: 5,
 } as const;
 
 /** @internal */

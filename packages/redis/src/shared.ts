@@ -138,8 +138,8 @@ export class Shared {
     this.#bufferedBytes += bytes - (this.connections.get(holder) ?? 0);
     this.metrics.connections.set(this.connections.set(holder, bytes).size);
     while (this.#bufferedBytes > this.limits.redisBufferedBytesMax) {
-      const shares = Holdings.of(this.connections, ([{ account }, held]) => [account?.holder ?? [''], held]);
-      const [largest] = [...shares.largest()].reduce((most, each) => (each[1] > most[1] ? each : most));
+      const holdings = Holdings.of(this.connections, ([{ account }, held]) => [account?.holder ?? [''], held]);
+      const [largest] = [...holdings.largest()].reduce((most, each) => (each[1] > most[1] ? each : most));
       largest.account?.onRefused('bytes');
       largest.evict('memory');
     }

@@ -123,8 +123,8 @@ export class BlockedClients {
       for (const { places } of this.#lines.values())
         for (const place of places) held.set(place, (held.get(place) ?? 0) + 1 / places.size);
       const largestFirst = [...held].sort((a, b) => b[1] - a[1]);
-      const shares = Holdings.of(largestFirst, ([place, lines]) => [place.account.holder, lines]);
-      const [[victim] = []] = shares.yielding(account.holder, added);
+      const holdings = Holdings.of(largestFirst, ([place, lines]) => [place.account.holder, lines]);
+      const [[victim] = []] = holdings.yielding(account.holder, added);
       (victim?.account ?? account).onRefused('watches');
       if (victim === undefined) throw new ReplyError(FULL);
       victim.fail(new ReplyError(FULL));

@@ -6,6 +6,7 @@ import type { Address } from '@kvorum/common';
 import { CLIENT_PATH, CLIENT_PROTOCOL_VERSION, CLIENT_SUBPROTOCOL } from '@kvorum/common';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { PEER_SUBPROTOCOL } from '@kvorum/test-support/servers/peer-subprotocol';
 import type { PageSources } from '../../src/adapters/http/pages.ts';
 import { healthChecks, livenessChecks, readinessChecks, servingChecks } from '../../src/adapters/http/probes.ts';
 import type { WebServer } from '../../src/adapters/http/web-server.ts';
@@ -13,7 +14,6 @@ import { listen } from '../../src/adapters/http/web-server.ts';
 import { PEER_PATH, PEER_PROTOCOL_VERSION } from '../../src/adapters/websocket/peer-handshake.ts';
 import type { FakeNode } from './web-handlers.ts';
 import { fakeNode } from './web-handlers.ts';
-import { PEER_SUBPROTOCOL } from '../peer-subprotocol.ts';
 
 let web: WebServer | undefined;
 afterEach(() => web?.close());

@@ -14,6 +14,7 @@ import type { OpenedTransports, TransportEnd } from '@kvorum/testing';
 import { ListLogger, peerTransportSuite } from '@kvorum/testing';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { PEER_SUBPROTOCOL } from '@kvorum/test-support/servers/peer-subprotocol';
 import { PEER_PATH, peerHeaders, peerProtocolsAt } from '../../src/adapters/websocket/peer-handshake.ts';
 import type { WebServer } from '../../src/adapters/http/web-server.ts';
 import { listen } from '../../src/adapters/http/web-server.ts';
@@ -23,7 +24,6 @@ import { processName } from '../../../../simulations/src/world/process-name.ts';
 import { World } from '../../../../simulations/src/world/world.ts';
 import { fakeNode } from '../adapters/web-handlers.ts';
 import { Relay } from '../acceptance/relay.ts';
-import { PEER_SUBPROTOCOL } from '../peer-subprotocol.ts';
 
 /** What the simulated world hands to its nodes: the ports are what is tested here. */
 const captured: NodePorts[] = [];

@@ -14,8 +14,8 @@ import { peerHandshake, refusedUpgrade } from '@kvorum/test-support/servers/raw'
 import { outputOf } from '@kvorum/test-support/servers/release';
 import type { Caller } from '@kvorum/test-support/servers/security-directory';
 import { bearer } from '@kvorum/test-support/servers/security-directory';
+import { PEER_SUBPROTOCOL } from '@kvorum/test-support/servers/peer-subprotocol';
 import { PEER_PATH } from '../../src/adapters/websocket/peer-handshake.ts';
-import { PEER_SUBPROTOCOL } from '../peer-subprotocol.ts';
 
 const ROLES = ['admin', 'writer', 'reader', 'monitor'] as const;
 const PROBES = ['/livez', '/readyz', '/servingz', '/healthz'];

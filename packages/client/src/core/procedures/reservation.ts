@@ -95,8 +95,7 @@ export class Reservation {
 
   /** Marks a commit whose sender will reserve after a rejection. Across groups, it then yields to a holder instead of opening gaps. */
   yielding(command: AtomicCommand): AtomicCommand {
-    const { layout } = this.#core;
-    return layout !== undefined && hasLargeTransactions(layout) ? Object.assign(command, { yields: true }) : command;
+    return supports(this.#core.layout, 'yielding') ? Object.assign(command, { yields: true }) : command;
   }
 
   /** Records that the commit has been answered, and so has ended the reservation in its groups. */

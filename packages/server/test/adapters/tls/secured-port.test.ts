@@ -11,12 +11,12 @@ import { CLIENT_PATH, CLIENT_SUBPROTOCOL, identityHeaders, MetricsRegistry, sett
 import { createAuthority } from '@kvorum/security';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
+import { PEER_SUBPROTOCOL } from '@kvorum/test-support/servers/peer-subprotocol';
 import { SocketBudget } from '../../../src/adapters/http/socket-budget.ts';
 import { systemClock } from '../../../src/adapters/process/system-clock.ts';
 import { PEER_PATH, peerHeaders } from '../../../src/adapters/websocket/peer-handshake.ts';
 import { CLUSTER, End, HOST, sharedAuthority, TOKEN, TOKEN_HASH } from './secured-end.ts';
 import { admission } from '../web-handlers.ts';
-import { PEER_SUBPROTOCOL } from '../../peer-subprotocol.ts';
 
 const ca = await sharedAuthority();
 const otherCa = await sharedAuthority();
