@@ -39,6 +39,8 @@ export interface LocalClusterOptions {
   readonly firstPort?: number;
   /** The first server also serves the Redis protocol on this port. 0: the system chooses. @internal */
   readonly redisPort?: number | undefined;
+  /** The script that the servers run instead of that of `@kvorum/server`. @internal */
+  readonly program?: string | undefined;
   /** Receives messages for the user about data of an earlier release in the directory. */
   readonly onNotice?: (message: string) => void;
 }
@@ -49,6 +51,7 @@ export class LocalCluster {
   readonly #directory: string;
   readonly #firstPort: number;
   readonly #redisPort: number | undefined;
+  readonly #program: string | undefined;
   readonly #servers: ServerProcess[] = [];
   /** Servers that were ended on purpose, and are not restarted. */
   readonly #heldDown = new Set<ServerProcess>();
@@ -56,10 +59,16 @@ export class LocalCluster {
   readonly #restarts = new Map<ServerProcess, number[]>();
   readonly #stopping = new AbortController();
 
-  private constructor(directory: string, firstPort: number, redisPort: number | undefined) {
+  private constructor(
+    directory: string,
+    firstPort: number,
+    redisPort: number | undefined,
+    program: string | undefined,
+  ) {
     this.#directory = directory;
     this.#firstPort = firstPort;
     this.#redisPort = redisPort;
+    this.#program = program;
   }
 
   get servers(): readonly ServerProcess[] {
@@ -86,7 +95,7 @@ export class LocalCluster {
         notify: (message) => options.onNotice?.(message),
       });
     }
-    return LocalCluster.#launch(directory, options.firstPort ?? FIRST_PORT, options.redisPort);
+    return LocalCluster.#launch(directory, options.firstPort ?? FIRST_PORT, options);
   }
 
   static async #withCluster<T>(this: void, directory: string, use: (client: Client) => Promise<T>): Promise<T> {
@@ -100,9 +109,13 @@ export class LocalCluster {
     }
   }
 
-  static async #launch(directory: string, firstPort: number, redisPort?: number): Promise<LocalCluster> {
+  static async #launch(
+    directory: string,
+    firstPort: number,
+    { redisPort, program }: LocalClusterOptions = {},
+  ): Promise<LocalCluster> {
     // A server that restarts must keep its port.
-    const cluster = new LocalCluster(directory, firstPort, redisPort === 0 ? await tryPort(0) : redisPort);
+    const cluster = new LocalCluster(directory, firstPort, redisPort === 0 ? await tryPort(0) : redisPort, program);
     const added = ADDED_FOLDERS.filter((name) => existsSync(path.join(directory, name)));
     const ports = (
       await Promise.all([freePorts(firstPort), ...added.map((name) => cluster.#portOfAdded(name))])
@@ -177,7 +190,15 @@ export class LocalCluster {
     const dataDir = path.join(this.#directory, name);
     makePrivate(dataDir);
     const redisPort = this.#servers.length === 0 ? this.#redisPort : undefined;
-    const server = new ServerProcess({ name, host: HOST, port, dataDir, redisPort, ...contacts });
+    const server = new ServerProcess({
+      name,
+      host: HOST,
+      port,
+      dataDir,
+      redisPort,
+      program: this.#program,
+      ...contacts,
+    });
     this.#servers.push(server);
     return server;
   }

@@ -25,6 +25,8 @@ export interface ServerProcessOptions {
   readonly seeds?: readonly string[];
   /** The port of the Redis protocol, if this server serves it. */
   readonly redisPort?: number | undefined;
+  /** The script to run instead of that of `@kvorum/server`. @internal */
+  readonly program?: string | undefined;
 }
 
 /** The part of a server's status that is needed here. */
@@ -79,13 +81,13 @@ export class ServerProcess {
   }
 
   start(): void {
-    const { port, dataDir, join, seeds, redisPort } = this.#options;
+    const { port, dataDir, join, seeds, redisPort, program = serverProgram } = this.#options;
     // Another run may be writing to it, to find out that this one is in its way.
     const log = openSync(this.logFile, 'a', OWNER_ONLY);
     fchmodSync(log, OWNER_ONLY);
     this.#logStart = fstatSync(log).size;
     const args = [
-      serverProgram,
+      program,
       '-p',
       String(port),
       '--data-dir',

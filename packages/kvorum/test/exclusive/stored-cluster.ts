@@ -13,6 +13,7 @@ import type { Contents } from '@kvorum/test-support/fixture';
 import { hex } from '@kvorum/test-support/fixture';
 
 export const PROGRAM = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
+const SERVER = fileURLToPath(new URL('../../bin/server.js', import.meta.url));
 export const LOCAL = '.kvorum/local';
 
 /** Each test has a working directory of its own, so that tests can overlap while their clusters start. */
@@ -45,7 +46,7 @@ export async function served(
     prepare,
   }: { after?: string; prepare?: (client: Client, addresses: readonly string[]) => Promise<unknown> } = {},
 ) {
-  const cluster = await LocalCluster.start(directory, { firstPort: 0 });
+  const cluster = await LocalCluster.start(directory, { firstPort: 0, program: SERVER });
   try {
     await cluster.ready();
     await using client = await connect({ servers: cluster.addresses, timeoutMs: 30_000, after });
