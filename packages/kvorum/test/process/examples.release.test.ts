@@ -19,7 +19,7 @@ import { isPosix } from '@kvorum/test-support/servers/platform';
 
 const EXAMPLE_PORTS = [45678, 45679, 45680];
 const PROMPT = /^kvorum \S+> /;
-const OTHER_SERVERS = /\b(etcdctl|consul) |-s [A-Z]+\b/;
+const OTHER_SERVERS = /rediss?:|\b(etcdctl|consul) |-s [A-Z]+\b/;
 const RUN_MS_MAX = 30_000;
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
