@@ -21,10 +21,12 @@ export async function serveRedis(
   const own = await cluster.connect();
   const metrics = new MetricsRegistry();
   const errors: unknown[] = [];
+  const announcements = { count: 0 };
   const gateway = new RedisGateway({
     node: {
       layout: () => (clusterVersion === undefined ? own.layout : own.layout && { ...own.layout, clusterVersion }),
       connect: () => own,
+      announceLargeRequest: () => (announcements.count += 1),
     },
     // The one client must outlive the test.
     settings: settingsWith({ limits, timings: { httpIdleMs: 3_600_000, redisWaitMs } }),
@@ -57,6 +59,8 @@ export async function serveRedis(
     metrics,
     /** The token and the resource of each refusal. */
     refused,
+    /** The announcements of large requests. */
+    announcements,
     open: () => RespClient.open(port),
     /** Any text is a token with all rights. A suffix `/NAME` stands for one of its programs. */
     async openAs(token: string) {

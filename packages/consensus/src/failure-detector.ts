@@ -36,6 +36,8 @@ export interface RoundEnd {
 const BURST_MEMORY = 10;
 
 export class FailureDetector {
+  /** The timeout that is in force; at first that of the options. @internal */
+  timeoutMs: number;
   readonly #options: FailureDetectorOptions;
   #peers: readonly NodeId[];
   #distant: readonly NodeId[] = [];
@@ -65,6 +67,7 @@ export class FailureDetector {
   constructor(peers: readonly NodeId[], options: FailureDetectorOptions) {
     this.#peers = peers;
     this.#options = options;
+    this.timeoutMs = options.timeoutMs;
     this.#roundTrips = new RoundTrips(options.delayMs, options.delayMsMax);
   }
 
@@ -166,7 +169,7 @@ export class FailureDetector {
   }
 
   get #silentRoundsMax(): number {
-    return Math.ceil(this.#options.timeoutMs / this.delayMs);
+    return Math.ceil(this.timeoutMs / this.delayMs);
   }
 
   endRound(): RoundEnd {
@@ -179,8 +182,10 @@ export class FailureDetector {
       this.#silentRounds.set(peer, silentRounds);
       // The round-trip time of a peer that is long gone must not keep rounds long.
       if (silentRounds > calmRounds) this.#roundTrips.forget(peer);
+      // A longer timeout clears no suspect.
+      if (this.#suspects.has(peer)) continue;
       if (silentRounds < silentRoundsMax) alive.add(peer);
-      else if (!this.#suspects.has(peer)) {
+      else {
         this.#suspects.add(peer);
         alive.delete(peer);
         suspected.push(peer);

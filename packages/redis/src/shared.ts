@@ -81,6 +81,7 @@ export class Shared {
   readonly #clock = createServerClock();
   readonly #ticks = setInterval(() => {
     for (const holder of this.connections.keys()) holder.checkLogin();
+    this.large.tick();
     this.services.tick();
     this.services.orphans.tick(performance.now(), this.connections.keys());
   }, TICK_MS).unref();
@@ -99,7 +100,11 @@ export class Shared {
     this.onError = onError;
     this.#pool = new ClientPool(settings.limits.httpClientsMax, settings.timings.httpIdleMs);
     this.#runners = new Runners(() => startThread(threadProgram), ordinaryLimits(redisResultBytesMax));
-    this.large = new LargeRequests(() => startThread(threadProgram), largeLimits(redisResultBytesMax));
+    this.large = new LargeRequests(
+      () => startThread(threadProgram),
+      largeLimits(redisResultBytesMax),
+      () => node.announceLargeRequest?.(),
+    );
   }
 
   get crowdedBytes(): number {

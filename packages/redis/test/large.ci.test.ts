@@ -171,3 +171,16 @@ it('reads only what a large script still needs after a conflict', async () => {
   expect(await redis.call('eval', script, 0, ...times(3, () => 'v'.repeat(1e6)))).toBe('$-1\r\n');
   expect(load.mock.calls.flat(2)).not.toContain('guarded');
 });
+
+it('announces a large request while it arrives and while it runs, and no other', async () => {
+  await using node = await serveRedis(cluster);
+  const sender = await node.open();
+  const announces = async (...commands) => {
+    node.announcements.count = 0;
+    await sender.pipeline(commands);
+    return node.announcements.count > 0;
+  };
+  expect(await announces(['eval', SET_ALL, '0', 'few', '100'])).toBe(false);
+  expect(await announces(['multi'], ...times(8, () => ['set', 'k', 'v'.repeat(500_000)]), ['discard'])).toBe(true);
+  expect(await announces(['eval', `for i = 1, ${KEYS} do redis.call('get', 'none' .. i) end`, '0'])).toBe(true);
+});

@@ -34,6 +34,7 @@ export interface RedisPortParts {
   readonly guard: RequestGuard | undefined;
   readonly layout: () => Layout | undefined;
   readonly quotas: () => readonly QuotaStatus[];
+  readonly announceLargeRequest: () => void;
   readonly status: () => NodeStatus | undefined;
   readonly tokenOf: (credential: Credential) => { readonly prefixes: readonly Uint8Array[] } | undefined;
   /** Undefined while the node is starting. */
@@ -67,6 +68,7 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
       layout: parts.layout,
       quotas: parts.quotas,
       isRejoining,
+      announceLargeRequest: parts.announceLargeRequest,
       connect: () => ownClientOf(parts.dialingNode() as DialingNode),
     },
     settings,

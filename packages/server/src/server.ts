@@ -309,6 +309,7 @@ async function startRedis(
       layout: () => dialingNode()?.node.knownLayout,
       status: () => running.node?.report(),
       tokenOf: (credential) => dialingNode()?.node.tokenOf(credential),
+      announceLargeRequest: () => running.node?.announceLargeRequest(),
       quotas: () => running.node?.quotas ?? [],
     },
   ));

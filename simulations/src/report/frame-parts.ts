@@ -97,6 +97,8 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
     case 'size-request':
     case 'size-reply':
       return part('layout', NO_GROUP, 'disk full');
+    case 'large-request':
+      return part('heartbeat', NO_GROUP, 'a large request is running');
     case 'memory':
       return part('heartbeat', NO_GROUP, 'memory report');
     case 'clock-request':

@@ -17,6 +17,8 @@ export interface GatewayNode {
   quotas?(): readonly QuotaStatus[];
   /** Whether the node is a member that has not reached its cluster since its start. */
   isRejoining?(): boolean;
+  /** Warns the cluster of pauses. Called about every second while the gateway receives or runs a large request. */
+  announceLargeRequest?(): void;
   /** Creates a client with the node's own credential. */
   connect(): Client;
 }

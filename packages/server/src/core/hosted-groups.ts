@@ -385,6 +385,7 @@ export class HostedGroups implements Member {
     this.#parts.balancer.onHeartbeatRound();
     this.router.onHeartbeatRound();
     this.#parts.transactions.onHeartbeatRound();
+    if (this.#parts.transactions.large.isActive) this.announceLargeRequest();
     this.#parts.firstCounts.update();
     this.#parts.unlinkedNotes.onHeartbeatRound();
     this.#parts.quotaGuard.onHeartbeatRound();
@@ -399,6 +400,11 @@ export class HostedGroups implements Member {
     this.#establish();
     this.#options.control?.onHeartbeatRound();
     this.#options.access?.onHeartbeatRound();
+  }
+
+  /** @internal */
+  announceLargeRequest(): void {
+    this.#parts.liveness.announceLargeRequest();
   }
 
   /** Whether the replica is a sole member whose WAL waits for disk space. No other node can take over, so it keeps serving reads. */

@@ -196,6 +196,11 @@ export class NodeCore {
     return this.#local.groups?.quotas ?? [];
   }
 
+  /** Tells the cluster that a gateway of this process works on a large request. See grace-period.ts. @internal */
+  announceLargeRequest(): void {
+    this.#local.groups?.announceLargeRequest();
+  }
+
   /** The current length of a heartbeat round, which spans the round trip to every peer; 0 unless the node is a member. @internal */
   get heartbeatRoundMs(): number {
     return this.#local.groups?.heartbeatDelayMs ?? 0;

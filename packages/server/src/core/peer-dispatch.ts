@@ -105,6 +105,9 @@ export class PeerDispatcher {
         this.#handlers.clocks.onHeartbeat(from);
         if (message.epoch > layouts.current.epoch) this.#handlers.send(from, { type: 'layout-request' });
         return;
+      case 'large-request':
+        this.#handlers.heartbeats.grace.extend();
+        return;
       case 'commits':
         this.#onWriteCounts(from, message.own, message.yours);
         return;

@@ -87,6 +87,8 @@ export type PeerMessage =
       readonly partBytes: number;
       readonly isFull: boolean;
     }
+  /** The sender works on a large request. It needs cluster version 5. See grace-period.ts. */
+  | { readonly type: 'large-request' }
   /** Asks for a heartbeat reply. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
@@ -204,6 +206,7 @@ const kinds = [
   // A `forward` with a reader. It needs cluster version 5.
   'forward-for',
   'memory',
+  'large-request',
 ] as const;
 
 /** The most times that a node can be started, far more than any real node is. */
@@ -253,6 +256,7 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       return;
     case 'layout-request':
     case 'disk-full':
+    case 'large-request':
       return;
     case 'disk-space':
       writer.bool(message.isLow).bool(message.isBacklogged).uint(message.spareBytes);
@@ -368,6 +372,7 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { type, id: reader.uint(), reply: readGroupReply(reader) };
     case 'layout-request':
     case 'disk-full':
+    case 'large-request':
       return { type };
     case 'disk-space':
       return { type, isLow: reader.bool(), isBacklogged: reader.bool(), spareBytes: reader.uint() };

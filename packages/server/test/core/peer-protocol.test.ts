@@ -61,6 +61,7 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
     ),
   }),
   fc.record({ type: type('disk-full') }),
+  fc.record({ type: type('large-request') }),
   fc.record({ type: type('disk-space'), isLow: fc.boolean(), isBacklogged: fc.boolean(), spareBytes: fc.nat() }),
   fc.record({ type: type('clock-request'), probe: uint }),
   fc.record({ type: type('memory'), sessionBytes: uint, leaseBytes: uint, partBytes: uint, isFull: fc.boolean() }),
@@ -121,7 +122,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(23);
+    expect(seen.size).toBe(24);
   });
 
   it('read the same whatever their sender said before, and keep what it says again', () => {

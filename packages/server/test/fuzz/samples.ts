@@ -420,6 +420,7 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
     'snapshot-retain': () => ({ group, index: 0 }),
     spare: () => ({ spare: { instance: 'other', address: at(5), zone: 'a' } }),
     'disk-full': () => ({}),
+    'large-request': () => ({}),
     'disk-space': () => ({ isLow: false, isBacklogged: false, spareBytes: 2 ** 29 }),
     'clock-request': () => ({ probe: 1 }),
     memory: () => ({ sessionBytes: 2 ** 20, leaseBytes: 2 ** 20, partBytes: 2 ** 20, isFull: false }),

@@ -15,14 +15,21 @@ import type { TransactionHost } from '../transaction/attempt.ts';
 
 export class LargeRequests {
   readonly limits: RunLimits;
+  /** Tells the cluster that this gateway works on a large request. */
+  readonly announce: () => void;
   readonly #startThread: () => Worker;
   readonly #gate = new Gate(1, 'large transactions');
   #runners: Runners | undefined;
   #isClosed = false;
 
-  constructor(startThread: () => Worker, limits: RunLimits) {
+  constructor(startThread: () => Worker, limits: RunLimits, announce: () => void) {
     this.#startThread = startThread;
     this.limits = limits;
+    this.announce = announce;
+  }
+
+  tick(): void {
+    if (this.#runners !== undefined) this.announce();
   }
 
   run<Result>(host: TransactionHost, work: (host: TransactionHost) => Promise<Result>): Promise<Result> {
@@ -31,7 +38,11 @@ export class LargeRequests {
       if (this.#isClosed) throw new KvorumError('busy', 'the node is shutting down');
       const store = new Store(client, account, new ReadBudget(this.limits.resultBytesMax), services);
       const runners = (this.#runners = new Runners(this.#startThread, this.limits));
-      return work({ ...host, store, runners }).finally(() => runners.close());
+      this.announce();
+      return work({ ...host, store, runners }).finally(async () => {
+        await runners.close();
+        this.#runners = undefined;
+      });
     });
   }
 

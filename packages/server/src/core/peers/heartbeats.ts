@@ -8,6 +8,7 @@ import { roundTripMsMax } from '@kvorum/common/internal';
 import { FailureDetector } from '@kvorum/consensus';
 import { mark } from '../marks.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
+import { GracePeriod } from './grace-period.ts';
 import { LateReplies } from './late-replies.ts';
 import { SlowLinks } from './slow-links.ts';
 
@@ -28,6 +29,8 @@ export interface HeartbeatHost {
 export class Heartbeats {
   /** @internal */
   readonly slowLinks: SlowLinks;
+  /** @internal */
+  readonly grace: GracePeriod;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #host: HeartbeatHost;
@@ -58,6 +61,7 @@ export class Heartbeats {
     this.#timings = timings;
     const { heartbeatRoundMs, electionTimeoutMs, suspicionStepMs, calmRounds } = timings;
     this.slowLinks = new SlowLinks(clock, roundTripMsMax(timings));
+    this.grace = new GracePeriod(clock, timings);
     this.#lateReplies = new LateReplies(timings);
     this.#detector = new FailureDetector(peers, {
       delayMs: heartbeatRoundMs,
@@ -128,7 +132,7 @@ export class Heartbeats {
   }
 
   get #suspectedAfterMs(): number {
-    return Math.round(Math.max(this.#roundMs, this.#timings.electionTimeoutMs));
+    return Math.round(Math.max(this.#roundMs, this.grace.timeoutMs));
   }
 
   /** The first round is longer, by a random part of one, so that the nodes' rounds do not all end at the same time. */
@@ -142,6 +146,7 @@ export class Heartbeats {
     const { round, ask } = this.#detector.startRound(this.#roundStartedMs);
     this.#round = round;
     this.slowLinks.startRound(round);
+    this.#lateReplies.timeoutMs = this.grace.timeoutMs;
     this.#lateReplies.startRound(round, ask, this.#roundStartedMs);
     this.#roundMs = this.#detector.delayMs * length;
     for (const peer of ask) this.#ask(peer);
@@ -237,6 +242,7 @@ export class Heartbeats {
     const stoodStill = this.#clock.monotonicMs() - this.#roundStartedMs > 3 * this.#roundMs;
     if (stoodStill) mark('stood-still');
     else {
+      this.#detector.timeoutMs = this.grace.timeoutMs;
       const { alive, suspected } = this.#detector.endRound();
       for (const peer of suspected) this.#onSuspected(peer);
       for (const peer of suspected)

@@ -31,7 +31,8 @@ interface Round {
 }
 
 export class LateReplies {
-  readonly #timeoutMs: number;
+  /** The election timeout that is in force. */
+  timeoutMs: number;
   readonly #memoryMs: number;
   readonly #rounds = new Map<number, Round>();
   /** The arrival times of each peer's late replies, oldest first. */
@@ -41,7 +42,7 @@ export class LateReplies {
   readonly #silenceMs = new Map<NodeId, number>();
 
   constructor({ electionTimeoutMs, heartbeatRoundMs, lateReplyRounds }: Timings) {
-    this.#timeoutMs = electionTimeoutMs;
+    this.timeoutMs = electionTimeoutMs;
     this.#memoryMs = lateReplyRounds * heartbeatRoundMs;
   }
 
@@ -64,7 +65,7 @@ export class LateReplies {
     const round = this.#rounds.get(number);
     if (round === undefined) return;
     round.missing -= 1;
-    if (round.missing === 0) round.dueMs = round.startMs + 2 * (nowMs - round.startMs) + this.#timeoutMs;
+    if (round.missing === 0) round.dueMs = round.startMs + 2 * (nowMs - round.startMs) + this.timeoutMs;
     if (!isBehindBulk) this.#countIfLate(from, round, nowMs);
   }
 
@@ -77,7 +78,7 @@ export class LateReplies {
 
   #checkStall(from: NodeId, nowMs: number): void {
     const heardMs = this.#heardMs.get(from) ?? nowMs;
-    if (nowMs - heardMs <= Math.max(this.#timeoutMs, 2 * (this.#silenceMs.get(from) ?? 0))) return;
+    if (nowMs - heardMs <= Math.max(this.timeoutMs, 2 * (this.#silenceMs.get(from) ?? 0))) return;
     const round = [...this.#rounds.values()].find(({ startMs, asked }) => startMs >= heardMs && asked.includes(from));
     if (round !== undefined) this.#countIfLate(from, round, nowMs);
   }
@@ -87,7 +88,7 @@ export class LateReplies {
     const times = this.#lateMs.get(from) ?? [];
     if (round.startMs < (times.at(-1) ?? -Infinity)) return;
     times.push(nowMs);
-    if (nowMs - round.dueMs > LONG_STALL_TIMEOUTS * this.#timeoutMs) times.push(nowMs);
+    if (nowMs - round.dueMs > LONG_STALL_TIMEOUTS * this.timeoutMs) times.push(nowMs);
     this.#lateMs.set(from, times);
   }
 

@@ -7,6 +7,7 @@
  * or relies on it for a replacement.
  */
 import type { GroupId, Layout, NodeId, Settings } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import type { Reconciliation } from '../layout/reconcile.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
@@ -120,6 +121,13 @@ export class PeerLiveness {
     for (const member of replica.hosts) {
       if (member !== this.#options.self) this.#host.send(member, this.#heartbeat(UNSOLICITED, [replica]));
     }
+  }
+
+  /** Keeps all nodes in a grace period. The node calls it repeatedly while it works on a large request. */
+  announceLargeRequest(): void {
+    const layout = this.#host.layout();
+    if (!supports(layout, 'largeTransactions') || !this.#host.heartbeats.grace.onOwnWork()) return;
+    for (const { id } of layout.nodes) if (id !== this.#options.self) this.#host.send(id, { type: 'large-request' });
   }
 
   #heartbeat(round: number, replicas: readonly GroupReplica[]): HeartbeatReply {

@@ -30,6 +30,10 @@ export class LargeQueue {
     return this.#present?.coordination.base;
   }
 
+  get isActive(): boolean {
+    return this.#present !== undefined;
+  }
+
   onHeartbeatRound(): void {
     this.#present?.coordination.onHeartbeatRound();
     for (const [name, rounds] of this.#waiting) {

@@ -251,3 +251,13 @@ it('a peer whose answers wait behind bulk data is not silent', () => {
   rig.beats.onProgress(2, 'inbound');
   expect([rig.beats.silentForMs(2), rig.beats.silentForMs(3)]).toEqual([0, Infinity]);
 });
+
+it('keeps a suspect out of the answers when a grace period begins', () => {
+  const rig = new Rig();
+  rig.answer(2);
+  rig.answer(3);
+  rig.beats.onEnded(3);
+  rig.beats.grace.extend();
+  rig.clock.advance(3 * ROUND_MS);
+  expect([...rig.rounds.at(-1).keys()]).toEqual([2]);
+});

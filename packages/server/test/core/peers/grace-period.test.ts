@@ -1,0 +1,50 @@
+import { defaultTimings, encodeCommands } from '@kvorum/common';
+import { expect, it } from 'vitest';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { b } from '@kvorum/test-support/core/values';
+
+function rig() {
+  const cluster = MemoryCluster.form(3, { partitions: 1 });
+  cluster.run(3000);
+  const replicaAt = (node) => cluster.server(node).running?.group(1);
+  const leader = cluster.ids.find((node) => replicaAt(node).serves);
+  const follower = 1 + (leader % 3);
+  const survivesSilence = (ms) => {
+    const { term } = replicaAt(follower);
+    cluster.isolate(leader);
+    cluster.run(ms);
+    cluster.isolate(leader, false);
+    cluster.run(300);
+    return replicaAt(follower).term.number === term.number;
+  };
+  const announce = () => {
+    cluster.server(follower).node.announceLargeRequest();
+    cluster.run(10);
+  };
+  return { cluster, leader, survivesSilence, announce };
+}
+
+it('lets a leader pause during a large request, and not after it', () => {
+  const { cluster, survivesSilence, announce } = rig();
+  announce();
+  expect(survivesSilence(700)).toBe(true);
+  cluster.run(defaultTimings.largeRequestGraceMs);
+  expect(survivesSilence(700)).toBe(false);
+});
+
+it('replaces a leader that stays silent', () => {
+  const { survivesSilence, announce } = rig();
+  announce();
+  expect(survivesSilence(1500)).toBe(false);
+});
+
+it('starts with a transaction that has no gateway', () => {
+  const { cluster, leader, survivesSilence } = rig();
+  const ask = (request) => cluster.ask(leader, { type: 'group', forward: true, request });
+  const { session } = ask({ type: 'open-session', group: 1 });
+  const command = { type: 'part', key: b('k'), number: 0, checks: [], operations: [] };
+  const commands = encodeCommands([{ sequence: 1, command }]);
+  ask({ type: 'execute', group: 1, session, floor: 1, after: 0, reservation: 1, commands });
+  cluster.run(200);
+  expect(survivesSilence(700)).toBe(true);
+});
