@@ -30,12 +30,16 @@ export const SINCE = {
   /** The coordinator asks other members before it declares a node dead. */
   witnesses: 3,
 
+  /** An entry that has done too much work leaves its other commands unexecuted. */
+  boundedEntries: 4,
   clockProbes: 4,
   /** A purge also erases the values from stored replies and from the files. */
   erasure: 4,
   hiddenKeys: 4,
   /** Entries name the cluster version, and what is overdue counts as absent. */
   overdueAbsent: 4,
+  /** The result of an add that is out of range names the key and the bound. */
+  rangeBreaches: 4,
   reservations: 4,
   /** The history records replaced values, TTLs, transactions and excluded prefixes. */
   undo: 4,

@@ -17,7 +17,7 @@ import type {
 } from '@kvorum/common';
 import { applyEncodedCommand, CommandCursor, isBasicType } from '@kvorum/common';
 import type { PrepareCommand } from '@kvorum/common/internal';
-import { definitionOf } from '@kvorum/common/internal';
+import { definitionOf, supports } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
 import type { PinnedState, StateRecord } from '../storage/storage-ports.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
@@ -240,10 +240,9 @@ export class CoordinationMachine implements StateMachine {
   }
 
   apply(cursor: CommandCursor, version: Version, context: ApplyContext): Execution {
-    // Members of an earlier cluster version would execute the command.
     if (
       this.copiedBytes > ENTRY_WORK_BYTES_MAX &&
-      context.header?.clusterVersion !== undefined &&
+      supports(context.header, 'boundedEntries') &&
       !hasPriority(cursor.type)
     )
       return { type: 'not-executed', ...tooMuchWork };

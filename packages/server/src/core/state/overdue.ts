@@ -5,6 +5,7 @@
  * State: the time of the last applied entry. It is stored from the first entry of cluster version 4 on, so the rule then holds under
  * any leader. Invariants: what counts as absent never returns; what an intent has locked counts as present, because its transaction may still commit.
  */
+import { supports } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
 import type { IntentTable } from './intents/intent-table.ts';
 import { keyLock, leaseLock, LockSet } from './intents/lock-set.ts';
@@ -59,7 +60,7 @@ export class OverdueTable implements Table {
 
   /** Adopts the time of an entry, before its commands. */
   begin({ header, logMs, leaseMs }: ApplyContext): void {
-    if (this.isInForce || header?.clusterVersion !== undefined) this.#time.set({ logMs, leaseMs });
+    if (this.isInForce || supports(header, 'overdueAbsent')) this.#time.set({ logMs, leaseMs });
   }
 
   /** A view of what is overdue, valid until the state changes; undefined if the caller need not look at deadlines. */

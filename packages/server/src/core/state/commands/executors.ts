@@ -1,6 +1,7 @@
 /** What each command and query does with the tables of a group. The compiler demands an entry for every type. Stateless. */
 import type { Answer, Command, CommandResult, FenceCommand, KeyLifetime, Query, Version } from '@kvorum/common';
 import { answerQuery, applyCommand, FENCE_REVISION_JUMP } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import { resultName } from '../idempotency/result-records.ts';
 import type { Footprint } from './footprints.ts';
 import { onGroup, onIntents, onKey, onLease, onLock, onRange, onSteps } from './footprints.ts';
@@ -86,7 +87,7 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
   'history-set': {
     run: ({ history, purges }, command, revision, context) => {
       const result = history.configure(command, revision);
-      if (command.purges && context.header?.clusterVersion !== undefined) purges.add(undefined, revision, context);
+      if (command.purges && supports(context.header, 'erasure')) purges.add(undefined, revision, context);
       return result;
     },
   },

@@ -26,6 +26,7 @@ import {
   TRANSACTION_READ_BYTES_MAX,
 } from '@kvorum/common';
 import type { Failed, Steps, TransactionOutcome } from '@kvorum/common/internal';
+import { supports } from '@kvorum/common/internal';
 import type { Write } from '../intents/intent-record.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import type { ApplyContext } from '../state-machine.ts';
@@ -173,8 +174,7 @@ class Transaction {
         if (result.type !== 'added') return (result as Failed).code;
         const { min = result.value, max = result.value } = operation;
         if (result.value >= min && result.value <= max) return result;
-        // Members of an earlier cluster version store the result without its cause.
-        if (this.#context.header?.clusterVersion === undefined) return 'out-of-range';
+        if (!supports(this.#context.header, 'rangeBreaches')) return 'out-of-range';
         const { delta } = operation;
         const bound = result.value < min ? min : max;
         return { type: 'failed', code: 'out-of-range', breach: { key, value: result.value - delta, delta, bound } };
@@ -199,9 +199,7 @@ class Transaction {
         return found && keptLifetime(found);
       case 'ttl': {
         const deadlineMs = this.#context.logMs + expiry.ttlMs;
-        return this.#context.header?.clusterVersion === undefined
-          ? { deadlineMs }
-          : { deadlineMs, ttlMs: expiry.ttlMs };
+        return supports(this.#context.header, 'undo') ? { deadlineMs, ttlMs: expiry.ttlMs } : { deadlineMs };
       }
       case 'initial-ttl':
         return this.#lifetime(found === undefined ? { ...expiry, type: 'ttl' } : KEEP_EXPIRY, found);

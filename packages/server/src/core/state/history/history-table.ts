@@ -253,7 +253,7 @@ export class HistoryTable implements Table {
   begin({ header, logMs, revision }: ApplyContext): void {
     const summary = this.#summary;
     this.previousBytes = 0;
-    if (header?.clusterVersion !== undefined && summary.timeline === undefined) {
+    if (header !== undefined && supports(header, 'undo') && summary.timeline === undefined) {
       const bornMs = Math.max(0, header.wallMs - logMs);
       summary.timeline = revision === 0 ? new Timeline(bornMs, 0) : timelineAfterUpgrade(summary);
     }
