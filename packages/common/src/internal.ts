@@ -75,8 +75,8 @@ export {
   readHistoryPolicy,
   writeHistoryPolicy,
 } from './key-value/history.ts';
-export type { ChangeDetails, HistoryGap, HistoryReach, PastExpiry } from './key-value/history-details.ts';
-export { NEVER, readGaps, readPastExpiry, writeGaps, writePastExpiry } from './key-value/history-details.ts';
+export type { ChangeDetails, HistoryOmission, HistoryReach, PastExpiry } from './key-value/history-details.ts';
+export { NEVER, readOmissions, readPastExpiry, writeOmissions, writePastExpiry } from './key-value/history-details.ts';
 export type { ListedHolder, ListedLock, LockListAnswer, LockListQuery } from './key-value/lock-list.ts';
 export { listedLockBytes } from './key-value/lock-list.ts';
 export { lockLabelProblem } from './key-value/locks.ts';

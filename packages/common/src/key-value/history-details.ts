@@ -32,7 +32,7 @@ export interface ChangeDetails {
 }
 
 /** A prefix for whose keys the history lacks changes. @internal */
-export interface HistoryGap {
+export interface HistoryOmission {
   readonly prefix: Uint8Array;
   /** The revision and the time of the last such change. A page gives `NEVER` while the prefix is excluded. */
   through: Version;
@@ -49,8 +49,8 @@ export interface HistoryReach {
   readonly bornMs: number;
   /** The time of the group's last entry. */
   readonly nowMs: number;
-  /** The gaps that overlap the range of the query. */
-  readonly gaps: readonly HistoryGap[];
+  /** The omissions that overlap the range of the query. The field's name is a released one. */
+  readonly gaps: readonly HistoryOmission[];
 }
 
 /** @internal */
@@ -84,12 +84,12 @@ export function readDetails(reader: Reader): ChangeDetails {
 }
 
 /** @internal */
-export function writeGaps(writer: Writer, gaps: readonly HistoryGap[]): void {
-  writer.list(gaps, (w, { prefix, through, timeMs }) => w.bytes(prefix).uint(through).uint(timeMs));
+export function writeOmissions(writer: Writer, omissions: readonly HistoryOmission[]): void {
+  writer.list(omissions, (w, { prefix, through, timeMs }) => w.bytes(prefix).uint(through).uint(timeMs));
 }
 
 /** @internal */
-export function readGaps(reader: Reader): HistoryGap[] {
+export function readOmissions(reader: Reader): HistoryOmission[] {
   return reader.list(PAGE_KEYS_MAX, (r) => ({
     prefix: new Uint8Array(r.bytes(anyBytes)),
     through: r.uint(),
@@ -98,7 +98,7 @@ export function readGaps(reader: Reader): HistoryGap[] {
 }
 
 export function writeReach(writer: Writer, { floor, sinceMs, bornMs, nowMs, gaps }: HistoryReach): void {
-  writeGaps(writer.uint(floor).uint(sinceMs).uint(bornMs).uint(nowMs), gaps);
+  writeOmissions(writer.uint(floor).uint(sinceMs).uint(bornMs).uint(nowMs), gaps);
 }
 
 export function readReach(reader: Reader): HistoryReach {
@@ -107,6 +107,6 @@ export function readReach(reader: Reader): HistoryReach {
     sinceMs: reader.uint(),
     bornMs: reader.uint(),
     nowMs: reader.uint(),
-    gaps: readGaps(reader),
+    gaps: readOmissions(reader),
   };
 }

@@ -25,8 +25,8 @@ export const transactionBugs = [
   ),
   // Large transactions.
   mutant(
-    'parts-share-the-turn',
-    'A large transaction takes the turn from the present one.',
+    'parts-overtake',
+    'A large transaction displaces the active one.',
     'LargeQueue.take',
     'this.#present !== undefined || first !== name',
     'false',
@@ -76,8 +76,8 @@ export const transactionBugs = [
     inParts,
   ),
   mutant(
-    'parts-of-the-turn-resolved',
-    'Home resolves the parts of the present turn.',
+    'active-parts-resolved',
+    'Home resolves the parts of the active transaction.',
     'Coordinator.resolve',
     'base !== this.large.base',
     'true',
@@ -93,7 +93,7 @@ export const transactionBugs = [
   ),
   mutant(
     'parts-of-a-dead-client-kept',
-    'A silent client keeps its turn.',
+    'The transaction of a silent client stays active.',
     'LargeCoordination.onHeartbeatRound',
     'this.#idleRounds > IDLE_ROUNDS_MAX',
     'false',

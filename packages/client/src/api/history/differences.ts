@@ -176,10 +176,10 @@ async function findPredecessors(plan: RevertPlan, group: GroupId, slice: Slice):
   }
 }
 
-function isCompleteAfter({ floor, gaps }: HistoryReach, name: string, revision: Version): boolean {
+function isCompleteAfter({ floor, gaps: omissions }: HistoryReach, name: string, revision: Version): boolean {
   return (
     (revision > floor || floor === 0) &&
-    !gaps.some((gap) => gap.through > revision && name.startsWith(bytesToMapKey(gap.prefix)))
+    !omissions.some((omission) => omission.through > revision && name.startsWith(bytesToMapKey(omission.prefix)))
   );
 }
 

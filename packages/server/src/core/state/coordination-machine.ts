@@ -40,7 +40,7 @@ import { KeyTable } from './key-value/key-table.ts';
 import { Keyspace } from './keyspace.ts';
 import type { RecordCache } from './key-value/record-cache.ts';
 import { LeaseTable } from './leases/lease-table.ts';
-import type { Probe } from './probe.ts';
+import type { ReadProbe } from './read-probe.ts';
 import { PurgeTable } from './purge-table.ts';
 import type { GroupStorage } from './side-records.ts';
 import { flushAll } from './side-records.ts';
@@ -270,7 +270,7 @@ export class CoordinationMachine implements StateMachine {
   }
 
   /** Reads what `apply` will read from the storage, and changes nothing. */
-  probe(commands: CommandBlock, principal: number, probe: Probe): void {
+  probe(commands: CommandBlock, principal: number, probe: ReadProbe): void {
     const putsRead = this.#tables.history.mayPutsRead || this.#tables.overdue.mayExist;
     if (commands.hasOnlyPuts === true && !putsRead) return;
     for (const cursor = new CommandCursor(commands); cursor.next();) {
@@ -283,7 +283,7 @@ export class CoordinationMachine implements StateMachine {
     }
   }
 
-  probeExpiry(context: ApplyContext, probe: Probe): void {
+  probeExpiry(context: ApplyContext, probe: ReadProbe): void {
     const { keys, results, purges } = this.#tables;
     if (purges.isSweeping) probe.read(() => purges.probeStep(context));
     if (keys.timers.size > 0) probe.read(() => keys.probeExpiry(context, probe));

@@ -17,7 +17,7 @@ import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
 import { CoordinationMachine } from './coordination-machine.ts';
 import { EntryContext } from './entry-context.ts';
-import { Probe } from './probe.ts';
+import { ReadProbe } from './read-probe.ts';
 import { notAdmitted, Sessions } from './sessions.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
 import { encodeRecord, flushAll, SingleRecord, storedRecord } from './side-records.ts';
@@ -108,7 +108,7 @@ export class GroupState {
   readonly #options: StateOptions;
   readonly #changes: ChangeSink;
   readonly #context = new EntryContext();
-  readonly #probe: Probe;
+  readonly #probe: ReadProbe;
   #proof!: SingleRecord<Uint8Array | undefined>;
   #position!: SingleRecord<Applied>;
   #sessions!: Sessions;
@@ -125,7 +125,7 @@ export class GroupState {
     this.machine = machine;
     this.coordination = machine instanceof CoordinationMachine ? machine : undefined;
     this.#place = { group, storage };
-    this.#probe = new Probe(storage);
+    this.#probe = new ReadProbe(storage);
     this.#options = options;
     this.#changes = options.changes ?? unwatched;
     this.#load();

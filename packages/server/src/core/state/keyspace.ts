@@ -17,7 +17,7 @@ import type { Write } from './intents/intent-record.ts';
 import type { IntentTable } from './intents/intent-table.ts';
 import { keyLock } from './intents/lock-set.ts';
 import { LeasedKeys } from './key-value/leased-keys.ts';
-import type { Probe } from './probe.ts';
+import type { ReadProbe } from './read-probe.ts';
 import type { GroupStorage } from './side-records.ts';
 import type { ApplyContext } from './state-machine.ts';
 import type { KeyRecord, Lifetime } from './key-value/key-record.ts';
@@ -90,13 +90,13 @@ export class Keyspace implements Records {
   }
 
   /** Reads what a change of the key reads, unless it is a plain put. */
-  probe(key: Uint8Array, readsRecord: boolean, probe: Probe): void {
+  probe(key: Uint8Array, readsRecord: boolean, probe: ReadProbe): void {
     if (readsRecord || this.#history.willKeepPrevious(key, false)) probe.read(() => this.get(key));
     if (this.timers.size > 0) probe.read(() => this.timers.deadlineOf(bytesToMapKey(key)));
   }
 
   /** Reads what the expiry of an entry reads. */
-  probeExpiry(context: ApplyContext, probe: Probe): void {
+  probeExpiry(context: ApplyContext, probe: ReadProbe): void {
     for (const { id } of this.timers.peekDue(context))
       if (probe.takeSample()) probe.read(() => this.get(mapKeyToBytes(id)));
   }

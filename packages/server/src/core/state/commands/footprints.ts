@@ -7,7 +7,7 @@ import { bytesToMapKey } from '@kvorum/common';
 import type { FinishCommand, Steps } from '@kvorum/common/internal';
 import type { Locks } from '../intents/lock-set.ts';
 import { EVERYTHING, keyLock, leaseLock, lockedBy, rangeLock } from '../intents/lock-set.ts';
-import type { Probe } from '../probe.ts';
+import type { ReadProbe } from '../read-probe.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
 import type { Tables } from '../tables.ts';
@@ -21,7 +21,7 @@ export interface Footprint<C> {
   /** What no intent may hold while the command runs. The values that this reads count as work of `entry`. */
   locks?(tables: Tables, command: C, entry: Work): Locks | undefined;
   /** Reads the stored records that the command will read. One that is missing here is still read correctly, but on the event loop. */
-  probe?(tables: Tables, command: C, probe: Probe, principal: number): void;
+  probe?(tables: Tables, command: C, probe: ReadProbe, principal: number): void;
   /**
    * Expires the overdue keys, leases and claims that the command names, each at a revision of its own, before the command takes its
    * revision. Watches thus get the expiry first. A command that can cover too much for that skips what is overdue instead.

@@ -24,7 +24,7 @@ import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
 import type { ApplyContext, Table } from '../state-machine.ts';
 import { isPartKey } from './previous-records.ts';
 import type { PreviousValues } from './previous-values.ts';
-import { hasGapAfter, prefixOf, reachOf, timelineAfterUpgrade, widenGap } from './reach.ts';
+import { hasOmissionAfter, prefixOf, reachOf, timelineAfterUpgrade, widenOmission } from './reach.ts';
 import { budgetOf, ceilingOf, policyInForce } from './retention.ts';
 import type { Purge, Segment, SegmentCursor } from './segment.ts';
 import {
@@ -57,8 +57,8 @@ const SPANS = 64;
 const PREVIOUS_BYTES_MAX = 2.25 * 1024 * 1024;
 const OPEN_BYTES_KEPT = 4 * SEGMENT_BYTES;
 const REMOVALS_PER_ENTRY_MAX = 256;
-/** With more gaps than this, the floor rises above the oldest. */
-const GAPS_MAX = 4 * HISTORY_PREFIXES_MAX;
+/** With more omissions than this, the floor rises above the oldest. */
+const OMISSIONS_MAX = 4 * HISTORY_PREFIXES_MAX;
 const TICK_MS_MIN = 25;
 
 const NO_PREFIXES: HistoryPolicy['prefixes'] = [];
@@ -166,7 +166,7 @@ export class HistoryTable implements Table {
 
   /** Whether a change of the range above this revision may be unrecorded, because its prefix was excluded. */
   hasGapAfter(range: KeyRange, revision: Version): boolean {
-    return hasGapAfter(this.#summary, range, revision);
+    return hasOmissionAfter(this.#summary, range, revision);
   }
 
   get hasExclusions(): boolean {
@@ -296,7 +296,7 @@ export class HistoryTable implements Table {
     if (this.#summary.open.length > OPEN_BYTES_KEPT && this.#summary.timeline !== undefined) this.closeSegment();
   }
 
-  /** Returns whether a change of the key is to be added. Notes a gap if the key is hidden or its prefix is excluded. */
+  /** Returns whether a change of the key is to be added. Notes an omission if the key is hidden or its prefix is excluded. */
   admit(revision: Version, key: Uint8Array, start: number, end: number): boolean {
     const { isRecording, policy } = this.#summary;
     if (!isRecording) return false;
@@ -304,7 +304,7 @@ export class HistoryTable implements Table {
       isHidden(key, start, end) && this.hidesKeys
         ? kindPrefixOf(key, start, end)
         : policy.excluded && prefixOf(key, start, end, policy.excluded);
-    if (prefix !== undefined) widenGap(this.#summary, prefix, revision, this.timeMs ?? 0);
+    if (prefix !== undefined) widenOmission(this.#summary, prefix, revision, this.timeMs ?? 0);
     return prefix === undefined;
   }
 
@@ -411,7 +411,7 @@ export class HistoryTable implements Table {
     if (this.#summary.header.shares === 0) return;
     this.#summary.floor = revision;
     this.#summary.floorReason = reason;
-    this.#summary.gaps = this.#summary.gaps.filter(({ through }) => through > revision);
+    this.#summary.omissions = this.#summary.omissions.filter(({ through }) => through > revision);
     if (revision > 0) this.#summary.timeline?.onLost(timeMs);
   }
 
@@ -436,7 +436,7 @@ export class HistoryTable implements Table {
     if (command.purges || command.isEnabled === false) {
       while (summary.spans.length > 0) this.#dropOldest();
       // The memory may hold changes that were never recorded.
-      while (summary.gaps.length > 0) this.#dropGap();
+      while (summary.omissions.length > 0) this.#dropOmission();
       this.#endedThrough = summary.isRecording ? summary.floor : revision - 1;
     }
     this.#trim(revision);
@@ -527,7 +527,7 @@ export class HistoryTable implements Table {
       this.#endedThrough = summary.floor;
     }
     while (this.#mustTrim(budget, summary.header.spareBytes)) this.#dropOldest();
-    while (summary.gaps.length > GAPS_MAX) this.#dropGap();
+    while (summary.omissions.length > OMISSIONS_MAX) this.#dropOmission();
     if (budget > 0 && !summary.isRecording) this.reset(revision, 'overtaken');
     summary.isRecording = budget > 0;
     this.#spanBytes = budget / SPANS;
@@ -561,8 +561,8 @@ export class HistoryTable implements Table {
     if (through > floor) this.reset(through, 'overtaken', wallMsMax);
   }
 
-  #dropGap(): void {
-    const oldest = this.#summary.gaps.reduce((a, b) => (a.through <= b.through ? a : b));
+  #dropOmission(): void {
+    const oldest = this.#summary.omissions.reduce((a, b) => (a.through <= b.through ? a : b));
     this.reset(oldest.through, 'overtaken', oldest.timeMs);
   }
 

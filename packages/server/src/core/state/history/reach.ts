@@ -1,4 +1,4 @@
-/** Which changes a group's history is guaranteed to have: all above its floor, except for those in its gaps. Stateless. */
+/** Which changes a group's history is guaranteed to have: all above its floor, except for those in its omissions. Stateless. */
 import type { KeyRange, Version } from '@kvorum/common';
 import { equalBytes } from '@kvorum/common';
 import type { HistoryReach } from '@kvorum/common/internal';
@@ -18,23 +18,25 @@ export function prefixOf(
 }
 
 /** Notes that the history lacks a change under the prefix. */
-export function widenGap({ gaps }: Summary, prefix: Uint8Array, through: Version, timeMs: number): void {
-  const gap = gaps.find((each) => equalBytes(each.prefix, prefix));
-  if (gap === undefined) return void gaps.push({ prefix, through, timeMs });
-  gap.through = through;
-  gap.timeMs = timeMs;
+export function widenOmission({ omissions }: Summary, prefix: Uint8Array, through: Version, timeMs: number): void {
+  const omission = omissions.find((each) => equalBytes(each.prefix, prefix));
+  if (omission === undefined) return void omissions.push({ prefix, through, timeMs });
+  omission.through = through;
+  omission.timeMs = timeMs;
 }
 
-export function hasGapAfter({ gaps }: Summary, range: KeyRange, revision: Version): boolean {
-  return gaps.some(({ prefix, through }) => through > revision && overlaps(range, prefix));
+export function hasOmissionAfter({ omissions }: Summary, range: KeyRange, revision: Version): boolean {
+  return omissions.some(({ prefix, through }) => through > revision && overlaps(range, prefix));
 }
 
 export function reachOf(summary: Summary, range: KeyRange): HistoryReach {
   const { floor, isRecording, policy } = summary;
   const { bornMs, sinceMs, nowMs } = summary.timeline ?? timelineAfterUpgrade(summary);
   const open = (policy.excluded ?? []).map((prefix) => ({ prefix, through: NEVER, timeMs: NEVER }));
-  const gaps = [...open, ...summary.gaps].flatMap((gap) => (overlaps(range, gap.prefix) ? { ...gap } : []));
-  return { floor, sinceMs: isRecording ? sinceMs : NEVER, bornMs, nowMs, gaps };
+  const omissions = [...open, ...summary.omissions].flatMap((omission) =>
+    overlaps(range, omission.prefix) ? { ...omission } : [],
+  );
+  return { floor, sinceMs: isRecording ? sinceMs : NEVER, bornMs, nowMs, gaps: omissions };
 }
 
 /** The first timeline of an upgraded history. The times of cluster version 3 are no consistent cuts, so the timeline begins after them. */

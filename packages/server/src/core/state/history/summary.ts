@@ -1,14 +1,14 @@
 /** The record that describes a group's history, and holds its open segment. A replica reads it when it opens. */
 import type { FloorReason, Reader, Version } from '@kvorum/common';
 import { DecodeError, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
-import type { HistoryGap, HistoryPolicy } from '@kvorum/common/internal';
+import type { HistoryOmission, HistoryPolicy } from '@kvorum/common/internal';
 import {
   floorReasons,
   HISTORY_AGE_MS_DEFAULT,
   HISTORY_BYTES_DEFAULT,
-  readGaps,
+  readOmissions,
   readHistoryPolicy,
-  writeGaps,
+  writeOmissions,
   writeHistoryPolicy,
 } from '@kvorum/common/internal';
 import type { EntryHeader } from '../batch.ts';
@@ -56,8 +56,8 @@ export interface Summary {
   readonly pending: Map<Version, number>;
   /** The history's clock, from the first entry of cluster version 4 on. The fields below are stored only with it. */
   timeline: Timeline | undefined;
-  /** The gaps above the floor. */
-  gaps: HistoryGap[];
+  /** The omissions above the floor. */
+  omissions: HistoryOmission[];
   /** The log time at which each hold lapses. */
   readonly holds: Map<string, number>;
   /** From the first entry of cluster version 5 on: the first segment whose changes defer the previous values that they lack. */
@@ -78,7 +78,7 @@ export function emptySummary(): Summary {
     open: new Writer(new Uint8Array(0)),
     pending: new Map(),
     timeline: undefined,
-    gaps: [],
+    omissions: [],
     holds: new Map(),
     defersFrom: undefined,
   };
@@ -102,7 +102,7 @@ export const summaryRecord: RecordKind<Summary> = {
     writer.list([...summary.pending], (w, [revision, segment]) => w.uint(revision).uint(segment));
     if (summary.timeline === undefined) return;
     summary.timeline.write(writer);
-    writeGaps(writer, summary.gaps);
+    writeOmissions(writer, summary.omissions);
     writer.list([...summary.holds], (w, [name, untilLogMs]) => w.text(name).uint(untilLogMs));
     if (summary.defersFrom === undefined) return;
     writer.uint(summary.defersFrom);
@@ -134,11 +134,11 @@ export const summaryRecord: RecordKind<Summary> = {
   },
 };
 
-function readVersion4(reader: Reader): Pick<Summary, 'timeline' | 'gaps' | 'holds'> {
-  if (reader.remaining === 0) return { timeline: undefined, gaps: [], holds: new Map() };
+function readVersion4(reader: Reader): Pick<Summary, 'timeline' | 'omissions' | 'holds'> {
+  if (reader.remaining === 0) return { timeline: undefined, omissions: [], holds: new Map() };
   return {
     timeline: Timeline.read(reader),
-    gaps: readGaps(reader),
+    omissions: readOmissions(reader),
     holds: new Map(reader.list(HOLDS_MAX, (r) => [r.text(HOLD_NAME_BYTES_MAX), r.uint()] as const)),
   };
 }

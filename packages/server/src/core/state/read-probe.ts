@@ -8,7 +8,7 @@ import type { AppliedStateStorage } from '../storage/storage-ports.ts';
 
 const SAMPLE_INTERVAL = 8;
 
-export class Probe {
+export class ReadProbe {
   readonly #storage: Pick<AppliedStateStorage, 'isSlow'>;
   #skipped = 0;
   #isCold = false;
