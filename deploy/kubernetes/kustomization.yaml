@@ -8,4 +8,4 @@ resources:
 images:
   - name: kvorum
     newName: registry.example/kvorum
-    newTag: 0.4.0
+    newTag: 0.5.0
