@@ -1,0 +1,69 @@
+/** A BullMQ queue with a worker at each node, and a load of the library, through the upgrade from the last release. */
+import { Queue, Worker } from 'bullmq';
+import { expect, it } from 'vitest';
+import { planRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { Load, loadClient, sharedKeys } from '@kvorum/test-support/servers/load';
+import { HOST } from '@kvorum/test-support/servers/platform';
+import { Release } from '@kvorum/test-support/servers/release';
+
+const BACKLOG = 500;
+const JOBS_PER_STEP = 30;
+const eventually = (value) => expect.poll(value, { timeout: 2 * WAIT_MS_MAX });
+
+it('keeps a queue running, and loses no job', async () => {
+  const [bench, last] = [testBench(), await Release.of('0.4')];
+  const { cluster, ports, start } = await planRedisCluster(bench, 3);
+  ports.forEach((port, place) => cluster.start(place, { program: last.server, flags: ['--redis-port', `${port}`] }));
+  await cluster.healthy();
+  const load = new Load(bench, [loadClient(await cluster.connect({}, last))], { keyOf: sharedKeys(25), pauseMs: 20 });
+
+  const [added, ran] = [new Set(), new Set()];
+  const at = (port) => ({ connection: { host: HOST, port } });
+  // A restart breaks connections, and can cost a worker the locks of its jobs.
+  const recovery = { lockDuration: 10_000, stalledInterval: 5000, maxStalledCount: 10 };
+  const queue = new Queue('mail', at(ports[0])).on('error', () => undefined);
+  const workers = ports.map((port) =>
+    new Worker('mail', async ({ id }) => void ran.add(id), { ...at(port), ...recovery, concurrency: 10 }).on(
+      'error',
+      () => undefined,
+    ),
+  );
+  bench.atEnd(() => Promise.all([queue.close(), ...workers.map((worker) => worker.close(true))]));
+  const backlog = Array.from({ length: BACKLOG }, () => ({ name: 'later', data: {}, opts: { delay: 3_600_000 } }));
+  for (const { id } of await queue.addBulk(backlog)) added.add(id);
+
+  /** Adds jobs during a step, and until the workers have run more of them after it. */
+  const during = async (step) => {
+    let isDone = false;
+    const produce = async () => {
+      while (!isDone) {
+        await queue.add('now', {}, { jobId: `job-${added.size}` }).then(
+          ({ id }) => added.add(id),
+          ({ message }) => expect(message).toMatch(/TRYAGAIN|UNKNOWN|max retries/),
+        );
+      }
+    };
+    const run = async () => {
+      await step();
+      await eventually(() => ran.size).toBeGreaterThan(ran.size + JOBS_PER_STEP);
+    };
+    await Promise.all([produce(), run().finally(() => (isDone = true))]);
+  };
+  await during(() => load.progress(100));
+  for (const place of [1, 0, 2]) {
+    await during(async () => {
+      await cluster.server(place).end('SIGTERM');
+      start(place);
+      await cluster.healthy();
+    });
+  }
+  await during(async () => expect(await cluster.node(0).kvorum('cluster', 'finalize')).toMatchObject({ status: 0 }));
+  await load.check(cluster.client());
+
+  await queue.promoteJobs();
+  await eventually(() => queue.getJobCounts()).toMatchObject({ completed: added.size, failed: 0, active: 0 });
+  expect(ran).toEqual(added);
+  expect((await cluster.statuses()).map(({ badFrames }) => badFrames)).toEqual([0, 0, 0]);
+});
