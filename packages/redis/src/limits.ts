@@ -26,8 +26,8 @@ export const LISTING_BYTES = MIB;
 /** Requests join a transaction up to these sizes, which the cluster accepts. */
 export const BATCH_KEYS_MAX = 1000;
 export const BATCH_BYTES_MAX = MIB;
-/** The most checks and changes of a transaction that does not commit in parts. A longer log entry would delay a replica's heartbeats. */
-export const UNDIVIDED_STEPS_MAX = 8000;
+/** The most keys of a DEL that does not commit in parts. A longer log entry would delay a replica's heartbeats. */
+export const UNDIVIDED_DELETES_MAX = 8000;
 /** A transaction is retried for so long. */
 export const RETRY_MS_MAX = 10_000;
 /** How long a large request is retried. */

@@ -51,6 +51,46 @@ it('shows a mirror the whole of a transaction that overflows the ring', async ()
   expect(await size).toBe(KEYS);
 });
 
+const multi = (commands) => [['multi'], ...commands, ['exec']];
+
+it.each([
+  ['16,000 writes', '{u}', 16_000, (keys) => [['mset', ...keys.flatMap((key) => [key, 1])]]],
+  ['more than 16,000 commands', '{v}', 900, (keys) => multi(times(KEYS, (at) => ['incr', keys[at % 900]]))],
+  [
+    'more than 16,000 keys',
+    '{x}',
+    9000,
+    (keys) =>
+      multi(
+        keys.flatMap((key) => [
+          ['get', `${key}r`],
+          ['set', key, 1],
+        ]),
+      ),
+  ],
+  ['a DEL of long keys', '{y}'.padEnd(1020), 1000, (keys) => [['del', ...keys]]],
+])('gives one revision to %s, as the watches of 0.4 need', async (_, prefix, length, commandsOf) => {
+  const keys = times(length, (at) => prefix + at);
+  const ends = [keys[0], keys.at(-1)];
+  for (const key of ends) await cluster.client.put(key, '0');
+  await using first = cluster.client.watch({ key: ends[0] });
+  await using last = cluster.client.watch({ key: ends[1] });
+  await Promise.all([first.ready, last.ready]);
+  await redis.pipeline(commandsOf(keys));
+  const revisionOf = async (watch) => {
+    for await (const event of watch) if ('revision' in event) return event.revision;
+  };
+  expect(await revisionOf(last)).toBe(await revisionOf(first));
+});
+
+it('keeps to parts once the cluster has refused an undivided commit', async () => {
+  const undivided = vi.spyOn(Store.prototype, 'commit');
+  vi.spyOn(Store.prototype, 'commitLarge').mockResolvedValueOnce(['z0']);
+  onTestFinished(() => vi.restoreAllMocks());
+  expect(await redis.call('mset', ...times(2100, (at) => [`z${at}`.padEnd(1000), 1]).flat())).toBe('+OK\r\n');
+  expect([undivided.mock.calls.length, await count('z')]).toEqual([1, 2100]);
+});
+
 it('takes several requests that exceed the buffers together', async () => {
   await using small = await serveRedis(cluster, { redisBufferedBytesMax: 12 * 2 ** 20 });
   const set = async (at) =>
@@ -76,15 +116,18 @@ it('commits a long script while another node keeps writing its key', async () =>
   expect(commit).toHaveBeenCalled();
 });
 
-it('commits a MULTI while another node keeps writing any of its keys', async () => {
+it.each([
+  [KEYS, 'commitLarge'],
+  [6000, 'commit'],
+])('commits a MULTI while another node keeps writing any of its %i keys', async (keys, method) => {
   const writer = await other.open();
-  const commit = vi.spyOn(Store.prototype, 'commitLarge');
+  const commit = vi.spyOn(Store.prototype, method);
   onTestFinished(() => commit.mockRestore());
   let isDone = false;
   const writing = (async () => {
-    for (let at = 0; !isDone; at += 7919) await writer.call('incr', `any${at % KEYS}`);
+    for (let at = 0; !isDone; at += 7919) await writer.call('incr', `any${at % keys}`);
   })();
-  const replies = await redis.pipeline([['multi'], ...times(KEYS, (at) => ['incr', `any${at}`]), ['exec']]);
+  const replies = await redis.pipeline([['multi'], ...times(KEYS, (at) => ['incr', `any${at % keys}`]), ['exec']]);
   isDone = true;
   await writing;
   expect(replies.at(-1)).toMatch(`*${KEYS}\r\n`);
@@ -161,7 +204,7 @@ it('passes arguments that fill half of the memory of Lua', async () => {
 it('reads only what a large script still needs after a conflict', async () => {
   await redis.call('set', 'guard', 1);
   const load = vi.spyOn(Reader.prototype, 'load');
-  const commit = vi.spyOn(Store.prototype, 'commitLarge').mockImplementationOnce(async () => {
+  const commit = vi.spyOn(Store.prototype, 'commit').mockImplementationOnce(async () => {
     await cluster.client.delete('guard');
     load.mockClear();
     return ['guard'];

@@ -10,7 +10,7 @@ import { deltas } from '../../commands/strings.ts';
 import { checkKeyCount } from '../../data/draft-host.ts';
 import { WRONG_TYPE } from '../../data/draft.ts';
 import { decodeLink, decodeValue, encodeValue } from '../../data/value.ts';
-import { BATCH_BYTES_MAX, BATCH_KEYS_MAX, REQUEST_BYTES_MAX, UNDIVIDED_STEPS_MAX } from '../../limits.ts';
+import { BATCH_KEYS_MAX, REQUEST_BYTES_MAX, UNDIVIDED_DELETES_MAX } from '../../limits.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { error, fromBytes, OK, toBytes } from '../../resp/reply.ts';
 import { failAfterDeleting } from '../failures.ts';
@@ -75,7 +75,7 @@ function add(client: Client, key: string, delta: bigint): Promise<Reply | undefi
  */
 async function removeMany(host: Host, { keys, bytes }: Request): Promise<number> {
   try {
-    if (keys.length <= UNDIVIDED_STEPS_MAX && bytes <= BATCH_BYTES_MAX) return await removeAtOnce(host.store, keys);
+    if (keys.length <= UNDIVIDED_DELETES_MAX && bytes <= REQUEST_BYTES_MAX) return await removeAtOnce(host.store, keys);
   } catch (cause) {
     if (!hasCode(cause, 'too-large')) throw cause;
   }

@@ -6,20 +6,26 @@
  * 3. Commit the changes, with a version check for each key that was used.
  * 4. Any other ending, an error or a stopped script too, counts only if the leaders had all its reads at one instant.
  * 5. A commit includes no withdrawn request, and ends with the first step that fills a key for which a client of this node waits.
+ * 6. A large request commits in parts only if it does not fit one transaction, because the watches of release 0.4 cannot join parts.
  *
  * State: what was read and changed. Invariant: only an outcome `done` or an error with an unknown outcome can have written.
  */
 import { forEachInSlices } from '@kvorum/client/internal';
 import type { Committed } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import {
+  isSpaceRefusal,
+  LARGE_TRANSACTION_BYTES_MAX,
+  LARGE_TRANSACTION_STEPS_MAX,
+  supports,
+} from '@kvorum/common/internal';
 import type { Step } from '../../commands/request.ts';
 import { isRequest, neededBy } from '../../commands/request.ts';
 import type { Change, Shape } from '../../data/draft-host.ts';
 import { TOO_MANY_KEYS } from '../../data/draft-host.ts';
 import { isPageOrMessage } from '../../data/names.ts';
 import type { ServerClock } from '../../data/server-clock.ts';
-import { BATCH_KEYS_MAX, UNDIVIDED_STEPS_MAX } from '../../limits.ts';
+import { BATCH_KEYS_MAX } from '../../limits.ts';
 import type { RedisMetrics } from '../../redis-metrics.ts';
 import type { Done, Ending } from '../run-batch.ts';
 import type { Runners } from '../threads/runners.ts';
@@ -50,15 +56,18 @@ export class Attempt {
   readonly reader: Reader;
   /** What the attempt has tried to commit. */
   changes: readonly Change[] = [];
+  /** Whether the cluster has refused an undivided commit. A refusal ends the reservation, so later attempts must not repeat it. */
+  needsParts: boolean;
   readonly #host: TransactionHost;
   readonly #steps: readonly Step[];
   readonly #claims: Claims;
 
-  constructor(host: TransactionHost, steps: readonly Step[], claims: Claims, reader: Reader) {
+  constructor(host: TransactionHost, steps: readonly Step[], claims: Claims, reader: Reader, needsParts = false) {
     this.#host = host;
     this.#steps = steps;
     this.#claims = claims;
     this.reader = reader;
+    this.needsParts = needsParts;
   }
 
   get hasManyKeys(): boolean {
@@ -91,22 +100,11 @@ export class Attempt {
 
   /** Commits the changes, with the version checks of rule 3. */
   async #commit(done: Done, layout: Shape): Promise<Outcome> {
-    const { store, runners, residents, metrics } = this.#host;
+    const { store, residents, metrics } = this.#host;
     const [{ used, changes }, { values, expectedAbsent }] = [done, this.reader];
     this.changes = changes;
     for (const { key } of changes) residents.drop(key);
-    const versionOf = (key: string) => [key, values.get(key)?.version ?? 0] as const;
-    const { reservation, lock, mayYield } = this.#claims;
-    const onCommitted = (committed: Committed): void => {
-      lock.onCommitted(changes);
-      if (!this.reader.usesResidents) return;
-      const keys = this.reader.keys.filter((key) => !expectedAbsent.has(key));
-      residents.keep(store, values, keys, changes, committed);
-    };
-    const needsParts = runners.limits.isLarge || used.length + changes.length > UNDIVIDED_STEPS_MAX;
-    const changed = await (needsParts && supports(layout, 'largeTransactions')
-      ? store.commitLarge(used, values, changes)
-      : store.commit(used.map(versionOf), changes, reservation, layout, onCommitted, mayYield));
+    const changed = (await this.#commitUndivided(done, layout)) ?? (await store.commitLarge(used, values, changes));
     metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
     if (changed.length === 0) return done;
     this.#claims.release();
@@ -115,6 +113,29 @@ export class Attempt {
     // Nobody writes a page without its head, and no two transactions share the key of a message.
     const written = changes.map(({ key }) => key).filter((key) => !isPageOrMessage(key));
     return { type: 'conflict', changed, used, written };
+  }
+
+  /** Returns the keys that have changed, or undefined if the commit needs parts (rule 6). */
+  async #commitUndivided(done: Done, layout: Shape): Promise<string[] | undefined> {
+    const { store, runners, residents } = this.#host;
+    const [{ used, changes }, { values, expectedAbsent }] = [done, this.reader];
+    const mayDivide = runners.limits.isLarge && supports(layout, 'largeTransactions');
+    if (mayDivide && (this.needsParts || exceedsOneEntry(done))) return undefined;
+    const versions = used.map((key) => [key, values.get(key)?.version ?? 0] as const);
+    const { reservation, lock, mayYield } = this.#claims;
+    const onCommitted = (committed: Committed): void => {
+      lock.onCommitted(changes);
+      if (!this.reader.usesResidents) return;
+      const keys = this.reader.keys.filter((key) => !expectedAbsent.has(key));
+      residents.keep(store, values, keys, changes, committed);
+    };
+    try {
+      return await store.commit(versions, changes, reservation, layout, onCommitted, mayYield);
+    } catch (cause) {
+      if (!mayDivide || !isTooLarge(cause)) throw cause;
+      this.needsParts = true;
+      return undefined;
+    }
   }
 
   /** Confirms the reads of an ending that commits nothing (rule 4). */
@@ -158,6 +179,23 @@ function asFailure(cause: unknown): Ending {
   if (!(cause instanceof KvorumError) || cause.outcome !== 'not-applied') throw cause;
   if (!['too-large', 'forbidden', 'bad-request'].includes(cause.code)) throw cause;
   return { type: 'failed', code: cause.code, message: cause.detail };
+}
+
+/** Whether the error refuses a request for its own size, and not for a lack of space. */
+export function isTooLarge(cause: unknown): cause is KvorumError {
+  return (
+    cause instanceof KvorumError &&
+    cause.code === 'too-large' &&
+    cause.outcome === 'not-applied' &&
+    !isSpaceRefusal(cause)
+  );
+}
+
+/** Whether an undivided commit is certain to be refused. To encode it nevertheless would block the event loop. */
+function exceedsOneEntry({ used, changes }: Done): boolean {
+  if (Math.max(used.length, changes.length) > LARGE_TRANSACTION_STEPS_MAX) return true;
+  const bytes = changes.reduce((sum, each) => sum + each.key.length + ('value' in each ? each.value.length : 0), 0);
+  return bytes > LARGE_TRANSACTION_BYTES_MAX;
 }
 
 function isWithdrawn(step: Step): boolean {

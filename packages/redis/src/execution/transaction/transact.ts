@@ -14,7 +14,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { forEachInSlices } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
-import { isSpaceRefusal } from '@kvorum/common/internal';
 import type { Step } from '../../commands/request.ts';
 import { hasCommand, hasScript, isRequest } from '../../commands/request.ts';
 import { checkKeyCount, TOO_MANY_KEYS } from '../../data/draft-host.ts';
@@ -25,7 +24,7 @@ import { error } from '../../resp/reply.ts';
 import { ignoreOutage } from '../../services/own-cluster.ts';
 import type { Done } from '../run-batch.ts';
 import type { Outcome, TransactionHost } from './attempt.ts';
-import { Attempt, Oversized } from './attempt.ts';
+import { Attempt, isTooLarge, Oversized } from './attempt.ts';
 import { Claims } from './claims.ts';
 import { pageOut } from './page-out.ts';
 import type { Hold } from './read-budget.ts';
@@ -115,7 +114,8 @@ class Transaction {
     const [isContended, used] = [this.#claims.areDue, conflict?.used ?? []];
     if (isContended) await this.#acquireClaims(used);
     const reader = (isContended ? undefined : conflict?.reader) ?? this.#newReader(isContended);
-    const attempt = (this.#latest = new Attempt(this.#host, this.#steps, this.#claims, reader));
+    const attempt = new Attempt(this.#host, this.#steps, this.#claims, reader, this.#latest?.needsParts);
+    this.#latest = attempt;
     // A large script may need few of its keys after a conflict.
     const expected = this.#limits.isLarge ? [] : used;
     return attempt.run(expected, this.#deadlineMs).catch((cause: unknown) => this.#makeSmaller(attempt, cause));
@@ -166,8 +166,7 @@ class Transaction {
   /** Moves the collections of a request that is too large into pages (rule 5). Rethrows any other failure. */
   async #makeSmaller(attempt: Attempt, cause: unknown): Promise<Outcome> {
     let steps = this.#steps;
-    const isTooLarge = cause instanceof KvorumError && cause.code === 'too-large' && cause.outcome === 'not-applied';
-    if (!isTooLarge || isSpaceRefusal(cause) || steps.filter(isRequest).length > 1) throw cause;
+    if (!isTooLarge(cause) || steps.filter(isRequest).length > 1) throw cause;
     this.#claims.release();
     const keepWatching = (key: string, before: number, after: number): void => {
       steps = steps.map((step) =>
