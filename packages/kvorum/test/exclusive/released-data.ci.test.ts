@@ -226,9 +226,17 @@ it.concurrent('finishes the transactions that the fixture has left open', async 
   expect(await served(at('.'), { prepare })).toEqual(expected);
 });
 
-it.concurrent('finishes the parts that the fixture has left open', async ({ at }) => {
+it.concurrent('finishes the open parts of the fixture, and joins its finished ones', async ({ at }) => {
   const expected = unpack('format-8-parts', at('.'));
-  expect(valuesOf(await served(at('.'), { prepare: (client) => client.count() }))).toEqual(valuesOf(expected));
+  const prepare = async (client: Client): Promise<void> => {
+    await client.count();
+    const hasMore = new Map<string, boolean>();
+    for await (const event of client.watch({ prefix: 'finished', from: readFileSync(at('watch-cursor'), 'utf8') }))
+      if (event.type === 'put' && hasMore.set(event.keyText, event.hasMore).size === 3) break;
+    // The first two keys are two parts in one partition.
+    expect([...hasMore.keys()].sort().map((key) => hasMore.get(key))).toEqual([true, false, false]);
+  };
+  expect(valuesOf(await served(at('.'), { prepare }))).toEqual(valuesOf(expected));
 });
 
 describe.concurrent('the data of release bef07cfe', () => {
