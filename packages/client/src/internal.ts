@@ -24,3 +24,4 @@ export type { KeyStep } from './core/procedures/large-transaction.ts';
 export { forEachInSlices } from './api/calls/time-slices.ts';
 export { KeyQueue } from './api/key-queue.ts';
 export { nextAction } from './core/procedures/contention.ts';
+export { bufferedBytesOf } from './api/watch/open-watch.ts';

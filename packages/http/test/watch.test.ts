@@ -1,10 +1,13 @@
 import { Readable } from 'node:stream';
+import { transactionPartsOf } from '@kvorum/client/internal';
+import { unlistedAccount } from '@kvorum/common/internal';
 import type { TestCluster } from '@kvorum/testing/cluster';
 import { startTestCluster } from '@kvorum/testing/cluster';
 import fc from 'fast-check';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import type { ReceivedEvent } from '@kvorum/test-support/event-reader';
 import { EventReader } from '@kvorum/test-support/event-reader';
+import { HeldChanges } from '../../client/src/core/watch/held-changes.ts';
 import { formatEvent } from '../src/event-streams.ts';
 import { idOf } from '../src/routes/watch.ts';
 import type { TestApi, TestApiOptions } from './support/test-api.ts';
@@ -51,6 +54,31 @@ it('streams the state and then the changes', async () => {
   ]);
   await cluster.client.delete('state/a');
   expect(await reader.next()).toMatchObject({ type: 'delete', data: { type: 'delete', key: 'state/a' } });
+});
+
+it("counts a large transaction in the stream's account until it is delivered", async () => {
+  const account = unlistedAccount(['']);
+  const metered = () => [...account.meters].reduce((sum, meter) => sum + meter(), 0);
+  const reader = await watch(await serve({ account }), 'prefix={large}');
+  const value = new Uint8Array(200_000);
+  // The number of values that are counted after each arrival.
+  const counts = new Set<number>();
+  const pass = Reflect.get(HeldChanges.prototype, 'pass');
+  const spy = vi.spyOn(HeldChanges.prototype, 'pass').mockImplementation(function (...args) {
+    const count = () => counts.add(Math.floor(metered() / value.length));
+    count();
+    queueMicrotask(count);
+    return pass.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const keys = [1, 2, 3].map((at) => Buffer.from(`{large}${at}`));
+  await transactionPartsOf(cluster.client).commitLarge(
+    keys.map((key) => ({ key, operation: { type: 'put', key, value, expiry: { type: 'none' } } })),
+  );
+  await reader.until(({ data }) => data?.hasMore === false);
+  expect([[...counts], metered()]).toEqual([[0, 1, 2, 3], 0]);
+  reader.close();
+  await expect.poll(() => account.meters.size, POLL).toBe(0);
 });
 
 it('keeps keys and values inside their event', async () => {

@@ -39,6 +39,8 @@ export interface ClientAccount {
   watches: number;
   /** Requests and replies in memory, apart from those in the socket's own buffer. */
   heldBytes: number;
+  /** Functions that each return further bytes in memory, such as those in the watch of an event stream. */
+  meters?: Set<() => number> | undefined;
   /** Reports bytes that were buffered, however briefly. One turn of the event loop can move more bytes than the node's memory budget allows. */
   onTraffic(bytes: number): void;
   /** Reports that the node has run out of the resource, and has refused it to this client or reassigned it to another. */

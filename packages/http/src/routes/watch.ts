@@ -7,6 +7,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Watch, WatchEvent, WatchOptions } from '@kvorum/client';
 import { DEFAULT_TIMEOUT_MS, KvorumError } from '@kvorum/client';
+import { bufferedBytesOf } from '@kvorum/client/internal';
 import type { Settings } from '@kvorum/common';
 import { badRequest, errorReply } from '../errors.ts';
 import type { PendingEvent } from '../event-streams.ts';
@@ -57,13 +58,17 @@ export function watchRoute(settings: Settings): Route {
       },
     },
     async handle(call) {
-      const { client, request, signal, options } = call;
+      const { account, client, request, signal, options } = call;
       const lastEventId = request.headersDistinct['last-event-id']?.join();
       const id = lastEventId || call.query.from || undefined;
       const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
       let watch: Watch | undefined;
       const open = (position: Pick<WatchOptions, 'start' | 'from'>): Watch =>
         (watch = client.watch({ ...selectionOf(call.query), ...position, signal }));
+      // Pipelined requests share an account.
+      const meters = (account.meters ??= new Set());
+      const meter = (): number => bufferedBytesOf(watch);
+      meters.add(meter);
       try {
         await streams.serve(call, async () => {
           let reset: OwnReset | undefined = id === RESET_ID ? 'cursor-too-long' : undefined;
@@ -83,6 +88,7 @@ export function watchRoute(settings: Settings): Route {
           return { events: eventsOf(opened, reset, signal), idleId: () => idOf(opened.cursor) };
         });
       } finally {
+        meters.delete(meter);
         await watch?.close();
       }
       return undefined;

@@ -8,6 +8,7 @@ import type { AddressInfo } from 'node:net';
 import type { Client } from '@kvorum/client';
 import type { Limits, Timings } from '@kvorum/common';
 import { settingsWith } from '@kvorum/common';
+import type { ClientAccount } from '@kvorum/common/internal';
 import type { TestCluster } from '@kvorum/testing/cluster';
 import type { Route } from '../../src/index.ts';
 import { HttpApi } from '../../src/index.ts';
@@ -42,6 +43,7 @@ export interface TestApi {
 export interface TestApiOptions {
   /** Values of the Authorization header that each get a client. Any other caller is anonymous. */
   readonly credentials?: readonly string[];
+  readonly account?: ClientAccount;
   readonly routes?: readonly Route[];
   readonly limits?: Partial<Limits>;
   readonly timings?: Partial<Timings>;
@@ -60,6 +62,7 @@ export async function serveApi(cluster: TestCluster, options: TestApiOptions = {
     routes,
     authenticate: ({ headers: { authorization = '' } }) => ({
       id: clients.has(authorization) ? authorization : 'anonymous',
+      account: options.account,
       connect: () => clients.get(authorization) ?? client,
     }),
     onError: (error) => errors.push(error),

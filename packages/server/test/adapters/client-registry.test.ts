@@ -165,3 +165,9 @@ it('disconnects the largest buffer of the token that buffers the most', () => {
   expect(lines).toEqual(['disconnected token shop at 10.0.0.1, which held 40 bytes: memory is short']);
   expect([1, 2, 3].map(() => registry.disconnectLargest('memory is short'))).toEqual([50, 30, 0]);
 });
+
+it('counts the metered bytes of a connection', () => {
+  const { registry, open } = rig(10);
+  Object.assign(open('shop') as ClientConnection, { heldBytes: 1, meters: new Set([() => 20, () => 300]) });
+  expect(registry.disconnectLargest('memory is short')).toBe(321);
+});

@@ -81,6 +81,10 @@ export class OpenWatch extends WatchIterator implements Watch {
     return cursor && formatCursor(cursor, this.#keys);
   }
 
+  get bufferedBytes(): number {
+    return this.#watcher.bufferedBytes;
+  }
+
   next(): Promise<Next> {
     return this.#read((item) => withOwnFields(eventOf(item, this.#format)));
   }
@@ -168,4 +172,9 @@ export class OpenWatch extends WatchIterator implements Watch {
     while (this.#waiters.length > 0 && !this.#watcher.hasItems) this.#serveWaiter();
     this.#schedule();
   }
+}
+
+/** Returns the approximate memory of the events that a watch has received and not yet delivered. */
+export function bufferedBytesOf(watch: Watch | undefined): number {
+  return watch instanceof OpenWatch ? watch.bufferedBytes : 0;
 }

@@ -30,9 +30,14 @@ export interface HeldBudget {
 export class HeldChanges {
   readonly #budget: HeldBudget;
   readonly #groups = new Map<GroupId, Held>();
+  #bytes = 0;
 
   constructor(budget: HeldBudget) {
     this.#budget = budget;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
   }
 
   get isEmpty(): boolean {
@@ -48,7 +53,7 @@ export class HeldChanges {
     const largeCommits = [...(held ? [held.commit] : []), ...(arrived.largeCommits ?? [])];
     for (const change of arrived.changes) {
       changes.push(change);
-      this.#budget.bytesLeft -= bytesOf(change);
+      this.#charge(bytesOf(change));
     }
     const commit = this.#budget.bytesLeft < 0 ? undefined : largeCommits.find(({ last }) => last > arrived.to);
     const to = commit === undefined ? arrived.to : Math.max(from, commit.first - 1);
@@ -66,6 +71,11 @@ export class HeldChanges {
   }
 
   #release(changes: readonly Change[]): void {
-    for (const change of changes) this.#budget.bytesLeft += bytesOf(change);
+    for (const change of changes) this.#charge(-bytesOf(change));
+  }
+
+  #charge(bytes: number): void {
+    this.#bytes += bytes;
+    this.#budget.bytesLeft -= bytes;
   }
 }

@@ -114,6 +114,11 @@ export class Watcher {
     return !this.#isWithholding && !this.#buffer.isEmpty;
   }
 
+  /** The approximate memory of the changes that are held back or not yet taken. @internal */
+  get bufferedBytes(): number {
+    return this.#held.bytes + this.#buffer.bytes;
+  }
+
   /** Called once, when the layout is known. */
   begin(layout: Layout): void {
     const { keys, start } = this.#spec;

@@ -34,6 +34,7 @@ export class ClientConnection implements ClientAccount {
   requests = 0;
   watches = 0;
   heldBytes = 0;
+  meters: ClientAccount['meters'];
   /** The time of the last sample that found a new request. */
   usedMs: number;
   /** The traffic that groups have counted already. */
@@ -63,7 +64,9 @@ export class ClientConnection implements ClientAccount {
   }
 
   get bufferedBytes(): number {
-    return this.heldBytes + this.sockets.stream.writableLength;
+    let bytes = this.heldBytes + this.sockets.stream.writableLength;
+    for (const meter of this.meters ?? []) bytes += meter();
+    return bytes;
   }
 
   onRefused(resource: SharedResource): void {
