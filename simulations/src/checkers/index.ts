@@ -32,5 +32,5 @@ export type { GroupIntents, IntentFate } from './intent-fates.ts';
 export type { LogMoment } from './log-moment.ts';
 export { serializabilityComplaints } from './serializability.ts';
 export type { Transaction, TransactionRead, TransactionWrite } from './transaction-history.ts';
-export { watchComplaints } from './watch-events.ts';
+export { hasMoreComplaints, watchComplaints } from './watch-events.ts';
 export type { DecidedChange, KeyChange, WatchedState, WatchHistory } from './watch-events.ts';

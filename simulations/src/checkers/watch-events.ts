@@ -14,6 +14,8 @@ export interface KeyChange {
   /** Only a put has one. */
   readonly value: string | undefined;
   readonly revision: number;
+  /** Only a received change has it. */
+  readonly hasMore?: boolean;
 }
 
 export interface DecidedChange extends KeyChange {
@@ -38,6 +40,11 @@ export interface WatchHistory {
   readonly steps: readonly (KeyChange | WatchedState)[];
 }
 
+interface Span {
+  readonly first: number;
+  readonly last: number;
+}
+
 /** `changes` are the group's decided changes of the watched keys. The history must have been recorded until the group was quiet. */
 export function watchComplaints({ name, readyMs, steps }: WatchHistory, changes: readonly DecidedChange[]): string[] {
   const missable = changes.filter(({ at }) => at.proposedMs <= readyMs).length;
@@ -57,6 +64,40 @@ export function watchComplaints({ name, readyMs, steps }: WatchHistory, changes:
   }
   const missed = changes[positions.at(-1) ?? 0];
   return missed === undefined ? [] : [`stalled watch ${name}: never received ${describeChange(missed)}`];
+}
+
+/**
+ * `hasMore` must join the received changes of a transaction. It may join other writes only between the parts of a large one.
+ * `changes` are all of the group, and `partBases` identifies the transaction of each revision that is a part.
+ */
+export function hasMoreComplaints(
+  { name, steps }: WatchHistory,
+  changes: readonly KeyChange[],
+  partBases: ReadonlyMap<number, number>,
+): string[] {
+  const received = steps.filter((step) => step.type !== 'state');
+  const [required, allowed] = [spansOf(received, partBases), spansOf(changes, partBases)];
+  for (const [at, step] of steps.entries()) {
+    const next = steps[at + 1];
+    // A watch that is reopened within a transaction may be reset.
+    if (step.type === 'state' || next?.type === 'state') continue;
+    const [from, to] = [step.revision, next?.revision ?? Infinity];
+    const isJoinedBy = (spans: Span[]): boolean =>
+      from === to || spans.some(({ first, last }) => first <= from && to <= last);
+    if (step.hasMore ? !isJoinedBy(allowed) : isJoinedBy(required))
+      return [`watch ${name}: hasMore is ${step.hasMore} between ${describeChange(step)} and ${describeChange(next)}`];
+  }
+  return [];
+}
+
+/** The first and last revision of each large transaction among the changes. */
+function spansOf(changes: readonly KeyChange[], partBases: ReadonlyMap<number, number>): Span[] {
+  const spans = new Map<number, Span>();
+  for (const { revision } of changes) {
+    const base = partBases.get(revision);
+    if (base !== undefined) spans.set(base, { first: spans.get(base)?.first ?? revision, last: revision });
+  }
+  return [...spans.values()];
 }
 
 /** The lengths of the prefixes of `changes` that result in the state, ascending. */

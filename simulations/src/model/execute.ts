@@ -63,7 +63,10 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
       return;
     case 'prepare': {
       const { shared, exclusive } = locksOf(model, command);
-      if (command.kind === 'part') model.intents.parts.add(model.revision);
+      if (command.kind === 'part') {
+        model.intents.parts.add(model.revision);
+        model.intents.partBases.set(model.revision, command.base);
+      }
       if (succeeds(model, command)) return model.prepare({ shared, exclusive }, () => operateAll(model, command));
       return model.prepare({ shared: [...shared, ...exclusive], exclusive: [] }, () => undefined);
     }

@@ -29,6 +29,8 @@ export class Intents implements GroupIntents {
   partsWatermark: Version = 0;
   /** The open intents of large transactions. */
   readonly parts = new Set<Version>();
+  /** The base of every part so far, by its revision. The parts of one transaction share a base. */
+  readonly partBases = new Map<Version, Version>();
   deferredExpiries = 0;
   /** The oldest first. */
   readonly #open = new Map<Version, Intent>();

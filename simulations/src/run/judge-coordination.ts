@@ -12,6 +12,7 @@ import {
   resetComplaints,
   serializabilityComplaints,
   tenureComplaints,
+  hasMoreComplaints,
   watchComplaints,
 } from '../checkers/index.ts';
 import type { GroupModel } from '../model/group-model.ts';
@@ -102,12 +103,11 @@ export function hasOpenTransactions(world: World): boolean {
 
 function complaintsOf(watcher: WatchLoad, models: Models): string[] {
   if (!watcher.isSynced) return [`stalled watch ${watcher.name}: never synced`];
-  return [...models].flatMap(([group, { changes }]) =>
-    watchComplaints(
-      watcher.historyOf(group),
-      changes.filter(({ key }) => selects(watcher.selection, key)),
-    ),
-  );
+  return [...models].flatMap(([group, { changes, intents }]) => {
+    const history = watcher.historyOf(group);
+    const watched = changes.filter(({ key }) => selects(watcher.selection, key));
+    return [...watchComplaints(history, watched), ...hasMoreComplaints(history, changes, intents.partBases)];
+  });
 }
 
 function purgesOf({ history }: CoordinationLoad, group: number, { retention }: GroupModel): Purge[] {

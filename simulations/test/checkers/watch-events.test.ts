@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { DecidedChange, WatchedState, WatchHistory } from '../../src/checkers/index.ts';
-import { watchComplaints } from '../../src/checkers/index.ts';
+import { hasMoreComplaints, watchComplaints } from '../../src/checkers/index.ts';
 
 /** Revision n is proposed at 10n ms. */
 function change(revision: number, type: DecidedChange['type'], key: string, value?: string): DecidedChange {
@@ -78,4 +78,13 @@ describe('the watch checker', () => {
   it('rejects a watch that fell silent', () => {
     expect(check([a1, a2, b2])).toEqual(['stalled watch w: never received expired a at revision 3']);
   });
+});
+
+it('requires hasMore within a transaction, and nowhere else', () => {
+  const partBases = new Map([2, 4].map((revision) => [revision, 1]));
+  const countWithWrong = (wrong?: DecidedChange): number => {
+    const steps = changes.map((each) => ({ ...each, hasMore: [a2, b2, a3].includes(each) !== (each === wrong) }));
+    return hasMoreComplaints({ name: 'w', readyMs: 0, steps }, changes, partBases).length;
+  };
+  expect([undefined, ...changes].map(countWithWrong)).toEqual([0, 1, 1, 1, 1, 1, 1]);
 });

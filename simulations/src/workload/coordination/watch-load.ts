@@ -130,13 +130,13 @@ export class WatchLoad implements Program {
     this.resets.push({ name: `${this.name} in group ${group}`, group, revision, atMs: app.host.world.nowMs });
   }
 
-  #recordChange(app: Application, { group, change }: ChangeItem): void {
+  #recordChange(app: Application, { group, change, hasMore }: ChangeItem): void {
     const { type, revision } = change;
     if (type === 'granted' || type === 'released')
       return app.host.complain(`watch ${this.name}: received a lock's change`);
     app.host.count(`watch events: ${type}`);
     const key = decodeUtf8(change.key);
-    const step = { type, key, revision, value: type === 'put' ? decodeUtf8(change.value) : undefined };
+    const step = { type, key, revision, hasMore, value: type === 'put' ? decodeUtf8(change.value) : undefined };
     if (this.#loading === undefined) this.#steps.push({ group, step });
     else if (type === 'put') this.#loading.set(key, { group, put: step });
     else this.#loading.delete(key);

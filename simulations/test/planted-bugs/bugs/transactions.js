@@ -41,6 +41,13 @@ export const transactionBugs = [
     inParts,
   ),
   mutant(
+    'parts-not-held',
+    'A watch delivers each part as it arrives.',
+    'HeldChanges.pass',
+    'last > arrived.to',
+    'false',
+  ),
+  mutant(
     'parts-lack-a-record',
     'Home writes no commit record for the first part.',
     'decideParts',
