@@ -236,7 +236,7 @@ export class Connection implements Holder, Outlet {
     const unfinishedBytes = this.#parser.bufferedBytes + this.#session.multi.heldBytes;
     if ((this.#large.hasSlot ? inputBytes : unfinishedBytes) > REQUEST_BYTES_MAX) {
       this.#slot.end();
-      this.#session.shared.large.announce();
+      this.#session.shared.services.cluster.announceLargeRequest();
       // The next request waits until this one has run, and then for a slot of its own.
       return !this.#large.request(this.account?.holder ?? ['']) || this.#stepBytes > 0;
     }

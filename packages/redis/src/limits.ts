@@ -28,6 +28,8 @@ export const BATCH_KEYS_MAX = 1000;
 export const BATCH_BYTES_MAX = MIB;
 /** The most keys of a DEL that does not commit in parts. A longer log entry would delay a replica's heartbeats. */
 export const UNDIVIDED_DELETES_MAX = 8000;
+/** The checks and changes above which a commit can pause its replicas, and is announced as a large request is. */
+export const UNANNOUNCED_STEPS_MAX = 4000;
 /** A transaction is retried for so long. */
 export const RETRY_MS_MAX = 10_000;
 /** How long a large request is retried. */

@@ -81,7 +81,7 @@ export class Shared {
   readonly #clock = createServerClock();
   readonly #ticks = setInterval(() => {
     for (const holder of this.connections.keys()) holder.checkLogin();
-    this.large.tick();
+    if (this.large.isRunning) this.services.cluster.announceLargeRequest();
     this.services.tick();
     this.services.orphans.tick(performance.now(), this.connections.keys());
   }, TICK_MS).unref();
@@ -100,11 +100,7 @@ export class Shared {
     this.onError = onError;
     this.#pool = new ClientPool(settings.limits.httpClientsMax, settings.timings.httpIdleMs);
     this.#runners = new Runners(() => startThread(threadProgram), ordinaryLimits(redisResultBytesMax));
-    this.large = new LargeRequests(
-      () => startThread(threadProgram),
-      largeLimits(redisResultBytesMax),
-      () => node.announceLargeRequest?.(),
-    );
+    this.large = new LargeRequests(() => startThread(threadProgram), largeLimits(redisResultBytesMax));
   }
 
   get crowdedBytes(): number {

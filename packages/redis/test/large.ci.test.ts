@@ -215,7 +215,7 @@ it('reads only what a large script still needs after a conflict', async () => {
   expect(load.mock.calls.flat(2)).not.toContain('guarded');
 });
 
-it('announces a large request while it arrives and while it runs, and no other', async () => {
+it('announces a large request while it arrives and while it runs, and a long commit', async () => {
   await using node = await serveRedis(cluster);
   const sender = await node.open();
   const announces = async (...commands) => {
@@ -224,6 +224,7 @@ it('announces a large request while it arrives and while it runs, and no other',
     return node.announcements.count > 0;
   };
   expect(await announces(['eval', SET_ALL, '0', 'few', '100'])).toBe(false);
+  expect(await announces(['eval', SET_ALL, '0', 'one-entry', '4100'])).toBe(true);
   expect(await announces(['multi'], ...times(8, () => ['set', 'k', 'v'.repeat(500_000)]), ['discard'])).toBe(true);
   expect(await announces(['eval', `for i = 1, ${KEYS} do redis.call('get', 'none' .. i) end`, '0'])).toBe(true);
 });

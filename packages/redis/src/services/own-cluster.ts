@@ -47,6 +47,10 @@ export class OwnCluster {
     return supports(this.shape, 'hiddenKeys');
   }
 
+  announceLargeRequest(): void {
+    this.#node.announceLargeRequest?.();
+  }
+
   get isRejoining(): boolean {
     return this.#node.isRejoining?.() === true;
   }

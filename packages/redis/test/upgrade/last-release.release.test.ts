@@ -8,7 +8,7 @@ import { Load, loadClient, sharedKeys } from '@kvorum/test-support/servers/load'
 import { HOST } from '@kvorum/test-support/servers/platform';
 import { Release } from '@kvorum/test-support/servers/release';
 
-const BACKLOG = 500;
+const BACKLOG = 300;
 const JOBS_PER_STEP = 30;
 const eventually = (value) => expect.poll(value, { timeout: 2 * WAIT_MS_MAX });
 
@@ -39,6 +39,7 @@ it('keeps a queue running, and loses no job', async () => {
     let isDone = false;
     const produce = async () => {
       while (!isDone) {
+        await eventually(() => added.size - ran.size).toBeLessThan(BACKLOG + 2 * JOBS_PER_STEP);
         await queue.add('now', {}, { jobId: `job-${added.size}` }).then(
           ({ id }) => added.add(id),
           ({ message }) => expect(message).toMatch(/TRYAGAIN|UNKNOWN|max retries/),

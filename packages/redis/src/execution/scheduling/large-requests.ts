@@ -15,21 +15,18 @@ import type { TransactionHost } from '../transaction/attempt.ts';
 
 export class LargeRequests {
   readonly limits: RunLimits;
-  /** Tells the cluster that this gateway works on a large request. */
-  readonly announce: () => void;
   readonly #startThread: () => Worker;
   readonly #gate = new Gate(1, 'large transactions');
   #runners: Runners | undefined;
   #isClosed = false;
 
-  constructor(startThread: () => Worker, limits: RunLimits, announce: () => void) {
+  constructor(startThread: () => Worker, limits: RunLimits) {
     this.#startThread = startThread;
     this.limits = limits;
-    this.announce = announce;
   }
 
-  tick(): void {
-    if (this.#runners !== undefined) this.announce();
+  get isRunning(): boolean {
+    return this.#runners !== undefined;
   }
 
   run<Result>(host: TransactionHost, work: (host: TransactionHost) => Promise<Result>): Promise<Result> {
@@ -38,7 +35,7 @@ export class LargeRequests {
       if (this.#isClosed) throw new KvorumError('busy', 'the node is shutting down');
       const store = new Store(client, account, new ReadBudget(this.limits.resultBytesMax), services);
       const runners = (this.#runners = new Runners(this.#startThread, this.limits));
-      this.announce();
+      services.cluster.announceLargeRequest();
       return work({ ...host, store, runners }).finally(async () => {
         await runners.close();
         this.#runners = undefined;
