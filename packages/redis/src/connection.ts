@@ -71,6 +71,7 @@ export class Connection implements Holder, Outlet {
       inputBytes: () => this.#inputBytes + session.multi.heldBytes,
       isExecuting,
       onStart: () => this.#advance(),
+      onProgress: () => session.shared.services.cluster.announceLargeRequest(),
       onStalled: () => this.evict('stalled'),
     });
     this.#closed = new Promise((resolve) => socket.once('close', resolve));
@@ -236,7 +237,6 @@ export class Connection implements Holder, Outlet {
     const unfinishedBytes = this.#parser.bufferedBytes + this.#session.multi.heldBytes;
     if ((this.#large.hasSlot ? inputBytes : unfinishedBytes) > REQUEST_BYTES_MAX) {
       this.#slot.end();
-      this.#session.shared.services.cluster.announceLargeRequest();
       // The next request waits until this one has run, and then for a slot of its own.
       return !this.#large.request(this.account?.holder ?? ['']) || this.#stepBytes > 0;
     }

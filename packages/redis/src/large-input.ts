@@ -14,6 +14,8 @@ interface Sender {
   inputBytes(): number;
   isExecuting(): boolean;
   onStart(): void;
+  /** Called whenever the request has grown by `PROGRESS_BYTES_MIN`. */
+  onProgress(): void;
   onStalled(): void;
 }
 
@@ -23,6 +25,7 @@ export class LargeInput {
   #slot: Slot | undefined;
   #timer: NodeJS.Timeout | undefined;
   #checkedBytes = 0;
+  #reportedBytes = 0;
   /** Whether the gateway has paused the sender since the last check, to execute its commands. */
   #hasExecuted = false;
 
@@ -43,6 +46,10 @@ export class LargeInput {
       queueMicrotask(() => this.#sender.onStart());
     });
     this.#hasExecuted ||= this.hasSlot && this.#sender.isExecuting();
+    if (this.#sender.inputBytes() - this.#reportedBytes >= PROGRESS_BYTES_MIN) {
+      this.#reportedBytes = this.#sender.inputBytes();
+      this.#sender.onProgress();
+    }
     return this.hasSlot;
   }
 
@@ -51,6 +58,7 @@ export class LargeInput {
     clearInterval(this.#timer);
     this.#gate.leave(this.#slot);
     this.#slot = undefined;
+    this.#reportedBytes = 0;
   }
 
   #check(): void {

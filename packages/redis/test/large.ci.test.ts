@@ -225,6 +225,8 @@ it('announces a large request while it arrives and while it runs, and a long com
   };
   expect(await announces(['eval', SET_ALL, '0', 'few', '100'])).toBe(false);
   expect(await announces(['eval', SET_ALL, '0', 'one-entry', '4100'])).toBe(true);
-  expect(await announces(['multi'], ...times(8, () => ['set', 'k', 'v'.repeat(500_000)]), ['discard'])).toBe(true);
+  expect(await announces(['del', ...times(4100, (at) => `one-entry${at + 1}`)])).toBe(true);
+  expect(await announces(['multi'], ...times(8, () => ['set', 'k', 'v'.repeat(500_000)]))).toBe(true);
+  expect(await announces(['get', 'k'], ['discard'])).toBe(false);
   expect(await announces(['eval', `for i = 1, ${KEYS} do redis.call('get', 'none' .. i) end`, '0'])).toBe(true);
 });

@@ -3,12 +3,14 @@
  *
  * State: the node's client, which connects on first use.
  */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
 import type { QuotaStatus } from '@kvorum/common/internal';
 import { filledShareOf, QUOTA_WARNING_SHARE, supports } from '@kvorum/common/internal';
 import type { Shape } from '../data/draft-host.ts';
+import { UNANNOUNCED_STEPS_MAX } from '../limits.ts';
 
 /** @internal */
 export interface GatewayNode {
@@ -49,6 +51,13 @@ export class OwnCluster {
 
   announceLargeRequest(): void {
     this.#node.announceLargeRequest?.();
+  }
+
+  /** Announces a commit of many steps, and lets the announcement leave before the commit's encoding pauses this node. */
+  async announceCommit(steps: number): Promise<void> {
+    if (steps <= UNANNOUNCED_STEPS_MAX) return;
+    this.announceLargeRequest();
+    await nextTurn();
   }
 
   get isRejoining(): boolean {

@@ -99,6 +99,7 @@ function removeInParts(host: Host, keys: readonly string[]): Promise<number> {
 async function removeAtOnce(store: Host['store'], keys: readonly string[]): Promise<number> {
   const changes = keys.map((key) => ({ type: 'delete', key }) as const);
   let removed = 0;
+  await store.services.cluster.announceCommit(changes.length);
   await store.commit([], changes, store.parts.newReservation(), await store.services.cluster.ready(), ({ results }) => {
     removed = results.filter((step) => step.type === 'deleted' && step.existed).length;
   });

@@ -10,7 +10,6 @@
  *
  * State: what was read and changed. Invariant: only an outcome `done` or an error with an unknown outcome can have written.
  */
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { forEachInSlices } from '@kvorum/client/internal';
 import type { Committed } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
@@ -26,7 +25,7 @@ import type { Change, Shape } from '../../data/draft-host.ts';
 import { TOO_MANY_KEYS } from '../../data/draft-host.ts';
 import { isPageOrMessage } from '../../data/names.ts';
 import type { ServerClock } from '../../data/server-clock.ts';
-import { BATCH_KEYS_MAX, UNANNOUNCED_STEPS_MAX } from '../../limits.ts';
+import { BATCH_KEYS_MAX } from '../../limits.ts';
 import type { RedisMetrics } from '../../redis-metrics.ts';
 import type { Done, Ending } from '../run-batch.ts';
 import type { Runners } from '../threads/runners.ts';
@@ -94,11 +93,7 @@ export class Attempt {
       return asFailure(cause);
     });
     if (ending.type !== 'done' || ending.changes.length === 0) return this.#validate(ending);
-    if (ending.used.length + ending.changes.length > UNANNOUNCED_STEPS_MAX) {
-      store.services.cluster.announceLargeRequest();
-      // The announcement must leave before the encoding of the commit pauses this node.
-      await nextTurn();
-    }
+    await store.services.cluster.announceCommit(ending.used.length + ending.changes.length);
     return (
       this.#revise(ending) ?? this.#commit(ending, layout).catch((cause: unknown) => this.#validate(asFailure(cause)))
     );
