@@ -261,7 +261,7 @@ export class Reader {
   #buffer: ArrayBufferLike | undefined;
   #offset: number;
 
-  /** Reading starts at offset `from`. `keptBytes` allocates its copies in `arena`. */
+  /** Creates a reader that starts at offset `from`. `keptBytes` allocates its copies in `arena`. */
   constructor(bytes: Uint8Array, from = 0, arena?: Arena) {
     this.#bytes = bytes;
     this.#arena = arena;

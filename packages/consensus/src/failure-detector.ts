@@ -21,7 +21,7 @@ export interface FailureDetectorOptions {
   readonly delayMsMax: number;
   /** Rounds without a false suspicion after which the delay shrinks by one step. */
   readonly calmRounds: number;
-  /** A peer is suspected once it has not answered for this long, and for at least one round. */
+  /** The time without an answer after which a peer is suspected. The silence must also last at least one round. */
   readonly timeoutMs: number;
 }
 
@@ -149,7 +149,10 @@ export class FailureDetector {
     return true;
   }
 
-  /** One long silence may be a pause of the peer. Several in a row, without an answer between them, are the pace of its link. */
+  /**
+   * Counts a peer's long silences, and lengthens the rounds after three. One long silence may be a pause of the peer. Several in a row,
+   * without an answer between them, are the pace of its link.
+   */
   #noteSilence(from: NodeId, silenceMs: number): void {
     const { delayMs, delayMsMax, calmRounds } = this.#options;
     const count = silenceMs > 0.75 * delayMs && silenceMs <= delayMsMax ? (this.#longSilences.get(from) ?? 0) + 1 : 0;

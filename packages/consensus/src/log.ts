@@ -8,7 +8,7 @@ import { fnv1a } from '@kvorum/common';
 import type { Entry } from './entry.ts';
 import { entryBytes } from './entry.ts';
 
-/** A log's fingerprint covers this many entries, and this many bytes at the start of each, which identify the senders of its commands. */
+/** The number of entries in a log's fingerprint, and of the bytes at the start of each, which identify the senders of its commands. */
 const COMPARED_ENTRIES = 16;
 const COMPARED_BYTES = 256;
 

@@ -65,7 +65,7 @@ export interface Persist<T extends LogTypes> {
   readonly compactedIndex: number | undefined;
   /** Truncates the log at `from`, then appends. Undefined if the log is unchanged. */
   readonly append: { readonly from: number; readonly entries: readonly Entry[] } | undefined;
-  /** The caller returns this in the `persisted` input. */
+  /** The receipt of the write, which the caller returns in the `persisted` input. */
   readonly receipt: T['receipt'];
 }
 
@@ -80,7 +80,7 @@ export type Input<T extends LogTypes> =
   | {
       readonly type: 'heartbeat-round';
       readonly replies: ReadonlyMap<NodeId, T['heartbeat']>;
-      /** This replica's disk is not completing writes, so another replica should lead. */
+      /** Whether this replica's disk is not completing writes, so that another replica should lead. */
       readonly stalled?: boolean;
       /** The peers whose messages, in either direction, may still be queued on a slow link. Nothing is resent to them. @internal */
       readonly delayed?: ReadonlySet<NodeId> | undefined;

@@ -28,7 +28,7 @@ export interface NodeMemory extends ProcessMemory {
   onTraffic(bytes: number): void;
 }
 
-/** A connection that buffers less is never disconnected for memory. */
+/** The buffered size below which a connection is never disconnected for memory. */
 const LARGE_CONSUMER_BYTES = 128 * 1024;
 /**
  * The free memory below which the reader threads are suspended. The allocator keeps a thread's freed buffers apart from those of the main

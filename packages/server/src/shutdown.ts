@@ -29,7 +29,7 @@ interface LogWriter {
   end(done: () => void): void;
 }
 
-/** A wrapper such as npx forwards a signal that its process group has received too. A repeat within this time is ignored. */
+/** The time within which a repeated signal is ignored. A wrapper such as npx forwards one that its process group has received too. */
 const SIGNAL_ECHO_MS = 200;
 
 export class Shutdown {

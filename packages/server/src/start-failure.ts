@@ -100,7 +100,7 @@ function describeThrown(thrown: unknown): string {
   return typeof thrown === 'string' ? thrown : `a value that is not an Error was thrown (${typeof thrown})`;
 }
 
-/** The usage errors of Node.js, such as ERR_INVALID_ARG_TYPE, have codes too, but are not system errors. */
+/** Whether the error comes from the operating system. The usage errors of Node.js, such as ERR_INVALID_ARG_TYPE, have codes too. */
 function isSystemError(error: unknown): error is NodeJS.ErrnoException {
   return error instanceof Error && ('syscall' in error || /^E(?!RR_)[A-Z0-9_]+$/.test(systemErrorOf(error).code ?? ''));
 }

@@ -10,15 +10,15 @@ import { escapeControls } from '../text/terminal-text.ts';
 
 /** A result or an event, in both output formats. */
 export interface Message {
-  /** Without it, the text is printed in either format. */
+  /** The object to print in the JSON format. Without it, the text is printed in either format. */
   readonly json?: object;
-  /** For standard output. */
+  /** The lines for standard output. */
   readonly lines?: readonly string[];
-  /** For standard output, unescaped. */
+  /** The bytes for standard output, which are not escaped. */
   readonly bytes?: Uint8Array;
-  /** For standard error, in place of the JSON object. */
+  /** The lines for standard error, unless the JSON object is printed. */
   readonly notices?: readonly string[];
-  /** For standard error in either format, before the rest. */
+  /** A line for standard error in either format, printed before the rest. */
   readonly warning?: string | undefined;
 }
 
@@ -30,7 +30,7 @@ export interface Report extends Message {
   readonly stream?: AsyncIterable<Message>;
   /** A key that completion offers from now on. */
   readonly key?: Uint8Array;
-  /** The session is to end. */
+  /** Whether the session is to end. */
   readonly exit?: boolean;
 }
 

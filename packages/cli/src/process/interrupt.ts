@@ -15,7 +15,7 @@ export function endByInterrupt(): void {
   });
 }
 
-/** For a program that handles SIGINT itself, and reports it with status 130. @internal */
+/** Ends the process by SIGINT if it exits with status 130, for a program that handles the signal itself. @internal */
 export function endByInterruptIfReported(): void {
   process.once('exit', (status) => {
     if (status === exitStatus.interrupted) raiseInterrupt();

@@ -4,15 +4,15 @@ import type { Symptom } from '@kvorum/common/internal';
 
 export interface DialTrouble {
   readonly reason: string;
-  /** The other end refused the connection explicitly, so an immediate retry is unlikely to succeed. */
+  /** Whether the other end refused the connection explicitly, so that an immediate retry is unlikely to succeed. */
   readonly refused: boolean;
-  /** The other end is a Kvorum server with an incompatible protocol version, so retries cannot succeed. */
+  /** True if the other end is a Kvorum server with an incompatible protocol version, so that retries cannot succeed. */
   readonly otherVersion?: true;
   /** The server refused the credentials, or their absence. */
   readonly isDenied?: true;
   /** Only one side speaks TLS, or the server's certificate is not acceptable. */
   readonly isTlsFailure?: true;
-  /** The server was asked to relay the connection, and cannot reach the target node. */
+  /** True if the server was asked to relay the connection, and cannot reach the target node. */
   readonly targetIsDown?: true;
   /** @internal */
   readonly symptom?: Symptom | undefined;

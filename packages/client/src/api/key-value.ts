@@ -47,7 +47,7 @@ export interface IdempotencyOptions {
    * log.
    */
   readonly idempotencyKey?: string | undefined;
-  /** No other call has used `idempotencyKey`, so this one may retry for its whole timeout. @internal */
+  /** Whether no other call has used `idempotencyKey`, so that this one may retry for its whole timeout. @internal */
   readonly isFirstAttempt?: boolean | undefined;
   /** The digests of a key, in place of `idempotencyKey`. @internal */
   readonly idempotency?: Idempotency | undefined;

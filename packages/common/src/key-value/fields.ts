@@ -25,7 +25,7 @@ export function readOptionalUint(reader: Reader): number | undefined {
   return reader.bool() ? reader.uint() : undefined;
 }
 
-/** A boolean, with 2 added if the fields of a later version follow. Earlier versions wrote a plain boolean in its place. */
+/** Writes a boolean, with 2 added if the fields of a later version follow. Earlier versions wrote a plain boolean in its place. */
 export function writeExtendedBool(writer: Writer, value: boolean, isExtended: boolean): Writer {
   return writer.u8(Number(value) + (isExtended ? 2 : 0));
 }

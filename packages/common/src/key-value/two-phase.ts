@@ -108,7 +108,7 @@ export interface ResolveCommand {
   readonly type: 'resolve';
   readonly key: Uint8Array;
   readonly group: GroupId;
-  /** `part` if the intents are parts. */
+  /** The kind of the intents: `part` if they are parts. */
   readonly kind?: ShareKind | undefined;
   readonly intents: readonly { readonly revision: Version; readonly base: Version }[];
 }

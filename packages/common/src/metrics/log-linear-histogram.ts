@@ -51,7 +51,7 @@ export class LogLinearHistogram {
     return this.#sum;
   }
 
-  /** A value on an edge counts in the lower bucket, as Prometheus's `le` requires. Negative values and NaN are ignored. */
+  /** Records a value. A value on an edge counts in the lower bucket, as Prometheus's `le` requires. Negative values and NaN are ignored. */
   observe(value: number, times = 1): void {
     if (!(value >= 0)) return;
     if (this.#count === 0) this.#counts = new Float64Array(OCTAVES * STEPS);

@@ -13,11 +13,11 @@ export interface Write {
 
 /** The only message of the protocol: the sender's new writes and its clock. */
 export interface Message {
-  /** `writes` holds all of the sender's writes after this timestamp, up to `clock`. Its future writes are after `clock`. */
+  /** The timestamp after which `writes` holds all of the sender's writes, up to `clock`. Its future writes are after `clock`. */
   readonly after: Timestamp;
   readonly writes: readonly (Write & { readonly key: Uint8Array })[];
   readonly clock: Timestamp;
-  /** The sender has the receiver's writes up to this timestamp on disk. */
+  /** The timestamp up to which the sender has the receiver's writes on disk. */
   readonly stored: Timestamp;
   /** Whether the sender waits for the receiver's clock. */
   readonly asks: boolean;

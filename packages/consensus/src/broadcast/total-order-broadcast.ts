@@ -53,13 +53,13 @@ export const broadcastCodec: RegisterCodec<BroadcastTypes> = {
 
 /** The known progress of a member, which may be this one. */
 interface Member {
-  /** All of the member's writes up to this timestamp have arrived, and it will make no earlier one. */
+  /** The timestamp up to which all of the member's writes have arrived. It will make no earlier one. */
   clock: Timestamp;
   /** The value of `clock` that is on the local disk. */
   stored: Timestamp;
-  /** The member has the local writes up to this timestamp on its disk. */
+  /** The timestamp up to which the member has the local writes on its disk. */
   acknowledged: Timestamp;
-  /** The local writes up to this timestamp were sent to the member. */
+  /** The timestamp up to which the local writes were sent to the member. */
   sent: Timestamp;
 }
 

@@ -106,7 +106,10 @@ export class MultiPaxos extends TermReplica<PhaseOneMessage, MultiPaxosHardState
     this.stand();
   }
 
-  /** Ballots are assigned to the members round-robin, so that no two use the same one (Lamport, 2001, section 2.5). */
+  /**
+   * Whether the ballot is this member's. Ballots are assigned to the members round-robin, so that no two use the same one (Lamport, 2001,
+   * section 2.5).
+   */
   protected override hasTurn(ballot: number): boolean {
     return (this.#place + ballot - 1) % (this.#parts.others.length + 1) === 0;
   }

@@ -111,7 +111,7 @@ export class PhaseOne {
   }
 }
 
-/** An entry's position and the ballot that created it determine the whole log before it. */
+/** Whether two members have the same log. An entry's position and the ballot that created it determine the whole log before it. */
 function isSameLog(a: Promised, b: Promised): boolean {
   return a.logLength === b.logLength && a.logTerms.at(-1)?.term === b.logTerms.at(-1)?.term;
 }

@@ -39,8 +39,8 @@ export function isSameState(a: State, b: State): boolean {
 }
 
 /**
- * Rounds are ordered by ballot, then by step. Step 0 needs a majority's promise of the ballot. A later step builds on the state that
- * the previous step chose, without another promise.
+ * A round. Rounds are ordered by ballot, then by step. Step 0 needs a majority's promise of the ballot. A later step builds on the state
+ * that the previous step chose, without another promise.
  */
 export interface Round {
   readonly ballot: Timestamp;

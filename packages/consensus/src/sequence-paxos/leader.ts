@@ -42,7 +42,7 @@ type Progress =
   | { readonly stage: 'preparing' }
   | {
       readonly stage: 'accepting';
-      /** The member has all entries below this position on disk. */
+      /** The position below which the member has all entries on disk. */
       acceptedIndex: number;
       /** Entries below this position were sent. */
       sentIndex: number;
@@ -65,7 +65,7 @@ type Phase =
       readonly adoptedBallot: Ballot;
       readonly adoptedLength: number;
       readonly progress: Map<NodeId, Progress>;
-      /** The leader's own log is on disk up to this position. */
+      /** The position up to which the leader's own log is on disk. */
       durableLength: number;
     };
 

@@ -8,7 +8,7 @@ import type { LogTerms } from './terms.ts';
 import type { TermMessageOf } from './messages.ts';
 
 export class Progress {
-  /** The member has all entries below this position on disk. */
+  /** The position below which the member has all entries on disk. */
   matchedIndex = 0;
   /** Where the next append begins. */
   nextIndex: number;

@@ -21,13 +21,13 @@ export abstract class TermLeader {
   readonly #majority: number;
   readonly #reads: ReadRounds;
   readonly #progress: ReadonlyMap<NodeId, Progress>;
-  /** Once this position is decided, every entry that an earlier leader committed is known to be decided. */
+  /** The position whose decision proves that every entry which an earlier leader committed is decided. */
   readonly #inheritedIndex: number;
   #roundsWithoutQuorum = 0;
   /** The member to transfer leadership to at the end of this step. */
   #successor: NodeId | undefined;
 
-  /** The log must already hold all inherited entries. The first probe of each member is at `from`. */
+  /** Starts to lead. The log must already hold all inherited entries. The first probe of each member is at `from`. */
   constructor(parts: TermParts, from: number) {
     const { others, outbox, self, state } = parts;
     this.parts = parts;

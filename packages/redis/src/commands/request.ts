@@ -36,7 +36,7 @@ export interface Request extends RequestContext {
   isWithdrawn?: true;
 }
 
-/** A string is an encoded reply, which only waits for the replies before it. */
+/** A request, or an encoded reply that only waits for the replies before it. */
 export type Step = Request | string;
 
 export function isRequest(step: Step): step is Request {

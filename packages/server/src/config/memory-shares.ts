@@ -44,7 +44,7 @@ const SHARES = {
 
 export type MemoryPlan = Readonly<Record<keyof typeof SHARES, number>>;
 
-/** Client queues are rarely full together, so each may take this multiple of its share until memory is short. */
+/** The multiple of its share that each client queue may take until memory is short. The queues are rarely full together. */
 const OVERDRAFT = 2;
 /** The largest size of the caches. Beyond this, memory serves better as the system's page cache. */
 const CACHE_BYTES_MAX = 1792 * MIB;

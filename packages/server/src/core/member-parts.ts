@@ -43,7 +43,7 @@ import { WatchHub } from './watch/watch-hub.ts';
 
 /** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
 const TRANSFERS_PER_INCARNATION = 2 ** 20;
-/** Each incarnation numbers its barriers, pins and cluster snapshots within its own range of this size. */
+/** The size of the range in which each incarnation numbers its barriers, pins and cluster snapshots. */
 const SNAPSHOT_IDS_PER_INCARNATION = 2 ** 28;
 
 interface MembershipParts {

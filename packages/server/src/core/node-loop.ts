@@ -59,7 +59,7 @@ export interface LoopPorts {
   readonly peerCommits: PeerCommits;
   /** Called at the end of a turn, to send the replies that it produced. */
   readonly endTurn: () => void;
-  /** A commit that takes more heartbeat rounds than this makes the node unfit to lead. */
+  /** The most heartbeat rounds that a commit may take before the node is unfit to lead. */
   readonly stalledCommitRoundsMax: number;
   /** No further group is stepped in a turn that has taken this long. */
   readonly turnSliceMs: number;

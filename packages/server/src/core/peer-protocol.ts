@@ -137,7 +137,7 @@ export type PeerMessage =
       readonly group: GroupId;
       readonly transfer: number;
       readonly part: number;
-      /** The state must reflect at least this many log entries. */
+      /** The fewest log entries that the state must reflect. */
       readonly atLeast: number;
       /** What the requester kept of an earlier transfer. The sender skips those records if its state has the same log position. */
       readonly resume: SnapshotProgress | undefined;

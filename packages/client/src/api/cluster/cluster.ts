@@ -59,7 +59,7 @@ export interface ChangePlan {
 }
 
 export interface MoveProgress extends GroupMove {
-  /** A `planned` move has not begun. A `cancelled` one is being undone. */
+  /** The stage of the move. A `planned` move has not begun. A `cancelled` one is being undone. */
   readonly state: 'planned' | 'copying' | 'cancelled';
   /** The size of the replica snapshots that the new members have received so far; 0 once they follow the log. */
   readonly copiedBytes: number;

@@ -15,7 +15,7 @@ import type { Calls } from '../calls/calls.ts';
 import type { ClientContext } from '../context.ts';
 import type { RequestOptions } from './leases.ts';
 
-/** Further calls with the default timeout wait in a queue, so that a burst of any size does not time out. */
+/** The most calls in flight. Further calls with the default timeout wait in a queue, so that a burst of any size does not time out. */
 const CALLS_IN_FLIGHT_MAX = 1024;
 
 export class LeaseContext {

@@ -65,7 +65,7 @@ export class LargeTransaction {
   readonly #parts = new Set<Part>();
   readonly #open = new Map<GroupId, { readonly steps: KeyStep[]; bytes: number }>();
 
-  /** The core must know the layout. */
+  /** Creates an empty transaction. The core must know the layout. */
   constructor(ports: Ports, core: RequestCore, options: LargeOptions) {
     this.#ports = ports;
     this.#core = core;

@@ -22,7 +22,7 @@ export interface RetryHost {
   pause(delayMs: number): Steps<void>;
 }
 
-/** Attempts are numbered from 1. */
+/** Repeats `attempt`, with pauses, until it has a result or fails with an error that is not retried. Attempts are numbered from 1. */
 export function* retry<Result>(
   host: RetryHost,
   policy: RetryPolicy,

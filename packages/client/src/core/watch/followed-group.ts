@@ -21,14 +21,14 @@ export class FollowedGroup {
   freshMs: number;
   /** The latest time at which the present member was chosen, advanced the group or proved its freshness. */
   usefulMs: number;
-  /** Set while the last part of the present stream was caught up: the group is then as fresh as any on that connection. */
+  /** The service of the present stream, while its last part was caught up: the group is then as fresh as any on that connection. */
   service: Service | undefined;
   /** Failed attempts since the last useful part. */
   failures = 0;
   readonly #host: WatchHost;
   /** The members that have failed in this round. */
   readonly #tried = new Set<NodeId>();
-  /** Set once a member lacks the changes after `revision`. */
+  /** The search for a member that has the changes after `revision`; undefined until one lacks them. */
   #search: { readonly sinceMs: number; readonly lacking: Set<NodeId>; readonly asked: Set<NodeId> } | undefined;
   #isRecovered = false;
 

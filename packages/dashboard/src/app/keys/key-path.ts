@@ -20,7 +20,7 @@ export async function keyPath(key: Bytes): Promise<string> {
   return name;
 }
 
-/** The request names an existing route only if a proxy removes `segment` from it. */
+/** Whether a proxy removes `segment` from paths. The probe names an existing route only if it does. */
 async function isRemoved(segment: string): Promise<boolean> {
   try {
     await request(`/v1/${segment}%2fopenapi.json`, { method: 'HEAD', signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) });

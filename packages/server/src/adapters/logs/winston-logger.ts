@@ -9,7 +9,7 @@ import { escapeControls } from './escape-controls.ts';
 import type { LogFormat, LogLevel } from './log-options.ts';
 import { logOutput } from './log-output.ts';
 
-/** Once this many bytes wait for the reader, lines are dropped until it has caught up. */
+/** The size of the unread output from which lines are dropped, until the reader has caught up. */
 const BACKLOG_BYTES_MAX = 1024 * 1024;
 
 export interface ProcessLogger extends Logger {

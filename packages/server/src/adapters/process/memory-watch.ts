@@ -32,15 +32,15 @@ const NEAR_SHARE = 0.6;
 const CRITICAL_SHARE = 0.88;
 /** The share of V8's heap limit that counts as the ceiling. */
 const HEAP_CEILING_SHARE = 0.7;
-/** The load is the memory in use as a share of the ceiling. Above this load, memory is short. */
+/** The load above which memory is short. The load is the memory in use as a share of the ceiling. */
 const SHORT_LOAD = 0.85;
 /** The minimum growth of the load between two collections. */
 const STEP_LOAD = 0.06;
-/** A full collection waits for `REST_FACTOR` times the duration of the last one, unless the ceiling is exceeded by `URGENT_BYTES`. */
+/** The pause after a full collection, as a multiple of its duration. It ends early if the ceiling is exceeded by `URGENT_BYTES`. */
 const REST_FACTOR = 3;
 const URGENT_BYTES = 8 * 1024 * 1024;
 const SAMPLE_MS = 5;
-/** Pressure lasts at least this long, and is measured again at this interval. */
+/** The shortest duration of pressure, and the interval at which it is measured again. */
 const PRESSURE_MS = 2000;
 
 export class MemoryWatch {

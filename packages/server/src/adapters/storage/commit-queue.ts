@@ -55,7 +55,7 @@ export class CommitQueue {
     this.#work = this.#writeAll();
   }
 
-  /** From now on commits complete without being written, including one that waits for space. */
+  /** Makes all further commits complete without being written, including one that waits for space. */
   abandon(): void {
     this.#isAbandoned = true;
   }

@@ -11,10 +11,10 @@ import { DATA_PARTS } from './data-parts.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { systemErrorOf } from './system-error.ts';
 
-/** Any other error, such as a lack of file descriptors, says nothing about the directory. */
+/** The error codes that mean that a path is gone. Any other, such as a lack of file descriptors, says nothing about the directory. */
 const GONE_CODES = ['ENOENT', 'ENOTDIR', 'ESTALE'];
 
-/** Each part has one of these files at all times, and appends to it. */
+/** The names of the files that the parts append to. Each part has one at all times. */
 const APPENDED_NAME = /^(?:segment|journal)-/;
 
 /**

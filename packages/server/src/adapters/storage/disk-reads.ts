@@ -14,7 +14,7 @@ import type { StorageFiles, StorageView } from './storage-files.ts';
 
 /** The most that a prefetch loads before its read is attempted again. By then the read may have all that it needs. */
 const ROUND_BYTES_MAX = 4 * 1024 * 1024;
-/** A prefetch that holds this many bytes loads nothing more. */
+/** The size at which a prefetch stops loading. */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
 
 interface OpenFile {

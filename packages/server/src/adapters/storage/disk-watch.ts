@@ -33,7 +33,7 @@ const BALLAST_SHARE = 1 / 2;
 const BALLAST_BYTES_MAX = 32 * MIB;
 /** A volume with more free space gets no ballast yet. */
 const BALLAST_BELOW_BYTES = 4096 * MIB;
-/** After the ballast is released, it does not grow for this long, so that others can use the space. */
+/** The time for which a released ballast does not grow, so that others can use the space. */
 const BALLAST_PAUSE_MS = 5000;
 
 interface WatchOptions {

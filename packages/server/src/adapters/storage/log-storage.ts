@@ -140,7 +140,7 @@ export class LogStorage implements ReplicatedLogStorage {
     this.#upkeep(() => this.#log.shrink()).then(onEnd, onEnd);
   }
 
-  /** Until `resume`, commits complete without being written, including one that waits for space. Resolves when none is in flight. */
+  /** Makes commits complete without being written until `resume`, including one that waits for space. Resolves when none is in flight. */
   abandon(): Promise<void> {
     this.#isAbandoned = true;
     this.#cancelNote?.();

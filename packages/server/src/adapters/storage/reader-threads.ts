@@ -48,7 +48,7 @@ interface Thread {
 const DEPTH = 8;
 /** A faster read does not justify another thread. */
 const SLOW_READ_MS = 0.1;
-/** One thread is allowed per this many descriptors of the limit. A thread takes four, so the threads use an eighth of storage's reserve. */
+/** The part of the descriptor limit that allows one thread. A thread takes four, so the threads use an eighth of storage's reserve. */
 const DESCRIPTOR_LIMIT_PER_THREAD = 128;
 const YOUNG_GENERATION_MIB = 1;
 /**

@@ -25,7 +25,10 @@ export interface Repair {
   readonly setAside: readonly string[];
 }
 
-/** Rejects with NoDataDirectory, UnknownFormat, DirectoryInUse or {@link Irreparable}. With `force`, it repairs even if no corruption is found. */
+/**
+ * Repairs a data directory. Rejects with NoDataDirectory, UnknownFormat, DirectoryInUse or {@link Irreparable}. With `force`, it repairs
+ * even if no corruption is found.
+ */
 export async function repair(directory: string, force: boolean): Promise<Repair> {
   const { damage } = await inspect(directory);
   if (damage.length === 0 && !force) throw new Irreparable('no corruption was found; use --force to repair it anyway');

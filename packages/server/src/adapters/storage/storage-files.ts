@@ -54,8 +54,8 @@ export interface StorageView {
 }
 
 /**
- * Files are zero-filled in pieces of this size. Linux caches a file in pieces as large as the writes that made it, and counts a small
- * change as a write of the whole piece when it throttles and reports a process's I/O.
+ * The size of the pieces in which files are zero-filled. Linux caches a file in pieces as large as the writes that made it, and counts a
+ * small change as a write of the whole piece when it throttles and reports a process's I/O.
  */
 const PIECE_BYTES = 8 * 1024;
 /**

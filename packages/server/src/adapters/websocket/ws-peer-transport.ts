@@ -80,7 +80,7 @@ export class WsPeerTransport implements PeerTransport {
   readonly #logger: Logger;
   readonly #backlogBytesMax: number;
   readonly #timings: Timings;
-  /** After this long without a byte, the peer counts as gone, even if the connection still seems open. */
+  /** The time without a byte after which the peer counts as gone, even if the connection still seems open. */
   readonly #silenceMsMax: number;
   readonly #metrics: Metrics;
   readonly #tls: NodeTls | undefined;

@@ -16,7 +16,7 @@ import { encodeTable, NO_TABLE, readTable } from './token-table.ts';
 
 const RECORD = 'access';
 const FORMAT = 1;
-/** An unchanged table is persisted again this many times per `tokenStalenessMs`, to record that it is fresh. */
+/** How often per `tokenStalenessMs` an unchanged table is persisted again, to record that it is fresh. */
 const SAVES_PER_STALENESS = 10;
 
 export class TableCopy {

@@ -43,7 +43,7 @@ interface GroupLimits {
   readonly fullHost: NodeId | undefined;
 }
 
-/** A report is repeated at this interval, because it may be lost and its receiver may restart. */
+/** The interval at which a report is repeated, because it may be lost and its receiver may restart. */
 const REPORT_ROUNDS = 10;
 
 export class MemberBudgets {

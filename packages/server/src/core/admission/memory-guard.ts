@@ -36,11 +36,11 @@ const SMALL_REQUEST_BYTES = 4096;
 /** Shares of `unwrittenBytesPerNodeMax`. Followers wait between the two, so that the groups of other leaders cannot crowd out small writes. */
 const LARGE_SHARE = 1 / 2;
 const SMALL_SHARE = 2;
-/** Leases that take less than this in all groups together are not what has filled the memory. */
+/** The size of all groups' leases below which they are not what has filled the memory. */
 const LEASE_BYTES_MIN = 4 * 1024 * 1024;
 /** The fraction of `keptReplyBytesPerNodeMax` up to which a group's kept replies are not what has filled the memory. */
 const KEPT_REPLY_SHARE = 1 / 4;
-/** A token may always have this many leases, lock claims and leased keys in a group, whatever other tokens hold. */
+/** The number of leases, lock claims and leased keys that a token may always have in a group, whatever other tokens hold. */
 const FEW_LEASES = 64;
 
 export class MemoryGuard {

@@ -52,7 +52,7 @@ interface Reservation {
   state: 'queued' | 'active' | 'granted';
   /** When the reservation ends. Each request postpones this while it is queued. */
   endsAtMs: number;
-  /** After this time, a renewed reservation loses its place in the queue. */
+  /** The time after which a renewed reservation loses its place in the queue. */
   renewableUntilMs: number;
   poll: { readonly waiter: Waiter; readonly endsAtMs: number } | undefined;
 }

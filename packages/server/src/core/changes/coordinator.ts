@@ -27,7 +27,7 @@ interface Observations {
   readonly witnesses: Witnesses;
 }
 
-/** A node reports a full disk in every heartbeat round. After this many rounds without a report, it counts as having space again. */
+/** The heartbeat rounds without a report after which a node counts as having space again. It reports a full disk in every round. */
 const FULL_DISK_ROUNDS = 10;
 
 export class Coordinator {

@@ -31,7 +31,7 @@ export interface SeedNameHost {
 const SURVEY_PAUSE_MS = 500;
 /** The pause between surveys for a member or spare that reaches its cluster. */
 const IDLE_PAUSE_MS = 30_000;
-/** A node that advertises the name, and has no `--cluster-size`, forms a cluster alone once the name has led only to it for this long. */
+/** How long the name must lead only to this node before it forms a cluster alone, if it advertises the name and has no `--cluster-size`. */
 const SOLE_AFTER_MS = 10_000;
 /** The silence after which a member no longer counts as calling. It redials more often than this. */
 const CALLER_SILENCE_MS = 5000;
@@ -161,7 +161,7 @@ export class SeedName {
     for (const at of this.#seen.keys()) if (this.#seen.size > ADDRESSES_MAX) this.#seen.delete(at);
   }
 
-  /** Once the name is known to resolve to several servers, this node advertises an address of its own. */
+  /** Makes this node advertise an address of its own, once the name is known to resolve to several servers. */
   #locate({ view: { addresses }, servers }: SeedSurvey, others: readonly SeedServer[]): void {
     const own = servers.filter((server) => !others.includes(server) && addresses.includes(server.at));
     const isShared = own.length < addresses.length && byFamily(addresses).some(({ length }) => length > 1);

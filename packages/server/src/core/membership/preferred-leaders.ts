@@ -59,7 +59,7 @@ export class PreferredLeaders {
     else this.onTransferred(group, nowMs);
   }
 
-  /** A reopened replica cannot know whether its group was transferred a moment ago, so it assumes so. */
+  /** Treats the group of a reopened replica as just transferred, because the replica cannot know whether it was. */
   onOpened({ group, log, term }: LedGroup, nowMs: number): void {
     if (term.number > 0 || (log?.logLength ?? 0) > 0) this.onTransferred(group, nowMs);
   }

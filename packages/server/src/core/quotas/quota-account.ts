@@ -38,7 +38,7 @@ const MEASURES = ['bytes', 'keys'] as const;
 /** The allowances of all groups add up to this share of the limit. Under a small limit they take half of the room, up to `OVERSHOOT_MIN`. */
 const OVERSHOOT_SHARE = 1 / 10;
 const OVERSHOOT_MIN: Use = { bytes: 8 * 2 ** 20, keys: 10_000 };
-/** For this long a survey also refuses writes that arrive after its end, so that retries cause few flushes. */
+/** The time after its end for which an exact survey also refuses new writes, so that retries cause few flushes. */
 const REFUSES_FOR_MS = 500;
 /** How long incomplete surveys are discarded: longer than an election takes. */
 const DISCARDS_FOR_MS = 1000;
@@ -166,7 +166,10 @@ export class QuotaAccount {
     return ledger;
   }
 
-  /** Clients of every release know `too-large`. They do not retry it, and they split a batch, so that its other writes succeed. */
+  /**
+   * Returns the refusal of a write that exceeds the quota. Clients of every release know `too-large`. They do not retry it, and they split
+   * a batch, so that its other writes succeed.
+   */
   #refusal(measure: keyof Use, added: number): Refused {
     const show = measure === 'bytes' ? showSize : (keys: number) => counted(keys, 'key');
     const use = `${JSON.stringify(this.prefix)} holds ${show(this.#found.stored[measure])}`;

@@ -18,7 +18,10 @@ interface Note {
   readonly lastRound: number;
 }
 
-/** While a quota is half full, a leader flushes at least this often, which leaves the gateways most of the ten seconds in which a delete must make room. */
+/**
+ * The most rounds between a leader's flushes while a quota is half full. It leaves the gateways most of the ten seconds in which a delete
+ * must make room.
+ */
 const FLUSH_ROUNDS = 40;
 const KEPT_ROUNDS = 300;
 const IDS_PER_NOTE = 8;

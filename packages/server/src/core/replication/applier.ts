@@ -20,9 +20,9 @@ import { LookAhead } from './look-ahead.ts';
 import type { Proposals } from './proposals.ts';
 import type { LogSeat } from './replication-protocol.ts';
 
-/** A replica is lagging once its decided entries have waited this long for the disk. */
+/** The time that decided entries may wait for the disk before their replica counts as lagging. */
 const LAG_MS_MAX = 500;
-/** A turn also ends once its entries have copied this many bytes of stored values. */
+/** The bytes of stored values that entries may copy before the turn ends. */
 const COPIED_BYTES_PER_TURN_MAX = 1024 * 1024;
 
 export class Applier<T extends LogTypes> {

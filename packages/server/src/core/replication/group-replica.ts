@@ -145,7 +145,7 @@ export class GroupReplica extends DeprecatedGroupView {
     return this.#replica.log;
   }
 
-  /** The intents and commit records up to this revision are stale (see intent-waits.ts); 0 if none is. @internal */
+  /** The revision up to which intents and commit records are stale (see intent-waits.ts); 0 if none is. @internal */
   get staleUpTo(): Version {
     return this.intentWaits?.staleUpTo ?? 0;
   }

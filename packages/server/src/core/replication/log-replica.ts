@@ -45,7 +45,7 @@ const none: readonly never[] = [];
 export class LogReplica<T extends LogTypes> implements Replica {
   readonly applied: AppliedView<T>;
   readonly log: LogView;
-  /** While it is set, the replica queues writes and proposes no entry, not even a tick. Reads continue. */
+  /** Whether the replica queues writes and proposes no entry, not even a tick. Reads continue. */
   isPaused = false;
   readonly #seat: LogSeat;
   readonly #protocol: LogProtocol<T>;

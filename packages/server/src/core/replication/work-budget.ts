@@ -17,7 +17,7 @@ import { KEY_WORK_BYTES } from '../state/state-machine.ts';
 const POSTPONED_ENTRIES_MAX = 8;
 /** The work of a turn ends after this time, or after `expiriesPerTurnMax` keys. */
 const TURN_MS_MAX = 2;
-/** A rest lasts `factor` times as long as the work of `expiriesPerTurnMax` keys, so a saturated machine rests longer. */
+/** The length of a rest: `factor` times that of the work on `expiriesPerTurnMax` keys, so a saturated machine rests longer. */
 const REST = { factor: 3, msMin: 1, msMax: 16 };
 const IDLE_AFTER_MS = 250;
 /** The cost is a moving average. It begins high, so the first few thousand keys go slowly: the JIT compiler needs the CPU then. */

@@ -11,7 +11,7 @@ export type LoggedCommand =
       readonly type: 'execute';
       readonly session: number;
       readonly floor: number;
-      /** The commands get revisions above this one, which may come from any group. */
+      /** The revision that those of the commands must exceed. It may come from any group. */
       readonly after: Version;
       readonly commands: CommandBlock;
       readonly principal?: number;
@@ -42,7 +42,7 @@ export interface EntryHeader {
   readonly clusterVersion?: number | undefined;
   /** The group's share of memory for kept replies, at its smallest host. It needs `clusterVersion`. */
   readonly keptReplyBytesMax?: number | undefined;
-  /** The entry's plain puts keep no previous values. Only a leader of release 0.4 sets it, with `clusterVersion`. */
+  /** Whether the entry's plain puts keep no previous values. Only a leader of release 0.4 sets it, with `clusterVersion`. */
   readonly isBusy?: boolean | undefined;
   /** The size of the deferred previous values of the span that begins with this segment. It needs cluster version 5. */
   readonly deferred?: { readonly span: number; readonly bytes: number } | undefined;
@@ -78,7 +78,7 @@ const AFTER_MAX = 2 ** 52;
 const COMMANDS_MAX = 2 ** 31;
 /** Takes the place of an absent `tombstoneBytesMax` before an `expiredKeysMax`. No entry can reach it. */
 const NO_TOMBSTONE_LIMIT = 2 ** 34;
-/** Likewise for an absent `expiredKeysMax` before a header. */
+/** The encoding of an absent `expiredKeysMax` before a header. */
 const NO_EXPIRY_LIMIT = 2 ** 14 - 1;
 /** Stands for an absent `keptReplyBytesMax` before `isBusy`. */
 const NO_REPLY_LIMIT = 2 ** 34;

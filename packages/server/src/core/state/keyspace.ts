@@ -70,7 +70,7 @@ export class Keyspace implements Records {
     return this.#removedVersionMax;
   }
 
-  /** No key that got a TTL or a lease since the state was loaded has a higher version. */
+  /** An upper bound on the versions of the keys that got a TTL or a lease since the state was loaded. */
   get expiringVersionMax(): Version {
     return this.#expiringVersionMax;
   }

@@ -22,7 +22,7 @@ type OpenPurge = Purge & ResultPurge;
 interface Sweep {
   /** The open purges, oldest first. */
   readonly purges: readonly OpenPurge[];
-  /** The segments and the results below these numbers are still to be swept. */
+  /** The numbers below which segments and results are still to be swept. */
   readonly segment: number;
   readonly result: number;
   /** The log time of the last purge or step. */

@@ -26,7 +26,7 @@ interface Session {
   /** Revision and lease time of its last use. */
   usedRevision: number;
   usedMs: number;
-  /** The replies below this sequence number have been dropped. */
+  /** The sequence number below which replies have been dropped. */
   floor: number;
   readonly replies: KeptReplies;
   /** Whether it is among the changes since the last flush. */
@@ -55,16 +55,16 @@ const erased: Admission = { type: 'expired' };
 /** A repeated reply is decoded and encoded again. At this weight, those of one entry also fit into a frame. */
 const REPEAT_WORK_PER_BYTE = 4;
 
-/** Only a session that keeps more than this in values is evicted for its group's share of memory. */
+/** The size of kept values above which a session can be evicted for its group's share of memory. */
 const LARGE_PAYLOAD_BYTES = 4096;
 
 /** The approximate memory of a session without replies. */
 const SESSION_BYTES = 512;
-/** A kept reply takes up to this multiple of its counted size in memory, besides its values. */
+/** The most memory that a kept reply takes besides its values, as a multiple of its counted size. */
 const REPLY_FACTOR = 4;
-/** A session that was unused for this long is unlikely to see a retry. */
+/** The idle time after which a session is unlikely to see a retry. */
 const RETRY_MS = 10_000;
-/** `shrink` sorts all sessions, so it goes down to this part of the limit. */
+/** The part of the limit that `shrink` goes down to. It leaves a margin, because each call sorts all sessions. */
 const SHRUNK_SHARE = 7 / 8;
 
 /** The refusals of commands that their session does not admit. */
@@ -96,7 +96,7 @@ export class Sessions implements Table {
   readonly #expired: Counter;
   #replyBytes = 0;
   #bytes = 0;
-  /** The sessions from this id on were opened since the last flush, and need no tombstone. */
+  /** The id of the first session opened since the last flush. It and the later ones need no tombstone. */
   #firstUnstored = Infinity;
   /** The most recently used session, if it still exists. It saves the other commands of a batch a lookup. */
   #latest: Session | undefined;

@@ -44,7 +44,7 @@ export interface LogTime {
 export interface QueryTime extends LogTime {
   /** A time that the applied state has not reached yet. The answer must not show anything that is due by then. @internal */
   readonly horizon?: LogTime | undefined;
-  /** The machine sets this if the answer shows something that is due by `horizon`. @internal */
+  /** Whether the answer shows something that is due by `horizon`. The machine sets it. @internal */
   needsTick?: boolean;
 }
 

@@ -8,7 +8,7 @@ export interface PackedKeys {
   readonly stride: number;
 }
 
-/** Up to this many keys are sorted by insertion. */
+/** The most keys that are sorted by insertion. */
 const FEW = 6;
 /** The most of a common prefix that one pass skips. It bounds the bytes that are compared in vain. */
 const SKIPPED_BYTES_MAX = 32;

@@ -58,7 +58,7 @@ export class LargeCoordination {
     return this.#parts.host.replicas.get(this.#home.group) === this.#home;
   }
 
-  /** Rule 7. */
+  /** Aborts a transaction that is idle or too old, or whose home no longer serves (rule 7). */
   onHeartbeatRound(): void {
     this.#rounds += 1;
     if (this.#running !== undefined || this.#isEnding) return;
@@ -211,7 +211,7 @@ export class LargeCoordination {
     this.#end('aborted', this.#intents, reply);
   }
 
-  /** Rule 6. */
+  /** Counts the outcome, starts to finish the parts, and replies (rule 6). */
   #end(outcome: keyof CoordinationParts['attempts'], fates: readonly Fate[], reply: GroupReply | undefined): void {
     this.#isEnding = true;
     this.#parts.attempts[outcome].add(1);

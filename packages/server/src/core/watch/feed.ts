@@ -13,7 +13,7 @@ import { CHANGE_COST } from './work.ts';
 
 /** A reader that is further behind than this many matches scans the ring. */
 const MATCHES_MAX = 256;
-/** A batch ends with the revision in which it has examined this many changes. */
+/** The number of examined changes at which a batch ends, once their revision is complete. */
 const CHANGES_PER_BATCH_MAX = 4096;
 
 export interface FeedReader {

@@ -55,7 +55,7 @@ export class Subscription implements FeedReader {
   #hasSent = false;
   #wasCaughtUp = false;
 
-  /** A new subscription is due at once. The member must have applied `from`. */
+  /** Creates a subscription that is due at once. The member must have applied `from`. */
   constructor(group: SubscribedGroup, target: WatchTarget, from: Version, onDue: (subscription: Subscription) => void) {
     this.#group = group;
     this.#feed = group.feeds.join(target);

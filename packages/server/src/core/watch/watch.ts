@@ -21,7 +21,7 @@ import type { SubscribedGroup, Turn } from './subscription.ts';
 import { Subscription } from './subscription.ts';
 import { REPLY_COST } from './work.ts';
 
-/** A reply ends with the revision that reaches this size, so that other streams and replies are served too. */
+/** The size at which a reply ends, once its revision is complete, so that other streams and replies are served too. */
 const REPLY_BYTES_MAX = 64 * 1024;
 /** The same limit on the work of a reply, because a scan may find nothing. */
 const REPLY_COST_MAX = 4 * REPLY_BYTES_MAX;

@@ -17,9 +17,9 @@ import type { ValueReference } from './value-reference.ts';
 
 /** An upper bound on the number of blocks in a table. */
 const PLACES_MAX = 2 ** 26;
-/** Cached blocks share buffers of this size, because allocating one per block would cost more than reading the block. */
+/** The size of the buffers that cached blocks share. Allocating one per block would cost more than reading the block. */
 const PIECE_BYTES = 256 * 1024;
-/** The table of misses has one slot per this many bytes of cache, which is about one per block of a generation. */
+/** The bytes of cache per slot in the table of misses. That is about one slot per block of a generation. */
 const BYTES_PER_MISS = 8 * 1024;
 /** Spreads the blocks of successive tables over the slots. */
 const TABLE_STRIDE = 7919;

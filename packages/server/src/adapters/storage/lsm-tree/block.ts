@@ -82,7 +82,7 @@ export class Block implements SortedTable {
   readonly length: number;
   readonly #startsAt: number;
 
-  /** The bytes must have been verified. */
+  /** Wraps an encoded block, which must have been verified. */
   constructor(bytes: Uint8Array) {
     this.bytes = bytes;
     this.length = u32At(bytes, bytes.length - 4);

@@ -12,9 +12,9 @@ import type { TableWriter } from './table-writer.ts';
 const WIDTH_MIN = 14;
 /** The length of the key prefix that distinguishes the groups of the state and their generations. */
 const KEY_SPACE_BYTES = 4;
-/** A merge yields to the event loop after this many records or blocks, even if it has nothing to write. */
+/** The number of records or blocks after which a merge yields to the event loop, even if it has nothing to write. */
 const STEPS_PER_TURN = 1000;
-/** It also yields after reading this many bytes, since a step may skip large values in every table. */
+/** The bytes read after which a merge also yields, since a step may skip large values in every table. */
 const BYTES_PER_TURN = 1024 * 1024;
 
 /**

@@ -26,7 +26,7 @@ export const GARBAGE_SHARE_MIN = 1 / 128;
 const SAMPLES = 128;
 /** A small table may hold all the tombstones. */
 const SAMPLES_PER_TABLE_MIN = 8;
-/** A block above this size is mostly one record, and costly to sample repeatedly. */
+/** The size above which a block is mostly one record, and costly to sample repeatedly. */
 const LARGE_BLOCK_BYTES = 64 * 1024;
 /** Its multiples modulo 1 spread evenly, and do not fall in step with a regular pattern of deletes. */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;

@@ -60,13 +60,13 @@ export interface TreeOptions {
   readonly onVersion?: (version: TreeVersion) => Promise<void>;
 }
 
-/** With this many tables waiting for a compaction, commits wait until a running one has ended. */
+/** The number of tables waiting for a compaction at which commits wait until a running one has ended. */
 const WAITING_TABLES_MAX = 26;
-/** A commit's block in memory is merged with the previous block, unless that is at least this many times larger. */
+/** The size ratio from which the previous block in memory is too large to be merged with a commit's block. */
 const MEMORY_RATIO = 4;
 /** The minimum size of a journal, as a share of `memoryBytesMax`. Replacing a smaller one every few records would amplify writes. */
 const JOURNAL_PART_MIN = 1 / 16;
-/** A sorted commit above this share of `memoryBytesMax` skips the journal, and is written directly as a table. */
+/** The share of `memoryBytesMax` above which a sorted commit skips the journal, and is written directly as a table. */
 const JOURNAL_PART_MAX = 1 / 4;
 
 /** Flushes append to a value file until it reaches this multiple of `memoryBytesMax` and this share of all values. That keeps the files few. */

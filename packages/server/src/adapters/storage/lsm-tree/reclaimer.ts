@@ -14,7 +14,7 @@ import type { LsmTree } from './lsm-tree.ts';
 export const RECLAIM_INTERVAL_MS = 5000;
 
 const MIB = 1024 * 1024;
-/** A tree that received fewer bytes in an interval counts as idle: a trickle of writes must not keep garbage on disk. */
+/** The bytes received per interval below which a tree counts as idle. A trickle of writes must not keep garbage on disk. */
 const IDLE_BYTES_MAX = MIB / 4;
 /** The garbage that is worth a compaction: both this share of the tree and this size. */
 const WHEN_IDLE = { share: 1 / 5, bytes: 4 * MIB };
@@ -25,9 +25,11 @@ const WHEN_BUSY = { share: 2 / 3, bytes: 256 * MIB };
  * and a multiple of the tables, which the sweep must rewrite.
  */
 const SWEEP = { share: 1 / 16, bytes: 32 * MIB, timesTables: 4, toleratedShare: 7 / 8 };
-/** A compaction leaves a value file alone if its share of garbage is at most this fraction of the `WHEN_IDLE` or `WHEN_BUSY` share. */
+/** The share of garbage up to which a compaction leaves a value file alone, as a fraction of the `WHEN_IDLE` or `WHEN_BUSY` share. */
 const TOLERATED_OF_THRESHOLD = 3 / 4;
-/** Tombstones are small but slow scans down. From this number on, each justifies rewriting `BYTES_PER_TOMBSTONE` of an idle tree. */
+/**
+ * The number of tombstones from which each justifies rewriting `BYTES_PER_TOMBSTONE` of an idle tree. They are small, but slow scans down.
+ */
 const TOMBSTONES_MIN = 256;
 const BYTES_PER_TOMBSTONE = 4096;
 /** The intervals to wait after an attempt that filled the disk, because such an attempt delays commits. */
@@ -36,7 +38,7 @@ const INTERVALS_AFTER_NO_ROOM = 12;
 const RESERVE_SHARE_MIN = 1 / 16;
 /** Below the reserve, tombstones that wait for a compaction may take this share of the free space. */
 const TOMBSTONE_SHARE_MAX = 1 / 4;
-/** Deletes wait for this many retries of a compaction that found no space. Then they continue, because more garbage may let it fit. */
+/** The number of retries for which deletes wait if a compaction found no space. Then they continue, because more garbage may let it fit. */
 const PROTECTED_RETRIES = 2;
 const BACKLOG_POLL_MS = 25;
 

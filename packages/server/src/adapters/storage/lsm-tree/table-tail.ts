@@ -13,7 +13,7 @@ import type { TableSummary } from './table-format.ts';
 import { fileBytesOf, tableName } from './table-format.ts';
 import type { TableWriter } from './table-writer.ts';
 
-/** Each record costs a lookup in other tables, so the copy yields to the event loop after this many records or bytes. */
+/** The records or bytes after which the copy yields to the event loop. Each record costs a lookup in other tables. */
 const RECORDS_PER_TURN = 200;
 const BYTES_PER_TURN = 1024 * 1024;
 

@@ -12,7 +12,7 @@ import type { BlockFacts, IndexedBlock, TableSummary } from './table-format.ts';
 import { tableName, writeIndexValue } from './table-format.ts';
 import { ValueReference } from './value-reference.ts';
 
-/** A block ends with the record that makes it reach this size. */
+/** The target size of a block, which ends with the record that reaches it. */
 const BLOCK_BYTES = 4 * 1024;
 /** The bytes of one write. */
 const PART_BYTES = 128 * 1024;

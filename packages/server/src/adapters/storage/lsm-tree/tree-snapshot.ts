@@ -11,7 +11,7 @@ import { merged } from './sorted-table.ts';
 import type { ValueFiles } from './value-files.ts';
 import { ValueReference } from './value-reference.ts';
 
-/** While a scan waits for a value, it reads ahead by `growth` times the bytes that it has taken, up to `bytesMax`. */
+/** How far a scan reads ahead while it waits for a value: `growth` times the bytes that it has taken, up to `bytesMax`. */
 const READ_AHEAD = { growth: 8, bytesMax: 256 * 1024 };
 
 type Budget = Parameters<StateSnapshot['next']>[1];

@@ -18,7 +18,7 @@ import { valueFileName, withLengths } from './value-files.ts';
 import { ValueReference } from './value-reference.ts';
 import type { ValueWriter } from './value-writer.ts';
 
-/** Each file takes a descriptor. With this many files, a collection merges all but the `VALUE_FILES_KEPT` largest. */
+/** The number of value files at which a collection merges all but the `VALUE_FILES_KEPT` largest. Each file takes a descriptor. */
 export const VALUE_FILES_MAX = 32;
 const VALUE_FILES_KEPT = 24;
 /** The most steps in which a file is moved. Each step reads all tables. */

@@ -13,7 +13,7 @@ import { Block, BlockWriter, storedBytes } from '../lsm-tree/block.ts';
 const SHARED_BYTES = 12 * 1024 * 1024;
 /** The size of a block of staged records. The main thread makes one block per turn, unless other work makes the turns long. */
 const BLOCK_BYTES = 256 * 1024;
-/** Small records make a block slow to fill. So the main thread also yields after this time, or after as long as its last pause took. */
+/** The time after which the main thread also yields, unless its last pause took longer. Small records make a block slow to fill. */
 const TURN_MS_MIN = 2;
 const LONG_TURN_MS = 20;
 const RECORDS_PER_CHECK = 64;

@@ -33,7 +33,7 @@ export interface ThreadedTreeOptions extends Omit<TreeOptions, 'newId' | 'isObso
   readonly garbageBytesMax?: number | undefined;
 }
 
-/** While the thread works, the two threads exchange the free space and the compaction state at least this often. */
+/** The longest interval at which the two threads exchange the free space and the compaction state, while the tree's thread works. */
 const POLL_INTERVAL_MS = 100;
 
 function startThread(): Worker {

@@ -28,7 +28,7 @@ import { VersionPublisher } from './version-publisher.ts';
  */
 const CACHE_BYTES = 4 * 1024 * 1024;
 
-/** On a slow disk a lookup answers for fewer keys after this time, so that the flush does not count as stalled. */
+/** The time after which a lookup answers for fewer keys, so that a flush on a slow disk does not count as stalled. */
 const LOOKUP_MS_MAX = 500;
 const KEYS_PER_CLOCK_READ = 8;
 

@@ -26,7 +26,7 @@ export function segmentsIn(names: readonly string[]): number[] {
 export interface KnownLog {
   /** The id that all segments of the WAL carry. */
   readonly id: number;
-  /** All commits before this sequence number were on disk. */
+  /** The sequence number before which all commits were on disk. */
   readonly sequence: number;
 }
 

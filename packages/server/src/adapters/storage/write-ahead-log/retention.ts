@@ -4,14 +4,14 @@
  * has grown long in relation to its live data.
  */
 
-/** A log with at most this many segments never counts as long. */
+/** The number of segments up to which a log never counts as long. */
 const SEGMENTS_MIN = 4;
 /**
- * A log is long once its segments beyond `SEGMENTS_MIN` exceed this multiple of its live bytes. Copying then costs no more than the
- * writes in between.
+ * The multiple of its live bytes that a long log's segments beyond `SEGMENTS_MIN` exceed. Copying then costs no more than the writes in
+ * between.
  */
 const SLACK = 2;
-/** A segment whose live data is at most this share of it is nearly free. */
+/** The share of live data up to which a segment counts as nearly free. */
 const REST_PART = 1 / 64;
 
 export interface GroupNeed {

@@ -61,7 +61,7 @@ export class WriteAheadLog {
   #fresh: Promise<boolean> | undefined;
   /** Whether commits should copy the live records out of the oldest segment. */
   #copiesOldest = false;
-  /** The segments up to this one are never recycled, because a recycled file keeps old entries after its header. */
+  /** The last of the segments that a purge bars from recycling. A recycled file keeps old entries after its header. */
   #purgedThrough = 0;
 
   private constructor(files: StorageFiles, segmentBytes: number, recovered: RecoveredLog) {

@@ -48,7 +48,7 @@ interface Target {
   readonly replica: GroupReplica;
   /** The purge that the replica had completed. */
   readonly purge: Version;
-  /** The log entries below this position may hold purged values. */
+  /** The position below which log entries may hold purged values. */
   readonly index: number;
 }
 

@@ -38,7 +38,7 @@ interface Started {
   readonly flush: Flush;
 }
 
-/** A flush counts as stalled after this multiple of a WAL write's limit, because it is larger and may wait for a compaction. */
+/** The multiple of a WAL write's limit after which a flush counts as stalled. A flush is larger, and may wait for a compaction. */
 const STALL_FACTOR = 5;
 
 export class Flusher {

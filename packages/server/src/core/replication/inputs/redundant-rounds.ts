@@ -27,7 +27,7 @@ export class RedundantRounds {
   readonly #idleMsMax: number;
   readonly #host: RoundsHost;
   #last: Round | undefined;
-  /** Until this time, rule 1 applies to the last stepped round. */
+  /** The time until which rule 1 applies to the last stepped round. */
   #idleUntilMs = 0;
   #busyRoundsLeft = 0;
   #stepMs = 0;

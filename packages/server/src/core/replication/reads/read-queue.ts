@@ -37,7 +37,7 @@ interface Read {
   readonly ticket: number;
   /** More than one for a batch of gets. */
   readonly operations: number;
-  /** The read must show nothing that is due by this log time. */
+  /** The log time that the read must see: it shows nothing that is due by then. */
   horizon?: LogTime;
 }
 

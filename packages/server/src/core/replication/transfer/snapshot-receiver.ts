@@ -75,7 +75,7 @@ interface Transfer {
   /** The next part to be written, and the checksum of those before it. */
   part: number;
   checksum: number;
-  /** The parts below this number have been requested. */
+  /** The number below which all parts have been requested. */
   asked: number;
   /** The parts that have arrived and are not written yet. */
   readonly waiting: Map<number, Part>;

@@ -12,7 +12,7 @@ import { pastExpiryOf, SegmentCursor } from '../history/segment.ts';
 const END = 2 ** 31;
 /** Small segments cost a lookup each. */
 const SEGMENTS_PER_PAGE_MAX = 128;
-/** After a cold segment, this many further ones are loaded in parallel. */
+/** The number of further segments that are loaded in parallel after a cold one. */
 const READ_AHEAD = 16;
 
 interface Match {

@@ -46,18 +46,21 @@ import type { Span, Summary } from './summary.ts';
 import { emptySummary, HOLDS_MAX, summaryRecord } from './summary.ts';
 import { Timeline } from './timeline.ts';
 
-/** A segment is closed when it is full, or at this age: every flush writes the open segment again. */
+/** The age at which a segment is closed even if it is not full, because every flush writes the open segment again. */
 const SEGMENT_MS = 10_000;
 /** What a segment costs in the storage besides its changes. */
 const SEGMENT_HEAD_BYTES = 64;
-/** A span is closed once it covers this fraction (1 / SPANS) of the budget, or of the maximum age. */
+/** The number of spans in a full history. A span is closed once it covers 1 / SPANS of the budget, or of the maximum age. */
 const SPANS = 64;
-/** A previous value is deferred, or before cluster version 5 left out, if its segment would exceed this. Only a transaction that replaces several large values can:
- * a batch of a delete by prefix has less than 2 MiB, and the segment a little before it. */
+/**
+ * The size limit of a segment with previous values. A previous value is deferred, or before cluster version 5 left out, if its segment
+ * would exceed this. Only a transaction that replaces several large values can: a batch of a delete by prefix has less than 2 MiB, and the
+ * segment a little before it.
+ */
 const PREVIOUS_BYTES_MAX = 2.25 * 1024 * 1024;
 const OPEN_BYTES_KEPT = 4 * SEGMENT_BYTES;
 const REMOVALS_PER_ENTRY_MAX = 256;
-/** With more omissions than this, the floor rises above the oldest. */
+/** The most omissions that are kept. With more, the floor rises above the oldest. */
 const OMISSIONS_MAX = 4 * HISTORY_PREFIXES_MAX;
 const TICK_MS_MIN = 25;
 
@@ -123,7 +126,7 @@ export class HistoryTable implements Table {
     return this.#summary.floorReason;
   }
 
-  /** The changes up to this revision were purged or aged out since the state was loaded. No new watch may get them from memory. */
+  /** The revision up to which changes were purged or aged out since the state was loaded. No new watch may get them from memory. */
   get endedThrough(): Version {
     return this.#endedThrough;
   }
@@ -182,7 +185,7 @@ export class HistoryTable implements Table {
     return this.#summary.spans;
   }
 
-  /** No segment below this number is stored. */
+  /** The number below which no segment is stored. */
   get firstStored(): number {
     return this.#summary.firstStored;
   }

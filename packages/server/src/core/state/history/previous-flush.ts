@@ -48,7 +48,7 @@ interface Size extends Pick<Run, 'segment' | 'span'> {
 }
 
 export interface FlushLimits {
-  /** No segment below this one is retained. */
+  /** The number below which no segment is retained. */
   readonly firstSegment: number;
   /** The largest size that the group's history can be allowed. */
   readonly budget: number;

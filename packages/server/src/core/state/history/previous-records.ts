@@ -23,7 +23,7 @@ export const HEAD = 2 ** 32 - 1;
 export const ERASED_ENTRY = Uint8Array.of(0);
 
 const FORMAT = 1;
-/** A part ends with the entry that reaches this size. */
+/** The target size of a part, which ends with the entry that reaches it. */
 const PART_BYTES = 128 * 1024;
 const PREFIX = String.fromCharCode(SIDE_RECORD, sideKinds.historySegment);
 

@@ -27,7 +27,7 @@ export interface PreviousReader {
   get(ordinal: number): Previous;
 }
 
-/** A flush carries previous values up to this multiple of its keys' size, and at least this much. */
+/** The limit on the previous values that a flush carries: `factor` times the size of its keys, but at least `bytesMin`. */
 const HELD = { factor: 1.5, bytesMin: 512 * 1024 };
 
 const sizesRecord: RecordKind<ReadonlyMap<number, number>> = {

@@ -6,7 +6,7 @@
  */
 import { copyBytes } from '@kvorum/common';
 
-/** A full segment has at least this size. */
+/** The size from which a segment is full. */
 export const SEGMENT_BYTES = 32 * 1024;
 const BUFFER_BYTES = 40 * 1024;
 /** The most free buffers that are kept: about as many as one flush frees. */

@@ -37,7 +37,7 @@ export interface Segment {
   readonly bytes: Uint8Array;
 }
 
-/** A purge covers the changes of its range below its revision. */
+/** A purge, which covers the changes of its range below its revision. */
 export interface Purge extends KeyRange {
   readonly revision: Version;
 }

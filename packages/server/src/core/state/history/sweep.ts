@@ -4,7 +4,7 @@ import type { HistoryTable } from './history-table.ts';
 import { SegmentCursor } from './segment.ts';
 
 const STEP_BYTES = 512 * 1024;
-/** A smaller segment counts as this much, because of its lookup. */
+/** The least size that a segment counts as, because of its lookup. */
 const SEGMENT_BYTES_MIN = 4096;
 
 /** The segments that a step visits, newest first from below the number `end`. Throws `COLD`. */

@@ -12,7 +12,7 @@ export class Timeline {
   bornMs: number;
   #nowMs: number;
   #lostThroughMs: number;
-  /** The clock has stepped back from this time after the change of this revision. Both are 0 once that change is trimmed. */
+  /** The time from which the clock has stepped back, and the revision of the last change before that. Both are 0 once it is trimmed. */
   #stepFromMs = 0;
   #stepRevision: Version = 0;
 
@@ -52,7 +52,9 @@ export class Timeline {
     if (timeMs > this.#nowMs) this.#nowMs = timeMs;
   }
 
-  /** The clock steps back to a header that is far behind it. Otherwise one wrong clock would stop it for years. */
+  /**
+   * Advances the clock to a header's time, or steps it back to one that is far behind. Otherwise one wrong clock would stop it for years.
+   */
   onHeader(wallMs: number, lastRetained: Version | undefined): void {
     if (this.#nowMs - wallMs <= HISTORY_SKEW_MS_MAX) return this.advanceTo(wallMs);
     if (lastRetained !== undefined) {

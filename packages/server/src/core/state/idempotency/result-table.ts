@@ -26,7 +26,7 @@ const DEADLINE_STEP_MS = 1000;
 /** What one step of a purge reads, counting `KEY_WORK_BYTES` for each result. */
 const SWEEP_BYTES = 256 * 1024;
 
-/** A purge covers the results that are numbered below `resultsEnd`. Later ones hold no values from before it. */
+/** A purge of the results that are numbered below `resultsEnd`. Later ones hold no values from before it. */
 export interface ResultPurge extends KeyRange {
   readonly resultsEnd: number;
 }

@@ -25,7 +25,7 @@ import { OLDER, REMOVED } from './replaced-values.ts';
 const READ_BYTES = 16 * 1024;
 /** What a change counts besides its key and value. */
 const CHANGE_BYTES = 32;
-/** A scan that begins with this many tombstones remembers their range as empty. */
+/** The number of leading tombstones from which a scan remembers their range as empty. */
 const EMPTY_RANGE_TOMBSTONES_MIN = 16;
 
 export type KeyAndRecord = { readonly key: Uint8Array } & KeyRecord;

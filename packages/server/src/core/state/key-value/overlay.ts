@@ -29,7 +29,7 @@ const PIECE = 2;
 const START = 3;
 const END = 4;
 const HASH = 5;
-/** Until a change is indexed, the place of its hash tells whether to keep what it replaces. */
+/** The field that tells whether to keep what a change replaces. It takes the place of the hash until the change is indexed. */
 const KEEPS_REPLACED = HASH;
 const FIELDS = 6;
 
@@ -37,7 +37,7 @@ const FIELDS = 6;
 const APPENDED_MAX = 8192;
 const SLOTS_MIN = 16;
 const KEY_BYTES_MIN = 64;
-/** A longer probe sequence means that keys were chosen to collide, so the table is rehashed with another seed. */
+/** The longest probe sequence. A longer one means that keys were chosen to collide, so the table is rehashed with another seed. */
 const DISTANCE_MAX = 100;
 
 const NO_VALUE = new Uint8Array();
@@ -63,7 +63,7 @@ export class Overlay {
   #inOrder: number[] = [];
   readonly #replaced = new ReplacedValues(this.#keys, this.#pieces);
 
-  /** At least the number of changed keys. */
+  /** An upper bound on the number of changed keys. */
   get size(): number {
     return this.#count + this.#appended;
   }

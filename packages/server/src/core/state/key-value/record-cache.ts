@@ -15,7 +15,7 @@ const GROWTH = 8;
 const RECORD_BYTES_MAX = 1024;
 /** The largest header of a record: its owner, its version and two lengths. */
 const HEAD_BYTES_MAX = 20;
-/** A bucket has four slots of two numbers each: the key's mark (its hash, or 0 if the slot is free) and the offset of its record. */
+/** The length of a bucket: four slots, each with a key's mark (its hash, or 0 if the slot is free) and the offset of its record. */
 const BUCKET_LENGTH = 2 * 4;
 const BYTES_PER_BUCKET = 256;
 

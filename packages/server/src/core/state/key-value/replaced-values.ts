@@ -29,7 +29,7 @@ export class ReplacedValues {
   #count = 0;
   readonly #lifetimes = new Map<number, Lifetime>();
 
-  /** The overlay only appends to its keys and pieces. */
+  /** `keys` and `pieces` are those of the overlay, which only appends to them. */
   constructor(keys: Pick<Writer, 'memory'>, pieces: readonly Uint8Array[]) {
     this.#keys = keys;
     this.#pieces = pieces;
