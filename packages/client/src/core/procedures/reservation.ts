@@ -2,7 +2,7 @@
  * Reserves the keys of a transaction that has had a conflict, so that its next attempt has none. docs/internals/reservations.md
  * describes the rules.
  *
- * State: the wanted keys, and the current attempt's share of them in each group. Invariants: groups are reserved in ascending order,
+ * State: the wanted keys, and the current attempt's booking of them in each group. Invariants: groups are reserved in ascending order,
  * so transactions do not wait for each other in a cycle; no failure of a reservation fails the transaction.
  */
 import type { AtomicCommand, GroupId, Layout } from '@kvorum/common';
@@ -17,10 +17,10 @@ import { submitting } from './requests.ts';
 import type { Action, Steps } from '../steps/steps.ts';
 import { performAll } from '../steps/steps.ts';
 
-interface Share {
+interface Booking {
   readonly group: GroupId;
   readonly command: ReserveCommand & { readonly reads: Uint8Array[]; readonly writes: Uint8Array[] };
-  /** When the share was granted; -Infinity if it is not granted. */
+  /** When the booking was granted; -Infinity if it is not granted. */
   grantedMs: number;
   /** Whether the group's leader may hold the reservation, so that it must be released. */
   isOpen: boolean;
@@ -36,7 +36,7 @@ export class Reservation {
   readonly #core: RequestCore;
   readonly #wanted = new Map<string, { readonly key: Uint8Array; readonly isWritten: boolean }>();
   #id: number | undefined;
-  #shares: Share[] = [];
+  #bookings: Booking[] = [];
   #acquiredMs = Infinity;
   /** The attempts that outlasted their reservation. After the nth, the next 2^n - 1 attempts reserve nothing. */
   #overruns = 0;
@@ -73,17 +73,18 @@ export class Reservation {
     this.#skips -= 1;
     if (this.#skips >= 0 || layout === undefined || !supports(layout, 'reservations')) return;
     this.#id = (random.nextUint32() >>> 16) * 2 ** 32 + random.nextUint32();
-    const shares = (this.#shares = divide(layout, this.#wanted.values()));
+    const bookings = (this.#bookings = divide(layout, this.#wanted.values()));
     for (let next = 0; ;) {
       const staleMs = clock.monotonicMs() - FRESH_MS;
-      const isStale = ({ grantedMs }: Share): boolean => grantedMs < staleMs;
-      // The final round renews all shares or none, because renewing only some would let the others go stale in turn.
-      const due = next < shares.length ? shares.slice(0, next + 1).filter(isStale) : shares.some(isStale) ? shares : [];
-      if ((yield* performAll(due.map((share) => this.#ask(share, onAnswer)))).includes(false)) return;
-      const first = shares.findIndex(({ grantedMs }) => grantedMs === -Infinity);
-      if (first < 0 && next === shares.length) break;
-      next = first < 0 ? shares.length : first;
-      for (const share of shares.slice(next)) share.grantedMs = -Infinity;
+      const isStale = ({ grantedMs }: Booking): boolean => grantedMs < staleMs;
+      // The final round renews all bookings or none, because renewing only some would let the others go stale in turn.
+      const due =
+        next < bookings.length ? bookings.slice(0, next + 1).filter(isStale) : bookings.some(isStale) ? bookings : [];
+      if ((yield* performAll(due.map((booking) => this.#ask(booking, onAnswer)))).includes(false)) return;
+      const first = bookings.findIndex(({ grantedMs }) => grantedMs === -Infinity);
+      if (first < 0 && next === bookings.length) break;
+      next = first < 0 ? bookings.length : first;
+      for (const booking of bookings.slice(next)) booking.grantedMs = -Infinity;
     }
     this.#acquiredMs = clock.monotonicMs();
   }
@@ -102,12 +103,12 @@ export class Reservation {
   onCommit(command: AtomicCommand): void {
     if (this.#id === undefined) return;
     const groups = groupsOfSteps(this.#core.layout as Layout, command);
-    for (const share of this.#shares) share.isOpen &&= !groups.has(share.group);
+    for (const booking of this.#bookings) booking.isOpen &&= !groups.has(booking.group);
   }
 
   /** Extends the reservation, without waiting for the answers. The writes that wait for it pass first. */
   renew(): void {
-    for (const { command, grantedMs } of this.#shares)
+    for (const { command, grantedMs } of this.#bookings)
       if (grantedMs > -Infinity) this.#core.submit(this.within(command), RESERVATION_MS, () => undefined);
   }
 
@@ -115,7 +116,7 @@ export class Reservation {
   prolong(): void {
     if (this.#acquiredMs === Infinity || !hasLargeTransactions(this.#core.layout as Layout)) return;
     this.#acquiredMs = this.#ports.clock.monotonicMs();
-    for (const { command } of this.#shares)
+    for (const { command } of this.#bookings)
       this.#core.submit(
         this.within({ ...command, reads: [], writes: [], prolongs: true }),
         REQUEST_MS,
@@ -131,14 +132,14 @@ export class Reservation {
       layout,
       keys.map((key) => ({ key, isWritten: true })),
     );
-    this.#shares.push(...added.filter(({ group }) => this.#shares.every((share) => share.group !== group)));
-    for (const share of added) Object.assign(share.command, { prolongs: true });
+    this.#bookings.push(...added.filter(({ group }) => this.#bookings.every((booking) => booking.group !== group)));
+    for (const booking of added) Object.assign(booking.command, { prolongs: true });
     this.#acquiredMs = this.#ports.clock.monotonicMs();
-    yield* performAll(added.map((share) => this.#ask(share)));
+    yield* performAll(added.map((booking) => this.#ask(booking)));
   }
 
   release(): void {
-    for (const { command, isOpen } of this.#shares.splice(0))
+    for (const { command, isOpen } of this.#bookings.splice(0))
       if (isOpen)
         this.#core.submit(
           this.within({ type: 'reserve', key: command.key, reads: [], writes: [] }),
@@ -150,34 +151,34 @@ export class Reservation {
     [this.#id, this.#acquiredMs] = [undefined, Infinity];
   }
 
-  /** Asks a group to reserve its share. The result is false if it cannot be reserved. */
-  #ask(share: Share, onAnswer?: () => void): Action<boolean> {
+  /** Asks a group to reserve the keys of its booking. The result is false if it cannot be reserved. */
+  #ask(booking: Booking, onAnswer?: () => void): Action<boolean> {
     return (timeoutMs, done) => {
-      share.isOpen = true;
+      booking.isOpen = true;
       return submitting(
         this.#core,
-        this.within(share.command),
+        this.within(booking.command),
         {},
       )(Math.min(timeoutMs, REQUEST_MS), (outcome) => {
         const result =
           outcome instanceof KvorumError || outcome.reply.type !== 'result' ? undefined : outcome.reply.result;
         const state = result?.type === 'reserved' ? result.state : 'ended';
         if (!(outcome instanceof KvorumError)) onAnswer?.();
-        share.grantedMs = state === 'granted' ? this.#ports.clock.monotonicMs() : -Infinity;
+        booking.grantedMs = state === 'granted' ? this.#ports.clock.monotonicMs() : -Infinity;
         done(state !== 'ended');
       });
     };
   }
 }
 
-/** Returns the shares in the order of their groups. */
-function divide(layout: Layout, keys: Iterable<{ readonly key: Uint8Array; readonly isWritten: boolean }>): Share[] {
-  const shares: Share[] = [];
+/** Returns the bookings in the order of their groups. */
+function divide(layout: Layout, keys: Iterable<{ readonly key: Uint8Array; readonly isWritten: boolean }>): Booking[] {
+  const bookings: Booking[] = [];
   for (const { key, isWritten } of keys) {
     const group = groupOfKey(layout, key);
-    const command: Share['command'] = { type: 'reserve', key, reads: [], writes: [] };
-    const share = (shares[group] ??= { group, command, grantedMs: -Infinity, isOpen: false });
-    share.command[isWritten ? 'writes' : 'reads'].push(key);
+    const command: Booking['command'] = { type: 'reserve', key, reads: [], writes: [] };
+    const booking = (bookings[group] ??= { group, command, grantedMs: -Infinity, isOpen: false });
+    booking.command[isWritten ? 'writes' : 'reads'].push(key);
   }
-  return shares.filter(Boolean);
+  return bookings.filter(Boolean);
 }
