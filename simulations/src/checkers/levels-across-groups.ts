@@ -7,7 +7,7 @@ import { addTo } from './add-to.ts';
 import { Complaints } from './complaints.ts';
 import { firstPlace } from './first-place.ts';
 import { Precedence } from './precedence.ts';
-import type { LevelRead, LevelWrite } from './read-levels.ts';
+import type { LevelRead, LevelWrite } from './level-calls.ts';
 
 /** A call, and the version of its key that it wrote or saw: 0 for the state before any write. */
 export interface Placed {

@@ -1,7 +1,7 @@
 /**
  * The simulator runs either from an npm script of a checkout or bundled into the `kvorum` program.
  */
-import type { Source } from './source.ts';
+import type { Source } from './source-version.ts';
 
 /** Defined by scripts/bundle/simulations.js. */
 declare const BUNDLED_SOURCE: Source | undefined;

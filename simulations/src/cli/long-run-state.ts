@@ -5,7 +5,7 @@ import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'nod
 import { fileURLToPath } from 'node:url';
 import { formatRanges, parseRanges } from './number-ranges.ts';
 import type { LongRunPlan } from './long-run-flags.ts';
-import type { Source } from './source.ts';
+import type { Source } from './source-version.ts';
 import type { Tally } from './tally.ts';
 
 export interface LongRunState extends LongRunPlan {

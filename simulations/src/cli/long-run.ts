@@ -18,7 +18,7 @@ import { plannedTasks, runsOf } from './plan.ts';
 import { RunLog } from './run-log.ts';
 import type { RunTask } from './run-tasks.ts';
 import { runTasks } from './run-tasks.ts';
-import type { Source } from './source.ts';
+import type { Source } from './source-version.ts';
 import { sameSource, sourceText } from './source.ts';
 import { Steering } from './steering.ts';
 import { summaryText } from './summary.ts';

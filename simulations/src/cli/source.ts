@@ -5,19 +5,13 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 import { bundledSource } from './bundled.ts';
+import type { Source } from './source-version.ts';
 
 /** The root of the project. */
 export const ROOT = new URL('../../../', import.meta.url);
 
 /** What runs depend on. */
 const PATHS = ['package.json', 'package-lock.json', 'packages', 'simulations'];
-
-export interface Source {
-  /** Abbreviated; undefined outside of a repository. */
-  readonly commit: string | undefined;
-  /** A fingerprint of what was changed since; empty for nothing. */
-  readonly changes: string;
-}
 
 export function sourceNow(): Source {
   // An installed program may lie inside the repository of another project.

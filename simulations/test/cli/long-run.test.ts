@@ -9,7 +9,7 @@ import { INTERRUPTED } from '../../src/cli/console.ts';
 import { longRun } from '../../src/cli/long-run.ts';
 import type { LongRunFlags } from '../../src/cli/long-run-flags.ts';
 import { loadState } from '../../src/cli/long-run-state.ts';
-import type { Source } from '../../src/cli/source.ts';
+import type { Source } from '../../src/cli/source-version.ts';
 import type { Outcome, Task } from '../../src/cli/task.ts';
 import { KeptOutput, outcomeOf, scenarioNamed } from './outcomes.ts';
 

@@ -29,7 +29,8 @@ import { AcceptorState } from './acceptor-state.ts';
 import type { PhaseOneMessage, PhaseOneMessageOf } from './messages.ts';
 import { PhaseOne } from './phase-one.ts';
 import { PhaseTwo } from './phase-two.ts';
-import type { MultiPaxosHardState, MultiPaxosParts, MultiPaxosTypes, RecoveredMultiPaxos } from './types.ts';
+import type { MultiPaxosParts } from './parts.ts';
+import type { MultiPaxosHardState, MultiPaxosTypes, RecoveredMultiPaxos } from './types.ts';
 
 export interface MultiPaxosOptions {
   readonly self: NodeId;

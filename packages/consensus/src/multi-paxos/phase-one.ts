@@ -9,7 +9,7 @@ import { majorityOf } from '../quorum.ts';
 import { LogTerms } from '../term-log/terms.ts';
 import { acceptedAt } from './accepted.ts';
 import type { PhaseOneMessageOf } from './messages.ts';
-import type { MultiPaxosParts } from './types.ts';
+import type { MultiPaxosParts } from './parts.ts';
 
 /** What one member has accepted, as far as its entries have arrived. */
 type Promised = Omit<PhaseOneMessageOf<'promise'>, 'type' | 'term' | 'compactedIndex'>;

@@ -3,7 +3,7 @@
  * has accepted it in this ballot (Lamport, 2001, sections 2.2 and 3).
  */
 import { TermLeader } from '../term-log/term-leader.ts';
-import type { MultiPaxosParts } from './types.ts';
+import type { MultiPaxosParts } from './parts.ts';
 
 export class PhaseTwo extends TermLeader {
   constructor(parts: MultiPaxosParts) {

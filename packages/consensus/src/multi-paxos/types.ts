@@ -1,10 +1,7 @@
 /** The types with which Multi-Paxos implements `ReplicatedLog`. */
-import type { Outbox } from '../outbox.ts';
 import type { Effects, Input, RecoveredLog } from '../replicated-log.ts';
-import type { TermParts } from '../term-log/parts.ts';
 import type { TermRun } from '../term-log/terms.ts';
 import type { TermHardState, TermLogTypes } from '../term-log/types.ts';
-import type { AcceptorState } from './acceptor-state.ts';
 import type { MultiPaxosMessage } from './messages.ts';
 
 /** What is on disk for a group, besides its entries. Its term is the ballot that the member has promised. */
@@ -17,8 +14,3 @@ export type RecoveredMultiPaxos = RecoveredLog<MultiPaxosHardState>;
 export type MultiPaxosTypes = TermLogTypes<MultiPaxosMessage, MultiPaxosHardState>;
 export type MultiPaxosInput = Input<MultiPaxosTypes>;
 export type MultiPaxosEffects = Effects<MultiPaxosTypes>;
-
-export interface MultiPaxosParts extends TermParts {
-  readonly state: AcceptorState;
-  readonly outbox: Outbox<MultiPaxosTypes>;
-}

@@ -5,7 +5,7 @@
 import type { NodeId } from '@kvorum/common';
 import { majorityOf } from '../quorum.ts';
 import type { RaftMessageOf } from './messages.ts';
-import type { RaftParts } from './types.ts';
+import type { RaftParts } from './parts.ts';
 
 export class RaftCandidate {
   readonly kind = 'candidate';

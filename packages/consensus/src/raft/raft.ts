@@ -17,7 +17,8 @@ import type { RaftElectionMessage, RaftMessageOf } from './messages.ts';
 import { RaftCandidate } from './raft-candidate.ts';
 import { RaftLeader } from './raft-leader.ts';
 import { RaftState } from './raft-state.ts';
-import type { RaftHardState, RaftParts, RaftTypes, RecoveredRaft } from './types.ts';
+import type { RaftParts } from './parts.ts';
+import type { RaftHardState, RaftTypes, RecoveredRaft } from './types.ts';
 
 export interface RaftOptions {
   readonly self: NodeId;

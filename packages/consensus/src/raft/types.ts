@@ -1,11 +1,8 @@
 /** The types with which Raft implements `ReplicatedLog`. */
 import type { NodeId } from '@kvorum/common';
-import type { Outbox } from '../outbox.ts';
 import type { Effects, Input, RecoveredLog } from '../replicated-log.ts';
-import type { TermParts } from '../term-log/parts.ts';
 import type { TermHardState, TermHeartbeat, TermLogTypes, TermReceipt } from '../term-log/types.ts';
 import type { RaftMessage } from './messages.ts';
-import type { RaftState } from './raft-state.ts';
 
 /** What is on disk for a group, besides its entries (Ongaro and Ousterhout, 2014, figure 2: persistent state). */
 export interface RaftHardState extends TermHardState {
@@ -21,8 +18,3 @@ export type RaftTypes = TermLogTypes<RaftMessage, RaftHardState>;
 
 export type RaftInput = Input<RaftTypes>;
 export type RaftEffects = Effects<RaftTypes>;
-
-export interface RaftParts extends TermParts {
-  readonly state: RaftState;
-  readonly outbox: Outbox<RaftTypes>;
-}

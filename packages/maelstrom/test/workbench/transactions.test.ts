@@ -1,6 +1,6 @@
 /** Small histories, each with one anomaly: the models that forbid it refuse it, and the ones below them do not. */
 import { describe, expect, it } from 'vitest';
-import type { TxnOperation } from '../../src/workbench/checkers/transactions.ts';
+import type { TxnOperation } from '../../src/workbench/checkers/transaction-types.ts';
 import { checkTransactions, consistencyModels } from '../../src/workbench/checkers/transactions.ts';
 import type { Operation, Outcome } from '../../src/workbench/history.ts';
 

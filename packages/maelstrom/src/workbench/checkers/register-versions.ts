@@ -5,7 +5,7 @@
 import { describe } from '../history.ts';
 import type { Operation } from '../history.ts';
 import type { Step } from './dependency-graph.ts';
-import type { Transaction, Versions } from './transactions.ts';
+import type { Transaction, Versions } from './transaction-types.ts';
 import { indexWrites } from './writes.ts';
 
 type Anomaly = Versions['anomalies'][number];

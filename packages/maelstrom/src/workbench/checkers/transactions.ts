@@ -11,36 +11,7 @@ import type { Dependency, Step } from './dependency-graph.ts';
 import { DependencyGraph } from './dependency-graph.ts';
 import { appendVersions } from './list-versions.ts';
 import { registerVersions } from './register-versions.ts';
-
-/** `r` has null for the value until it was read. */
-export type TxnOperation = readonly [type: string, key: unknown, value: unknown];
-
-/** One that took effect, or may have. */
-export interface Transaction {
-  readonly operation: Operation;
-  readonly operations: readonly TxnOperation[];
-  /** Whether its reads are known. */
-  readonly isOk: boolean;
-}
-
-/** What the values that were read tell. */
-export interface Versions {
-  /** Anomalies that need no cycle, by their names. */
-  readonly anomalies: readonly { readonly name: AnomalyName; readonly text: string }[];
-  readonly dependencies: readonly Step[];
-}
-
-type AnomalyName =
-  /** A value was read that nobody wrote. */
-  | 'unwritten'
-  | 'duplicate-elements'
-  | 'cyclic-versions'
-  | 'G1a'
-  | 'G1b'
-  | 'incompatible-order'
-  | 'future-read'
-  | 'internal'
-  | 'lost-update';
+import type { AnomalyName, Transaction, TxnOperation } from './transaction-types.ts';
 
 const uncommitted: readonly AnomalyName[] = ['unwritten', 'duplicate-elements', 'cyclic-versions'];
 const committed: readonly AnomalyName[] = [...uncommitted, 'G1a', 'G1b', 'incompatible-order', 'future-read'];

@@ -2,7 +2,7 @@
  * Finds the transaction that wrote a version. A version is a key and a value, as JSON; a workload writes each one once.
  */
 import type { Operation } from '../history.ts';
-import type { Transaction, TxnOperation } from './transactions.ts';
+import type { Transaction, TxnOperation } from './transaction-types.ts';
 
 export interface Writer {
   readonly place: number;
