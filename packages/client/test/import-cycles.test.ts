@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
@@ -14,7 +14,7 @@ function specifiersIn(source: string): string[] {
 
 /** Maps each TypeScript file under `folder` to the files that it imports. Paths are relative to `folder`. */
 function importGraph(folder: string): Graph {
-  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'));
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => /\.tsx?$/.test(file));
   const importsOf = (file: string): string[] =>
     specifiersIn(readFileSync(join(folder, file), 'utf8')).map((to) =>
       relative(folder, join(folder, dirname(file), to)),
@@ -38,7 +38,11 @@ function cyclesIn(graph: Graph): string[] {
 }
 
 describe('import cycles', () => {
-  it.each(['cli/src', 'client/src', 'common/src', 'redis/src', 'server/src'])('packages/%s has none', (folder) => {
+  const folders = readdirSync(packages)
+    .map((name) => `${name}/src`)
+    .filter((folder) => existsSync(join(packages, folder)));
+
+  it.each(folders)('packages/%s has none', (folder) => {
     const graph = importGraph(join(packages, folder));
     expect([...graph.values()].flat().filter((file) => graph.has(file))).not.toEqual([]);
     expect(cyclesIn(graph)).toEqual([]);
