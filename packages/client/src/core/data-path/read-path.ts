@@ -130,7 +130,7 @@ export class ReadPath {
       this.#channels.observe(channel, reply);
       this.#tasks.end(calls[index] as Call, reply);
     }
-    // The reply reached its size limit. With values this large, one request per remaining key adds little.
-    if (isUnderWay(task)) this.#tasks.split(task);
+    // The reply reached its size limit. The remaining gets go in batches of the size that has fitted.
+    if (isUnderWay(task)) this.#tasks.split(task, Math.max(1, found.length));
   }
 }

@@ -126,17 +126,14 @@ export class Tasks {
     });
   }
 
-  /** Splits a task into one task per open call. Each keeps its sequence number and its share of the window. */
-  split(task: Task): void {
-    const fresh = {
-      open: 1,
-      block: undefined,
-      bytes: 0,
-      attempt: undefined,
-      attemptEndsMs: Infinity,
-      hedge: undefined,
-    };
-    const parts = openOf(task.calls).map((call) => ({ ...task, ...fresh, id: (this.#lastTask += 1), calls: [call] }));
+  /** Splits a task into tasks of `size` open calls. Each call keeps its sequence number and its share of the window. */
+  split(task: Task, size = 1): void {
+    const fresh = { block: undefined, bytes: 0, attempt: undefined, attemptEndsMs: Infinity, hedge: undefined };
+    const open = openOf(task.calls);
+    const parts = Array.from({ length: Math.ceil(open.length / size) }, (_, at) => {
+      const calls = open.slice(at * size, (at + 1) * size);
+      return { ...task, ...fresh, id: (this.#lastTask += 1), calls, open: calls.length };
+    });
     // The old task is not reused, because its back-off timer or its hedge may still call back.
     task.open = 0;
     for (const part of parts) {
