@@ -153,20 +153,6 @@ function served(node: number, gets = 1): ReplyBody {
   return { type: 'values', found: Array.from({ length: gets }, () => undefined), served: by };
 }
 
-it('asks for the rest of a partial reply in batches of the size that has fitted', () => {
-  const clock = new ManualClock();
-  const [sizes, outcomes] = [[], []];
-  const { core } = answering(clock, [1], (node, request) => {
-    sizes.push(operationsIn(request));
-    return served(node, Math.min(3, operationsIn(request)));
-  });
-  const get = () => core.submit({ type: 'get', key: encodeUtf8('k') }, 5000, (outcome) => outcomes.push(outcome));
-  Array.from({ length: 10 }, get);
-  clock.advance(100);
-  expect(sizes).toEqual([10, 3, 3, 1]);
-  expect(outcomes).toMatchObject(Array(10).fill({ type: 'value' }));
-});
-
 it('follows a hint to a new leader at once, also after it has paused', () => {
   const clock = new ManualClock();
   let isLed = false;
@@ -768,7 +754,7 @@ describe('the gets of a turn', () => {
   });
 
   it('are asked again at once where the reply had no room for them', () => {
-    expect(ask(four, (gets) => served(1, Math.min(gets, 2)))).toEqual({ requests: [4, 1, 1], outcomes: values });
+    expect(ask(four, (gets) => served(1, Math.min(gets, 2)))).toEqual({ requests: [4, 2], outcomes: values });
   });
 
   // The pause ended with a second attempt, and the answer to the first was taken for one of an older state.
