@@ -11,8 +11,6 @@ export const defaultTimings = {
   suspicionStepMs: 20,
   /** A round may grow to this multiple of `heartbeatRoundMs`, or to `electionTimeoutMs`. Nodes with a longer round trip do not serve. */
   suspicionFactorMax: 10,
-  /** During a large request, and for this long after it, the election timeout is the longest round. */
-  largeRequestGraceMs: 5000,
   /** After this many rounds without a false suspicion, the round shrinks by one step. */
   calmRounds: 100,
   /** A peer connection that carries no byte for this many rounds is reopened. */

@@ -3,14 +3,15 @@
  * collections and compactions on its gateway and on every replica, and on a busy machine these pause a node for longer than the election
  * timeout. An election would only add to the work. A node that works on a large request announces it to all others.
  *
- * State: the end of the period, and when this node last announced one. Invariant: the period ends `largeRequestGraceMs` after the
+ * State: the end of the period, and when this node last announced one. Invariant: the period ends `GRACE_MS` after the
  * last announcement, so a node that dies prolongs nothing.
  */
 import type { Clock, Timings } from '@kvorum/common';
 import { roundTripMsMax } from '@kvorum/common/internal';
 
-/** The most announcements that a node sends within the length of one period. */
-const ANNOUNCEMENTS_MAX = 10;
+export const GRACE_MS = 5000;
+/** The shortest time between two announcements of a node. */
+const ANNOUNCEMENT_INTERVAL_MS = 500;
 
 export class GracePeriod {
   readonly #clock: Clock;
@@ -30,13 +31,13 @@ export class GracePeriod {
 
   /** Starts or prolongs the period. */
   extend(): void {
-    this.#endMs = this.#clock.monotonicMs() + this.#timings.largeRequestGraceMs;
+    this.#endMs = this.#clock.monotonicMs() + GRACE_MS;
   }
 
   /** Extends the period for this node's own work. Returns whether an announcement is due. */
   onOwnWork(): boolean {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#announcedMs < this.#timings.largeRequestGraceMs / ANNOUNCEMENTS_MAX) return false;
+    if (nowMs - this.#announcedMs < ANNOUNCEMENT_INTERVAL_MS) return false;
     this.#announcedMs = nowMs;
     this.extend();
     return true;

@@ -1,7 +1,8 @@
-import { defaultTimings, encodeCommands } from '@kvorum/common';
+import { encodeCommands } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { b } from '@kvorum/test-support/core/values';
+import { GRACE_MS } from '../../../src/core/peers/grace-period.ts';
 
 function rig() {
   const cluster = MemoryCluster.form(3, { partitions: 1 });
@@ -28,7 +29,7 @@ it('lets a leader pause during a large request, and not after it', () => {
   const { cluster, survivesSilence, announce } = rig();
   announce();
   expect(survivesSilence(700)).toBe(true);
-  cluster.run(defaultTimings.largeRequestGraceMs);
+  cluster.run(GRACE_MS);
   expect(survivesSilence(700)).toBe(false);
 });
 
