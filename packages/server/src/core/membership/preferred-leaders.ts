@@ -106,10 +106,11 @@ export class PreferredLeaders {
     return 2 * sound.length > members.length;
   }
 
-  /** Whether the candidate reaches every member that this node does. Otherwise it would leave a member behind, or lack a majority. */
+  /** Whether the candidate reaches a majority, and every member in `answers`. Those omit doubtful peers, and so may be no majority. */
   #isAsWellPlaced(candidate: NodeId, { members }: LedGroup, answers: Answers): boolean {
     const reaches = answers.get(candidate)?.reaches ?? [];
     const isReached = (member: NodeId): boolean => member === this.#self || answers.has(member);
-    return members.every((member) => member === candidate || !isReached(member) || reaches.includes(member));
+    const missed = members.filter((member) => member !== candidate && !reaches.includes(member));
+    return 2 * missed.length < members.length && !missed.some(isReached);
   }
 }

@@ -41,6 +41,12 @@ describe('a group goes to its first member', () => {
     expect(create().successorOf(replica({ leader: 3, serves: false }), everybody, 0)).toBeUndefined();
   });
 
+  it('only if that one reaches a majority, even if the others of this majority are doubtful', () => {
+    const five = replica({ members: [1, 2, 3, 4, 5] });
+    expect(create().successorOf(five, answers({ 1: [2] }), 0)).toBeUndefined();
+    expect(create().successorOf(five, answers({ 1: [2, 4] }), 0)).toBe(1);
+  });
+
   it('unless its protocol has no leader', () => {
     const leaderless = replica({ protocol: protocols.get('abd') as ReplicationProtocol });
     expect(create().successorOf(leaderless, everybody, 0)).toBeUndefined();
