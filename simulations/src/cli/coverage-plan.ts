@@ -65,6 +65,9 @@ const TRANSACTION_MARKS = [
   'waited-for-intent',
 ];
 
+/** The marks that only large transactions reach. */
+const PART_MARKS = ['parts-aborted', 'parts-committed'];
+
 /** The marks that only contended transactions reach. */
 const RESERVATION_MARKS = ['reservation-expired', 'reservation-renewed', 'waited-for-reservation'];
 
@@ -108,6 +111,7 @@ function missingMarks(tally: Tally, requiredElsewhere: readonly string[]): strin
     ...WATCH_MARKS,
     ...EXPIRY_MARKS,
     ...TRANSACTION_MARKS,
+    ...PART_MARKS,
     ...RESERVATION_MARKS,
     ...requiredElsewhere,
   ];
@@ -184,7 +188,7 @@ export const COVERAGE_PLAN: readonly Stage[] = [
   {
     scenarios: ['large-transactions'],
     seeds: 2,
-    missing: ({ marks }) => uncounted(marks, ['parts-aborted', 'parts-committed']),
+    missing: ({ marks }) => uncounted(marks, PART_MARKS),
   },
   { scenarios: ['contention'], seeds: 4, missing: ({ marks }) => uncounted(marks, RESERVATION_MARKS) },
   { scenarios: ['chaos-limits'], seeds: 2, overrides: { protocol: 'paxos-register' } },

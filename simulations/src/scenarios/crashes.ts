@@ -379,6 +379,8 @@ function returnOfTheLost(run: Run, process: ProcessId, other: ProcessId, lost: D
   run.expect(run.load.acknowledgedMs.length === acknowledged, 'a write was acknowledged without a majority');
   world.exchangeDisk(process, disk);
   run.heal();
+  // The power may have failed before the end of its recovery was durable.
+  expectToLearn(run, process);
 }
 
 export function isLearner(run: Run, process: ProcessId): boolean {
