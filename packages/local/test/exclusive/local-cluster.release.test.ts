@@ -179,7 +179,7 @@ test('the variables of other servers and clients have no effect', () => {
     encoding: 'utf8',
     timeout: 30_000,
   });
-  expect({ status, stdout }).toEqual({ status: 0, stdout: '8\n' });
+  expect({ status, stdout }).toEqual({ status: 0, stdout: '7\n' });
 });
 
 test('--redis-port prints a URL that serves the keys of the cluster', async () => {

@@ -10,6 +10,8 @@ import { put } from '@kvorum/test-support/core/values';
 /** One of twelve partitions of the benchmarks' 100,000 keys. */
 const KEYS = 8333;
 const VALUE = 'v'.repeat(100);
+/** What the history stores to undo a put: the value that it replaced, with its version and length. */
+const PREVIOUS_BYTES = VALUE.length + 8;
 
 function start() {
   const cluster = MemoryCluster.form(3, { partitions: 1 });
@@ -41,13 +43,14 @@ it('a busy group hands the storage its history, and the last value of each key o
     }
     commit(mutations, done);
   });
-  // The first flush has the previous values of the puts before the group counts as busy.
+  // Until the first flush, many puts replace nothing.
   while (flushes === 0) write(250);
   [bytes, flushes] = [0, 0];
   let puts = 0;
   for (; flushes < 2; puts += 250) write(250);
   expect(puts / flushes).toBeGreaterThanOrEqual(29_000);
-  expect(bytes / puts).toBeLessThan(150);
+  expect(bytes / puts - PREVIOUS_BYTES).toBeGreaterThan(VALUE.length);
+  expect(bytes / puts - PREVIOUS_BYTES).toBeLessThan(150);
 });
 
 it('a put takes few steps of the three replicas', () => {
