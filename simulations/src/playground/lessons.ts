@@ -119,8 +119,8 @@ export const lessons: readonly Lesson[] = [
         1410,
         'c5 writes x = 2 at n5. It can reach only n4, and two of five cannot decide it. The majority will elect a leader of its own.',
       ],
-      [1750, 'c1 writes x = 3 on the side of the majority. The put is on its way to the new leader n2.'],
-      [1850, 'Three of five have accepted it, so x = 3 is decided. c5 still waits for an answer.'],
+      [1750, 'c1 writes x = 3 on the side of the majority. n1 forwards it to n2, which replicates it.'],
+      [1815, 'Three of five have accepted it, so x = 3 is decided. c5 still waits for an answer.'],
       [
         2000,
         'The network heals. The new leader will replace the undecided entry of n4 and n5, and c5, which has no answer, will retry.',
