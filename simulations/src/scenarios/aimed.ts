@@ -81,31 +81,7 @@ const strokes: readonly Stroke[] = [
     world.startAll();
   },
 
-  /**
-   * A leader that reaches nobody else gives a member at once what it missed and what nobody decides: of one write a part is cut off again,
-   * and the power goes right then.
-   */
-  function powerLossAfterCut(run, leader) {
-    const { nemesis, world, random } = run;
-    // Of three, nobody but these two would be left to elect a successor.
-    if (world.processes.length < 5) return;
-    const away = random.pick(world.processes.filter((process) => process !== leader));
-    const isOfPair = (process: ProcessId): boolean => process === leader || process === away;
-    nemesis.cutClients(run.load.processes, (_, process) => process === leader);
-    nemesis.isolate(away);
-    world.runFor(random.int(50, 300));
-    nemesis.isolate(leader);
-    world.runFor(random.int(10, 100));
-    const ballot = highestBallot(run);
-    world.network.healAll();
-    nemesis.keepOnly((a, b) => isOfPair(a) === isOfPair(b));
-    world.runUntil(() => highestBallot(run) > ballot, MOMENT_MS_MAX, LOOK_MS);
-    world.network.healAll();
-    world.runFor(random.int(0, 200));
-    nemesis.crash(away);
-    world.runFor(random.int(0, 100));
-    world.startAll();
-  },
+  powerLossAfterCut,
 
   /** Somebody dies, or the leader changes, while a state is moved to a replica that was away. */
   function strikeAtSnapshot(run, leader) {
@@ -179,7 +155,33 @@ const strokes: readonly Stroke[] = [
   },
 ];
 
-function aimedAt(nodes: number): Scenario {
+/**
+ * A leader without a majority sends a member, in one append, decided entries that it missed and entries that will never be decided. The
+ * successor truncates that append, and the member then loses power.
+ */
+function powerLossAfterCut(run: Run, leader: ProcessId): void {
+  const { nemesis, world, random } = run;
+  // Of three, nobody but these two would be left to elect a successor.
+  if (world.processes.length < 5) return;
+  const away = random.pick(world.processes.filter((process) => process !== leader));
+  const isOfPair = (process: ProcessId): boolean => process === leader || process === away;
+  nemesis.cutClients(run.load.processes, (_, process) => process === leader);
+  nemesis.isolate(away);
+  world.runFor(random.int(50, 300));
+  nemesis.isolate(leader);
+  world.runFor(random.int(10, 100));
+  const ballot = highestBallot(run);
+  world.network.healAll();
+  nemesis.keepOnly((a, b) => isOfPair(a) === isOfPair(b));
+  world.runUntil(() => highestBallot(run) > ballot, MOMENT_MS_MAX, LOOK_MS);
+  world.network.healAll();
+  world.runFor(random.int(0, 200));
+  nemesis.crash(away);
+  world.runFor(random.int(0, 100));
+  world.startAll();
+}
+
+function aimedAt(nodes: number, chosen = strokes): Scenario {
   return {
     name: `aimed-${nodes}`,
     summary: 'under heavy load, faults are timed to hit elections, snapshot transfers and log replication',
@@ -198,12 +200,21 @@ function aimedAt(nodes: number): Scenario {
     }),
     run(run) {
       const load = { clients: 10, readers: READERS, pauseMs: [0, 60] } as const;
-      strikeAgainAndAgain(run, { load, quietMs: [200, 700], strokes, okRateMin: 0.9 });
+      strikeAgainAndAgain(run, { load, quietMs: [200, 700], strokes: chosen, okRateMin: 0.9 });
     },
   };
 }
 
-export const aimed: readonly Scenario[] = [aimedAt(3), aimedAt(5)];
+const truncatedAppend: Scenario = {
+  ...aimedAt(5, [powerLossAfterCut]),
+  name: 'truncated-append',
+  summary: 'a member loses power after a new leader has truncated its log; the dropped entries do not come back',
+  seconds: 4,
+  // The default limits keep an append whole, and keep it in the log.
+  limits: () => ({}),
+};
+
+export const aimed: readonly Scenario[] = [aimedAt(3), aimedAt(5), truncatedAppend];
 
 /** Starts it, and runs until it asks for a snapshot. */
 function startAndFetch({ world }: Run, away: ProcessId): void {

@@ -1,7 +1,8 @@
 /**
  * Large transactions compete for a slot and for a few keys, beside small ones and snapshots. After the faults, a client dies in its
- * slot, and the transactions that wait for it must all commit. Then home's leader is deposed during a decision.
+ * slot, and the transactions that wait for it must all commit. Then home's leader is deposed during a decision, of a large and of a small one.
  */
+import { encodeUtf8, groupOfKey } from '@kvorum/common';
 import { PARTS_HOME } from '@kvorum/common/internal';
 import { hasOpenTransactions } from '../run/judge-coordination.ts';
 import type { Run, Scenario } from '../run/run.ts';
@@ -37,7 +38,10 @@ export const largeTransactions: Scenario = {
     awaitThat(run, () => applications.areIdle && !hasOpenTransactions(world), 'the applications');
     run.awaitLeadersAtHome();
     outlastDeadClient(run, applications, load);
-    deposeDuringDecision(run, applications, load);
+    const app = applications.running(applications.processes[1] as number) as Application;
+    deposeDuringLargeDecision(run, app, load);
+    run.awaitLeadersAtHome();
+    deposeDuringSmallDecision(run, app, load);
     setup.finish();
   },
 };
@@ -64,26 +68,48 @@ function outlastDeadClient(run: Run, applications: Applications, load: Transacti
 }
 
 /** Deposes home's leader after the last part. It hears no peer, so it does not learn that its `decide-parts` is accepted. */
-function deposeDuringDecision(run: Run, applications: Applications, load: TransactionLoad): void {
+function deposeDuringLargeDecision(run: Run, app: Application, load: TransactionLoad): void {
   const { world } = run;
   const home = run.leaderOf(PARTS_HOME);
-  const peers = world.processes.filter((process) => process !== home);
-  const app = applications.running(applications.processes[1] as number) as Application;
   // One reply grants the slot.
   let repliesLeft = 1 + KEYS.length;
   world.onPoint = (process, what) => {
-    if (process !== home || what !== 'reply: sent' || (repliesLeft -= 1) !== 0) return;
-    for (const peer of peers) run.nemesis.cutOneWay(peer, home);
+    if (process === home && what === 'reply: sent' && (repliesLeft -= 1) === 0) deafen(run, home);
   };
   let isDone = false;
   load.commitInParts(app, [], KEYS, 1, () => (isDone = true));
   world.runUntil(() => repliesLeft <= 0, FINISH_MS_MAX, 1);
   world.onPoint = undefined;
+  depose(run, home, PARTS_HOME, () => isDone);
+}
+
+/** Does the same to a transaction of one request, once home's leader has appended its `decide`. */
+function deposeDuringSmallDecision(run: Run, app: Application, load: TransactionLoad): void {
+  const { world } = run;
+  const group = groupOfKey(run.roster.layout, encodeUtf8(KEYS[0] as string));
+  const home = run.leaderOf(group);
+  const logLength = (): number | undefined => world.node(home)?.group(group)?.log?.logLength;
+  const before = logLength();
+  let isDone = false;
+  load.commit(app, [], [], KEYS, () => (isDone = true));
+  world.runUntil(() => isDone || logLength() !== before, FINISH_MS_MAX, 0.1);
+  deafen(run, home);
+  depose(run, home, group, () => isDone);
+}
+
+function deafen({ world, nemesis }: Run, deaf: number): void {
+  for (const peer of world.processes) if (peer !== deaf) nemesis.cutOneWay(peer, deaf);
+}
+
+/** Lets another node take over the group, heals the cluster, and awaits the transaction. */
+function depose(run: Run, leader: number, group: number, isDone: () => boolean): void {
+  const { world } = run;
+  const peers = world.processes.filter((process) => process !== leader);
   world.runFor(run.random.int(1, 10));
   // Otherwise it would suspect the participants, and send them nothing.
-  world.pause(home);
-  world.runUntil(() => peers.some((peer) => world.node(peer)?.group(PARTS_HOME)?.serves), FINISH_MS_MAX, 1);
-  world.resume(home);
+  world.pause(leader);
+  world.runUntil(() => peers.some((peer) => world.node(peer)?.group(group)?.serves), FINISH_MS_MAX, 1);
+  world.resume(leader);
   run.heal();
-  awaitThat(run, () => isDone && !hasOpenTransactions(world), 'the transaction of a deposed leader');
+  awaitThat(run, () => isDone() && !hasOpenTransactions(world), 'the transaction of a deposed leader');
 }

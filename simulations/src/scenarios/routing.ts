@@ -202,15 +202,21 @@ function requireServed(run: Run, neighbours: readonly Neighbour[]): void {
   if (unserved.size === 0) requireAllAtOnce(run, neighbours);
 }
 
-/** What a node passes on in one frame arrives whole. */
+/** Requires that all requests arrive that a node forwards in one frame. They are scans if possible, because a client joins gets into one request. */
 function requireAllAtOnce(run: Run, neighbours: readonly Neighbour[]): void {
   const { world } = run;
   const startMs = world.nowMs;
+  const hasScans = world.node(0)?.group(1)?.log !== undefined;
   let waiting = 0;
+  const onReply = (outcome: unknown): void => {
+    if (!(outcome instanceof Error)) waiting -= 1;
+  };
   for (const { core, home } of neighbours) {
     const key = encodeUtf8(`neighbour-${home}`);
     waiting += AT_ONCE;
-    for (let i = 0; i < AT_ONCE; i += 1) core.submit({ type: 'get', key }, SERVED_MS_MAX, () => (waiting -= 1));
+    const scan = { type: 'scan', key, end: undefined, reverse: false, detail: 'keys', keysMax: 1 } as const;
+    for (let i = 0; i < AT_ONCE; i += 1)
+      core.submit(hasScans ? scan : { type: 'get', key }, SERVED_MS_MAX, onReply, undefined, 1);
   }
   world.runUntil(() => waiting === 0, AT_ONCE_MS_MAX);
   run.longest('many at once answered after ms', world.nowMs - startMs);

@@ -114,6 +114,15 @@ const troubles: readonly Trouble[] = [
     limits: { clientConnectionsMax: 9 },
   },
   {
+    name: 'all-half-open',
+    summary: 'every client connection dies silently, as when a NAT restarts; clients reconnect within 1.5 s',
+    strike: (run) => {
+      for (const process of run.world.processes) run.nemesis.halfOpen(process);
+    },
+    outageMsMax: SILENT_OUTAGE_MS_MAX,
+    okShareMin: 0.29,
+  },
+  {
     name: 'failing-disk',
     summary: 'a disk write fails; the node stops without acknowledging unpersisted data, and restarts',
     strike: (run, leader) => run.nemesis.failCommit(leader),

@@ -187,7 +187,7 @@ export const boundBugs = [
   late(
     'silence-noticed-by-the-second-attempt',
     'A client whose requests were given up in one sweep asks a silent node again, and waits as long once more.',
-    'half-open-connections',
+    'all-half-open',
     'within 1500 ms',
     'client',
     { at: 'Routes.giveUpSilentNodes', find: 'link.silentForMs < ', replace: 'link.silentForMs < 2 * ' },

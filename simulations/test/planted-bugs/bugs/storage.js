@@ -128,7 +128,7 @@ export const storageBugs = [
     breaks: 'safety',
     area: 'storage',
     wrong: 'When the log is read, entries that a later append overwrote are not cut.',
-    scenario: 'aimed-5',
+    scenario: 'truncated-append',
     edits: [
       {
         at: 'joinAppends',

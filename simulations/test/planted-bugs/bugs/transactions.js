@@ -151,6 +151,7 @@ export const transactionBugs = [
     'Coordination.#decide',
     'if (!isUnknown)',
     'if (true)',
+    inParts,
   ),
   mutant(
     'unlisted-intent-committed',
