@@ -14,8 +14,8 @@ const KEYS = 100_000;
 const SMALL = new Uint8Array(100).fill(65);
 const LARGE = new Uint8Array(16 * 1024).fill(65);
 const LARGE_KEYS = 100;
-/** A small put with its key, as the history stores it. */
-const CHANGE_BYTES = 117;
+/** A small put with its key and its previous value, as the history stores it. */
+const CHANGE_BYTES = 225;
 const LISTED_KEYS = 20;
 /** Longer than the idle time after which a node drops its garbage. */
 const IDLE_MS = 20_000;
