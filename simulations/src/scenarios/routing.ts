@@ -206,7 +206,7 @@ function requireServed(run: Run, neighbours: readonly Neighbour[]): void {
 function requireAllAtOnce(run: Run, neighbours: readonly Neighbour[]): void {
   const { world } = run;
   const startMs = world.nowMs;
-  const hasScans = world.node(0)?.group(1)?.log !== undefined;
+  const hasScans = run.traits.order === 'log';
   let waiting = 0;
   const onReply = (outcome: unknown): void => {
     if (!(outcome instanceof Error)) waiting -= 1;
@@ -220,5 +220,5 @@ function requireAllAtOnce(run: Run, neighbours: readonly Neighbour[]): void {
   }
   world.runUntil(() => waiting === 0, AT_ONCE_MS_MAX);
   run.longest('many at once answered after ms', world.nowMs - startMs);
-  run.expect(waiting === 0, `${waiting} reads by way of one node were not answered within ${AT_ONCE_MS_MAX} ms`);
+  run.expect(waiting === 0, `${waiting} reads by way of one node did not succeed within ${AT_ONCE_MS_MAX} ms`);
 }
