@@ -22,7 +22,7 @@ export const leaderBugs = [
     scenario: 'flapping-leader',
     name: 'probation-does-not-grow',
     wrong: 'A node gets its groups back equally soon after every failure.',
-    edits: [{ at: 'Probation.has', find: ' * GROWTH ** repeats', replace: '' }],
+    edits: [{ at: 'Probation.#isAfterOutage', find: ' * GROWTH ** repeats', replace: '' }],
   },
   {
     ...late,

@@ -48,7 +48,8 @@ export class LeaderBalancer {
 
   /** To be called after the replicas have seen the round. */
   onHeartbeatRound(): void {
-    this.#preferredLeaders.onRound(this.#host.liveness.unavailable, this.#clock.monotonicMs());
+    const { unavailable, delayed } = this.#host.liveness;
+    this.#preferredLeaders.onRound(unavailable, this.#clock.monotonicMs(), delayed);
     if (this.#requestTransfers()) return;
     this.#onHandedOver?.();
     this.#onHandedOver = undefined;

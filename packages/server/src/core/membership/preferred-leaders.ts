@@ -44,9 +44,10 @@ export class PreferredLeaders {
     return this.#isLeaving;
   }
 
-  /** Ends a heartbeat round. `missed` are the nodes that did not answer or cannot lead. */
-  onRound(missed: Iterable<NodeId>, nowMs: number): void {
+  /** Ends a heartbeat round. `missed` are the nodes that did not answer or cannot lead; the replies of `delayed` wait behind bulk data. */
+  onRound(missed: Iterable<NodeId>, nowMs: number, delayed: Iterable<NodeId> = []): void {
     this.#rounds += 1;
+    for (const node of delayed) this.#probation.onDelayed(node, nowMs);
     for (const node of missed) this.#probation.onUnavailable(node, nowMs);
   }
 

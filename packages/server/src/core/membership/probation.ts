@@ -1,8 +1,9 @@
 /**
  * Decides how long a node must be available without a break before it is given leadership. The wait grows with each _failure_: an outage
- * in which the node lost a group that it led. Other outages do not count, since the fault may be this node's own.
+ * in which the node lost a group that it led. Other outages do not count, since the fault may be this node's own. A reply that
+ * is delayed behind bulk data is no outage, because every busy link has those: it only calls for the shortest wait.
  *
- * State: each node's last outage and its recent failures. Invariants: an outage counts once, however many groups it affects; after a
+ * State: each node's last outage and delay, and its recent failures. Invariants: an outage counts once, however many groups it affects; after a
  * first failure, such as a restart, the wait is `leaderWarmUpMs`.
  */
 import type { NodeId, Timings } from '@kvorum/common';
@@ -14,6 +15,7 @@ export type ProbationTimings = Pick<Timings, 'leaderWarmUpMs' | 'leaderFailureMe
 
 interface History {
   unavailableMs: number;
+  delayedMs: number;
   /** When another node last took over one of its groups. */
   replacedMs: number;
   /** The number of failures as of `failedMs`, the time of the last one. */
@@ -33,15 +35,23 @@ export class Probation {
   /** Whether the node has yet to be available for long enough. */
   has(node: NodeId, nowMs: number): boolean {
     const history = this.#historyOf(node);
+    return this.#isAfterOutage(history, nowMs) || nowMs - history.delayedMs < this.#timings.leaderWarmUpMs;
+  }
+
+  #isAfterOutage(history: History, nowMs: number): boolean {
     const repeats = Math.max(0, this.#failuresOf(history, nowMs) - 1);
     return nowMs - history.unavailableMs < this.#timings.leaderWarmUpMs * GROWTH ** repeats;
   }
 
   onUnavailable(node: NodeId, nowMs: number): void {
     const history = this.#historyOf(node);
-    history.isOutageCounted &&= this.has(node, nowMs);
+    history.isOutageCounted &&= this.#isAfterOutage(history, nowMs);
     history.unavailableMs = nowMs;
     this.#countFailure(history, nowMs);
+  }
+
+  onDelayed(node: NodeId, nowMs: number): void {
+    this.#historyOf(node).delayedMs = nowMs;
   }
 
   onReplaced(leader: NodeId, nowMs: number): void {
@@ -69,7 +79,14 @@ export class Probation {
   #historyOf(node: NodeId): History {
     let history = this.#histories.get(node);
     if (history === undefined) {
-      history = { unavailableMs: -Infinity, replacedMs: -Infinity, failures: 0, failedMs: 0, isOutageCounted: false };
+      history = {
+        unavailableMs: -Infinity,
+        delayedMs: -Infinity,
+        replacedMs: -Infinity,
+        failures: 0,
+        failedMs: 0,
+        isOutageCounted: false,
+      };
       this.#histories.set(node, history);
     }
     return history;

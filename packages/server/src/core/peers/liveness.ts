@@ -67,8 +67,13 @@ export class PeerLiveness {
 
   /** The peers that are suspected or erratic, or that reported in the last round that they cannot lead. */
   get unavailable(): readonly NodeId[] {
-    const unable = [...this.#replies.keys()].filter((peer) => !this.isAvailable(peer));
+    const unable = [...this.#replies.keys()].filter((peer) => this.#replies.get(peer)?.reaches.length === 0);
     return [...this.#host.heartbeats.suspects, ...this.erratic, ...unable];
+  }
+
+  /** The peers whose replies waited behind bulk data in the last round. */
+  get delayed(): ReadonlySet<NodeId> {
+    return this.#delayed;
   }
 
   /** Whether the peer replied in the last round and is able to lead. The reply of a delayed peer may be old. */

@@ -135,6 +135,19 @@ describe('the wait of a node that comes back', () => {
   });
 });
 
+it('replies that wait behind bulk data restart only the shortest wait of a node that failed repeatedly', () => {
+  const leaders = create();
+  for (const atMs of [0, 10_000, 20_000]) {
+    leaders.onRound([1], atMs);
+    leaders.onLeaderChanged(1, { number: 5, node: 2 }, { number: 4, node: 1 }, atMs);
+  }
+  const endMs = 20_000 + 16 * WARM_UP_MS;
+  expect(leaders.successorOf(replica(), everybody, endMs - 1)).toBeUndefined();
+  leaders.onRound([], endMs, [1]);
+  expect(leaders.successorOf(replica(), everybody, endMs + WARM_UP_MS - 1)).toBeUndefined();
+  expect(leaders.successorOf(replica(), everybody, endMs + WARM_UP_MS)).toBe(1);
+});
+
 it('a node on probation is no part of a majority that could replace a leader', () => {
   const leaders = create();
   leaders.onRound([3], 0);
