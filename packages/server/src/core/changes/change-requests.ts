@@ -36,7 +36,7 @@ export interface ChangeHost {
   isFull(node: NodeId): boolean;
 }
 
-/** How long a request waits for the failure detector of a node that has just started. */
+/** How long a request waits for the failure detector: to judge all nodes after a start, or to withdraw a suspicion. */
 const DETECTION_ROUNDS_MAX = 10;
 
 const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster; send the change to a member');
@@ -126,8 +126,11 @@ export class ChangeRequests {
     const attempt = (): void => {
       if (isAnswered) return;
       rounds += 1;
-      if (rounds <= DETECTION_ROUNDS_MAX && this.#isDetecting()) retry();
-      else this.#attempt(change, dryRun, answer, retry, () => !isAnswered);
+      const mayWait = rounds <= DETECTION_ROUNDS_MAX;
+      if (mayWait && this.#isDetecting()) return retry();
+      const isInDoubt = mayWait && this.#hasNewSuspect();
+      const onResult: Reply = (body) => (isInDoubt && body.type === 'refused' ? retry() : answer(body));
+      this.#attempt(change, dryRun, onResult, retry, () => !isAnswered);
     };
     attempt();
   }
@@ -138,6 +141,13 @@ export class ChangeRequests {
     const { groups } = local;
     if (groups?.isNamed !== true) return false;
     return groups.layout.nodes.some(({ id }) => !groups.answers(id) && !groups.suspects(id) && !arrivals.has(id));
+  }
+
+  /** Whether a node has been suspected so briefly that it may only be short of CPU. */
+  #hasNewSuspect(): boolean {
+    const { groups } = this.#host.local;
+    const briefMs = DETECTION_ROUNDS_MAX * this.#timings.heartbeatRoundMs;
+    return groups?.layout.nodes.some(({ id }) => groups.suspects(id) && groups.missedForMs(id) < briefMs) === true;
   }
 
   #attempt(change: ResolvedChange, dryRun: boolean, answer: Reply, retry: () => void, isWanted: () => boolean): void {

@@ -75,6 +75,20 @@ describe('a change request', () => {
     expect(cluster.request(1, { type: 'replication', factor: 3 })).toMatchObject({ type: 'layout' });
   });
 
+  it('outlasts a brief suspicion of a node that it needs, and is refused if the node stays down', () => {
+    const cluster = MemoryCluster.form(4);
+    cluster.kill(3);
+    cluster.until(() => cluster.server(1).log.includes('n3 is down'));
+    const reply = cluster.send(1, { type: 'change', change: drain(4), dryRun: true });
+    cluster.run(300);
+    cluster.start(3);
+    expect(reply()).toMatchObject({ type: 'layout' });
+
+    cluster.kill(3);
+    cluster.run(500);
+    expect(cluster.request(1, drain(4))).toMatchObject({ message: expect.stringContaining('down or full: n3') });
+  });
+
   it('refuses to add an unfit server, and adds none of the others', () => {
     const cluster = MemoryCluster.form(3);
     cluster.startSpare(4);
