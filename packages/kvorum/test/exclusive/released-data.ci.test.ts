@@ -8,6 +8,7 @@ import { describe, expect, vi } from 'vitest';
 import type { Contents } from '@kvorum/test-support/fixture';
 import { extract, fixturePath, hex, unpack } from '@kvorum/test-support/fixture';
 import { it, PROGRAM, served, valuesOf } from './stored-cluster.ts';
+import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 
 // A node on a new port spends seconds on waiting for its old address.
 vi.setConfig({ maxConcurrency: 3 });
@@ -130,6 +131,13 @@ it.concurrent.for(['directories', 'backup'])('keeps the quota in the %s of forma
     expect(await client.cluster.quotas()).toEqual([
       { prefix: 'large-', keys: 41, keysMax: 41, bytes: 41 * 65_544 - 10, bytesMax: 2 ** 30, isEstimate: false },
     ]);
+    // Each node enforces the use that its last survey found, which can be older than the counts above.
+    for (const { address } of client.layout.nodes)
+      await until(
+        'a survey of all keys',
+        WAIT_MS_MAX,
+        async () => (await client.inspect(address)).raw.quotas?.[0].keys === 41,
+      );
     await expect(client.put('large-new', '')).rejects.toThrow('quota exceeded');
   };
   expect(valuesOf(await served(at(source === 'backup' ? 'new' : '.'), { prepare }))).toEqual(valuesOf(expected));
