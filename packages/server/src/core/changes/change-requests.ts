@@ -128,7 +128,8 @@ export class ChangeRequests {
       rounds += 1;
       const mayWait = rounds <= DETECTION_ROUNDS_MAX;
       if (mayWait && this.#isDetecting()) return retry();
-      const isInDoubt = mayWait && this.#hasNewSuspect();
+      // A recovery is refused for a sign of life, which a later silence must not overrule. Quotas do not depend on suspicions.
+      const isInDoubt = mayWait && change.type !== 'recover' && change.type !== 'quotas' && this.#hasNewSuspect();
       const onResult: Reply = (body) => (isInDoubt && body.type === 'refused' ? retry() : answer(body));
       this.#attempt(change, dryRun, onResult, retry, () => !isAnswered);
     };

@@ -46,7 +46,7 @@ export class LeaderBalancer {
     this.#requestTransfers();
   }
 
-  /** To be called after the replicas have seen the round. */
+  /** Updates the probations and requests the transfers that are due. The replicas must have seen the round. */
   onHeartbeatRound(): void {
     const { unavailable, delayed } = this.#host.liveness;
     this.#preferredLeaders.onRound(unavailable, this.#clock.monotonicMs(), delayed);

@@ -296,6 +296,18 @@ it('a node that knows none of the present members learns the layout from one tha
 });
 
 describe('recover', () => {
+  it('is refused if a lost node answers when the request arrives, although it falls silent just afterwards', () => {
+    const cluster = MemoryCluster.form(3);
+    cluster.kill(1);
+    cluster.until(() => cluster.server(3).log.includes('n1 is down'));
+    const groups = cluster.layout.groups.map(({ id }) => ({ group: id, members: [3] }));
+    const change = { type: 'recover', epoch: 1, lost: [1, 2], revision: 10, groups } as const;
+    const reply = cluster.send(3, { type: 'change', change, dryRun: false });
+    cluster.run(100);
+    cluster.kill(2);
+    expect(reply()).toMatchObject({ message: expect.stringContaining('cannot give up n2: still answering') });
+  });
+
   it('needs no quorum of the metadata group, and two lost nodes that return together learn of it', () => {
     const cluster = MemoryCluster.form(3, { join: undefined, seeds: [1, 2, 3].map(at) });
     cluster.kill(1, 2);
