@@ -67,6 +67,21 @@ describe('an idle tree', () => {
     expect(tree.bytes).toBe(live);
   });
 
+  it('drops little garbage only where the volume has little space left', async () => {
+    const files = new CountedFiles();
+    const tree = await openTree(files);
+    const reclaimerWith = (headroomBytes: number) => {
+      const reports = { onStarted: vi.fn(), onReclaimed: vi.fn(), onNoRoom: vi.fn() };
+      return new Reclaimer(tree, { space: { headroomBytes, reserveBytes: MIB }, makeRoom: vi.fn(), ...reports });
+    };
+    await write(tree, numbers(0, 1000), 16 * KIB);
+    await write(tree, numbers(0, 120));
+    await idle(reclaimerWith(16 * MIB));
+    expect(files.bytesOnDisk).toBeGreaterThan(1000 * 16 * KIB);
+    await idle(reclaimerWith(4 * MIB));
+    expect(files.bytesOnDisk).toBeLessThan(900 * 16 * KIB);
+  });
+
   it('is not rewritten for little garbage, and not read again until it changes', async () => {
     const files = new CountedFiles();
     const tree = await openTree(files);

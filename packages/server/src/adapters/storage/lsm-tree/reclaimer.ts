@@ -34,6 +34,8 @@ const TOMBSTONES_MIN = 256;
 const BYTES_PER_TOMBSTONE = 4096;
 /** The intervals to wait after an attempt that filled the disk, because such an attempt delays commits. */
 const INTERVALS_AFTER_NO_ROOM = 12;
+/** The share of the space above the reserve that the garbage of an idle tree may equal. */
+const IDLE_HEADROOM_SHARE = 1 / 4;
 /** Below the reserve, garbage of this share of the reserve is worth a compaction. */
 const RESERVE_SHARE_MIN = 1 / 16;
 /** Below the reserve, tombstones that wait for a compaction may take this share of the free space. */
@@ -130,30 +132,32 @@ export class Reclaimer {
     if (this.#isChecked || this.#isWorking || this.#intervalsToWait > 0) return;
     const isIdle = committed < IDLE_BYTES_MAX;
     this.#isChecked = isIdle;
-    if (isIdle || this.#tree.bytes >= Math.min(SWEEP.bytes, this.#scarceBytes)) await this.#reclaim(isIdle);
+    if (isIdle || this.#tree.bytes >= Math.min(SWEEP.bytes, this.#scarceBytes())) await this.#reclaim(isIdle);
   }
 
   /** Like `tick`, for a volume that is filling up. The owner calls it after each measurement of the free space. */
   async relieve(): Promise<void> {
     const { bytes, committedBytes } = this.#tree;
-    if (bytes < this.#scarceBytes) [this.#mayHaveOldBacklog, this.#failures] = [false, 0];
-    if (this.#isWorking || this.#intervalsToWait > 0 || bytes < this.#scarceBytes) return;
+    if (bytes < this.#scarceBytes()) [this.#mayHaveOldBacklog, this.#failures] = [false, 0];
+    if (this.#isWorking || this.#intervalsToWait > 0 || bytes < this.#scarceBytes()) return;
     if (committedBytes - this.#relievedAt <= Math.max(0, this.#host?.space.headroomBytes ?? 0) / 8) return;
     this.#relievedAt = committedBytes;
     await this.#reclaim(false);
   }
 
   /** The garbage that the volume cannot afford. */
-  get #scarceBytes(): number {
+  #scarceBytes(isIdle = false): number {
     const space = this.#host?.space;
-    return space === undefined ? Infinity : Math.max(space.headroomBytes, RESERVE_SHARE_MIN * space.reserveBytes);
+    if (space === undefined) return Infinity;
+    return Math.max((isIdle ? IDLE_HEADROOM_SHARE : 1) * space.headroomBytes, RESERVE_SHARE_MIN * space.reserveBytes);
   }
 
   async #reclaim(isIdle: boolean): Promise<void> {
     this.#isWorking = true;
     const tombstoneBytes = this.#tombstoneBytes;
     const garbage = await this.#tree.estimateGarbage();
-    if (this.#isWorthCompacting(garbage, isIdle))
+    if (garbage.bytes >= this.#scarceBytes(isIdle)) await this.#compact(garbage.bytes, GARBAGE_SHARE_MIN);
+    else if (this.#isWorthCompacting(garbage, isIdle))
       await this.#compact(garbage.bytes, TOLERATED_OF_THRESHOLD * (isIdle ? WHEN_IDLE : WHEN_BUSY).share);
     else if (this.#isWorthSweeping(garbage)) await this.#compact(garbage.bytes, SWEEP.toleratedShare);
     this.#failures = this.#intervalsToWait > 0 ? this.#failures + 1 : 0;
@@ -164,7 +168,7 @@ export class Reclaimer {
 
   async #compact(garbageBytes: number, toleratedShare: number): Promise<void> {
     const { bytes, committedBytes } = this.#tree;
-    const isScarce = garbageBytes >= this.#scarceBytes;
+    const isScarce = garbageBytes >= this.#scarceBytes();
     this.#compactedAt = committedBytes;
     this.#host?.onStarted(garbageBytes);
     try {
@@ -189,7 +193,7 @@ export class Reclaimer {
   #isWorthCompacting(garbage: Garbage, isIdle: boolean): boolean {
     const { bytes } = this.#tree;
     const threshold = isIdle ? WHEN_IDLE : WHEN_BUSY;
-    if (garbage.bytes >= Math.min(this.#scarceBytes, Math.max(threshold.bytes, threshold.share * bytes))) return true;
+    if (garbage.bytes >= Math.max(threshold.bytes, threshold.share * bytes)) return true;
     return isIdle && garbage.tombstones >= Math.max(TOMBSTONES_MIN, (bytes - garbage.bytes) / BYTES_PER_TOMBSTONE);
   }
 }
