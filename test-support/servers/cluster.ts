@@ -157,8 +157,8 @@ export class Cluster {
   }
 
   /** Waits until all members of each group have applied the same number of entries; only while nothing is written. */
-  caughtUp(): Promise<Map<number, number[]>> {
-    return until('equal applied indexes', WAIT_MS_MAX, async () => {
+  caughtUp(waitMs = WAIT_MS_MAX): Promise<Map<number, number[]>> {
+    return until('equal applied indexes', waitMs, async () => {
       const applied = appliedIndexes(await this.statuses());
       const equal = [...applied.values()].every((indexes) => indexes.every((index) => index === indexes[0]));
       return equal && applied;

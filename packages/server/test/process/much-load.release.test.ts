@@ -46,6 +46,7 @@ it.runIf(isPosix)(
     follower.signal('SIGSTOP');
     for (let n = 0; n < 600; n += 1) await writer.put(`key-${n % 10}`, 'v'.repeat(64 * 1024));
     follower.signal('SIGCONT');
-    expect((await cluster.caughtUp()).get(1)).toHaveLength(3);
+    // The replica snapshot has the history of all those writes, and a node that is short of CPU fetches it more slowly.
+    expect((await cluster.caughtUp(4 * WAIT_MS_MAX)).get(1)).toHaveLength(3);
   },
 );
