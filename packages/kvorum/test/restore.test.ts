@@ -10,7 +10,7 @@ import { b, createMachine, layoutOf, put, remove, text } from '@kvorum/test-supp
 import { runsOf } from '@kvorum/test-support/sample';
 import { encodeBlock } from '../../client/src/api/backup/backup-file.ts';
 import type { Execute } from '../../client/src/api/calls/command-scope.ts';
-import { restoreInto, verifyBackup } from '../../client/src/api/backup/restore.ts';
+import { restoreInto, openBackup } from '../../client/src/api/backup/restore.ts';
 import { EntryContext } from '../../server/src/core/state/entry-context.ts';
 import { DELETED_BYTES_MAX, restoreMarkerOf } from '../../server/src/core/state/key-value/restore-table.ts';
 import type { StateMachine } from '../../server/src/core/state/state-machine.ts';
@@ -109,7 +109,7 @@ class Groups {
       if (group !== undefined && !this.hasMarkers) throw new KvorumError('bad-request', 'the key is empty');
       return this.apply(command, group);
     };
-    const backup = await verifyBackup(() => Readable.from([backupOf(value, ttlMs)]), undefined);
+    const backup = await openBackup(() => Readable.from([backupOf(value, ttlMs)]), undefined);
     const countKeys = (): Promise<number> => Promise.resolve(this.contents.size);
     const fence = (): Promise<void> => {
       this.fences += 1;
@@ -268,6 +268,6 @@ it('is not resumed without markers, and says why', async () => {
 
 it('notices a backup that changes between the two passes', async () => {
   const contents = [backupOf('one'), backupOf('two')];
-  const backup = await verifyBackup(() => Readable.from(contents.splice(0, 1)), undefined);
+  const backup = await openBackup(() => Readable.from(contents.splice(0, 1)), undefined);
   await expect(Readable.from(backup.read()).toArray()).rejects.toThrow('changed between verification and restore');
 });

@@ -30,7 +30,9 @@ import { parseNodeStatus } from './cluster/node-status.ts';
 import { countKeys } from './reads/range-reads.ts';
 import { fenceForRestore } from './backup/restore-fence.ts';
 import type { RestoreTarget } from './backup/restore.ts';
-import { restoreInto, verifyBackup } from './backup/restore.ts';
+import { openBackup, restoreInto } from './backup/restore.ts';
+import type { BackupSource } from './backup/verify-backup.ts';
+import { isMeantAsBackup, verifyBackup } from './backup/verify-backup.ts';
 import { known, refuseRiskyOptions, warnOfUnknownOptions } from './options/unknown-options.ts';
 import type { Verification } from './backup/verify.ts';
 import { verifyGroups } from './backup/verify.ts';
@@ -65,6 +67,7 @@ export async function clusterContext(context: ClientContext, options: ClusterOpt
 
 export async function* backUp(
   context: ClientContext,
+  client: Pick<Client, 'get'>,
   options: TakeBackupOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   warnOfUnknownOptions('backup', options, { ...RESTORE_OPTIONS, snapshot: true });
@@ -72,7 +75,14 @@ export async function* backUp(
   const needsSnapshot = checkFlag('snapshot', options.snapshot);
   // A stale layout would leave out quotas, or even the hidden keys.
   const layout = await layoutWithQuotas(context, options);
-  const settings = { ...backupSettings(context, options), needsSnapshot, onKind: options.onKind ?? warnOfKind };
+  const { signal, timeoutMs } = options;
+  const readValue = async (key: Uint8Array) => (await client.get(key, { signal, timeoutMs }))?.value;
+  const settings = {
+    ...backupSettings(context, options),
+    needsSnapshot,
+    readValue,
+    onKind: options.onKind ?? warnOfKind,
+  };
   yield* backupOf(context.core, layout, settings, async () => {
     const save = async () => saveTokens(await clusterContext(context, options), wantsTokens);
     const { set, report } = await retryAsync(exportRetries(settings), save, settings.signal);
@@ -91,7 +101,7 @@ export async function restore(
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
   const settings = backupSettings(context, options);
   const { timeoutMs, signal, onProgress } = settings;
-  const backup = await verifyBackup(read, signal);
+  const backup = await openBackup(read, signal);
   options.onKind?.(backup.kind, warningOf(backup.kind));
   const layout = core.layout ?? (await context.ready(options));
   const prepare = async () => prepareTokenRestore(await clusterContext(context, options), backup.tokens, wantsTokens);
@@ -133,6 +143,11 @@ function reportTokens(report: TokenReport | undefined, { onTokens }: BackupToken
 }
 
 export async function verify(context: ClientContext, options: BackupOptions): Promise<Verification> {
+  // Without this check, a caller in JavaScript would take the replicas' result for that of its backup.
+  if (isMeantAsBackup(options)) {
+    await verifyBackup(options as BackupSource);
+    return verify(context, {});
+  }
   warnOfUnknownOptions('verify', options, known.progress);
   const { groups } = context.core.layout ?? (await context.ready(options));
   const ofKeys = groups.filter(({ id }) => id !== METADATA_GROUP);

@@ -246,7 +246,7 @@ export interface Client
   restore(read: () => AsyncIterable<Uint8Array>, options?: BackupTokenOptions): Promise<number>;
   /**
    * Checks that all replicas of each group hold identical data, while the cluster keeps serving. Retries transient
-   * errors.
+   * errors. To check a backup, use `verifyBackup`.
    *
    * @returns The number of keys compared, and the differences.
    * @throws `unavailable` if a member stays unreachable.

@@ -354,7 +354,7 @@ export class NetworkClient implements Client {
   // ---- administration ----
 
   backup(options: TakeBackupOptions = {}): AsyncIterableIterator<Uint8Array> {
-    return this.#boundary.iterate('backup', undefined, backUp(this.#context, options));
+    return this.#boundary.iterate('backup', undefined, backUp(this.#context, this, options));
   }
 
   restore(read: () => AsyncIterable<Uint8Array>, options: BackupTokenOptions = {}, extra?: unknown): Promise<number> {

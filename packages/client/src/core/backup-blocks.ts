@@ -34,6 +34,12 @@ export type BackupEntry = PageEntry & { readonly value: Uint8Array };
 /** Marks a section that covers all groups. No data group has this id. */
 export const ALL_GROUPS: GroupId = 0;
 
+/**
+ * The id of an empty section without an end, which older readers skip as a failed attempt. It states that the backup has the attachments of
+ * every link that had any, so a link without them was void in the cluster too.
+ */
+export const ALL_ATTACHMENTS_SAVED: GroupId = 0xffff;
+
 const MAGIC = 'kvorum backup';
 const HEADER_FORMAT = 1;
 const TTL_FORMAT = 2;

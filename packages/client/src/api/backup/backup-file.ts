@@ -9,7 +9,13 @@ import { badRequest } from '../options/arguments.ts';
 import { fileKindOf } from './file-kinds.ts';
 import { timeSlice } from '../calls/time-slices.ts';
 
-export { ALL_GROUPS, type BackupEntry, type Block, encodeBlock } from '../../core/backup-blocks.ts';
+export {
+  ALL_ATTACHMENTS_SAVED,
+  ALL_GROUPS,
+  type BackupEntry,
+  type Block,
+  encodeBlock,
+} from '../../core/backup-blocks.ts';
 
 const TEXT_SAMPLE_BYTES = 256;
 const WHITESPACE = [0x09, 0x0a, 0x0d];

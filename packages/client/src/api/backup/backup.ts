@@ -18,10 +18,11 @@ import { run } from '../../core/steps/steps.ts';
 import { badRequest } from '../options/arguments.ts';
 import type { TokenReport } from '../access/access.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
-import { ALL_GROUPS, encodeBlock, readBlocks } from './backup-file.ts';
-import { runProcedure, systemHost, toPromise } from '../calls/bridge.ts';
+import { ALL_ATTACHMENTS_SAVED, ALL_GROUPS, encodeBlock, readBlocks } from './backup-file.ts';
+import { retryAsync, runProcedure, systemHost, toPromise } from '../calls/bridge.ts';
 import type { ExportSettings, Part } from './export-group.ts';
 import { exportGroup, exportRetries, exportSnapshotGroup } from './export-group.ts';
+import type { ReadValue } from './missing-pages.ts';
 import { MissingPages } from './missing-pages.ts';
 
 /**
@@ -70,6 +71,7 @@ interface Settings extends ExportSettings {
   readonly needsSnapshot: boolean | undefined;
   readonly onProgress: (keys: number) => void;
   readonly onKind: (kind: BackupKind, warning?: string) => void;
+  readonly readValue: ReadValue;
 }
 
 /** Yields encoded blocks. */
@@ -106,7 +108,12 @@ export async function* backupOf(
     if (settings.needsSnapshot ?? !hasNoSnapshots(error, core.layout ?? layout)) throw noSnapshot(error);
     obstacle = error;
   }
-  totals ??= { groups: groups.length, keys: yield* groupSections(core, groups, settings) };
+  const pages = new MissingPages();
+  totals ??= { groups: groups.length, keys: yield* groupSections(core, groups, settings, pages) };
+  // In a per-partition backup, a renamed collection's link and pages can be of different moments.
+  const checkLinks = () => pages.areVoidInCluster(settings.readValue);
+  const isWhole = obstacle === undefined || (await retryAsync(exportRetries(settings), checkLinks, settings.signal));
+  if (isWhole && supports(layout, 'hiddenKeys')) yield encodeBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
   yield encodeBlock({ type: 'end', ...totals, tokens: await readTokens(), quotas: layout.quotas });
   if (obstacle === undefined) settings.onKind('snapshot');
   else settings.onKind('per-partition', fallbackWarning(obstacle, core.layout ?? layout));
@@ -131,12 +138,25 @@ function snapshotSection(core: ClientCore, settings: Settings, hasHiddenKeys: bo
   return section(ALL_GROUPS, read, { ...usual, mayRetry }, settings);
 }
 
-/** Returns the number of keys. */
-async function* groupSections(core: ClientCore, groups: readonly GroupId[], settings: Settings): Blocks<number> {
+/** Returns the number of keys, and adds the saved entries to `pages`. */
+async function* groupSections(
+  core: ClientCore,
+  groups: readonly GroupId[],
+  settings: Settings,
+  pages: MissingPages,
+): Blocks<number> {
   let keys = 0;
   const onProgress = (ofGroup: number): void => settings.onProgress(keys + ofGroup);
   for (const group of groups) {
-    const read = () => exportGroup(core, group, settings);
+    const read = async function* (): AsyncGenerator<Part, void, undefined> {
+      const ofAttempt = new MissingPages();
+      for await (const part of exportGroup(core, group, settings)) {
+        if (part.type === 'entries')
+          for (const { key, value } of part.entries.filter(isWorthSaving)) ofAttempt.add(key, value);
+        yield part;
+      }
+      pages.addAll(ofAttempt);
+    };
     keys += yield* section(group, read, exportRetries(settings), { ...settings, onProgress });
   }
   return keys;
@@ -218,7 +238,7 @@ export interface BackupFacts {
   readonly hasTtls?: true;
   /** Whether the backup has a hidden key. */
   readonly hasHiddenKeys?: true;
-  /** The keys whose links have no pages. Present if there is one. */
+  /** The keys whose pages the backup may have left out. Present if there is one. */
   readonly missing?: readonly Uint8Array[];
   readonly tokens?: TokenSet;
   readonly quotas?: readonly Quota[];
@@ -242,6 +262,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
   let revision = 0;
   let hasTtls = false;
   let hasHiddenKeys = false;
+  let hasAllAttachments = false;
   const pages = new MissingPages();
   let ofAttempt = new MissingPages();
   for await (const block of readBlocks(chunks)) {
@@ -252,6 +273,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
         begin = begin === undefined ? block : refuse('duplicate header');
         break;
       case 'group':
+        hasAllAttachments ||= block.group === ALL_ATTACHMENTS_SAVED;
         section += 1;
         ofSection = 0;
         ofAttempt = new MissingPages();
@@ -279,7 +301,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
   if (end.keys !== keys || end.groups !== sections.size)
     refuse(`found ${keys} keys in ${sections.size} groups, expected ${end.keys} in ${end.groups}`);
   const { clusterId, madeMs } = begin;
-  const missing = pages.keys;
+  const missing = hasAllAttachments ? [] : pages.keys;
   return {
     clusterId,
     madeMs,

@@ -41,7 +41,7 @@ export interface VerifiedBackup extends BackupFacts {
 const START_OVER = 'restore into a new cluster, or delete all keys first';
 
 /** Reads the backup to its end. Rejects unless it is intact. */
-export async function verifyBackup(
+export async function openBackup(
   open: () => AsyncIterable<Uint8Array>,
   signal: AbortSignal | undefined,
 ): Promise<VerifiedBackup> {

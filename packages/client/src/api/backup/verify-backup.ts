@@ -1,0 +1,77 @@
+/** The library's check of a stored backup, which needs no cluster. Stateless. */
+import { createReadStream } from 'node:fs';
+import { KvorumError } from '@kvorum/common';
+import { throwIfAborted } from '../calls/bridge.ts';
+import { badRequest, checkSignal, describe } from '../options/arguments.ts';
+import { refuseUnknownOptions } from '../options/unknown-options.ts';
+import type { BackupKind, BackupOptions } from './backup.ts';
+import { checkBackup } from './backup.ts';
+import { missingPagesText } from './missing-pages.ts';
+
+/** A backup: the path of its file, its bytes, a stream of them, or a function that opens such a stream, as for `restore`. */
+export type BackupSource = string | URL | Uint8Array | AsyncIterable<Uint8Array> | (() => AsyncIterable<Uint8Array>);
+
+/** The result of `verifyBackup`. */
+export interface BackupSummary {
+  /** The id of the cluster that was backed up. */
+  readonly clusterId: string;
+  /** When the backup began, in milliseconds since the epoch. */
+  readonly madeMs: number;
+  /** Whether the backup is of one instant. */
+  readonly kind: BackupKind;
+  /** The number of keys in the backup. */
+  readonly keys: number;
+}
+
+/** The names under which a caller may put a backup among the options of `client.verify`. */
+const BACKUP_FIELDS = ['backup', 'file', 'path', 'read', 'stream'];
+
+/**
+ * Reads a backup to its end and checks it, as `kvorum client verify FILE` does. It needs no server.
+ *
+ * @returns What the backup holds.
+ * @throws `bad-request` if the backup is truncated or corrupt; `unsupported-version` for an unknown format; `invalid-value` if it lacks the
+ *   members of a large Redis collection; `cancelled` if the signal fires. An error of the file or stream passes through.
+ */
+export async function verifyBackup(
+  backup: BackupSource,
+  options: Pick<BackupOptions, 'signal'> = {},
+): Promise<BackupSummary> {
+  refuseUnknownOptions('verifyBackup', options, { signal: true });
+  const { clusterId, madeMs, kind, keys, missing } = await checkBackup(chunksOf(backup, checkSignal(options)));
+  if (missing !== undefined) throw new KvorumError('invalid-value', missingPagesText(missing));
+  return { clusterId, madeMs, kind, keys };
+}
+
+/** Whether the argument of `client.verify` is meant as a backup, and not as options. */
+export function isMeantAsBackup(argument: unknown): boolean {
+  if (typeof argument === 'string' || typeof argument === 'function') return true;
+  if (typeof argument !== 'object' || argument === null) return false;
+  if (isIterable(argument) || [URL, ArrayBuffer, Promise].some((type) => argument instanceof type)) return true;
+  return BACKUP_FIELDS.some((name) => Reflect.get(argument, name) !== undefined);
+}
+
+async function* chunksOf(
+  backup: BackupSource,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  for await (const chunk of open(backup)) {
+    throwIfAborted(signal, 'the check of the backup');
+    if (!ArrayBuffer.isView(chunk)) throw badRequest('a backup is binary; open its stream without an encoding');
+    yield chunk;
+  }
+}
+
+function open(backup: BackupSource): AsyncIterable<Uint8Array> | Iterable<Uint8Array> {
+  const source = typeof backup === 'function' ? backup() : backup;
+  if (typeof source === 'string' || source instanceof URL) return createReadStream(source);
+  if (ArrayBuffer.isView(source)) return [source];
+  if (isIterable(source)) return source;
+  throw badRequest(
+    `to check a backup, call verifyBackup() with its path, its bytes or a stream, not ${describe(source)}`,
+  );
+}
+
+function isIterable(value: unknown): boolean {
+  return Symbol.asyncIterator in Object(value) || Symbol.iterator in Object(value);
+}
