@@ -34,7 +34,7 @@ async function follow(next: (cursor: string) => ReturnType<typeof page>, from = 
   return cursor === '0' ? names : [...names, ...(await follow(next, cursor))];
 }
 
-it('reads and writes once for 128 pages', async () => {
+it('lists and writes once for 128 pages', async () => {
   vi.spyOn(performance, 'now').mockReturnValue(performance.now());
   const [reads, writes] = [vi.spyOn(gateways[0].client, 'keys'), vi.spyOn(gateways[0].own, 'put')];
   expect(await follow((cursor) => page(one, cursor, 'count', 1))).toEqual(NAMES);
@@ -78,4 +78,43 @@ it('gives the cursors of release 0.4 until the finalize, and continues them afte
   expect(from).toBe(cursorOf('', 'n109'));
   expect((await cluster.client.get(toBytes(ownKeys.cursors + from)))?.text).toBe('n109');
   expect(await follow((cursor) => page(one, cursor), from)).toEqual(NAMES.slice(10));
+});
+
+it.each([
+  ['DEL', 0, ['del', 'n111']],
+  ['DEL', 3, ['del', 'n111']],
+  ['RENAME', 0, ['rename', 'n111', 'a']],
+  ['EXPIRE', 0, ['expire', 'n111', 0]],
+])('omits a key that %s at another node has removed since the last page, in database %i', async (_, db, removal) => {
+  vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+  using scanner = await gateways[0].open();
+  using remover = await gateways[1].open();
+  for (const redis of [scanner, remover]) await redis.call('select', db);
+  await remover.call('mset', ...NAMES.flatMap((name) => [name, 1]));
+  const [from] = await page(scanner, 0, 'count', 10);
+  await remover.call(...removal);
+  await remover.call('set', 'n112', 'changed');
+  expect((await page(scanner, from, 'count', 10))[1]).toEqual(['n110', ...NAMES.slice(12, 20)]);
+});
+
+it('omits a key that has lost the wanted TYPE since the last page', async () => {
+  vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+  const options = ['count', 10, 'type', 'string'];
+  const [from] = await page(one, 0, ...options);
+  await other.call('del', 'n111');
+  await other.call('sadd', 'n111', 'member');
+  await other.call('set', 'n112', 'changed');
+  expect((await page(one, from, ...options))[1]).toEqual(['n110', ...NAMES.slice(12, 20)]);
+});
+
+it.each([
+  ['hscan', 'hset', 'hdel', (name: string) => [name, 1]],
+  ['sscan', 'sadd', 'srem', (name: string) => [name]],
+  ['zscan', 'zadd', 'zrem', (name: string) => [1, name]],
+])('%s omits a member that another node has removed since the last page', async (scan, add, remove, wordsOf) => {
+  await one.call(add, 'large', ...Array.from({ length: 600 }, (_, at) => wordsOf(`m${100 + at}`)).flat());
+  const cursor = (await one.call(scan, 'large', 0)).split('\r\n')[2];
+  expect(await one.call(scan, 'large', cursor)).toContain('m400');
+  await other.call(remove, 'large', 'm400');
+  expect(await one.call(scan, 'large', cursor)).not.toContain('m400');
 });

@@ -1,5 +1,5 @@
 /** The reads and the commit of an optimistic transaction, for a gateway that decides itself what to batch and when to retry. Stateless. */
-import type { TransactionCheck, TransactionOperation } from '@kvorum/common';
+import type { TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
 import { groupOfKey, keysWith, KvorumError } from '@kvorum/common';
 import { READ_HISTORY_POLICY } from '@kvorum/common/internal';
 import type { WriteFilter } from '../core/data-path/deadlines.ts';
@@ -19,6 +19,7 @@ import { resultIn, unexpected } from '../api/calls/results.ts';
 import type { Scanned } from '../api/reads/scan.ts';
 import { scanGroups } from '../api/reads/scan.ts';
 import { runReads } from '../api/reads/snapshot-reads.ts';
+import { readVersions } from '../api/reads/versions.ts';
 import type { Verdict } from '../api/writes/commit.ts';
 import { atomicCommand, commit } from '../api/writes/commit.ts';
 import { commitLarge } from '../api/writes/commit-large.ts';
@@ -87,6 +88,11 @@ export class TransactionParts {
     const group = groupOfKey(context.core.layout ?? (await context.ready(NO_OPTIONS)), prefix);
     const { ask } = await sourceOf(context, NO_OPTIONS);
     yield* scanGroups([group], ask, { range: keysWith(prefix), reverse: false, limit: Infinity }, 'values');
+  }
+
+  /** The current versions of ascending keys that have few others between them; undefined for an absent key. */
+  versions(keys: readonly Uint8Array[]): Promise<(Version | undefined)[]> {
+    return readVersions(this.#context, keys);
   }
 
   async isRestoring(): Promise<boolean> {

@@ -16,7 +16,8 @@ const CURSOR_MS = 60 * 60 * 1000;
 /** The timeout for storing a cursor. It outlasts an election. */
 const WRITE_MS = 3000;
 const ENTRY_BYTES = 256;
-/** How long a page that was read ahead is served. */
+const VERSION_BYTES = 8;
+/** How long a page that was read ahead is kept. */
 const PAGE_MS = 1000;
 
 export interface ScanPage {
@@ -25,15 +26,21 @@ export interface ScanPage {
   readonly end?: string;
 }
 
+export interface KeptPage extends ScanPage {
+  /** The version that each name had when it was read. */
+  readonly versions: readonly number[];
+}
+
 export class Cursors {
-  readonly pages: LRUCache<string, ScanPage>;
+  readonly pages: LRUCache<string, KeptPage>;
   readonly #cluster: OwnCluster;
   readonly #known: LRUCache<string, { readonly position: string; readonly storedMs: number }>;
 
   constructor(cluster: OwnCluster, bytesMax: number) {
     this.#cluster = cluster;
     const maxSize = Math.ceil(bytesMax / 2);
-    const sizeCalculation = ({ names, end = '' }: ScanPage, key: string) => ENTRY_BYTES + bytesOf([key, end, ...names]);
+    const sizeCalculation = ({ names, versions, end = '' }: KeptPage, key: string) =>
+      ENTRY_BYTES + versions.length * VERSION_BYTES + bytesOf([key, end, ...names]);
     this.pages = new LRUCache({ maxSize, sizeCalculation, ttl: PAGE_MS });
     this.#known = new LRUCache({ maxSize, sizeCalculation: ({ position }) => ENTRY_BYTES + position.length });
   }

@@ -38,6 +38,8 @@ class Part {
   #keysMax: number;
   #page: GroupPage | undefined;
   #place = 0;
+  /** The page's keys as strings, which compare in byte order. */
+  #names: readonly string[] = [];
 
   constructor(group: GroupId, ask: AskForPage, wanted: PartOfRange, detail: ScanDetail) {
     this.#group = group;
@@ -53,8 +55,9 @@ class Part {
     return this.#left !== undefined && this.#place >= (this.#page?.entries.length ?? 0);
   }
 
-  get first(): PageEntry | undefined {
-    return this.#page?.entries[this.#place];
+  /** The next key, as a string. */
+  get first(): string | undefined {
+    return this.#names[this.#place];
   }
 
   /** Fetches the next page. Returns undefined after the last one. */
@@ -74,12 +77,13 @@ class Part {
     this.#left = page.next && (reverse ? { start, end: page.next } : { start: page.next, end });
     this.#keysMax = PAGE_KEYS_MAX;
     this.#page = page;
+    this.#names = page.entries.map(({ key }) => bytesToMapKey(key));
     this.#place = 0;
     return page;
   }
 
   take(): Scanned | undefined {
-    const entry = this.first;
+    const entry = this.#page?.entries[this.#place];
     this.#place += 1;
     return entry && this.#page && { served: this.#page.served, ...entry };
   }
@@ -93,8 +97,7 @@ export async function* scanGroups(
   detail: ScanDetail,
 ): AsyncGenerator<Scanned, void, undefined> {
   const parts = groups.map((group) => new Part(group, ask, wanted, detail));
-  const isBefore = (a: PageEntry, b: PageEntry): boolean =>
-    a !== b && bytesToMapKey(a.key) < bytesToMapKey(b.key) !== wanted.reverse;
+  const isBefore = (a: string, b: string): boolean => a < b !== wanted.reverse;
   for (let left = wanted.limit; left > 0; left -= 1) {
     // A page may be empty although others follow it.
     for (
