@@ -3,6 +3,9 @@ import { linkOf } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import { Dictionary } from '../src/data/dictionary.ts';
+import { encodeValue } from '../src/data/value.ts';
+import { toBytes } from '../src/resp/reply.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 2 });
 const gateway = await serveRedis(cluster);
@@ -58,4 +61,28 @@ it('pages nothing for a request that is large anyway', async () => {
     "redis.call('rpush', KEYS[1], 'x') for i = 1, 12 do redis.call('set', 'o' .. i, string.rep('x', 1e6)) end";
   expect(await redis.call('eval', script, 1, 'kept/bystander')).toBe('$-1\r\n');
   expect(await isPaged('kept/bystander')).toBe(false);
+});
+
+const DESCENDING = Array.from({ length: 600 }, (_, at) => `m${999 - at}`);
+
+it.each([
+  ['sadd', 'smembers', 600],
+  ['hset', 'hgetall', 600],
+  ['hset', 'hkeys', 200],
+])('after %s, %s of %i items has the same order under a kept prefix as elsewhere', async (add, list, count) => {
+  const repliesAt = async (key: string) => [
+    await redis.call(add, key, ...DESCENDING.slice(0, count).map((item) => item.padEnd(20))),
+    await redis.call(list, key),
+    await redis.pipeline([['multi'], [add, key, 'b', 'a'], [list, key], ['exec']]),
+  ];
+  expect(await repliesAt(`kept/${list}`)).toEqual(await repliesAt(list));
+  expect(await isPaged(`kept/${list}`)).toBe(false);
+});
+
+it('lists a large kept set in byte order although release 0.5 has stored it in another', async () => {
+  const fields = new Dictionary(new Map(DESCENDING.map((member) => [member, ''])));
+  await client.put('kept/old', toBytes(encodeValue({ type: 'set', fields })));
+  const inScript = await redis.call('eval', "return redis.call('smembers', KEYS[1])", 1, 'kept/old');
+  expect(inScript.match(/m\d+/g)).toEqual(DESCENDING.toReversed());
+  expect(await redis.call('smembers', 'kept/old')).toBe(inScript);
 });

@@ -1,13 +1,14 @@
 /**
  * Strings by name: a hash, a set, or the scores of a sorted set.
  *
- * State: a map while the collection is one value, so that it keeps the order of insertion; otherwise a tree.
+ * State: a map while the collection is one value, so that it can keep the order of insertion; otherwise a tree.
  */
 import type { Entry } from './tree.ts';
 import { bytesOfEntry, nodeOf, Tree } from './tree.ts';
 
 export class Dictionary {
   #content: Map<string, string> | Tree;
+  #listsInByteOrder = false;
 
   constructor(content: Map<string, string> | Tree = new Map()) {
     this.#content = content;
@@ -33,6 +34,17 @@ export class Dictionary {
     return (this.#content = new Tree(nodeOf(0, sorted([...this.#content]))));
   }
 
+  /** Whether `slice` lists the present entries in byte order. */
+  get isInByteOrder(): boolean {
+    if (this.#content instanceof Tree || this.#listsInByteOrder) return true;
+    return [...this.#content.keys()].every((name, at, names) => (names[at - 1] ?? '') <= name);
+  }
+
+  /** Makes the map list its entries in the order of a tree from now on. */
+  useByteOrder(): void {
+    this.#listsInByteOrder = true;
+  }
+
   get(name: string): string | undefined {
     return this.#content.get(name);
   }
@@ -52,7 +64,9 @@ export class Dictionary {
   }
 
   slice(start = 0, end = this.size): Entry[] {
-    return this.#content instanceof Tree ? this.#content.slice(start, end) : [...this.#content].slice(start, end);
+    if (this.#content instanceof Tree) return this.#content.slice(start, end);
+    const entries = [...this.#content];
+    return (this.#listsInByteOrder ? sorted(entries) : entries).slice(start, end);
   }
 }
 

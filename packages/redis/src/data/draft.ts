@@ -15,7 +15,7 @@ import { parseItems } from './items.ts';
 import { checkChannel, databasePrefix, isHiddenKey, keyOf, queryOf } from './names.ts';
 import { headKeyOf } from './pages.ts';
 import type { Collection, Value, Values, ValueType } from './value.ts';
-import { decodeLink, decodeValue, emptyCollection, sizeOf, typeOf } from './value.ts';
+import { decodeLink, emptyCollection, sizeOf, typeOf } from './value.ts';
 import { Writes } from './writes.ts';
 
 export const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong kind of value';
@@ -221,7 +221,7 @@ export class Draft {
   #decode(key: string): Value | undefined {
     const stored = this.#stored(key);
     const link = stored && decodeLink(stored.value);
-    if (link === undefined) return stored && decodeValue(stored.value);
+    if (link === undefined) return stored && this.#writes.openWhole(key, stored.value);
     const head = this.#read(headKeyOf(link.id));
     this.used.add(headKeyOf(link.id));
     return head && this.#writes.open(link, key, head.value);

@@ -64,6 +64,15 @@ export class Writes implements PageHost {
     return collection;
   }
 
+  /** Decodes a value that is stored whole. A large hash or set that is kept whole has the byte order of pages. */
+  openWhole(key: string, stored: string): Value {
+    const value = decodeValue(stored);
+    if (typeof value === 'string' || !('fields' in value) || !this.#isLarge(value, stored)) return value;
+    // Only earlier releases have stored it in another order, so most reads need not ask for the prefixes.
+    if (value.fields.isInByteOrder || this.#isKept(key)) value.fields.useByteOrder();
+    return value;
+  }
+
   readPages(pages: readonly (readonly [key: string, stamp: string])[]): (string | undefined)[] {
     const { pageCache, reads } = this.#host;
     const wanted = pages.map(([key, stamp]) => {
@@ -130,11 +139,20 @@ export class Writes implements PageHost {
       return treesOf(value).some(({ top }) => top.bytes > PAGE_BYTES / 2) ? undefined : encodeValue(value);
     const encoded = encodeValue(value);
     if (layout.hasQuotas === true && encoded.length <= (reads.get(key)?.value.length ?? 0)) return encoded;
-    const stays = encoded.length <= PAGE_BYTES || !supports(layout, 'hiddenKeys');
-    if (stays || keepsOrder(value) || (encoded.length <= VALUE_BYTES_MAX && this.#isKept(key))) return encoded;
+    if (!this.#isLarge(value, encoded)) return encoded;
+    if (encoded.length <= VALUE_BYTES_MAX && this.#isKept(key)) {
+      if (!('fields' in value) || value.fields.isInByteOrder) return encoded;
+      value.fields.useByteOrder();
+      return encodeValue(value);
+    }
     this.#movedBytes += bytesOf(value);
     const isCrowded = this.#movedBytes > MOVED_BYTES_MAX || this.changes.length > CHANGES_BEFORE_MOVE_MAX;
     return isCrowded && encoded.length <= VALUE_BYTES_MAX ? encoded : undefined;
+  }
+
+  /** Whether the collection belongs in pages, unless its prefix keeps it whole. */
+  #isLarge(collection: Collection, encoded: string): boolean {
+    return encoded.length > PAGE_BYTES && supports(this.#host.layout, 'hiddenKeys') && !keepsOrder(collection);
   }
 
   #isKept(key: string): boolean {
