@@ -3,7 +3,7 @@
  */
 import type { InputOptions } from './options.ts';
 import { JsonScan } from '../text/json-word.ts';
-import { isEncodedText } from './base64-evidence.ts';
+import { Base64Evidence, isEncodedText } from './base64-evidence.ts';
 import { countLineEnds } from './decode-text.ts';
 import type { OnRecord, RecordReader } from './entry.ts';
 import { BadInput, optionalFields, quote } from './entry.ts';
@@ -44,7 +44,8 @@ const LISTING_START =
 const ETCD_HEADER = /^\s*\{\s*"header"\s*:\s*\{\s*"(?:cluster_id|clusterId|member_id|raft_term)"/;
 const EMPTY_LISTING = /^\s*\{\s*"entries"\s*:\s*\[\s*\]\s*(?:\}|,\s*"(?:folders|next)")/;
 /** Matches the start of Consul's export. Consul indents with tabs, unlike the filters that could have decoded its values. */
-const CONSUL_EXPORT = /^\[\r?\n\t\{\r?\n\t\t"key": .*\r?\n\t\t"flags": /;
+const CONSUL_EXPORT = /^\[\r?\n\t\{\r?\n\t\t"key": .*\r?\n\t\t"flags": \d/;
+const CONSUL_VALUE = /(?<=^\t\t"value": ").+(?=",?$)/gm;
 const KEY_COMMANDS: readonly unknown[] = ['get', 'scan', 'keys', 'put', 'history', 'watch'];
 const RECORD_MEMBERS = new Set([...KEY_NAMES, ...VALUE_NAMES, ...BOOKKEEPING, ...optionalFields]);
 
@@ -80,13 +81,26 @@ function chooseJson(head: string, { format }: InputOptions): Choice {
   const isPlain = format !== 'json' && !isInvalid && !KEY_NAMES.some((name) => name in (first ?? {}));
   const warnings = isPlain ? checkIsPlainJson(head) : [];
   if (/^\s*\[/.test(head)) {
-    const known = format ?? (CONSUL_EXPORT.test(head) ? 'consul' : undefined);
+    const known = format ?? (isConsulExport(head) ? 'consul' : undefined);
     return { known, plain: 'json', container: 'array', warnings, open: arrayReader };
   }
   if (format !== 'jsonl' && !hasRecords(head, first, end, format))
     return { known: format, plain: 'json', warnings, open: objectReader };
   if (/^\s*\{\s*[\r\n]/.test(head)) return { known: format, plain: 'jsonl', warnings, open: recordsReader };
   return { known: format, plain: 'jsonl', container: 'lines', warnings, open: linesReader };
+}
+
+/** Whether the input has the layout of Consul's export, as an application's records may, and also its base64. */
+function isConsulExport(head: string): boolean {
+  if (!CONSUL_EXPORT.test(head)) return false;
+  const values = new Base64Evidence();
+  for (const [value] of head.matchAll(CONSUL_VALUE)) {
+    // Consul pads its values, but whoever edited the file may not have.
+    const padded = value.padEnd(4 * Math.ceil(value.length / 4), '=');
+    values.add(isEncodedText(padded) ? padded : value);
+  }
+  // An export with a few damaged values counts too, so that the decoder names their lines.
+  return values.example !== undefined && (values.isAllValid || values.isMostlyEncodedText);
 }
 
 /** Returns the kind of listing that the input is, if any. An object with further members is a map of keys instead. */

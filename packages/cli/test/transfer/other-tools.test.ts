@@ -213,3 +213,33 @@ test("Consul's decoded values are not decoded again if they are valid base64 by 
   ]);
   expect((await afterRemedy(text, 'keep')).map(([, value]) => value)).toEqual(['true', '8080']);
 });
+
+describe("records with the layout of Consul's export", () => {
+  const fileOf = (values: unknown[], flags: unknown = 0): string =>
+    json(
+      values.map((value, at) => ({ key: `k${at}`, flags, value })),
+      null,
+      '\t',
+    );
+  const valuesOf = async (text: string) => (await parse(text)).pairs.map(([, value]) => value);
+
+  test.each([[['hello world']], [['yes']], [['', 'dark blue', 'true']], [[100]]])(
+    'keep the plain values %j',
+    async (values) => {
+      expect(await valuesOf(fileOf(values))).toEqual(values.map(String));
+    },
+  );
+
+  test('keep a word if the flags are no number', async () => {
+    expect(await valuesOf(fileOf(['true'], 'beta'))).toEqual(['true']);
+  });
+
+  test('are decoded if all values are base64, even of binary data or without padding', async () => {
+    expect(await valuesOf(fileOf(['AAEC']).replaceAll('\n', '\r\n'))).toEqual(['\0\x01\x02']);
+    expect(await valuesOf(fileOf(['aGVsbG8']))).toEqual(['hello']);
+  });
+
+  test('are refused if one value of an export is damaged', async () => {
+    expect(await refusalOf(fileOf(['a b', base64('hello'), base64('world')]))).toMatch(/^(?!accepted).*base64/);
+  });
+});
