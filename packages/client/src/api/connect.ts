@@ -150,7 +150,7 @@ function newClient({ method, servers: given, options, extra }: Arguments): Clien
   const seeds = checkSeeds(given);
   const schemes = new Set(seeds.flatMap(({ scheme }) => scheme ?? []));
   const credentials = resolveCredentials(options, schemes, process.env);
-  const risks: Risk[] = ['address', 'keyspace', 'dryRun'];
+  const risks: Risk[] = ['address', 'keyspace', 'dryClient'];
   if (credentials === undefined) risks.push('tls');
   if (credentials?.().token === undefined) risks.push('credential');
   refuseRiskyOptions(method, options, CONNECT_OPTIONS, { risks, extra, beside: { servers: given } });

@@ -21,6 +21,7 @@ export const REMEDIES = {
   transaction: 'within a transaction, write through tx',
   recursion: 'to delete the keys under a prefix, use deletePrefix()',
   dryRun: 'the call has no dry run, and would be executed',
+  dryClient: 'a client has no dry run, and its calls would be executed',
   scope: 'the call would not be restricted by it',
   tls: 'the options for security are tls, token and tokenFile',
   credential: 'the options for security are tls, token and tokenFile',
@@ -108,6 +109,8 @@ const RULES = (
     ['recursion', 'prefix withprefix recurse recursive', isTrue],
     ['format', 'codec schema', isSet],
     ['dryRun', '(?:is)?dry(?:run)? simulate preview', isSet],
+    // Among an application's settings, `preview` and `simulate` are about its own features.
+    ['dryClient', '(?:is)?dry(?:run)?', isSet],
     ['scope', 'prefix(?:es)? filter include exclude role', isSet],
     [
       'tls',
