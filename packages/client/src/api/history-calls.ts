@@ -70,6 +70,8 @@ export interface RevertPrefixOptions extends CallOptions {
   readonly to?: Date | string | undefined;
   /** The `plan` of a preview or of an interrupted revert, for the same prefix. */
   readonly plan?: string | undefined;
+  /** Once the `current` values in `keys` reach this size, further keys are listed without theirs. @internal */
+  readonly currentBytesMax?: number | undefined;
   /** If true, the call only previews the revert and writes nothing. */
   readonly dryRun?: boolean | undefined;
   /**
@@ -96,6 +98,8 @@ export interface RevertedKey {
   readonly text: string | undefined;
   /** In a dry run, the value that the key has now. Absent if it has none, or is skipped. */
   readonly current?: Uint8Array;
+  /** Set instead of `current` beyond `currentBytesMax`. @internal */
+  readonly isCurrentOmitted?: true;
   /**
    * Why the key is skipped.
    *
@@ -121,7 +125,7 @@ export interface RevertProgress {
 export interface RevertPrefixResult extends RevertProgress {
   /** Whether all writes fit into one transaction. */
   readonly isAtomic: boolean;
-  /** The first 100 keys that are restored or deleted, or fewer if their values exceed 1 MiB. `onKey` gets all. */
+  /** The first 100 keys that are restored or deleted, or fewer if the restored values exceed 1 MiB. `onKey` gets all. */
   readonly keys: readonly RevertedKey[];
   /** The first 100 keys that are skipped. */
   readonly skippedKeys: readonly RevertedKey[];

@@ -14,12 +14,16 @@ const LINES = { ...commonHeaders, 'content-type': 'application/x-ndjson', 'x-acc
 /** Matches the space into which a query turns the unescaped sign of an offset such as `+01:00`. */
 const DECODED_PLUS = /(?<=:[\d.]+) (?=\d\d:\d\d$)/;
 
+/** Bounds the `current` values that a preview holds in the node's memory. */
+const CURRENT_BYTES_MAX = 4 * 1024 * 1024;
+
 const revertedKey = object(
   { action: oneOf(['restore', 'delete', 'skip']) },
   {
     ...bytesFields('key'),
     ...bytesFields('value'),
     ...bytesFields('current'),
+    currentOmitted: described(boolean, 'Set instead of `current` once a preview has listed 4 MiB of current values.'),
     reason: oneOf(['changed', 'missing', 'leased', 'excluded']),
   },
 );
@@ -31,7 +35,10 @@ const outcome = object({
   deleted: integer(),
   skipped: integer(),
   atomic: described(boolean, 'Whether all writes fit into one transaction.'),
-  keys: described(array(revertedKey), 'The first 100 keys that are restored or deleted, up to about 1 MiB of values.'),
+  keys: described(
+    array(revertedKey),
+    'The first 100 keys that are restored or deleted, up to about 1 MiB of restored values.',
+  ),
   skippedKeys: described(array(revertedKey), 'The first 100 keys that are skipped.'),
   excluded: described(array(string), 'The prefixes whose changes the history lacks. Their keys are left as they are.'),
 });
@@ -80,7 +87,7 @@ export const revertPrefixRoute = route({
     };
     const reporting = { onServed: session.note.bind(session), onProgress: progress === true ? writeLine : undefined };
     const options = { ...call.options, ...reporting, signal, to, plan, dryRun, restoreTtl, all };
-    const reply = await client.revertPrefix(prefix, options).then(
+    const reply = await client.revertPrefix(prefix, { ...options, currentBytesMax: CURRENT_BYTES_MAX }).then(
       (result) => json(resultToJson(result), 200, session.headers()),
       (error: unknown) => {
         if (!response.headersSent || !isExpected(error)) throw error;
@@ -97,12 +104,13 @@ function resultToJson({ isAtomic, keys, skippedKeys, ...rest }: RevertPrefixResu
   return { ...rest, atomic: isAtomic, keys: keys.map(keyToJson), skippedKeys: skippedKeys.map(keyToJson) };
 }
 
-function keyToJson({ action, key, value, current, reason }: RevertedKey): object {
+function keyToJson({ action, key, value, current, isCurrentOmitted, reason }: RevertedKey): object {
   return {
     action,
     ...bytesField('key', key),
     ...bytesField('value', value),
     ...bytesField('current', current),
+    currentOmitted: isCurrentOmitted,
     reason,
   };
 }

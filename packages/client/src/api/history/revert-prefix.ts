@@ -25,6 +25,7 @@ import { RevertPlan } from './revert-plan.ts';
 const LISTED_KEYS_MAX = 100;
 const LISTED_BYTES_MAX = 1024 * 1024;
 const RENEWAL_MS = HISTORY_HOLD_MS / 60;
+const INTERNAL_OPTIONS = { currentBytesMax: true } as const;
 
 export async function revertPrefix(
   context: ClientContext,
@@ -40,6 +41,7 @@ export async function revertPrefix(
     onKey: true,
     onProgress: true,
     ...known.call,
+    ...INTERNAL_OPTIONS,
   });
   const goal = goalOf(options ?? {}, context.clock.wallMs());
   const range = keysWith(new Uint8Array(rangeBytes(prefix, 'the prefix')));
@@ -75,6 +77,7 @@ class PrefixRevert {
   readonly #keys: RevertedKey[] = [];
   readonly #skippedKeys: RevertedKey[] = [];
   #listedBytes = 0;
+  #listedCurrentBytes = 0;
   #batches = 0;
   #mayHaveWritten = false;
   #heldAtMs = -Infinity;
@@ -186,13 +189,22 @@ class PrefixRevert {
       withText({ key: outcome.key, action, value, reason, ...(current && { current }) } as const),
     );
     this.#counts[action] += 1;
-    const list = action === 'skip' ? this.#skippedKeys : this.#keys;
-    if (list.length < LISTED_KEYS_MAX && (action === 'skip' || this.#listedBytes < LISTED_BYTES_MAX)) {
-      list.push(reverted);
-      this.#listedBytes += (value?.length ?? 0) + (current?.length ?? 0);
-    }
+    if (action !== 'skip') this.#list(reverted);
+    else if (this.#skippedKeys.length < LISTED_KEYS_MAX) this.#skippedKeys.push(reverted);
     await this.#options.onKey?.(reverted);
     await timeSlice();
+  }
+
+  /** Adds a key to the result's list, unless that is full. A preview lists the same keys as the revert. */
+  #list(reverted: RevertedKey): void {
+    if (this.#keys.length === LISTED_KEYS_MAX || this.#listedBytes >= LISTED_BYTES_MAX) return;
+    const { key, action, value, reason, current } = reverted;
+    const fits = current === undefined || this.#listedCurrentBytes < (this.#options.currentBytesMax ?? Infinity);
+    this.#keys.push(
+      fits ? reverted : withKeyText(withText({ key, action, value, reason, isCurrentOmitted: true } as const)),
+    );
+    this.#listedBytes += value?.length ?? 0;
+    this.#listedCurrentBytes += current?.length ?? 0;
   }
 
   /** Takes or renews the hold on the history. A preview takes none, so that the role reader suffices for it. */

@@ -9,7 +9,7 @@ import type { Risk } from './risky-options.ts';
 import { isMisplaced, REMEDIES, riskOf, WRITE_RISKS } from './risky-options.ts';
 
 /** Options of the HTTP API and the command line. Some calls accept them, and no message lists them. */
-const internal = { idempotency: true, isFirstAttempt: true } as const;
+const internal = { idempotency: true, isFirstAttempt: true, currentBytesMax: true } as const;
 
 /** The option names that a call accepts, in the order in which error messages list them. A call does not compile if one of its options has no entry. */
 type Names<Options> = NoInfer<{
