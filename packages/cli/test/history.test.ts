@@ -210,7 +210,7 @@ describe('kvorum cluster', () => {
 
   it.each([
     [{ size: '500' }, 'is a size with a unit'],
-    [{ size: '2G' }, 'is a size with a unit'],
+    [{ size: '2X' }, 'is a size with a unit'],
     [{ size: '-1GiB' }, 'is a size with a unit'],
     [{ size: '1KiB' }, 'must be from 1 MiB to 1 TiB'],
     [{ size: '2TiB' }, 'must be from 1 MiB to 1 TiB'],

@@ -90,6 +90,21 @@ describe('set quota', () => {
     });
   });
 
+  it.each([
+    ['16G', '16 GiB'],
+    ['1Gi', '1 GiB'],
+    ['16GB', '14.9 GiB'],
+  ])('confirms --size %s as %s', async (size, shown) => {
+    expect((await setQuota({ prefix, size })).out).toContain(`of ${shown}`);
+  });
+
+  it('shares its sizes with the library', async () => {
+    const admin = cluster().client.cluster;
+    expect(await admin.setQuota(prefix, { bytes: '512M' })).toMatchObject({ bytesMax: 2 ** 29 });
+    expect(await admin.setHistory({ bytes: '2G' })).toMatchObject({ bytes: 2 ** 31 });
+    await expect(admin.setQuota(prefix, { bytes: '512' })).rejects.toThrow('a size with a unit');
+  });
+
   it('changes nothing with --dry-run', async () => {
     await setQuota({ prefix, keys: '4' });
     for (const flags of [{ keys: '9' }, { state: 'off' }, { prefix: 'new/', keys: '1' }] as const)

@@ -1,12 +1,16 @@
 /** Sizes as operators write them. A unit is required, because "500" would mean bytes to some and megabytes to others. */
 
-const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 
-/** Returns the whole bytes of "512MiB" or "1.5GB", or undefined for other text. @internal */
+/**
+ * Returns the whole bytes of a size, or undefined for other text. "G", "Gi" and "GiB" are binary, and only "GB" is
+ * decimal. Case is ignored. @internal
+ */
 export function readSize(text: string): number | undefined {
-  const [, number, prefix = 'b', binary] = /^(\d+(?:\.\d+)?) ?(?:([kmgt])(i)?)?b$/i.exec(text) ?? [];
+  const [, number, prefix = 'b', suffix] = /^(\d+(?:\.\d+)?) ?(?:b|([kmgtp])(i?b?))$/.exec(text.toLowerCase()) ?? [];
   if (number === undefined) return undefined;
-  return Math.round(Number(number) * (binary ? 1024 : 1000) ** 'bkmgt'.indexOf(prefix.toLowerCase()));
+  const base = suffix === 'b' ? 1000 : 1024;
+  return Math.round(Number(number) * base ** 'bkmgtp'.indexOf(prefix));
 }
 
 /** @internal */

@@ -9,7 +9,7 @@ export function parseSize(name: string, { text, bytes }: Word, min: number, max:
   const refuse = (rule: string): UsageError =>
     new UsageError(`${name} ${rule}, not "${showBytes(bytes)}"; nothing was applied`);
   const size = readSize(text);
-  if (size === undefined) throw refuse('is a size with a unit, such as 512MiB, 2GiB or 10GB');
+  if (size === undefined) throw refuse('is a size with a unit, such as 512M, 2GiB or 10GB');
   if (size < min || size > max) throw refuse(`must be from ${showSize(min)} to ${showSize(max)}`);
   return size;
 }

@@ -214,7 +214,7 @@ export const serverOptions: readonly ServerOption[] = [
     name: 'memory',
     kind: 'text',
     argument: 'size',
-    help: 'memory budget of the whole process, at least 256MiB (default: the limit of the container, or 1GiB without one)',
+    help: 'memory budget of the whole process, such as 512M or 2GiB; at least 256MiB (default: the limit of the container, or 1GiB without one)',
     parse: values.memory,
   },
   {

@@ -76,11 +76,11 @@ export function keepAlive(text: string): number {
   throw new InvalidArgumentError('It must be a duration from 1s to 1d with its unit, for example 90s or 11m.');
 }
 
-/** Returns bytes. Also accepts the notation of Kubernetes, which writes 512MiB as 512Mi. */
+/** Returns bytes. */
 export function memory(text: string): number {
-  const bytes = readSize(text.replace(/i$/, 'iB')) ?? 0;
+  const bytes = readSize(text) ?? 0;
   if (bytes >= MEMORY_BYTES_MIN && Number.isSafeInteger(bytes)) return bytes;
-  throw new InvalidArgumentError('It must be a size of at least 256MiB with its unit, for example 512MiB or 2GiB.');
+  throw new InvalidArgumentError('It must be a size of at least 256MiB with its unit, for example 512M, 1Gi or 2GiB.');
 }
 
 /** NaN for text that is not a duration. */

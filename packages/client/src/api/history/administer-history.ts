@@ -12,7 +12,7 @@ import {
 } from '@kvorum/common/internal';
 import { withOutcome } from '../../core/steps/errors.ts';
 import type { Submitted } from '../../core/procedures/requests.ts';
-import { badArgument, badRequest, checkFlag, checkInteger, keyBytes, rangeBytes } from '../options/arguments.ts';
+import { badArgument, badRequest, checkFlag, keyBytes, rangeBytes } from '../options/arguments.ts';
 import { awaitErasure, unsupportedHolders } from '../cluster/await-erasure.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 import type { PurgeOptions } from '../cluster/purge.ts';
@@ -21,6 +21,7 @@ import type { ClientContext } from '../context.ts';
 import { currentLayout, requireFeature } from '../current-layout.ts';
 import type { Bytes } from '../key-value.ts';
 import { resultIn, textDecoder, unexpected } from '../calls/results.ts';
+import { checkSize } from '../options/size.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
 
@@ -79,10 +80,13 @@ function purgedRange(options: PurgeOptions): KeyRange | undefined {
   return keysWith(prefix);
 }
 
-function commandOf({ enabled, ageMs, bytes, keepPrevious, exclude }: HistoryChange): HistorySetCommand {
+function commandOf(change: HistoryChange<number | string>): HistorySetCommand {
+  const { enabled, ageMs, bytes: size, keepPrevious, exclude } = change;
   checkFlag('enabled', enabled);
-  if (bytes !== undefined)
-    checkInteger('the size of the history in bytes', bytes, HISTORY_BYTES_MIN, HISTORY_BYTES_MAX);
+  const bytes =
+    size === undefined
+      ? undefined
+      : checkSize('the size of the history in bytes', size, HISTORY_BYTES_MIN, HISTORY_BYTES_MAX);
   const [prefixes, excluded] = [prefixesOf('keepPrevious', keepPrevious), prefixesOf('exclude', exclude)];
   if (excluded?.some(({ length }) => length === 0))
     throw badRequest('the empty prefix would exclude every key; turn the history off instead');

@@ -4,13 +4,16 @@ import type { PurgeHolder, PurgeOptions } from '../cluster/purge.ts';
 import type { Bytes } from '../key-value.ts';
 
 /** The settings to change. The others stay as they are. */
-export interface HistoryChange {
+export interface HistoryChange<Size extends number | string = number> {
   /** `false` stops recording, and drops the history. */
   readonly enabled?: boolean | undefined;
   /** How long a change is kept, in milliseconds. */
   readonly ageMs?: number | undefined;
-  /** The size limit for all partitions together, at least 1 MiB. Each partition has an equal share. */
-  readonly bytes?: number | undefined;
+  /**
+   * The size limit for all partitions together, at least 1 MiB. Each partition has an equal share. `setHistory` takes a
+   * number of bytes, or a size such as `'4G'`.
+   */
+  readonly bytes?: Size | undefined;
   /** Under these prefixes, a Redis collection stays one value up to 1 MiB, so that it can be reverted. Replaces the current list. */
   readonly keepPrevious?: readonly Bytes[] | undefined;
   /** The changes under these prefixes are not recorded. Replaces the current list. */
@@ -40,7 +43,7 @@ export interface PurgeResult extends HistorySettings {
 /** The history's part of `client.cluster`. These calls need the role admin. One that fails may have reached some partitions, and is safe to repeat. */
 export interface HistoryAdministration {
   /** Changes how much history the cluster keeps. With `{}`, it only returns the settings. */
-  setHistory(change: HistoryChange, options?: ClusterOptions): Promise<HistorySettings>;
+  setHistory(change: HistoryChange<number | string>, options?: ClusterOptions): Promise<HistorySettings>;
   /**
    * Drops the past changes of a key, a prefix or all keys at once. The nodes then erase their values from the files. The current
    * values stay, and recording continues.

@@ -11,6 +11,7 @@ import { survey } from '../cluster/survey.ts';
 import type { ClientContext } from '../context.ts';
 import { refreshLayout, requireFeature } from '../current-layout.ts';
 import { textDecoder, unexpected } from '../calls/results.ts';
+import { checkSize } from '../options/size.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { QuotaAdministration, QuotaLimits, QuotaUsage } from './usage.ts';
 
@@ -32,15 +33,12 @@ export function quotaAdministration(
       refuseUnknownOptions('cluster.setQuota', options, known.wait);
       if (typeof given !== 'string') throw badArgument('the prefix of a quota must be a string', given);
       const prefix = textDecoder.decode(rangeBytes(given, 'the prefix'));
-      if (limits !== null) checkLimits(limits);
+      const change = limits === null ? { bytes: null, keys: null } : checkLimits(limits);
       await requireFeature(context, 'quotas', 'a quota', options);
       const cluster = await clusterOf(options);
       const before = await survey(cluster);
       const quotaIn = ({ quotas }: Layout) => quotas?.find((each) => each.prefix === prefix);
-      const { bytes = quotaIn(before.layout)?.bytesMax, keys = quotaIn(before.layout)?.keysMax } = limits ?? {
-        bytes: null,
-        keys: null,
-      };
+      const { bytes = quotaIn(before.layout)?.bytesMax, keys = quotaIn(before.layout)?.keysMax } = change;
       const quotas = [{ prefix, bytesMax: bytes ?? undefined, keysMax: keys ?? undefined }];
       const layout = await submitChange(cluster, before, { type: 'quotas', quotas }, false);
       const counts = await awaitCounts(context, layout, quotas, options);
@@ -79,11 +77,13 @@ export async function layoutWithQuotas(context: ClientContext, options: ClusterO
   return refreshLayout(context, context.core.layout ?? (await context.ready(options)), options);
 }
 
-function checkLimits(limits: QuotaLimits): void {
+function checkLimits(limits: QuotaLimits<number | string>): QuotaLimits {
   refuseUnknownOptions('cluster.setQuota', limits ?? null, { bytes: true, keys: true });
   if (limits.bytes === undefined && limits.keys === undefined)
     throw badRequest('a quota needs bytes or keys; pass null to remove it');
-  for (const name of ['bytes', 'keys'] as const) checkInteger(name, limits[name] ?? 0, 0, LIMIT_MAX);
+  const { bytes, keys } = limits;
+  checkInteger('keys', keys ?? 0, 0, LIMIT_MAX);
+  return { bytes: bytes === undefined || bytes === null ? bytes : checkSize('bytes', bytes, 0, LIMIT_MAX), keys };
 }
 
 /** A group's use of the quotas; undefined if it does not answer. */

@@ -39,8 +39,9 @@ export interface UsageReport extends Usage {
 }
 
 /** The limits of a quota. An absent one stays as it is, and `null` removes it. */
-export interface QuotaLimits {
-  readonly bytes?: number | null | undefined;
+export interface QuotaLimits<Size extends number | string = number> {
+  /** A number of bytes. `setQuota` also takes a size such as `'16G'`. */
+  readonly bytes?: Size | null | undefined;
   readonly keys?: number | null | undefined;
 }
 
@@ -63,8 +64,12 @@ export interface QuotaAdministration {
    *
    * @example
    * ```ts
-   * await client.cluster.setQuota('logs/', { bytes: 16 * 2 ** 30, keys: 1_000_000 });
+   * await client.cluster.setQuota('logs/', { bytes: '16GiB', keys: 1_000_000 });
    * ```
    */
-  setQuota(prefix: string, limits: QuotaLimits | null, options?: ClusterOptions): Promise<QuotaUsage | undefined>;
+  setQuota(
+    prefix: string,
+    limits: QuotaLimits<number | string> | null,
+    options?: ClusterOptions,
+  ): Promise<QuotaUsage | undefined>;
 }
