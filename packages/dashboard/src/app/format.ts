@@ -1,8 +1,8 @@
 /** Numbers as the page shows them. Stateless. An unknown figure is a dash, never a zero. */
+import { showSize } from '@kvorum/common/internal';
+
 const UNKNOWN = '–';
 const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
-const BYTE_UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
-const BINARY_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 
 type Figure = number | null | undefined;
 
@@ -32,16 +32,9 @@ export function formatDuration(ms: Figure): string {
   return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} d`;
 }
 
+/** Uses binary units, as the command line does. */
 export function formatBytes(bytes: Figure): string {
-  if (typeof bytes !== 'number') return UNKNOWN;
-  const power = Math.floor(Math.log10(Math.max(1, threeDigits(bytes))) / 3);
-  return `${threeDigits(bytes / 1000 ** power)} ${BYTE_UNITS[power]}`;
-}
-
-/** Formats a size in the units in which the command line sets quotas and shows their use. */
-export function formatBinaryBytes(bytes: number): string {
-  const power = Math.floor(Math.log2(Math.max(1, bytes)) / 10);
-  return `${Number((bytes / 1024 ** power).toFixed(1))} ${BINARY_UNITS[power]}`;
+  return typeof bytes === 'number' ? showSize(bytes) : UNKNOWN;
 }
 
 export function formatTime(epochMs: number): string {

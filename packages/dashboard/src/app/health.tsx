@@ -26,7 +26,9 @@ export function Health({ view, failure }: Props): JSX.Element {
           <p role="status">{sentence ?? 'Connecting…'}</p>
           {view && failure !== undefined && <Outdated view={view} />}
           {failure === undefined && nearlyFull > 0 && (
-            <Badge tone="warn">{plural(nearlyFull, 'quota')} full or nearly full</Badge>
+            <a href="#quotas">
+              <Badge tone="warn">{plural(nearlyFull, 'quota')} full or nearly full</Badge>
+            </a>
           )}
         </div>
       </div>

@@ -2,14 +2,14 @@
 import type { JSX } from 'preact';
 import type { QuotaView } from '../view/cluster-view.ts';
 import { Badge } from './badge.tsx';
-import { formatBinaryBytes, plural } from './format.ts';
+import { formatBytes, plural } from './format.ts';
 import { BytesText } from './keys/bytes-text.tsx';
 import { fromText } from './keys/bytes.ts';
 import { FillBar } from './fill-bar.tsx';
 
 export function Quotas({ quotas }: { readonly quotas: readonly QuotaView[] }): JSX.Element {
   return (
-    <section class="card quotas" aria-labelledby="quotas-title">
+    <section id="quotas" class="card quotas" aria-labelledby="quotas-title">
       <header>
         <h2 id="quotas-title">Quotas</h2>
       </header>
@@ -31,8 +31,8 @@ function Quota({ prefix, bytes, bytesMax, keys, keysMax, share, isNearlyFull, is
       </span>
       {isNearlyFull && <Badge tone={tone}>{share < 1 ? 'Nearly full' : 'Full: refuses growth'}</Badge>}
       <span class="figures muted">
-        {formatBinaryBytes(bytes)}
-        {bytesMax !== undefined && ` of ${formatBinaryBytes(bytesMax)}`} ·{' '}
+        {formatBytes(bytes)}
+        {bytesMax !== undefined && ` of ${formatBytes(bytesMax)}`} ·{' '}
         {keysMax !== undefined && `${keys.toLocaleString('en')} of `}
         {plural(keysMax ?? keys, 'key')} · {Math.floor(100 * share)} %{isEstimate && ' (an estimate)'}
       </span>

@@ -265,7 +265,7 @@ describePage('the dashboard', () => {
       await openHistory('h/large');
       // The newest change and the value that it replaced fill a page.
       await press('Older changes');
-      await shows('.changes li', /1 MB, too large to compare.*hex ff ff/);
+      await shows('.changes li', /976.6 KiB, too large to compare.*hex ff ff/);
       expect((await texts('.changes')).join().length).toBeLessThan(2000);
     });
 
@@ -482,10 +482,12 @@ describePage('the dashboard', () => {
     await client.cluster.setQuota('u/<i>', { bytes: 375, keys: 10 });
     await shows('.quotas li', 'u/<i>Nearly full300 B of 375 B · 1 of 10 keys · 80 %');
     await shows('.health.good', '1 quota full or nearly full');
+    await page.click('.health a');
+    await shows('.quotas:target', 'Nearly full');
   });
 
   it('shows memory, uptime and failed requests', async () => {
-    await shows('.nodes [data-label=Memory]', /^[\d.]+ MB of [\d.]+ [MG]B\|/);
+    await shows('.nodes [data-label=Memory]', /^[\d.]+ MiB of [\d.]+ [MG]iB\|/);
     await shows('.nodes [data-label=Uptime]', /^\d+ (s|min)\|/);
     await shows('.chart dl', /Failed\/s\d/);
     await shows('.health', 'Under-replicated0');

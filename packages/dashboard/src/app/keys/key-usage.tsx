@@ -2,7 +2,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { explainListError } from '../api-errors.ts';
-import { formatBinaryBytes, plural } from '../format.ts';
+import { formatBytes, plural } from '../format.ts';
 import { FillBar } from '../fill-bar.tsx';
 import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
@@ -75,5 +75,5 @@ function Bars({ report, prefix, separators, onOpen }: Props & { readonly report:
 }
 
 function figuresOf({ bytes, keys }: Usage): string {
-  return `${formatBinaryBytes(bytes)} · ${plural(keys, 'key')}`;
+  return `${formatBytes(bytes)} · ${plural(keys, 'key')}`;
 }
