@@ -25,8 +25,9 @@ import { didYouMean } from './text/did-you-mean.ts';
 import { parseDuration } from './arguments/duration.ts';
 import type { HelpSubject } from './arguments/help.ts';
 import { helpText } from './arguments/help.ts';
-import { equivalentCommand, explainName } from './text/hints.ts';
+import { equivalentCommand, explainName, shortFlagHint } from './text/hints.ts';
 import type { Report } from './output/report.ts';
+import { explainShellCommand } from './text/shell-commands.ts';
 import { showBytes } from './text/show-bytes.ts';
 import type { Word } from './text/words.ts';
 import { UsageError } from './text/words.ts';
@@ -44,7 +45,8 @@ const help = defineCommand({
     if (word === undefined) return { about: undefined };
     const name = word.text.toLowerCase();
     const subject = { about: findCommand(name), topic: topics.find((topic) => topic === name) };
-    if (subject.about === undefined && subject.topic === undefined) throw new UsageError(unknownCommand(word, topics));
+    if (subject.about === undefined && subject.topic === undefined)
+      throw new UsageError(unknownCommand(word, [], topics));
     return subject;
   },
   run: showHelp,
@@ -82,7 +84,7 @@ export function parseCommand(words: readonly Word[]): ParsedCommand {
   const [first, ...rest] = words;
   if (first === undefined) throw new UsageError('no command was given');
   const command = commandNamed(first.text) ?? commandNamed(first.text.toLowerCase());
-  if (command === undefined) throw new UsageError(unknownCommand(first));
+  if (command === undefined) throw new UsageError(unknownCommand(first, rest));
   try {
     return parseGiven(command, splitFlags(command, rest));
   } catch (error) {
@@ -100,19 +102,35 @@ function parseGiven(command: Command, given: Given): ParsedCommand {
     return { name: 'help', mode: 'session', json: false, timeoutMs: undefined, given, run };
   }
   const timeout = flags.get('--timeout');
-  return command.parse(given, {
+  const parsed = command.parse(given, {
     json: flags.has('--json'),
     timeoutMs: timeout && parseDuration('--timeout', timeout, undefined, 'ms'),
   });
+  return withShortFlagWarning(parsed);
+}
+
+/** Warns of a first operand that looks like a flag. Later operands may be values, which can be anything. */
+function withShortFlagWarning(command: ParsedCommand): ParsedCommand {
+  const hint = shortFlagHint(command.given.spec, command.given.operands.slice(0, 1));
+  if (hint === undefined) return command;
+  return {
+    ...command,
+    run(context) {
+      context.output.notice(`warning: ${hint}`);
+      return command.run(context);
+    },
+  };
 }
 
 function showHelp(subject: HelpSubject, { output }: CommandContext): Report {
   return { lines: helpText(commandTable, subject, output.paintData) };
 }
 
-function unknownCommand({ text, bytes }: Word, otherNames: readonly string[] = []): string {
+function unknownCommand({ text, bytes }: Word, rest: readonly Word[], otherNames: readonly string[] = []): string {
   const names = commandTable.flatMap((spec) => [spec.name, ...spec.aliases]);
   const meant = equivalentCommand(text) ?? didYouMean(text, [...names, ...otherNames]);
   const hint = meant === undefined ? '"help" lists the commands' : `did you mean "${meant}"?`;
-  return `unknown command "${showBytes(bytes)}"; ${explainName(text) ?? hint}`;
+  const typed = [text, ...rest.map((word) => word.text)];
+  const cause = explainName(text) ?? explainShellCommand(typed, (name) => names.includes(name));
+  return `unknown command "${showBytes(bytes)}"; ${cause ?? hint}`;
 }

@@ -5,7 +5,7 @@ import { parseAddress } from '@kvorum/common';
 import type { CommandSpec, FlagSpec } from './command-spec.ts';
 import { commonFlags, usageOf } from './command-spec.ts';
 import { didYouMean } from '../text/did-you-mean.ts';
-import { explainOperands } from '../text/hints.ts';
+import { explainOperands, shortFlagHint } from '../text/hints.ts';
 import type { Word } from '../text/words.ts';
 import { shellWord, UsageError, verbatim, withoutPrefix } from '../text/words.ts';
 
@@ -111,7 +111,7 @@ export function checkCount(given: Given, most: number, usage: string): void {
   if (operands.length < least) {
     const short = most < spec.arguments.length;
     const missing = spec.arguments[operands.length + (short && operands.length > 0 ? 1 : 0)]?.name ?? 'an argument';
-    const cause = explainOperands(operands);
+    const cause = explainOperands(operands) ?? shortFlagHint(spec, operands);
     const message = `${spec.name} needs ${missing}: ${usage}${cause === undefined ? '' : `; ${cause}`}`;
     throw short ? new UsageError(message) : new IncompleteCommand(given, message);
   }
@@ -119,7 +119,7 @@ export function checkCount(given: Given, most: number, usage: string): void {
   refuseServerFlag(operands, usage);
   if (spec.arguments.at(-1)?.repeats) return;
   const quotes = spec.name === 'put' || spec.name === 'cas' ? 'put quotes around a value with spaces' : undefined;
-  const cause = explainOperands(operands) ?? quotes;
+  const cause = explainOperands(operands) ?? quotes ?? shortFlagHint(spec, operands);
   throw new UsageError(`too many arguments for ${spec.name}: ${usage}${cause === undefined ? '' : `; ${cause}`}`);
 }
 

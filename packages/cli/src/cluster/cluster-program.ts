@@ -11,11 +11,10 @@ import type { ChangeFlags } from './change-commands.ts';
 import { runChange, runRecover } from './change-commands.ts';
 import type { ClientsFlags } from './clients-command.ts';
 import { runClients } from './clients-command.ts';
-import type { HistoryFlags, PurgeFlags } from './history-commands.ts';
-import { runPurgeHistory, runSetHistory } from './history-commands.ts';
-import type { QuotaFlags } from './quota-commands.ts';
-import { runSetQuota } from './quota-commands.ts';
+import type { PurgeFlags } from './history-commands.ts';
+import { runPurgeHistory } from './history-commands.ts';
 import type { ClusterCommandContext } from './run-command.ts';
+import { defineHistory, defineQuota, REPEAT } from './setting-commands.ts';
 import { runStatus } from './status-command.ts';
 import { collectServers, parseClientName } from '../arguments/flag-values.ts';
 import type { Report } from '../output/report.ts';
@@ -29,6 +28,8 @@ resumes waiting. --timeout does not limit moves.
 To upgrade a cluster, restart one node at a time with the new release, then finalize. Until then, any node can return to the
 previous release. After finalizing, rollback is not possible. Changes of the members need cluster version 2 or higher.
 
+Sizes: 16G, 16Gi and 16GiB are the same binary size, and 16GB is decimal; likewise with K, M and T.
+
 Exit status: 0 success; 1 usage error, the change is refused or not confirmed, or the output cannot be written; 2 a node or a
 quorum that the command needs does not answer, or runs an older release; 3 the change was cancelled or rolled back, the node
 cannot be stopped, a node still has purged values, or there is no client to disconnect; 4 the outcome is unknown, so repeat the
@@ -41,13 +42,12 @@ Examples:
   kvorum cluster set replication 5 --dry-run
   kvorum cluster set history --age 7d --size 4GiB --keep-previous config/
   kvorum cluster set quota logs/ --size 16GiB
+  kvorum cluster quota
   kvorum cluster purge history secrets/ --prefix
   kvorum cluster drain n2 --yes
   kvorum cluster can-stop n3 --wait
   kvorum cluster finalize -s 10.0.0.1:45678
 `;
-
-const REPEAT = 'Some partitions may have applied the command; repeat it.';
 
 export function clusterMain(argv: readonly string[]): Promise<number> {
   const description = 'Administers a running Kvorum cluster.';
@@ -55,12 +55,8 @@ export function clusterMain(argv: readonly string[]): Promise<number> {
 }
 
 function addCommands(program: Command, run: RunAction): void {
-  const changeCommand = (name: string, description: string, yes = 'apply the plan without asking'): Command =>
-    program
-      .command(name)
-      .description(description)
-      .option('-y, --yes', yes)
-      .option('--dry-run', 'print the plan and change nothing');
+  const changeCommand = (name: string, description: string, yes?: string): Command =>
+    withChangeFlags(program.command(name).description(description), yes);
   const change = (request: ChangeRequest, flags: ChangeFlags): Promise<void> =>
     run((context) => runChange(context, request, flags));
 
@@ -100,37 +96,10 @@ function addCommands(program: Command, run: RunAction): void {
     .description('give every group N replicas')
     .argument('<N>', 'an odd number, at most the number of nodes', parseFactor)
     .action((factor: number) => change({ type: 'replication', factor }, set.opts()));
-  set
-    .command('history')
-    .description('show or change how many past changes the cluster keeps; asks first if that can drop some')
-    .addArgument(new Argument('[STATE]', '"off" stops recording and drops the history').choices(['on', 'off']))
-    .option('--age <DURATION>', 'how long a change is kept, such as 12h or 7d (initially 24h)')
-    .option('--size <SIZE>', 'the size for all partitions together, such as 512MiB or 10GB (initially 1GiB)')
-    .option(
-      '--keep-previous <PREFIX>',
-      'under this prefix, a Redis collection stays one value up to 1MiB, so that it can be reverted; repeatable; replaces the list; \\xHH is a byte',
-      (text, before?: string[] | false) => [...(before || []), text],
-    )
-    .option('--no-keep-previous', 'clear the list of those prefixes')
-    .option(
-      '--exclude <PREFIX>',
-      'record no changes under this prefix; repeatable; replaces the list; \\xHH is a byte',
-      (text, before?: string[] | false) => [...(before || []), text],
-    )
-    .option('--no-exclude', 'clear the list of excluded prefixes')
-    .action((state: HistoryFlags['state'], flags: HistoryFlags) =>
-      run((context) => runSetHistory(context, { ...set.opts(), ...flags, state }), REPEAT),
-    );
-  set
-    .command('quota')
-    .description('limit what the keys under a prefix may take; without a prefix, list the quotas and their use')
-    .argument('[PREFIX]', 'the keys that begin with it, in every database of the Redis port too')
-    .addArgument(new Argument('[STATE]', '"off" removes the quota').choices(['off']))
-    .option('--size <SIZE>', 'the limit on their names and values, such as 512MiB or 16GiB, or "off"')
-    .option('--keys <N>', 'the limit on their number, or "off"')
-    .action((prefix: string | undefined, state: QuotaFlags['state'], flags: QuotaFlags) =>
-      run((context) => runSetQuota(context, { ...set.opts(), ...flags, prefix, state })),
-    );
+  defineHistory(set.command('history'), run);
+  defineQuota(set.command('quota'), run);
+  defineHistory(withChangeFlags(program.command('history')), run);
+  defineQuota(withChangeFlags(program.command('quota').alias('quotas')), run);
   changeCommand('purge', '"purge history" drops past changes, and erases their values from all files')
     .addArgument(new Argument('<WHAT>', 'what to purge').choices(['history']))
     .argument('[KEY]', 'only the changes of this key; \\xHH is a byte')
@@ -154,6 +123,10 @@ function addCommands(program: Command, run: RunAction): void {
     .command('finalize')
     .description('finish an upgrade: raise the cluster version, which rules out a rollback')
     .action(() => run(finalize));
+}
+
+function withChangeFlags(command: Command, yes = 'apply the plan without asking'): Command {
+  return command.option('-y, --yes', yes).option('--dry-run', 'print the plan and change nothing');
 }
 
 async function finalize({ client, output, signal }: ClusterCommandContext): Promise<Report> {

@@ -22,6 +22,9 @@ export interface QuotaFlags extends ChangeFlags {
 }
 
 const SIZE_MAX = 2 ** 48;
+/** For a prefix without a quota, which may have been meant otherwise, as in "quota list" or "set quota 16GiB". */
+const QUOTA_USAGE =
+  '"kvorum cluster quota" lists the quotas, and "kvorum cluster set quota PREFIX --size SIZE" sets one';
 
 export async function runSetQuota(
   { client, output, signal }: ClusterCommandContext,
@@ -53,6 +56,7 @@ export async function runSetQuota(
       return report(planned.filter((quota) => quota.prefix === prefix).map(withUse), DRY_RUN);
     }
     if (dryRun) return report(present, DRY_RUN, ...absent);
+    if (limits === undefined && present.length === 0) return { ...report(present, ...absent), warning: QUOTA_USAGE };
     if (limits === undefined || present.length === 0) return report(present, ...absent);
   }
   const quota = await client.cluster.setQuota(prefix, limits, { signal });

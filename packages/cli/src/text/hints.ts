@@ -1,6 +1,7 @@
 /**
  * Hints for commands that follow the habits of another tool or of a word processor.
  */
+import type { CommandSpec } from '../arguments/command-spec.ts';
 import { explainLookalike } from './lookalikes.ts';
 import { showBytes } from './show-bytes.ts';
 import type { Word } from './words.ts';
@@ -17,6 +18,7 @@ const foreignCommands = new Map([
   ['unlink', 'delete'],
   ['ls', 'keys'],
   ['list', 'keys'],
+  ['df', 'du'],
   ['dbsize', 'count'],
   ['incrby', 'add'],
   ['multi', 'txn'],
@@ -51,7 +53,6 @@ export function explainName(typed: string): string | undefined {
   if (/^(?:\/\/|\/\*|--$|rem$)/i.test(typed)) return 'a comment begins with "#"';
   if (/^(?:unlock|release|resign)$/i.test(typed))
     return 'a lock is released when "lock NAME -- COMMAND" ends, or by Ctrl-C: see "help lock"; "locks break NAME" forces it';
-  if (/^(?:cluster|token|security)$/.test(typed)) return `it is a program of its own: run "kvorum ${typed}" in a shell`;
   if (typed.includes('\0')) return 'the line has NUL bytes, so it is binary, or UTF-16 in a UTF-8 file';
   return explainLookalike(typed);
 }
@@ -73,6 +74,16 @@ export function curlyQuoteWarning(words: readonly Word[]): string | undefined {
   const word = words.find(({ literal, argument, text }) => !literal && !argument && /^[{[]*[“”„‘‚«»]/.test(text));
   if (word === undefined) return undefined;
   return 'warning: curly quotes do not quote and stay part of the key or value; use straight ones (")';
+}
+
+/** Explains the first operand that looks like a flag of another tool, such as the -h of `du -h`. */
+export function shortFlagHint(spec: CommandSpec, operands: readonly Word[]): string | undefined {
+  const index = operands.findIndex(({ literal, text }) => !literal && /^-(?:[a-z]{1,4}\d?|\?)$/i.test(text));
+  const word = operands[index];
+  if (word === undefined) return undefined;
+  const argument = spec.arguments[index];
+  const role = argument === undefined ? 'an argument' : `the ${argument.name.toLowerCase()}`;
+  return `"${word.text}" is taken as ${role}, not as a flag; "${spec.name} --help" lists the flags`;
 }
 
 /** A hint for a prefix that matched no key and looks like a glob pattern. */
