@@ -7,3 +7,5 @@ export { endByInterrupt, endByInterruptIfReported } from './process/interrupt.ts
 export { explainLookalike } from './text/lookalikes.ts';
 export { explainAlteredArguments } from './process/process-arguments.ts';
 export { guardStandardOutput } from './process/standard-streams.ts';
+export { programsEnded } from './locks/running-programs.ts';
+export { clusterCommandOf } from './text/shell-commands.ts';

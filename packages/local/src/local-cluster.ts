@@ -6,6 +6,7 @@
  * ids are given out in the order of checking in, so a server is started only when the one before it has checked in; no server
  * starts after `stop`.
  */
+import { addAbortListener } from 'node:events';
 import { chmodSync, existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
@@ -43,6 +44,8 @@ export interface LocalClusterOptions {
   readonly program?: string | undefined;
   /** Receives messages for the user about data of an earlier release in the directory. */
   readonly onNotice?: (message: string) => void;
+  /** Interrupts `start` and `ready`, and ends the restarts. The caller must still `stop` a cluster that it got. @internal */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export class LocalCluster {
@@ -52,6 +55,7 @@ export class LocalCluster {
   readonly #firstPort: number;
   readonly #redisPort: number | undefined;
   readonly #program: string | undefined;
+  readonly #signal: AbortSignal | undefined;
   readonly #servers: ServerProcess[] = [];
   /** Servers that were ended on purpose, and are not restarted. */
   readonly #heldDown = new Set<ServerProcess>();
@@ -63,12 +67,13 @@ export class LocalCluster {
     directory: string,
     firstPort: number,
     redisPort: number | undefined,
-    program: string | undefined,
+    { program, signal }: LocalClusterOptions,
   ) {
     this.#directory = directory;
     this.#firstPort = firstPort;
     this.#redisPort = redisPort;
     this.#program = program;
+    this.#signal = signal;
   }
 
   get servers(): readonly ServerProcess[] {
@@ -91,31 +96,37 @@ export class LocalCluster {
     if (mayNeedMigration(directory)) {
       const { migrateOldFolders } = await import('./migration.ts');
       await migrateOldFolders(directory, {
-        withCluster: LocalCluster.#withCluster,
+        withCluster: (folder, use) => LocalCluster.#withCluster(folder, use, options.signal),
         notify: (message) => options.onNotice?.(message),
       });
     }
     return LocalCluster.#launch(directory, options.firstPort ?? FIRST_PORT, options);
   }
 
-  static async #withCluster<T>(this: void, directory: string, use: (client: Client) => Promise<T>): Promise<T> {
-    const cluster = await LocalCluster.#launch(directory, 0);
+  static async #withCluster<T>(
+    directory: string,
+    use: (client: Client) => Promise<T>,
+    signal: AbortSignal | undefined,
+  ): Promise<T> {
+    const cluster = await LocalCluster.#launch(directory, 0, { signal });
     try {
       await cluster.ready();
       const client = await connect({ servers: cluster.addresses, tls: false, timeoutMs: MIGRATION_CALL_TIMEOUT_MS });
-      return await use(client).finally(() => client.close());
+      const cancelling = signal && addAbortListener(signal, () => void client.close({ timeoutMs: 0 }));
+      return await use(client).finally(() => {
+        cancelling?.[Symbol.dispose]();
+        return client.close();
+      });
     } finally {
       await cluster.stop();
     }
   }
 
-  static async #launch(
-    directory: string,
-    firstPort: number,
-    { redisPort, program }: LocalClusterOptions = {},
-  ): Promise<LocalCluster> {
+  static async #launch(directory: string, firstPort: number, options: LocalClusterOptions): Promise<LocalCluster> {
+    const { redisPort, signal } = options;
+    signal?.throwIfAborted();
     // A server that restarts must keep its port.
-    const cluster = new LocalCluster(directory, firstPort, redisPort === 0 ? await tryPort(0) : redisPort, program);
+    const cluster = new LocalCluster(directory, firstPort, redisPort === 0 ? await tryPort(0) : redisPort, options);
     const added = ADDED_FOLDERS.filter((name) => existsSync(path.join(directory, name)));
     const ports = (
       await Promise.all([freePorts(firstPort), ...added.map((name) => cluster.#portOfAdded(name))])
@@ -127,8 +138,13 @@ export class LocalCluster {
       const contacts = added.length > 0 ? { join: undefined, seeds } : { join: index === 0 ? undefined : seeds[0] };
       cluster.#create(name, ports[index] ?? 0, contacts);
     }
-    // The first one has its number without checking in.
-    for (const server of cluster.servers.slice(0, 2)) server.start();
+    try {
+      // The first one has its number without checking in.
+      for (const server of cluster.servers.slice(0, 2)) server.start();
+    } catch (error) {
+      await cluster.stop();
+      throw error;
+    }
     return cluster;
   }
 
@@ -219,6 +235,7 @@ export class LocalCluster {
   async #until(done: () => Promise<boolean>): Promise<void> {
     const deadline = performance.now() + STEP_TIMEOUT_MS;
     while (!(await done())) {
+      this.#signal?.throwIfAborted();
       const ended = this.#servers.find((server) => server.ended);
       if (ended !== undefined) throw new Error(explainEnd(ended));
       if (performance.now() > deadline) {
@@ -230,7 +247,7 @@ export class LocalCluster {
   }
 
   #onDied(server: ServerProcess): void {
-    if (this.#stopping.signal.aborted || this.#heldDown.has(server)) return;
+    if (this.#stopping.signal.aborted || this.#signal?.aborted || this.#heldDown.has(server)) return;
     const now = performance.now();
     const lately = (this.#restarts.get(server) ?? []).filter((at) => now - at < RESTARTS_WITHIN_MS);
     const died = `${server.name} at ${server.address} ${server.howItEnded}`;

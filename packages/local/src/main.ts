@@ -2,14 +2,19 @@
  * The program `kvorum local`, which is also what `npm start` runs: a three-node cluster on this machine, with a prompt and
  * a dashboard. Leaving the prompt stops the servers; their data stays. Without a terminal, standard input is a script.
  */
+import { once } from 'node:events';
 import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { Client } from '@kvorum/client';
 import { connect } from '@kvorum/client';
 import { runSession } from '@kvorum/cli';
+import { programsEnded } from '@kvorum/cli/internal';
 import { unblockTerminal } from '@kvorum/server';
+import type { Spinner } from 'yocto-spinner';
 import yoctoSpinner from 'yocto-spinner';
 import type { ControlServer } from './control/control-server.ts';
+import { deferExit } from './defer-exit.ts';
 import type { LocalClusterOptions } from './local-cluster.ts';
 import { FIRST_PORT, LocalCluster, NODES_MAX, PORT_MAX } from './local-cluster.ts';
 
@@ -19,6 +24,7 @@ Starts three servers on this machine and opens a prompt on them; leaving the pro
 .kvorum/local of the directory it is started in. A server that dies is restarted. Without a terminal, standard input is
 a script. Data of release 0.0, in the folders node-1..3, is migrated at the first start; those folders are kept.
 The servers listen on loopback without TLS, and ignore KVORUM_* variables.
+The command exits only after its servers have ended, also on a signal or an error.
 
 It prints the link to a dashboard that can also kill, pause, restart and add nodes (up to ${NODES_MAX} in all) and run a small load.
 The link contains a token that is valid until the prompt exits; without a terminal, the link goes to standard error.
@@ -49,7 +55,8 @@ export async function main(argv: readonly string[]): Promise<number> {
   }
   // This process restarts the servers and serves the dashboard, also while the terminal takes no output.
   unblockTerminal();
-  const status = await run(ports, path.resolve('.kvorum', 'local'), process.stdin.isTTY && process.stdout.isTTY);
+  const interactive = process.stdin.isTTY && process.stdout.isTTY;
+  const status = await deferExit((signal) => run(ports, path.resolve('.kvorum', 'local'), interactive, signal));
   // Whatever standard input may still have to say.
   process.stdin.destroy();
   return status;
@@ -79,20 +86,26 @@ function parsePort(text: string, max: number): number {
 }
 
 const FINALIZE_TIMEOUT_MS = 20_000;
+/** How long an aborted session may take to end. It may be stuck at a question, or on output that nobody reads. */
+const SESSION_END_MS = 2000;
 
-async function run(ports: Ports, directory: string, interactive: boolean): Promise<number> {
-  const spinner = interactive ? yoctoSpinner({ text: 'Starting the servers ...' }).start() : undefined;
+async function run(ports: Ports, directory: string, interactive: boolean, signal: AbortSignal): Promise<number> {
+  const spinner = interactive ? startSpinner('Starting the servers ...') : undefined;
   const onNotice = (message: string): void => {
     if (spinner === undefined) process.stderr.write(`${message}\n`);
     else spinner.info(message).start();
   };
   let cluster: LocalCluster | undefined;
   try {
-    cluster = await LocalCluster.start(directory, { ...ports, onNotice });
+    cluster = await LocalCluster.start(directory, { ...ports, onNotice, signal });
     await cluster.ready();
     spinner?.success(`The servers listen on ${cluster.addresses.join(', ')}; their data and logs are in ${directory}`);
-    return await openSession(cluster, interactive);
+    return await Promise.race([openSession(cluster, interactive, signal), abandonSession(signal)]);
   } catch (error) {
+    if (signal.aborted) {
+      spinner?.stop();
+      return 1;
+    }
     const message = error instanceof Error ? error.message : String(error);
     if (spinner === undefined) process.stderr.write(`cannot start the cluster: ${message}\n`);
     else spinner.error(`Cannot start the cluster: ${message}`);
@@ -102,14 +115,28 @@ async function run(ports: Ports, directory: string, interactive: boolean): Promi
   }
 }
 
-async function openSession(cluster: LocalCluster, interactive: boolean): Promise<number> {
+/** Resolves when an aborted session has had its time. The program of a `lock` keeps its servers until it has ended. */
+async function abandonSession(signal: AbortSignal): Promise<number> {
+  if (!signal.aborted) await once(signal, 'abort');
+  await programsEnded();
+  await delay(SESSION_END_MS);
+  return 1;
+}
+
+async function openSession(cluster: LocalCluster, interactive: boolean, signal: AbortSignal): Promise<number> {
   const client = await connect({ servers: cluster.addresses, tls: false });
   let dashboard: ControlServer | undefined;
   try {
     // All servers run this binary, so an upgrade is complete.
-    await client.cluster.finalize({ timeoutMs: FINALIZE_TIMEOUT_MS });
+    await client.cluster.finalize({ timeoutMs: FINALIZE_TIMEOUT_MS, signal });
     dashboard = await openDashboard(cluster, client, interactive);
-    return await runSession({ client, interactive, dashboard: dashboard.link, news: cluster.news.subscribe([]) });
+    return await runSession({
+      client,
+      interactive,
+      signal,
+      dashboard: dashboard.link,
+      news: cluster.news.subscribe([]),
+    });
   } finally {
     await dashboard?.close();
     await client.close({ timeoutMs: 0 });
@@ -127,7 +154,12 @@ async function openDashboard(cluster: LocalCluster, client: Client, interactive:
 }
 
 async function stopWithSpinner(cluster: LocalCluster | undefined, interactive: boolean): Promise<void> {
-  const spinner = interactive ? yoctoSpinner({ text: 'Stopping the servers ...' }).start() : undefined;
+  const spinner = interactive ? startSpinner('Stopping the servers ...') : undefined;
   await cluster?.stop();
   spinner?.success('The servers have stopped');
+}
+
+function startSpinner(text: string): Spinner {
+  // The spinner's own signal handlers would exit at once.
+  return yoctoSpinner({ text, handleSignals: false }).start();
 }

@@ -139,6 +139,8 @@ export class ServerProcess {
     // On Windows every signal kills at once. A server also shuts down cleanly when its channel closes.
     if (process.platform === 'win32' && child.connected) child.disconnect();
     else child.kill('SIGTERM');
+    // Another process may have paused it.
+    if (process.platform !== 'win32') child.kill('SIGCONT');
     const deadline = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
     await ended;
     clearTimeout(deadline);

@@ -5,6 +5,7 @@ import { availableParallelism } from 'node:os';
 import { bundledSource } from './bundled.ts';
 import { several } from './figures.ts';
 import { ProgressLine } from './progress.ts';
+import { workersEnded } from './worker-process.ts';
 
 export interface Output {
   print(lines: readonly string[]): void;
@@ -28,16 +29,27 @@ export function warnOfJobs(jobs: number, output: Output): void {
 
 /**
  * Aborted by Ctrl-C or a polite end of the process, which the second time ends it at once; and when the output cannot
- * be written any more, as after `| head`.
+ * be written any more, as after `| head`. No signal or uncaught error ends the process before its workers.
  */
 export function interruption(): AbortSignal {
   const controller = new AbortController();
+  const afterWorkers = (exit: () => void): void => {
+    controller.abort();
+    void workersEnded().then(exit);
+  };
   for (const name of ['SIGINT', 'SIGTERM'] as const) {
     process.on(name, () => {
-      if (controller.signal.aborted) process.exit(INTERRUPTED);
+      if (controller.signal.aborted) afterWorkers(() => process.exit(INTERRUPTED));
       controller.abort();
     });
   }
+  for (const name of ['SIGHUP', 'SIGQUIT'] as const) process.on(name, () => afterWorkers(() => endBySignal(name)));
+  process.on('uncaughtException', (error) => {
+    afterWorkers(() => {
+      console.error(error);
+      process.exit(1);
+    });
+  });
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
       // The `kvorum` program reports lost output itself.
@@ -46,6 +58,11 @@ export function interruption(): AbortSignal {
     });
   }
   return controller.signal;
+}
+
+function endBySignal(name: NodeJS.Signals): void {
+  process.removeAllListeners(name);
+  process.kill(process.pid, name);
 }
 
 /** Exit status of what was stopped: that after Ctrl-C, as shells have it. */

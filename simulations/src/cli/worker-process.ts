@@ -4,6 +4,7 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';
+import { once } from 'node:events';
 import { duration } from './figures.ts';
 import type { RunTask } from './run-tasks.ts';
 import type { Outcome, Task } from './task.ts';
@@ -17,6 +18,13 @@ const NODE_FLAGS = ['--max-semi-space-size=64', '--no-lazy-feedback-allocation',
 /** Far more than any run takes: one that goes on for so long goes on for ever. */
 const RUN_MS_MAX = 10 * 60_000;
 const LAST_WORDS_MAX = 2000;
+
+const running = new Set<ChildProcess>();
+
+/** Waits until the processes of all workers have ended. The caller closes the workers first. */
+export async function workersEnded(): Promise<void> {
+  await Promise.allSettled([...running].map((child) => once(child, 'close')));
+}
 
 export interface WorkerOptions {
   readonly entry?: URL;
@@ -76,6 +84,7 @@ export class WorkerProcess {
     this.#tookTooLong = false;
     this.#lastWords = '';
     const child = fork(this.#entry, [], { execArgv: NODE_FLAGS, stdio: ['ignore', 'inherit', 'pipe', 'ipc'] });
+    running.add(child);
     child.stderr?.setEncoding('utf8');
     child.stderr?.on('data', (text: string) => {
       this.#lastWords = (this.#lastWords + text).slice(-LAST_WORDS_MAX);
@@ -86,6 +95,7 @@ export class WorkerProcess {
     });
     child.on('error', (error) => this.#pending?.fail(error));
     child.on('close', (code, signal) => {
+      running.delete(child);
       this.#child = undefined;
       this.#ended(signal ?? `exit status ${code ?? 'unknown'}`);
     });

@@ -16,6 +16,7 @@ import type { Environment } from '../text/style.ts';
 import { isTerminal } from '../text/style.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import { listProcesses } from './process-list.ts';
+import { trackProgram } from './running-programs.ts';
 import type { SupervisorOptions } from './supervisor.ts';
 import { Supervisor } from './supervisor.ts';
 
@@ -34,7 +35,7 @@ export interface ProgramOptions extends SupervisorOptions {
 /** Returns the exit status as a shell would report it. */
 export function runProgram(program: readonly string[], options: ProgramOptions): Promise<number> {
   const supervisor = new Supervisor(options);
-  return run(program, supervisor, options).finally(() => supervisor.close());
+  return trackProgram(run(program, supervisor, options)).finally(() => supervisor.close());
 }
 
 async function run(

@@ -11,7 +11,7 @@ import { loadProgram } from '../programs/index.ts';
 import type { TestFlags } from './flags.ts';
 import { parseFlags } from './flags.ts';
 import type { Operation } from './history.ts';
-import { processHost, simulatedHost } from './hosts.ts';
+import { killNodes, processHost, simulatedHost } from './hosts.ts';
 import { reportOf } from './report.ts';
 import { RunAborted, runWorkload } from './run.ts';
 import { RunRecorder } from './run-recorder.ts';
@@ -69,15 +69,24 @@ async function runProcesses(workload: Workload, flags: TestFlags): Promise<numbe
     flags.bin === undefined
       ? processHost(process.execPath, [program, programOf(flags), ...flags.args], onLog)
       : processHost(path.resolve(flags.bin), flags.args, onLog);
-  // So that the nodes end, too.
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
-    process.once(signal, () => process.exit(128 + constants.signals[signal]));
+  killNodesBeforeExit();
   const recorder = recorderFor(flags);
   const result = await runWorkload(workload, flags.run, systemClock, startNode, recorder);
   const summary = summarise(workload, result, flags.availability, flags.linkBytesMax);
   process.stdout.write(textOf(summary));
   writeFiles(workload, flags, { seed: flags.run.seed, operations: result.operations, summary, recorder });
   return exitOf(summary);
+}
+
+function killNodesBeforeExit(): void {
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const)
+    process.on(signal, () => void killNodes().then(() => process.exit(128 + constants.signals[signal])));
+  process.on('uncaughtException', (error) => {
+    void killNodes().then(() => {
+      console.error(error);
+      process.exit(1);
+    });
+  });
 }
 
 /** Stops at the first seed that is not valid, and says how to repeat it. */

@@ -3,6 +3,7 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import type { Clock } from '@kvorum/common';
 import { Lines } from '../node/lines.ts';
@@ -16,7 +17,17 @@ import { RunAborted } from './run.ts';
 
 /** No node outlives this process, unless that is killed. */
 const running = new Set<ChildProcess>();
+/** Whether `killNodes` was called, after which the end of a node is no failure of the run. */
+let isExiting = false;
 process.on('exit', () => running.forEach(kill));
+
+/** Kills all nodes, and waits until they have ended. */
+export async function killNodes(): Promise<void> {
+  isExiting = true;
+  const alive = [...running].filter((child) => child.exitCode === null && child.signalCode === null);
+  running.forEach(kill);
+  await Promise.allSettled(alive.map((child) => once(child, 'exit')));
+}
 
 /**
  * `command` is a whole path: nodes run in the system's temporary directory, as with the harness. `onLog` gets what a node says on
@@ -41,7 +52,7 @@ export function processHost(
       });
       child.on('close', (status, signal) => {
         running.delete(child);
-        if (!isStopping)
+        if (!isStopping && !isExiting)
           fail(
             `ended before the run did, with ${signal ?? `status ${status ?? '?'}`}: --log-stderr shows its last words`,
           );
