@@ -16,6 +16,8 @@ RUN npm install --global --ignore-scripts /tmp/kvorum.tgz \
 USER 10001:10001
 WORKDIR /data
 VOLUME /data
+# Restores and imports spool here, also under --read-only. A tmpfs would count against the memory limit.
+VOLUME /tmp
 EXPOSE 45678
 
 # The probe sends no secret, so it need not verify the certificate. It falls back to HTTP for an unsecured node.

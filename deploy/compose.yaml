@@ -39,19 +39,23 @@ services:
     <<: *node
     hostname: db-1
     ports: ['127.0.0.1:45678:45678']
-    volumes: ['db-1:/data', { <<: *security, source: ./certs/db-1 }]
+    volumes: ['db-1:/data', { <<: *security, source: ./certs/db-1 }, 'tmp-1:/tmp']
   db-2:
     <<: *node
     hostname: db-2
     ports: ['127.0.0.1:45679:45678']
-    volumes: ['db-2:/data', { <<: *security, source: ./certs/db-2 }]
+    volumes: ['db-2:/data', { <<: *security, source: ./certs/db-2 }, 'tmp-2:/tmp']
   db-3:
     <<: *node
     hostname: db-3
     ports: ['127.0.0.1:45680:45678']
-    volumes: ['db-3:/data', { <<: *security, source: ./certs/db-3 }]
+    volumes: ['db-3:/data', { <<: *security, source: ./certs/db-3 }, 'tmp-3:/tmp']
 
 volumes:
   db-1:
   db-2:
   db-3:
+  # Restores and imports spool in /tmp. A tmpfs would count against mem_limit.
+  tmp-1:
+  tmp-2:
+  tmp-3:

@@ -125,12 +125,17 @@ spec:
             - name: security
               mountPath: /security
               readOnly: true
+            - name: tmp
+              mountPath: /tmp
       volumes:
         - name: security
           secret:
             secretName: kvorum-security
             # 0440: the files belong to root and to fsGroup.
             defaultMode: 288
+        # Restores and imports spool here, on the node's disk. "medium: Memory" would count against the memory limit.
+        - name: tmp
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: data
