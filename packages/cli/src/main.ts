@@ -35,8 +35,8 @@ export async function main(argv: readonly string[]): Promise<number> {
     return exitStatus.usage;
   }
   // The title replaces the arguments in process lists.
-  if (argv.some((word) => /\bimport\b/i.test(word)) && argv.some((word) => hideRedisPassword(word) !== word))
-    process.title = 'kvorum client import';
+  const line = ['kvorum', ...argv].join(' ').replaceAll('\n', ';');
+  if (/\bimport\b/i.test(line) && hideRedisPassword(line) !== line) process.title = 'kvorum client import';
   let invocation: Invocation;
   try {
     invocation = parseInvocation(argv);

@@ -1,31 +1,65 @@
-/** The URL of a Redis server. Its password ends at the last "@", because people paste passwords without encoding them. */
-import { unescape } from 'node:querystring';
-import { UsageError } from '../text/words.ts';
+/** Recognizes the address of a Redis server, also a mistyped one, and hides the passwords in it. Stateless. */
+
+const URL_START = /^(?:(?:redis|valkey)s?:\/\/|(?:(?:redis|valkey)[+-])?(?:unix|socket):\/)/i;
+const DATA_FILE = /^["']?(?:\w:)?[^\s:?]*\.(?:[ct]sv|jsonl?|ndjson|txt)(?![^\s"';])/i;
+
+/** The signs that an address, and so perhaps a password, begins. */
+const SCHEME = /(?:redis|valkey|unix|socket|sentinel)[\w+-]{0,10}:\/+/i;
+const IMPORT = /(?:^|;|\bkvorum\s[^;]*?)\s*import\s+(?:--prefix\s+\S+\s+|--\S*\s+)*/gi;
+const BARE_LOGIN = /(?<=^|[\s"'])(?=[^\s/"']+@[\w.-]+:\d)/;
+const VARIABLE = /(?=REDISCLI_AUTH=)/;
+
+/** The part of a login that is no secret. A user can be told from a password only after a whole scheme. */
+const PUBLIC_START = /^["']?(?:[\w+-]+:\/\/(?:[\w.-]*:)?)?/;
+const PASSWORD_NAME = /[?&;,][\w.[\]-]*(?:pass|pwd|auth|secret|token)[\w\]]*=|_AUTH=|\s(?:-a|--pass\w*)[\s=](?!\()/i;
+/** What ends a named password, which may itself hold any character: a flag of `import`, or a message's next clause. */
+const AFTER_PASSWORD = /["']?(?:\s--(?:prefix|overwrite|dry-run|all-shards|json)\b|\n|$)|"; |' is invalid/;
 
 export function isRedisUrl(text: string): boolean {
-  return /^(?:redis|valkey)s?:\/\//i.test(text);
+  return URL_START.test(text);
 }
 
+/** Whether the name of a missing file was probably meant as the address of a server. */
+export function resemblesAddress(text: string): boolean {
+  return (
+    !DATA_FILE.test(text) && /.@|\w\w:\/|^\w*\/\/|:\d+(?:[/,]|$)|[?,]\w+=|^localhost$|^\d+(?:\.\d+){3}$/.test(text)
+  );
+}
+
+/**
+ * Replaces the passwords in a command or message with "***". People paste passwords without encoding them, so a login
+ * reaches to the last "@", and in doubt too much is hidden.
+ */
 export function hideRedisPassword(line: string): string {
-  return line.replaceAll(/((?:redis|valkey)s?:\/+[^\s:/[]*:).+@/gi, '$1***@');
+  const start = addressStart(line);
+  if (start === undefined) return line;
+  const before = line.slice(0, start);
+  const address = line.slice(start);
+  const named = PASSWORD_NAME.exec(address);
+  if (named === null) return before + hideLogin(address);
+  const valueStart = named.index + named[0].length;
+  const value = address.slice(valueStart);
+  // With an "@" in the value, the name may itself be part of a login.
+  const shown = value.includes('@') ? publicStart(address) : hideLogin(address.slice(0, valueStart));
+  const end = value.slice(value.lastIndexOf('@') + 1);
+  const rest = end.slice(end.search(AFTER_PASSWORD));
+  return `${before}${shown}***${PASSWORD_NAME.test(rest) ? '' : rest}`;
 }
 
-export function parseRedisUrl(text: string) {
-  const [, scheme = '', user = '', password = '', rest] =
-    /^(\w+:\/\/)(?:([^:]*)(?::(.*))?@)?([^@]*)$/s.exec(text) ?? [];
-  const shown = scheme + rest;
-  const url = URL.canParse(shown) ? new URL(shown) : undefined;
-  if (!url?.hostname || !/^\/?\d*$/.test(url.pathname + url.search + url.hash))
-    throw new UsageError('the URL must be redis://[USER@]HOST[:PORT][/DATABASE], or the same with rediss:// for TLS');
-  return {
-    shown,
-    host: url.hostname.replaceAll(/[[\]]/g, ''),
-    port: Number(url.port || 6379),
-    usesTls: /^(?:redis|valkey)s/i.test(scheme),
-    user: unescape(user),
-    password: unescape(password),
-    database: url.pathname.length > 1 ? Number(url.pathname.slice(1)) : undefined,
-  };
+function addressStart(line: string): number | undefined {
+  const starts = [SCHEME, BARE_LOGIN, VARIABLE].map((pattern) => line.search(pattern)).filter((at) => at >= 0);
+  for (const { index, 0: command } of line.matchAll(IMPORT)) {
+    const operand = index + command.length;
+    if (!DATA_FILE.test(line.slice(operand))) starts.push(operand);
+  }
+  return starts.length === 0 ? undefined : starts.reduce((a, b) => Math.min(a, b));
 }
 
-export type RedisUrl = ReturnType<typeof parseRedisUrl>;
+function hideLogin(address: string): string {
+  const end = address.lastIndexOf('@');
+  return end <= 0 ? address : `${publicStart(address)}***${address.slice(end)}`;
+}
+
+function publicStart(address: string): string {
+  return PUBLIC_START.exec(address)?.[0] ?? '';
+}

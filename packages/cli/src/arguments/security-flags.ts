@@ -8,6 +8,7 @@ import { InvalidArgumentError, Option } from 'commander';
 import type { ConnectOptions } from '@kvorum/client';
 import { hideTokens } from '@kvorum/client';
 import { expandHome } from '../process/home-path.ts';
+import { hideRedisPassword } from './redis-url.ts';
 
 export interface SecurityFlags {
   readonly caFile?: string;
@@ -34,7 +35,7 @@ export function addSecurityFlags(program: Command): Command {
       parsePath,
     )
     .addOption(securityDir.argParser(parsePath).conflicts('tokenFile'))
-    .configureOutput({ outputError: (text, write) => write(hideTokens(text)) });
+    .configureOutput({ outputError: (text, write) => write(hideRedisPassword(hideTokens(text))) });
 }
 
 /** The client library reads the variables for whatever the flags leave unset. */

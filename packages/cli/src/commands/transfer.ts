@@ -4,9 +4,11 @@
 import type { Given } from '../arguments/command-arguments.ts';
 import { atMostOne } from '../arguments/command-arguments.ts';
 import { prefixArgument, sections } from '../arguments/command-spec.ts';
+import type { CommandContext } from '../command.ts';
 import { defineCommand } from '../command.ts';
 import { ownDetail } from '../explain-error.ts';
 import { fileNameOf } from '../input/file-name.ts';
+import type { Report } from '../output/report.ts';
 import type { ImportCommand } from '../transfer/options.ts';
 import { formats } from '../transfer/options.ts';
 import { isRedisUrl } from '../arguments/redis-url.ts';
@@ -44,6 +46,7 @@ const importCommand = defineCommand({
     { name: '--key-column', value: 'COLUMN', summary: 'name or number of the CSV column with the keys' },
     { name: '--value-column', value: 'COLUMN', summary: 'name or number of the CSV column with the values' },
     { name: '--no-header', summary: 'the first CSV row is data' },
+    { name: '--all-shards', summary: 'copy every shard of a Redis Cluster' },
   ],
   example: 'import users.csv --prefix user:',
   details: [
@@ -52,18 +55,24 @@ const importCommand = defineCommand({
     'FILE it reads standard input. Nothing is written unless all of it is valid.',
     'Without --overwrite, a key that exists is kept; the exit status is 3 if its',
     'value differs. To complete an interrupted import, run it again.',
-    'With redis://[USER@]HOST[:PORT][/DATABASE] or rediss://... as FILE, it copies',
-    'a running Redis or Valkey key by key. Put the password in REDISCLI_AUTH.',
+    'With redis://[USER@]HOST[:PORT][/DATABASE], rediss://... or unix:///PATH as',
+    'FILE, it copies a running Redis or Valkey. The URL may have the options of',
+    'ioredis, redis-py or Celery. Put the password in REDISCLI_AUTH.',
   ],
   ifUnknown: ownDetail,
   parse: parseImport,
-  run: async (args, context) =>
-    isRedisUrl(args.file)
-      ? (await import('../transfer/redis/import-redis.ts')).importRedis(args, context)
-      : (await import('../transfer/import-keys.ts')).importKeys(args, context),
+  run: runImport,
 });
 
 export const transferCommands = [exportCommand, importCommand];
+
+async function runImport(command: ImportCommand, context: CommandContext): Promise<Report> {
+  const url = await (await import('../transfer/redis/source-url.ts')).sourceUrl(command.file);
+  if (url !== undefined)
+    return (await import('../transfer/redis/import-redis.ts')).importRedis({ ...command, file: url }, context);
+  if (command.allShards) throw new UsageError('--all-shards applies only to a Redis URL, such as redis://HOST:PORT');
+  return (await import('../transfer/import-keys.ts')).importKeys(command, context);
+}
 
 function parseImport({ flags }: Given, file: Word): ImportCommand {
   for (const flag of ['--format', '--key-column', '--value-column', '--no-header'])
@@ -79,6 +88,7 @@ function parseImport({ flags }: Given, file: Word): ImportCommand {
     keyPrefix: flags.get('--prefix')?.bytes ?? new Uint8Array(),
     overwrite: flags.has('--overwrite'),
     dryRun: flags.has('--dry-run'),
+    allShards: flags.has('--all-shards'),
     format,
     keyColumn: flags.get('--key-column')?.text,
     valueColumn: flags.get('--value-column')?.text,

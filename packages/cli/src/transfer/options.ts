@@ -22,4 +22,5 @@ export interface ImportCommand extends InputOptions {
   readonly keyPrefix: Uint8Array;
   readonly overwrite: boolean;
   readonly dryRun: boolean;
+  readonly allShards: boolean;
 }

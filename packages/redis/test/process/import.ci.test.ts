@@ -44,6 +44,7 @@ describe.skipIf(!hasRedisServer())('an import from Redis', () => {
   beforeAll(async () => void (source = await startImportSource()));
   afterAll(() => source[Symbol.asyncDispose]());
   afterEach(() => expectSame(commands('flushall, select 0')));
+  afterEach(() => source.redis.call('config', 'resetstat'));
   const run = (...flags: string[]) => source.importInto(client, flags).done;
   const fill = (text: string) => source.redis.pipeline(commands(text));
   const fillLarge = (name: string) => source.redis.call('rpush', name, ...items(15, 100_000));

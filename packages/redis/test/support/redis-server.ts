@@ -24,6 +24,7 @@ export async function startRedisServer(...more: string[]) {
     });
   });
   return {
+    socketPath: address,
     async open() {
       const socket = connect(address);
       await once(socket, 'connect');

@@ -4,11 +4,12 @@
  * State: the selected database, the socket's error, and the timer that keeps the connection in use.
  */
 import { isIP } from 'node:net';
+import type { ConnectionOptions } from 'node:tls';
 import { KvorumError } from '@kvorum/common';
 import type { Call } from '@kvorum/redis/internal';
 import { fromBytes, Refusal, toBytes } from '@kvorum/redis/internal';
 import { Redis } from 'ioredis';
-import type { RedisUrl } from '../../arguments/redis-url.ts';
+import type { RedisUrl } from './parse-url.ts';
 
 /**
  * The longest time that the connection stays idle, as while a large collection is written. Hosted servers close idle connections,
@@ -16,20 +17,39 @@ import type { RedisUrl } from '../../arguments/redis-url.ts';
  */
 const IDLE_MS_MAX = 500;
 
+export interface Login {
+  readonly user: string;
+  readonly password: string;
+}
+
+/** An error reply, with the URL of the server that gave it. */
+export class ServerRefusal extends Refusal {
+  readonly server: string;
+
+  constructor(server: string, reply: string) {
+    super(reply);
+    this.server = server;
+  }
+}
+
 export class Connection {
-  readonly #url: RedisUrl;
+  /** The server's URL, without secrets. */
+  readonly shown: string;
+  readonly #usesTls: boolean;
   readonly #redis: Redis;
   #database = 0;
   #selected: Promise<unknown> | undefined;
   #fault: Error | undefined;
   #keepAlive: NodeJS.Timeout | undefined;
 
-  constructor(url: RedisUrl, timeoutMs: number) {
-    const { host, port, usesTls } = (this.#url = url);
+  constructor({ shown, endpoint, family = 0 }: RedisUrl, tls: ConnectionOptions | undefined, timeoutMs: number) {
+    this.shown = shown;
+    this.#usesTls = tls !== undefined;
+    const servername = 'host' in endpoint && !isIP(endpoint.host) ? endpoint.host : '';
     this.#redis = new Redis({
-      host,
-      port,
-      tls: usesTls ? { servername: isIP(host) ? '' : host } : undefined,
+      ...endpoint,
+      family,
+      tls: tls && { ...tls, servername },
       protocol: 2,
       lazyConnect: true,
       enableReadyCheck: false,
@@ -42,15 +62,19 @@ export class Connection {
   }
 
   async open(): Promise<void> {
-    const { user, password } = this.#url;
     await this.#redis.connect().catch(this.#fail);
     // Unlike PING, SCAN needs no further right. The next call reports a broken connection.
     this.#keepAlive = setInterval(() => void this.#redis.scan(0, 'COUNT', 1).catch(() => undefined), IDLE_MS_MAX);
+  }
+
+  async logIn({ user, password }: Login): Promise<void> {
     if (user === '' && password === '') return;
     await this.#redis.call('auth', user === '' ? [password] : [user, password]).catch((error: Error) => {
       if (error.name !== 'ReplyError') this.#fail(error);
+      if (/without any password configured|no password is set/.test(error.message))
+        throw new KvorumError('forbidden', `${this.shown} has no password; give none, or name its user too`);
       // The reply may quote the password.
-      throw new Refusal('WRONGPASS the user or the password is not accepted');
+      throw new ServerRefusal(this.shown, 'WRONGPASS the user or the password is not accepted');
     });
   }
 
@@ -78,13 +102,22 @@ export class Connection {
   };
 
   readonly #fail = (error: Error): never => {
-    if (error.name === 'ReplyError') throw new Refusal(error.message);
+    if (error.name === 'ReplyError') throw new ServerRefusal(this.shown, error.message);
     const { message, code = '' } = (this.#fault ?? error) as NodeJS.ErrnoException;
-    const needsCa = /SELF_SIGNED|UNABLE_TO/.test(code) ? '; name its CA file in NODE_EXTRA_CA_CERTS' : '';
-    const needsTls = code === 'ECONNRESET' && !this.#url.usesTls ? '; if it needs TLS, use rediss://' : '';
-    const cause = (message || code).replace(/\.?\s*$/, '');
-    throw new KvorumError('unavailable', `cannot read ${this.#url.shown}: ${cause}${needsCa}${needsTls}`);
+    // The message of an OpenSSL error is mostly a position in its source.
+    const cause = (/SSL routines:\w*:([^:]+)/.exec(message)?.[1] ?? (message || code)).replace(/\.?\s*$/, '');
+    throw new KvorumError('unavailable', `cannot read ${this.shown}: ${cause}${this.#remedyFor(code)}`);
   };
+
+  #remedyFor(code: string): string {
+    if (!this.#usesTls) return code === 'ECONNRESET' ? '; if it needs TLS, use rediss://' : '';
+    if (/SELF_SIGNED|UNABLE_TO/.test(code))
+      return '; name its CA file in NODE_EXTRA_CA_CERTS, or add ?ssl_ca_certs=FILE';
+    if (code.includes('ALTNAME')) return '; use a name of its certificate, or add ?ssl_check_hostname=false';
+    if (/ALERT|ECONNRESET|EPIPE|^$/.test(code))
+      return '; if it needs a client certificate, add ?ssl_certfile=FILE&ssl_keyfile=FILE';
+    return '';
+  }
 }
 
 function unlessSelectIsMissing(error: Error): void {

@@ -26,18 +26,20 @@ export class FileSorter implements Sorter {
       this.#entries.push(entry);
       this.#bytes += ENTRY_OVERHEAD_BYTES + entry[0].length + entry[1].length;
     }
-    if (this.#bytes >= RUN_BYTES) await this.#spill();
+    if (this.#bytes >= RUN_BYTES) await this.spill();
   }
 
   async *read(): AsyncIterable<Entry[]> {
-    if (this.#file !== undefined) await this.#spill();
+    if (this.#file !== undefined) await this.spill();
     let [held, bytes] = [this.#entries.slice(), 0];
     for (const { bound, position, length } of this.#blocks.sort((a, b) => compare(a.bound, b.bound))) {
       if (bytes >= RUN_BYTES) {
         yield distinct(held.filter(([key]) => key < bound));
         [held, bytes] = [held.filter(([key]) => key >= bound), 0];
       }
-      const { buffer } = await (this.#file as FileHandle).read(Buffer.alloc(length), 0, length, position);
+      const { buffer } = await (this.#file as FileHandle)
+        .read(Buffer.alloc(length), 0, length, position)
+        .catch(failToSpool);
       const items = parseItems(fromBytes(buffer)) as string[];
       for (let at = 0; at < items.length; at += 2) held.push([items[at], items[at + 1]] as Entry);
       bytes += length + (ENTRY_OVERHEAD_BYTES * items.length) / 2;
@@ -49,7 +51,8 @@ export class FileSorter implements Sorter {
     await this.#file?.close();
   }
 
-  async #spill(): Promise<void> {
+  /** Moves the entries that are in memory to the file. */
+  async spill(): Promise<void> {
     const run = distinct(this.#entries.splice(0));
     const blocks: Buffer[] = [];
     for (let at = 0; at < run.length;) {

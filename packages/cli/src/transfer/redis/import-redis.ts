@@ -5,7 +5,7 @@
  */
 import { KvorumError } from '@kvorum/common';
 import type { Entry } from '@kvorum/redis/internal';
-import { LeftOut, openTarget, Refusal, toBytes, writeKey } from '@kvorum/redis/internal';
+import { LeftOut, missingCommands, openTarget, toBytes, writeKey } from '@kvorum/redis/internal';
 import { counted } from '../../text/counted.ts';
 import type { CommandContext } from '../../command.ts';
 import { layoutOf } from '../../command.ts';
@@ -15,25 +15,35 @@ import { escapeControls } from '../../text/terminal-text.ts';
 import { quote } from '../entry.ts';
 import { explainPartial, report, requireHiddenKeys } from '../import-keys.ts';
 import { Tally } from '../write-entries.ts';
-import { Connection } from './connection.ts';
+import { explainFailure } from './explain-failure.ts';
 import { FileSorter } from './file-sorter.ts';
+import { parseRedisUrl } from './parse-url.ts';
+import { Servers, shardsText } from './servers.ts';
 import type { Found, Listed } from './source.ts';
 import { Source } from './source.ts';
-import { parseRedisUrl } from '../../arguments/redis-url.ts';
+import { tlsOptions } from './tls-options.ts';
 
 const NAMED_KEYS_MAX = 20;
 /** How far the source's clock may drift from ours during an import. */
 const DRIFT_MS = 1000;
-const PASSWORD_VARIABLE = 'REDISCLI_AUTH';
+
+/** One server, with the keys that it listed and the states in which they were copied. */
+interface Shard {
+  readonly source: Source;
+  readonly listed: FileSorter;
+  readonly copied: FileSorter;
+}
 
 export async function importRedis(command: ImportCommand, context: CommandContext): Promise<Report> {
   const { client, timeoutMs, signal } = context;
   const url = parseRedisUrl(command.file);
+  const servers = new Servers({ url, tls: await tlsOptions(url), allShards: command.allShards, timeoutMs, signal });
   const layout = await layoutOf(context);
   requireHiddenKeys(layout, 'an import from Redis');
   const target = await openTarget(layout, { ...command, client, timeoutMs, signal, newSorter: () => new FileSorter() });
   const prefix = Buffer.from(command.keyPrefix).toString('latin1');
-  const [tally, listed, copied] = [new Tally(), new FileSorter(), new FileSorter()];
+  const tally = new Tally();
+  const shards: Shard[] = [];
   const counts = { leftOut: 0, gone: 0, changed: 0 };
   const findings = new Map<string, { count: number; readonly names: string[] }>();
   let [total, stage] = [0, 'listing keys'];
@@ -51,7 +61,7 @@ export async function importRedis(command: ImportCommand, context: CommandContex
     if (kind !== undefined) counts[kind] += 1;
   }
 
-  async function write(key: Listed, found: Found): Promise<void> {
+  async function write(source: Source, key: Listed, found: Found): Promise<void> {
     if (found instanceof LeftOut) throw found;
     const onProgress = (pages: number) => show(`${pages} pages written`, key);
     const named = { ...key, name: prefix + key.name };
@@ -65,8 +75,8 @@ export async function importRedis(command: ImportCommand, context: CommandContex
     if (found.content.whole?.startsWith('HYLL')) note(key, 'held a HyperLogLog, which is only a string here');
   }
 
-  async function copy(key: Listed, found: Found): Promise<Entry> {
-    await write(key, found).catch((error: unknown) => {
+  async function copy(source: Source, key: Listed, found: Found): Promise<Entry> {
+    await write(source, key, found).catch((error: unknown) => {
       if (error instanceof LeftOut) return note(key, `left out, because ${error.message}`, 'leftOut');
       if (!(error instanceof KvorumError)) throw error;
       const { code, detail, outcome, symptom } = error;
@@ -79,44 +89,85 @@ export async function importRedis(command: ImportCommand, context: CommandContex
     if (hasChanged(key.entry[1], found)) note(key, 'changed at the source, so the copy is not exact', 'changed');
   }
 
-  const connection = new Connection(
-    { ...url, password: url.password || (process.env[PASSWORD_VARIABLE] ?? '') },
-    timeoutMs,
-  );
-  const source = new Source(connection, show);
-  if (url.password)
-    source.warnings.add(`a shell or npx may reveal a password in the URL; set ${PASSWORD_VARIABLE} instead`);
-  signal.addEventListener('abort', connection.close);
-  try {
-    signal.throwIfAborted();
-    await connection.open();
-    total = await source.list(listed, url.database);
-    advance(0);
-    for await (const states of source.read(listed, copy)) {
-      await copied.add(states);
-      advance(tally.done + counts.leftOut + counts.gone);
+  async function listAll(): Promise<void> {
+    for (const connection of await servers.open())
+      shards.push({ source: new Source(connection, show), listed: new FileSorter(), copied: new FileSorter() });
+    for (const { source, listed } of shards) {
+      total += await source.list(listed, url.database);
+      // Memory must not grow with the number of shards.
+      if (shards.length > 1) await listed.spill();
     }
-    if (!command.dryRun) {
-      let done = 0;
-      advance(done, 'verified ');
-      await source.list(copied, url.database);
-      for await (const { length } of source.read(copied, compare)) advance((done += length), 'verified ');
-    }
-  } catch (error) {
-    const cause = signal.aborted ? new KvorumError('cancelled', 'the import was cancelled') : explain(error, url.shown);
-    throw command.dryRun || total === 0 ? cause : explainPartial(cause, tally, total);
-  } finally {
-    signal.removeEventListener('abort', connection.close);
-    connection.close();
-    await Promise.all([listed.close(), copied.close()]);
   }
-  const warnings = [...source.warnings];
+
+  async function copyAll(): Promise<void> {
+    advance(0);
+    for (const { source, listed, copied } of shards) {
+      for await (const states of source.read(listed, (key, found) => copy(source, key, found))) {
+        await copied.add(states);
+        advance(tally.done + counts.leftOut + counts.gone);
+      }
+      if (shards.length > 1) await copied.spill();
+    }
+  }
+
+  async function verifyAll(): Promise<void> {
+    let done = 0;
+    advance(done, 'verified ');
+    for (const { source, copied } of shards) {
+      await source.list(copied, url.database);
+      for await (const { length } of source.read(copied, compare)) {
+        done += length;
+        advance(done, 'verified ');
+      }
+    }
+    await servers.refuseResharding();
+  }
+
+  let isWriting = false;
+  let earlyWarnings: string[];
+  signal.addEventListener('abort', servers.close);
+  try {
+    await listAll();
+    earlyWarnings = await commandWarnings(shards);
+    for (const warning of earlyWarnings) context.output.notice(warning);
+    isWriting = !command.dryRun && total > 0;
+    await copyAll();
+    if (!command.dryRun) await verifyAll();
+  } catch (error) {
+    const cause = signal.aborted
+      ? new KvorumError('cancelled', 'the import was cancelled')
+      : explainFailure(error, isWriting && tally.written > 0);
+    throw isWriting ? explainPartial(cause, tally, total) : cause;
+  } finally {
+    signal.removeEventListener('abort', servers.close);
+    servers.close();
+    await Promise.allSettled(shards.flatMap(({ listed, copied }) => [listed.close(), copied.close()]));
+  }
+  const warnings = [
+    ...earlyWarnings,
+    ...servers.warnings,
+    ...new Set(shards.flatMap(({ source }) => [...source.warnings])),
+  ];
   for (const [text, { count, names }] of findings)
     warnings.push(
       `${counted(count, 'key')} ${text}: ${names.sort().join(', ')}${count > names.length ? ' and more' : ''}`,
     );
   const parsed = { format: 'redis', warnings: warnings.map((warning) => escapeControls(warning)) };
-  return report({ ...command, file: url.shown }, parsed, tally, counts);
+  const result = report({ ...command, file: url.shown }, parsed, tally, counts);
+  const { json, lines = [], notices = [] } = result;
+  return {
+    ...result,
+    json: { ...json, shards: servers.shards },
+    lines: lines.map((line) => (servers.shards ? `${line}, ${shardsText(servers.shards)}` : line)),
+    notices: notices.filter((notice) => !earlyWarnings.includes(notice)),
+  };
+}
+
+async function commandWarnings(shards: readonly Shard[]): Promise<string[]> {
+  const stats = await Promise.all(shards.map(({ source }) => source.commandStats()));
+  const names = escapeControls(missingCommands(stats.join('\n')).join(', '));
+  if (names === '') return [];
+  return [`the source has served commands that Kvorum lacks: ${names}; check that your programs do not need them`];
 }
 
 function nameOf({ database, name }: Listed): string {
@@ -134,12 +185,4 @@ function hasChanged(former: string, found: Found): boolean {
   if (found === undefined) return Number(from) > Date.now() + DRIFT_MS;
   const [digest, earliestMs, latestMs] = stateOf(found);
   return digest !== formerDigest || earliestMs > Number(to) + DRIFT_MS || latestMs < Number(from) - DRIFT_MS;
-}
-
-function explain(error: unknown, url: string): unknown {
-  if (!(error instanceof Refusal)) return error;
-  const text = `${url} answered: ${escapeControls(error.message).replace(/\.$/, '')}`;
-  if (/^(?:NOAUTH|WRONGPASS)/.test(error.message))
-    return new KvorumError('forbidden', `${text}; put its password in the variable ${PASSWORD_VARIABLE}`);
-  return new KvorumError(error.message.startsWith('NOPERM') ? 'forbidden' : 'unavailable', text);
 }

@@ -1,8 +1,11 @@
 /** Lists and reads all keys of a Redis server, many at a time. State: what is known about the server as a whole. */
+import { KvorumError } from '@kvorum/common';
 import type { Content, Description, Entry, Sorter } from '@kvorum/redis/internal';
 import { describeKey, LeftOut, readKey, Refusal, scan, unlessRefused } from '@kvorum/redis/internal';
 import type { Connection } from './connection.ts';
+import { RIGHTS_REMEDY } from './explain-failure.ts';
 import { FileSorter } from './file-sorter.ts';
+import { ServerInfo } from './server-info.ts';
 
 const KEYS_AT_ONCE = 1000;
 const BYTES_AT_ONCE = 4 * 1024 * 1024;
@@ -10,7 +13,6 @@ const TRIED_DATABASES_MAX = 256;
 const FIELD_TTLS = /(?:subexpiry|keys_with_volatile_items)=[1-9]/;
 
 const infoWarnings = [
-  [/^cluster_enabled:1/m, 'the source is one node of a Redis Cluster; import each of the other primaries too'],
   [/^master_link_status:down/m, 'the source is a replica without a link to its primary, and may lack data'],
   [FIELD_TTLS, 'the TTLs of hash fields were left out; those fields never expire'],
   [/^number_of_functions:[1-9]/m, 'the functions of the source were left out'],
@@ -39,7 +41,10 @@ export class Source {
 
   /** Adds an entry with an empty value for each key, and returns their number. */
   async list(keys: Sorter, onlyDatabase: number | undefined): Promise<number> {
-    const databases = await this.#databases();
+    const info = await ServerInfo.of(this.#connection);
+    info.refuseLoading();
+    const databases = await this.#databases(info.text);
+    info.refuseUnsyncedReplica(databases.length > 0);
     const others = databases.filter((database) => database !== (onlyDatabase ?? database));
     if (others.length > 0)
       this.warnings.add(`the URL names one database, so these were left out: ${others.join(', ')}`);
@@ -66,10 +71,14 @@ export class Source {
               .then((found) => visit(key, found))
               .finally(() => sorter.close());
           });
-          await Promise.allSettled(visits);
-          yield await Promise.all(visits);
+          yield await allEnded(visits);
         }
       }
+  }
+
+  /** The text of INFO commandstats; empty if the server refuses it. */
+  async commandStats(): Promise<string> {
+    return (await this.#connection.in(0)<string>('info', 'commandstats').catch(unlessRefused)) ?? '';
   }
 
   async hasFieldTtls({ database, name }: Listed, { type, read }: Content): Promise<boolean> {
@@ -88,21 +97,26 @@ export class Source {
   async #describe(entry: Entry) {
     const key = { database: parseInt(entry[0]), name: entry[0].slice(entry[0].indexOf(' ') + 1), entry };
     const call = this.#connection.in(key.database);
-    const description = await describeKey(call, key.name).catch(asFound);
+    const description = await describeKey(call, key.name).catch(this.#asFound);
     if (description === undefined || description instanceof LeftOut)
       return { key, bytes: 0, read: () => Promise.resolve<Found>(description) };
     const onProgress = (count: number) => this.#onProgress(`${count} of ${description.length} elements read`, key);
     const read = (sorter: Sorter): Promise<Found> =>
-      readKey(call, description, sorter, onProgress).then((content) => content && { ...description, content }, asFound);
+      readKey(call, description, sorter, onProgress).then(
+        (content) => content && { ...description, content },
+        this.#asFound,
+      );
     return { key, bytes: description.bytes, read };
   }
 
   /** Returns the databases to list, even for a user who may not call INFO. */
-  async #databases(): Promise<number[]> {
-    const info = (await this.#connection.in(0)<string>('info').catch(unlessRefused)) ?? '';
+  async #databases(info: string): Promise<number[]> {
     for (const [sign, warning] of infoWarnings) if (sign.test(info)) this.warnings.add(warning);
     this.#mayHaveFieldTtls = info === '' || FIELD_TTLS.test(info);
-    if (info === '') this.warnings.add('the source refuses INFO, so other shards and functions go unnoticed');
+    if (info === '')
+      this.warnings.add(
+        'the source refuses INFO, so functions, a broken replication and unsupported commands go unnoticed',
+      );
     const databases = Array.from(info.matchAll(/^db(\d+):/gm), ([, number]) => Number(number));
     if (databases.length > 0) return databases;
     for (let database = 0; database < TRIED_DATABASES_MAX; database += 1)
@@ -111,18 +125,27 @@ export class Source {
         if (cursor !== '0' || names.length > 0) databases.push(database);
       } catch (error) {
         if (database === 0 || !(error instanceof Refusal)) throw error;
-        if (!error.message.includes('out of range'))
+        if (!/out of range|in cluster mode/.test(error.message))
           this.warnings.add(`any databases from ${database} on were left out: ${error.message}`);
         break;
       }
     return databases;
   }
+
+  readonly #asFound = (error: unknown): LeftOut | undefined => {
+    if (error instanceof LeftOut) return error;
+    if (!(error instanceof Refusal)) throw error;
+    if (error.message.startsWith('WRONGTYPE')) return undefined;
+    if (!error.message.startsWith('NOPERM')) throw error;
+    this.warnings.add(`to read every key, ${RIGHTS_REMEDY}`);
+    return new LeftOut('the source denies access');
+  };
 }
 
-function asFound(error: unknown): LeftOut | undefined {
-  if (error instanceof LeftOut) return error;
-  if (!(error instanceof Refusal)) throw error;
-  if (error.message.startsWith('NOPERM')) return new LeftOut('the source denies access');
-  if (!error.message.startsWith('WRONGTYPE')) throw error;
-  return undefined;
+/** Waits for all visits. Among failures, one with an unknown outcome wins, because that write may have taken effect. */
+async function allEnded<T>(visits: readonly Promise<T>[]): Promise<T[]> {
+  for (const result of await Promise.allSettled(visits))
+    if (result.status === 'rejected' && result.reason instanceof KvorumError && result.reason.outcome === 'unknown')
+      throw result.reason;
+  return Promise.all(visits);
 }

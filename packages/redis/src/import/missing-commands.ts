@@ -1,0 +1,25 @@
+/** Finds the commands that the programs of a Redis server have used, and that the Redis port lacks. Stateless. */
+import { allCommands } from '../session/table.ts';
+
+/** The commands of operators, replicas and monitors. Any other counts as a data command, including those of modules. */
+const ADMINISTRATION = new Set(
+  `acl asking bgrewriteaof bgsave client cluster command commandlog config debug failover function|dump function|list
+  function|stats host: lastsave latency lolwut memory migrate module monitor pfdebug pfselftest post psync readonly
+  readwrite replconf replicaof restore-asking role save script shutdown slaveof slowlog sync`.split(/\s+/),
+);
+/** An earlier import or dry run has sent these. Before version 7, Redis does not count subcommands. */
+const SENT_BY_IMPORT = new Set(['xinfo', 'xinfo|stream', 'hpttl']);
+
+/** Takes the text of INFO commandstats, and returns sorted names such as "XGROUP CREATE". */
+export function missingCommands(commandStats: string): string[] {
+  const used = Array.from(commandStats.matchAll(/^cmdstat_(\S+):calls=[1-9]/gm), ([, name = '']) => name.toLowerCase());
+  const missing = [...new Set(used)].filter(isMissing);
+  return missing.map((name) => name.replace('|', ' ').toUpperCase()).sort();
+}
+
+function isMissing(fullName: string): boolean {
+  const [name = '', subcommand] = fullName.split('|');
+  if (ADMINISTRATION.has(name) || ADMINISTRATION.has(fullName) || SENT_BY_IMPORT.has(fullName)) return false;
+  const command = allCommands.get(name);
+  return command === undefined || (subcommand !== undefined && !command.subcommands?.includes(subcommand));
+}
