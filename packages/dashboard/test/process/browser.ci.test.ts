@@ -482,7 +482,7 @@ describePage('the dashboard', () => {
     await client.cluster.setQuota('u/<i>', { bytes: 375, keys: 10 });
     await shows('.quotas li', 'u/<i>Nearly full300 B of 375 B · 1 of 10 keys · 80 %');
     await shows('.health.good', '1 quota full or nearly full');
-    await page.click('.health a');
+    await activate('.health a');
     await shows('.quotas:target', 'Nearly full');
   });
 
