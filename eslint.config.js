@@ -47,6 +47,26 @@ const versionComparisons = [
   message: 'Add the feature to common/src/features.ts, and call supports().',
 }));
 
+const isMessage = (node) =>
+  `:matches([${node}.name=/^(message|detail)$/], [${node}.property.name=/^(message|detail)$/])`;
+
+const messageReads = [
+  `MemberExpression${isMessage('object')}[property.name=/^(startsWith|endsWith|includes|indexOf|match|matchAll|search)$/]`,
+  `CallExpression${isMessage('arguments.0')}[callee.property.name=/^(test|exec)$/]`,
+  `BinaryExpression${isMessage('left')}[operator=/^[!=]==$/]` +
+    ":matches([right.value=/ /], [right.name=/^[A-Z]/], [right.object.name=/^[A-Z]/], [right.type='CallExpression'])",
+].map((selector) => ({ selector, message: "Use the error's reason, or add the text to common/src/error-texts.ts." }));
+
+/** Files that read the messages of Node.js, a library, a Redis server or an adapter under test. */
+const foreignMessageReaders = [
+  'packages/cli/src/transfer/{json-walker.ts,redis/**}',
+  'packages/client/src/{deprecated-cli,adapters/dial-trouble,adapters/tls-trouble}.ts',
+  'packages/kvorum/src/syntax-errors.ts',
+  'packages/redis/src/execution/threads/batch-thread.ts',
+  'packages/server/src/{start-failure,adapters/tls/tls-errors,config/config-file}.ts',
+  'packages/testing/src/acceptance/replicated-log-storage.ts',
+];
+
 export default tseslint.config(
   { ignores: ['**/dist/**', 'packages/kvorum/bundle/**', 'node_modules/**', '.kvorum/**'] },
   tseslint.configs.recommendedTypeChecked,
@@ -82,7 +102,11 @@ export default tseslint.config(
       ],
     },
   },
-  { files: ['packages/*/src/**/*.{ts,tsx}'], rules: { 'no-restricted-syntax': ['error', ...versionComparisons] } },
+  {
+    files: ['packages/*/src/**/*.{ts,tsx}'],
+    rules: { 'no-restricted-syntax': ['error', ...versionComparisons, ...messageReads] },
+  },
+  { files: foreignMessageReaders, rules: { 'no-restricted-syntax': ['error', ...versionComparisons] } },
   {
     files: deterministic,
     rules: {
@@ -97,6 +121,7 @@ export default tseslint.config(
       'no-restricted-syntax': [
         'error',
         ...versionComparisons,
+        ...messageReads,
         { selector: 'AwaitExpression', message: 'The deterministic core is synchronous: step(input) to effects.' },
         { selector: 'ImportExpression', message: 'No dynamic imports in the deterministic core.' },
       ],

@@ -3,6 +3,7 @@
  */
 import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';
+import { withoutCursorAdvice } from '@kvorum/common/internal';
 import type { ParsedCommand } from './command.ts';
 import type { ShownError } from './output/report.ts';
 import { hideRedisPassword } from './arguments/redis-url.ts';
@@ -26,9 +27,10 @@ export function explainError(error: unknown, command: ParsedCommand | undefined,
     return { code: 'usage', message: hideRedisPassword(error.message), outcome: 'not-applied' } satisfies ShownError;
   }
   if (!(error instanceof KvorumError)) return undefined;
-  const { code, outcome } = error;
+  const { code, reason, outcome } = error;
   return {
     code,
+    reason,
     message: sentence(error, command),
     outcome,
     hint: hintFor(error, command, servers),
@@ -38,7 +40,7 @@ export function explainError(error: unknown, command: ParsedCommand | undefined,
 
 function sentence(error: KvorumError, command: ParsedCommand | undefined): string {
   // The hint gives this advice in terms of flags.
-  if (error.code === 'bad-cursor') return error.detail.replace('; start a new watch without a cursor', '');
+  if (error.code === 'bad-cursor') return withoutCursorAdvice(error.detail);
   if (error.outcome === 'not-applied') {
     return error.code === 'cancelled' ? 'cancelled; nothing was changed' : error.detail;
   }

@@ -64,8 +64,9 @@ Output: data goes to standard output, everything else to standard error. Non-pri
   {"command":"cas","key":"city","applied":false,"value":"Oslo","version":4}
   {"error":{"code":"unavailable","message":"...","outcome":"not-applied"}}
 A value that is not UTF-8 is base64 and marked "encoding":"base64" (a key: "keyEncoding"). Error codes are those
-of the TypeScript client, and "usage"; the outcome "unknown" means that a write may still take effect, whatever a read
-shows. Such an error prints a command that repeats the write safely for five minutes; in JSON it is the field "repeat".
+of the TypeScript client, and "usage". Some come with a "reason", such as "quota" or "disk" for "too-large".
+The outcome "unknown" means that a write may still take effect, whatever a read shows.
+Such an error prints a command that repeats the write safely for five minutes; in JSON it is the field "repeat".
 
 Exit status: 0 success; 1 usage error; 2 no server or no majority answers; 3 not found, a comparison, check or guard
 failed, a lease has ended, add could not add, revert found no such version or lost a race, or verify found keys that differ;

@@ -1,6 +1,8 @@
 /**
  * Expected failures: stable codes, and what each says about the operation's outcome.
  */
+import type { ErrorReason } from './error-texts.ts';
+import { reasonOf } from './error-texts.ts';
 
 /** Whether an operation that failed may have taken effect. */
 export type Outcome = 'not-applied' | 'unknown';
@@ -55,7 +57,7 @@ export type ErrorCode =
   | 'lock-lost'
   /** The lock is in use with another number of permits. */
   | 'permits-mismatch'
-  /** A limit on leases, lock claims or the keys of a lease is reached. */
+  /** A limit on leases, lock claims, the keys of a lease or watches is reached. */
   | 'limit-exceeded'
   /** A value does not fit the codec or schema of its bucket. */
   | 'invalid-value'
@@ -112,14 +114,9 @@ const facts: Record<ErrorCode, CodeFacts> = {
 /** The codes in wire order. A code's index is its number in a frame, so new codes are appended. */
 export const errorCodes = Object.keys(facts) as ErrorCode[];
 
-/** The start of the message of a `too-large` error that is due to disk space. A separate code would break older clients. @internal */
-export const DISK_REFUSAL = 'not enough disk space';
-/** Like `DISK_REFUSAL`, for a full quota. @internal */
-export const QUOTA_REFUSAL = 'quota exceeded';
-
-/** Whether the error is due to disk space or a quota. This is the one place that reads these refusals from a server's message. @internal */
-export function isSpaceRefusal({ code, message }: KvorumError): boolean {
-  return code === 'too-large' && (message.startsWith(DISK_REFUSAL) || message.startsWith(QUOTA_REFUSAL));
+/** Whether the error is due to disk space or a quota. @internal */
+export function isSpaceRefusal({ reason }: KvorumError): boolean {
+  return reason === 'disk' || reason === 'quota';
 }
 
 /**
@@ -132,16 +129,20 @@ export interface KvorumErrorOptions {
   readonly cause?: unknown;
   /** Overrides the code's usual outcome, for instance a deadline that passed before anything was sent. */
   readonly outcome?: Outcome;
+  /** By default, the reason of a `cause` with the same code, or else the one that the message states. */
+  readonly reason?: ErrorReason | undefined;
   /** @internal */
   readonly symptom?: Symptom | undefined;
 }
 
-/** A failure that a caller is expected to handle; `code`, `retryable` and `outcome` are its contract. */
+/** A failure that a caller is expected to handle; `code`, `reason`, `retryable` and `outcome` are its contract. */
 export class KvorumError extends Error {
   override readonly name = 'KvorumError';
   readonly code: ErrorCode;
   readonly retryable: boolean;
   readonly outcome: Outcome;
+  /** Which cause of its code the error has, such as `quota` for `too-large`. Most codes have no reasons. */
+  declare readonly reason?: ErrorReason;
   /** The method of the client that failed, such as `put` or `mutex.acquire`. */
   declare readonly operation?: string;
   /** The key, prefix or lock name of that call: text, unless its bytes are not UTF-8. */
@@ -154,6 +155,8 @@ export class KvorumError extends Error {
     this.code = code;
     this.retryable = facts[code].retryable;
     this.outcome = options.outcome ?? facts[code].outcome;
+    const reason = options.reason ?? defaultReason(code, message, options.cause);
+    if (reason !== undefined) this.reason = reason;
     if (options.symptom !== undefined) Object.defineProperty(this, 'symptom', { value: options.symptom });
   }
 
@@ -161,4 +164,9 @@ export class KvorumError extends Error {
   get detail(): string {
     return this.message;
   }
+}
+
+/** The message of an error that wraps another is not read, because it may begin with a user's text. */
+function defaultReason(code: ErrorCode, message: string, cause: unknown): ErrorReason | undefined {
+  return cause instanceof KvorumError && cause.code === code ? cause.reason : reasonOf({ code, message });
 }

@@ -74,6 +74,7 @@ export {
 } from './codec.ts';
 export * from './deprecated.ts';
 export { readDuration, showDuration } from './duration.ts';
+export type { ErrorReason } from './error-texts.ts';
 export type { ErrorCode, KvorumErrorOptions, Outcome } from './errors.ts';
 export { errorCodes, KvorumError } from './errors.ts';
 export { fnv1a } from './fnv1a.ts';

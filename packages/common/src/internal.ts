@@ -34,7 +34,16 @@ export { editDistance } from './closest-name.ts';
 export { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from './clock-offset.ts';
 export type { Symptom } from './errors.ts';
 export { readHandshakeRefusal, REFUSAL_HEADER } from './client-protocol/handshake-refusal.ts';
-export { DISK_REFUSAL, isSpaceRefusal, QUOTA_REFUSAL } from './errors.ts';
+export {
+  DISK_REFUSAL,
+  hasPhrase,
+  QUOTA_REFUSAL,
+  readPhrase,
+  reasonOf,
+  reasonRules,
+  withoutCursorAdvice,
+} from './error-texts.ts';
+export { isSpaceRefusal } from './errors.ts';
 export { nodeNames } from './ids.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
 export type { Feature } from './key-value/definitions.ts';

@@ -1,11 +1,11 @@
 /**
- * Failures as HTTP replies: `{ error, code, outcome }`.
+ * Failures as HTTP replies: `{ error, code, reason, outcome }`.
  *
  * Invariant: the status is 504 if and only if a write may have been applied, except for an internal error (500).
  */
-import type { ErrorCode } from '@kvorum/common';
+import type { ErrorCode, ErrorReason } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { isSpaceRefusal } from '@kvorum/common/internal';
+import { isSpaceRefusal, reasonOf } from '@kvorum/common/internal';
 import type { Headers, Reply } from './reply.ts';
 import { json } from './reply.ts';
 
@@ -17,12 +17,20 @@ export class HttpError extends Error {
   override readonly name = 'HttpError';
   readonly status: number;
   readonly code: ErrorCode | HttpErrorCode;
+  readonly reason: ErrorReason | undefined;
   readonly headers: Headers;
 
-  constructor(status: number, code: ErrorCode | HttpErrorCode, message: string, headers: Headers = {}) {
+  constructor(
+    status: number,
+    code: ErrorCode | HttpErrorCode,
+    message: string,
+    headers: Headers = {},
+    reason = reasonOf({ code, message }),
+  ) {
     super(message);
     this.status = status;
     this.code = code;
+    this.reason = reason;
     this.headers = headers;
   }
 }
@@ -97,7 +105,8 @@ export function errorReply(error: unknown): Reply {
   const outcome = isOwn ? 'not-applied' : error.outcome;
   const status = isOwn ? error.status : outcome === 'unknown' ? 504 : statusOf(error);
   const headers = { ...requiredHeaders[status], ...(isOwn && error.headers) };
-  return json({ error: isOwn ? error.message : error.detail, code: error.code, outcome }, status, headers);
+  const { code, reason } = error;
+  return json({ error: isOwn ? error.message : error.detail, code, reason, outcome }, status, headers);
 }
 
 /** Quotes a user's text in a message, shortened. */

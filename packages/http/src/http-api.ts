@@ -119,7 +119,13 @@ export class HttpApi {
       refuseIgnoredHeaders(route, request.headers, query);
       const call = new RequestCall(response, match.name, query, account, this.#controllers);
       if (hasBody(request))
-        call.bytes = await this.#uploads.read(request, response, account, this.#bodyBytesMax(route));
+        call.bytes = await this.#uploads.read(
+          request,
+          response,
+          account,
+          this.#bodyBytesMax(route),
+          oversizeReason(route),
+        );
       if (typeof route.body === 'object') call.body = route.body.parse(parseJson(call.bytes), 'body');
       const idempotency = idempotencyOf(route, call);
       if (idempotency !== undefined) call.options = { ...call.options, idempotency };
@@ -160,4 +166,9 @@ export class HttpApi {
     const { valueBytesMax, httpJsonBytesMax } = this.#options.settings.limits;
     return body === undefined ? 0 : body === 'bytes' ? valueBytesMax : httpJsonBytesMax;
   }
+}
+
+/** The reason with which a route refuses a body that is too large. A raw body is a value. */
+function oversizeReason({ body }: Route): 'value-size' | 'request-size' {
+  return body === 'bytes' ? 'value-size' : 'request-size';
 }

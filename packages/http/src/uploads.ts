@@ -6,7 +6,7 @@
  * counted, since the limit on connections bounds them, so they pass even while large ones have used up the budget.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Limits, Settings } from '@kvorum/common';
+import type { ErrorReason, Limits, Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { Holdings } from '@kvorum/common/internal';
 import { badRequest, HttpError } from './errors.ts';
@@ -38,16 +38,17 @@ export class Uploads {
     this.#rateMin = { bytes: limits.transferBytesMin, periodMs: timings.httpTransferMsMax };
   }
 
-  /** Reads a request's body. `release` must follow. */
+  /** Reads a request's body, and refuses one above `bytesMax` with `reason`. `release` must follow. */
   read(
     request: IncomingMessage,
     response: ServerResponse,
     account: ClientAccount,
     bytesMax: number,
+    reason: ErrorReason,
   ): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const { 'content-length': declared, 'content-encoding': encoding = 'identity', expect } = request.headers;
-      if (Number(declared) > bytesMax) throw tooLarge(bytesMax);
+      if (Number(declared) > bytesMax) throw tooLarge(bytesMax, reason);
       if (encoding.toLowerCase() !== 'identity')
         throw new HttpError(415, 'bad-request', 'Content-Encoding is not supported; send the body without it');
       // Node.js removes only the chunked coding.
@@ -75,7 +76,7 @@ export class Uploads {
       const upload: Upload = { response, account, fail, bytes: 0 };
       const onData = (chunk: Buffer): void => {
         const needed = length + chunk.length;
-        if (needed > bytesMax) return fail(tooLarge(bytesMax));
+        if (needed > bytesMax) return fail(tooLarge(bytesMax, reason));
         if (needed > (buffer?.length ?? 0)) {
           // One buffer that doubles: a list of tiny chunks would cost far more than its bytes.
           const capacity = buffer === undefined ? needed : Math.min(2 * needed, capacityMax);
@@ -142,9 +143,9 @@ function counted(capacity: number): number {
   return capacity > SMALL_BODY_BYTES ? capacity : 0;
 }
 
-function tooLarge(bytesMax: number): HttpError {
+function tooLarge(bytesMax: number, reason: ErrorReason): HttpError {
   if (bytesMax === 0) return badRequest('this route takes no body; put its parameters in the query string');
-  return new HttpError(413, 'too-large', `the body is larger than the limit of ${bytesMax} bytes`);
+  return new HttpError(413, 'too-large', `the body is larger than the limit of ${bytesMax} bytes`, {}, reason);
 }
 
 function busy(): HttpError {

@@ -6,6 +6,7 @@
 import type { RevertedKey, RevertPrefixResult, RevertProgress } from '@kvorum/client';
 import { hideTokens } from '@kvorum/client';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
+import { readPhrase } from '@kvorum/common/internal';
 import { DRY_RUN } from '../cluster/change-commands.ts';
 import { counted } from '../text/counted.ts';
 import { confirmChange } from '../cluster/confirm.ts';
@@ -127,7 +128,7 @@ export async function revertPrefix(args: PrefixRevert, context: CommandContext):
 /** Offers the preview of the earliest moment, if the history does not reach back to the given one. */
 function withEarliestMoment(error: unknown, { prefix, goal }: PrefixRevert, context: CommandContext): unknown {
   if (!(error instanceof KvorumError) || goal.to === undefined) return error;
-  const earliest = /the earliest moment is (\S+)$/.exec(error.detail)?.[1];
+  const earliest = readPhrase(error.detail, 'earliest-moment');
   if (earliest === undefined) return error;
   const command = commandOf(
     prefix,

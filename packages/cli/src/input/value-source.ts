@@ -79,5 +79,6 @@ async function collect(stream: AsyncIterable<Uint8Array>, what: string): Promise
   throw new KvorumError(
     'too-large',
     `${what} has ${bytes} bytes; the limit of a value is ${defaultLimits.valueBytesMax} bytes`,
+    { reason: 'value-size' },
   );
 }

@@ -3,6 +3,7 @@
  * `kvorum client --help`; new JSON fields may be added.
  */
 import type { ServedBy } from '@kvorum/client';
+import type { ErrorReason } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import { exitStatus } from '../process/exit-status.ts';
 import type { Output } from './output.ts';
@@ -45,6 +46,7 @@ export interface Timing {
 export interface ShownError {
   /** A code of KvorumError, or "usage". */
   readonly code: string;
+  readonly reason?: ErrorReason | undefined;
   readonly message: string;
   readonly outcome: 'not-applied' | 'unknown';
   /** What to do about it. */
@@ -72,8 +74,8 @@ export function printMessage({ output, isJson }: Destination, message: Message, 
 }
 
 export function printError({ output, isJson }: Destination, error: ShownError): void {
-  const { code, message, outcome, hint, repeat, repeatUntil, line } = error;
-  if (isJson) return output.printJson({ error: { code, message, outcome, hint, repeat, repeatUntil, line } });
+  const { code, reason, message, outcome, hint, repeat, repeatUntil, line } = error;
+  if (isJson) return output.printJson({ error: { code, reason, message, outcome, hint, repeat, repeatUntil, line } });
   const place = line === undefined ? '' : `line ${line}: `;
   output.notice(output.paintNotice('red', `${place}${code === 'usage' ? message : escapeControls(message)}`));
   if (hint !== undefined) output.notice(hint);

@@ -1,6 +1,7 @@
 /** Turns a failure to reach a server into a readable explanation. */
 import { CLIENT_SUBPROTOCOL, clientProtocols } from '@kvorum/common';
 import type { Symptom } from '@kvorum/common/internal';
+import { hasPhrase, readPhrase } from '@kvorum/common/internal';
 
 export interface DialTrouble {
   readonly reason: string;
@@ -75,15 +76,13 @@ export function explainDialError(error: Error, localPort: number | undefined): D
 
 /** Translates the HTTP answer to a handshake. Servers of every release give their reason only as text, in `body`. */
 export function explainStatus(status: number, body: string, isBusy = false): DialTrouble {
-  // The second form is that of releases before 0.3.
-  if (/without its WebSocket upgrade|there is nothing at \/client;/.test(body))
-    return { reason: NO_UPGRADE, refused: true };
+  if (hasPhrase(body, 'no-upgrade')) return { reason: NO_UPGRADE, refused: true };
   const said = /^[\x20-\x7e]{1,300}$/.test(body) ? body : '';
-  if (status === 502 && said.startsWith('cannot relay')) return { reason: said, refused: true, targetIsDown: true };
+  if (status === 502 && hasPhrase(said, 'cannot-relay')) return { reason: said, refused: true, targetIsDown: true };
   // A server refuses with a sentence in plain text, and only with these statuses.
   if (/^(?:$|<|\{)/.test(body) || ![400, 401, 403, 404, 421, 426, 503].includes(status))
     return explainProxy(status, body);
-  const requiresTls = status >= 400 && status < 500 && /\bTLS\b/.test(said);
+  const requiresTls = status >= 400 && status < 500 && hasPhrase(said, 'needs-tls');
   if (status === 401 || status === 403 || requiresTls) {
     return { reason: `access denied${said && `: ${said}`}`, refused: true, isDenied: true };
   }
@@ -111,8 +110,8 @@ function explainProxy(status: number, body: string): DialTrouble {
 
 /** Explains a refused protocol version, from the server's text, which names the versions that it speaks. */
 function explainOtherVersion(said: string): DialTrouble {
-  const spoken = /\bspeaks client protocol (\d{1,9}(?: to \d{1,9})?)\b/.exec(said)?.[1];
-  if (/\bspeaks kvorum\.client\.1\b/.test(said)) {
+  const spoken = readPhrase(said, 'spoken-protocols');
+  if (hasPhrase(said, 'first-protocol')) {
     const reason = 'the server runs release 0.0; move its data into a new cluster with "kvorum migrate"';
     return { reason, refused: true, otherVersion: true };
   }

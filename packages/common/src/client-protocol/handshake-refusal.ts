@@ -1,6 +1,7 @@
 /**
  * Reads the HTTP answer with which a server or a proxy refuses a WebSocket handshake. Stateless.
  */
+import { hasPhrase } from '../error-texts.ts';
 
 /** The header that carries the error code of a refusal. The status is ambiguous, because proxies use the same ones as a server. @internal */
 export const REFUSAL_HEADER = 'x-kvorum-error';
@@ -26,7 +27,7 @@ export function readHandshakeRefusal(
   response.on('error', () => undefined);
   response.on('close', () => {
     // Releases before 0.4 send only the text.
-    const isBusy = response.headers[REFUSAL_HEADER] === 'busy' || body.startsWith('this server has its limit');
+    const isBusy = response.headers[REFUSAL_HEADER] === 'busy' || hasPhrase(body, 'connection-limit');
     done(response.statusCode ?? 0, body.trim(), isBusy);
   });
 }

@@ -134,7 +134,9 @@ async function* eventsOf(watch: Watch, reason: OwnReset | undefined, signal: Abo
     if (!(error instanceof KvorumError)) throw error;
     const { detail, code, outcome } = error;
     if (!signal.aborted)
-      yield { build: () => ({ type: 'error', data: { type: 'error', error: detail, code, outcome } }) };
+      yield {
+        build: () => ({ type: 'error', data: { type: 'error', error: detail, code, reason: error.reason, outcome } }),
+      };
   }
 }
 

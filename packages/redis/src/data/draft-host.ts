@@ -52,9 +52,7 @@ export function requireHiddenKeys(layout: Shape, feature: string): void {
   fail(`ERR ${cause}; upgrade every member, then run "kvorum cluster finalize"`);
 }
 
-export const TOO_MANY_KEYS = 'the request touches more than';
-
 export function checkKeyCount(count: number, keysMax: number): void {
   if (count > keysMax)
-    throw new KvorumError('too-large', `${TOO_MANY_KEYS} ${keysMax} keys, and wrote nothing; split it`);
+    throw new KvorumError('too-large', `the request touches more than ${keysMax} keys, and wrote nothing; split it`);
 }

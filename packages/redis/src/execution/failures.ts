@@ -32,7 +32,7 @@ export function failureReplies(steps: readonly Step[], cause: unknown): Replies 
 /** Rethrows the failure of a command that deletes in several calls. It must not be repeated once an earlier call has `deleted` keys. */
 export function failAfterDeleting(deleted: number, cause: unknown): never {
   if (!(cause instanceof KvorumError) || deleted === 0) throw cause;
-  throw new KvorumError(cause.code, `only some keys were deleted: ${cause.detail}`, { outcome: 'unknown' });
+  throw new KvorumError(cause.code, `only some keys were deleted: ${cause.detail}`, { cause, outcome: 'unknown' });
 }
 
 /** Whether the reply is TRYAGAIN. Not for the reply of a script, which can return any error. */

@@ -4,7 +4,7 @@
  */
 import type { Answer, ReadReply, ReplyBody } from '@kvorum/common';
 import { RETRY_AFTER_MS_MAX } from '@kvorum/common';
-import { definitionOfAnswer } from '@kvorum/common/internal';
+import { definitionOfAnswer, hasPhrase } from '@kvorum/common/internal';
 import type { ReaderId } from './reader-id.ts';
 import { refusal } from './replies.ts';
 
@@ -24,7 +24,7 @@ export const OVER_BUDGET = refusal('busy', 'too many bytes of read replies are i
 
 /** Also recognizes the refusal after it has come from a peer. Its message is therefore part of the peer protocol: do not reword it. */
 export function isOverBudget(body: ReplyBody): boolean {
-  return body.type === 'refused' && body.message === OVER_BUDGET.message;
+  return body.type === 'refused' && hasPhrase(body.message, 'over-read-budget');
 }
 
 /** The reply to a read that was parked for too long. The client's node recognizes it by its message, and logs the client. */

@@ -207,6 +207,12 @@ function errors(root: string): string[] {
     const { retryable, outcome } = new common.KvorumError(code, '');
     return [`\`${code}\``, retryable ? 'yes' : 'no', `\`${outcome}\``, describe(code)];
   });
+  const describeReason = docComments(path.join(root, 'packages/common/src/error-texts.ts'));
+  const reasons = internal.reasonRules.map(({ reason, code }) => [
+    `\`${reason}\``,
+    `\`${code}\``,
+    describeReason(reason),
+  ]);
   return [
     '# Errors',
     'Every expected failure is a `KvorumError` with a stable `code`. `retryable` says whether a later call may succeed, not whether it is safe to repeat a write. `outcome` says ' +
@@ -214,6 +220,11 @@ function errors(root: string): string[] {
       'may have reached a server. The client retries within its deadline, so callers see a retryable code only when that did not help. ' +
       '`operation` and `key` name the call that failed.',
     table(['Code', 'Retryable', 'Outcome', 'Meaning'], rows),
+    '## Reasons',
+    'A `reason` tells apart the causes of one code. It is a field of a `KvorumError`, of an HTTP error and of an error ' +
+      'that `--json` prints, and is absent for other codes. Branch on it instead of the message. The library and the ' +
+      'command line also give it for servers of older releases. Later releases may add reasons, so fall back on the code.',
+    table(['Reason', 'Code', 'Meaning'], reasons),
   ];
 }
 

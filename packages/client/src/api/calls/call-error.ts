@@ -45,13 +45,13 @@ export function callError(error: unknown, operation: string, key?: unknown): unk
   // A copy would lose the fields of a subclass.
   if (error.constructor !== KvorumError)
     return error.code === 'invalid-value' ? withCallerStack(Object.assign(error, { operation }), error.stack) : error;
-  const { code, detail, cause, outcome, symptom } = error;
+  const { code, detail, cause, outcome, reason, symptom } = error;
   const named = boundedKey(key ?? error.key);
   const call = named === undefined ? operation : `${operation} ${quote(named)}`;
   const message = ABOUT_SERVERS.has(operation) ? detail : `${detail} (${call})`;
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
-  const copy = new KvorumError(code, message, { cause, outcome, symptom });
+  const copy = new KvorumError(code, message, { cause, outcome, reason, symptom });
   Error.stackTraceLimit = stackTraceLimit;
   Object.defineProperty(copy, 'detail', { value: detail });
   Object.assign(copy, { operation }, named !== undefined && { key: named });

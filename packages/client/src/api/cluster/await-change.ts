@@ -72,7 +72,7 @@ async function surveyOrDetach(context: ClusterContext): Promise<Survey> {
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     const message = 'stopped waiting; the change continues in the cluster';
-    throw new KvorumError(error.code, message, { cause: error.cause, outcome: 'unknown' });
+    throw new KvorumError(error.code, message, { cause: error.cause, outcome: 'unknown', reason: error.reason });
   }
 }
 

@@ -88,5 +88,5 @@ function interruption(errors: readonly unknown[], deleted: number): unknown {
   const counted = `${isUncertain ? 'at least ' : ''}${deleted} ${deleted === 1 ? 'key was' : 'keys were'} deleted`;
   const progress = deleted === 0 ? 'some keys may have been deleted' : counted;
   const message = `${first.message}; ${progress}; a repeat deletes the rest, and any key written under the prefix since`;
-  return new KvorumError(first.code, message, { cause: first.cause, outcome: 'unknown' });
+  return new KvorumError(first.code, message, { cause: first.cause, outcome: 'unknown', reason: first.reason });
 }

@@ -7,7 +7,7 @@
  */
 import type { Clock, CommandResult, GroupReply, NodeId, Problem, Served } from '@kvorum/common';
 import { failureText, nodeName, operationTypes } from '@kvorum/common';
-import { breachText, QUOTA_REFUSAL } from '@kvorum/common/internal';
+import { breachText, reasonOf } from '@kvorum/common/internal';
 import { BlockRequest } from './block-request.ts';
 import { travelsAlone } from './blocks.ts';
 import type { Channels } from '../routing/channels.ts';
@@ -136,10 +136,10 @@ export class WritePath {
   }
 
   /** Sends the stand-in for a refused write. Returns false if the refusal needs none. */
-  #sendStandIn(task: Task, call: Call, { message }: Refused): boolean {
-    const standIn = message.startsWith(QUOTA_REFUSAL) ? standInFor(call.operation, task.maybeApplied) : undefined;
+  #sendStandIn(task: Task, call: Call, refused: Refused): boolean {
+    const standIn = reasonOf(refused) === 'quota' ? standInFor(call.operation, task.maybeApplied) : undefined;
     if (standIn === undefined) return false;
-    task.overQuota ??= { write: call.operation, message };
+    task.overQuota ??= { write: call.operation, message: refused.message };
     task.calls = [call];
     call.operation = standIn;
     this.#host.attempt(task);

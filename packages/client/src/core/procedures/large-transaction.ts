@@ -4,7 +4,7 @@
  * State: the parts. Invariants: the keys of a group keep their order; only the failure of `end-parts` can leave the outcome unknown.
  */
 import type { CommandResult, FailedCheck, GroupId, Layout, TransactionOperation, Version } from '@kvorum/common';
-import { failureText, groupOfKey, KvorumError, TRANSACTION_PARTITIONS_MAX } from '@kvorum/common';
+import { groupOfKey, KvorumError, TRANSACTION_PARTITIONS_MAX } from '@kvorum/common';
 import type { EndPartsCommand, PartCommand } from '@kvorum/common/internal';
 import { PARTS_HOME, supports } from '@kvorum/common/internal';
 import { hasDistributed } from '../data-path/admission.ts';
@@ -171,8 +171,7 @@ class LargeAttempt {
     try {
       result = yield* this.#sendPart(number, part);
     } catch (error) {
-      if (!(error instanceof KvorumError && error.detail === failureText('too-large')) || part.length === 1)
-        throw error;
+      if (!(error instanceof KvorumError && error.reason === 'result-size') || part.length === 1) throw error;
       return void this.#unsent.unshift(part.slice(0, part.length >> 1), part.slice(part.length >> 1));
     }
     const outcome = this.#outcome;

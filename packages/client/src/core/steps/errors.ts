@@ -15,13 +15,14 @@ export function deadlineMissed(when: string): KvorumError {
   return new KvorumError('unavailable', `the deadline passed ${when}`, { symptom: 'deadline' });
 }
 
-export function withOutcome({ code, message, cause, symptom }: KvorumError, outcome: Outcome): KvorumError {
-  return new KvorumError(code, message, { cause, outcome, symptom });
+export function withOutcome({ code, message, cause, reason, symptom }: KvorumError, outcome: Outcome): KvorumError {
+  return new KvorumError(code, message, { cause, outcome, reason, symptom });
 }
 
 /** For the failure of a step that writes none of the caller's keys, so that the caller's write certainly had no effect. */
 export function throwAsNotApplied(error: unknown): never {
   if (!(error instanceof KvorumError) || error.outcome === 'not-applied') throw error;
   const code = error.code === 'timeout' || error.code === 'outcome-unknown' ? 'unavailable' : error.code;
-  throw new KvorumError(code, error.message, { cause: error.cause, outcome: 'not-applied', symptom: error.symptom });
+  const { message, cause, reason, symptom } = error;
+  throw new KvorumError(code, message, { cause, outcome: 'not-applied', reason, symptom });
 }

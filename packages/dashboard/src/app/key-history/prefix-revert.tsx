@@ -6,6 +6,7 @@
  */
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { readPhrase } from '@kvorum/common/internal';
 import { ApiError, ProxyError } from '../api-errors.ts';
 import { BytesText } from '../keys/bytes-text.tsx';
 import type { Bytes } from '../keys/bytes.ts';
@@ -25,6 +26,8 @@ interface View {
   /** What is running. */
   readonly progress?: string;
   readonly error?: string;
+  /** The moment to offer, if the history does not reach back to the given one. */
+  readonly earliest?: string | undefined;
 }
 
 export function PrefixRevert({
@@ -38,13 +41,12 @@ export function PrefixRevert({
   const [controller] = useState(() => new AbortController());
   const [to, setTo] = useState('10m');
   const [restoreTtl, setRestoreTtl] = useState(false);
-  const [{ preview, result, progress, error }, setView] = useState<View>({});
+  const [{ preview, result, progress, error, earliest }, setView] = useState<View>({});
   const isRunning = progress !== undefined;
   const shown = preview ?? result;
   useLayoutEffect(() => dialog.current?.showModal(), []);
   useEffect(() => () => controller.abort(), []);
 
-  const earliest = /the earliest moment is (\S+Z)/.exec(error ?? '')?.[1];
   const load = (event: Event, moment = to.trim()): void => {
     event.preventDefault();
     if (isRunning) return;
@@ -52,7 +54,7 @@ export function PrefixRevert({
     setView({ progress: 'Reading the history…' });
     previewRevert(prefix, moment, restoreTtl, controller.signal).then(
       (outcome) => setView({ preview: outcome }),
-      (cause: unknown) => setView({ error: `There is no preview: ${causeOf(cause)}` }),
+      (cause: unknown) => setView({ error: `There is no preview: ${causeOf(cause)}`, earliest: earliestOf(cause) }),
     );
   };
   const apply = (preview: RevertOutcome): void => {
@@ -62,7 +64,8 @@ export function PrefixRevert({
     show(0);
     applyRevert(prefix, preview.plan, controller.signal, (counts) => show(writesOf(counts))).then(
       (outcome) => setView({ result: outcome }),
-      (cause: unknown) => setView({ preview, error: `The revert has not finished: ${causeOf(cause)}` }),
+      (cause: unknown) =>
+        setView({ preview, error: `The revert has not finished: ${causeOf(cause)}`, earliest: earliestOf(cause) }),
     );
   };
 
@@ -169,6 +172,10 @@ function KeyList({ outcome }: { readonly outcome: RevertOutcome }): JSX.Element 
 
 function writesOf({ restored, deleted }: Pick<RevertOutcome, 'restored' | 'deleted'>): number {
   return restored + deleted;
+}
+
+function earliestOf(error: unknown): string | undefined {
+  return readPhrase(causeOf(error), 'earliest-moment');
 }
 
 function causeOf(error: unknown): string {

@@ -14,6 +14,7 @@ import { forEachInSlices } from '@kvorum/client/internal';
 import type { Committed } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import {
+  hasPhrase,
   isSpaceRefusal,
   LARGE_TRANSACTION_BYTES_MAX,
   LARGE_TRANSACTION_STEPS_MAX,
@@ -22,7 +23,6 @@ import {
 import type { Step } from '../../commands/request.ts';
 import { isRequest, neededBy } from '../../commands/request.ts';
 import type { Change, Shape } from '../../data/draft-host.ts';
-import { TOO_MANY_KEYS } from '../../data/draft-host.ts';
 import { isPageOrMessage } from '../../data/names.ts';
 import type { ServerClock } from '../../data/server-clock.ts';
 import { BATCH_KEYS_MAX } from '../../limits.ts';
@@ -143,7 +143,7 @@ export class Attempt {
   async #validate(ending: Ending): Promise<Outcome> {
     const { reader } = this;
     // To confirm such a refusal would take as long as the attempt.
-    if (ending.type === 'failed' && ending.message.startsWith(TOO_MANY_KEYS))
+    if (ending.type === 'failed' && hasPhrase(ending.message, 'too-many-redis-keys'))
       throw new KvorumError(ending.code, ending.message);
     // A writer has replaced a page of a job queue, and would overtake the validation too.
     if (reader.hasStalePage && !this.#host.runners.limits.isLarge && this.#claims.canQueue(reader.keys))

@@ -14,9 +14,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { forEachInSlices } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
+import { hasPhrase } from '@kvorum/common/internal';
 import type { Step } from '../../commands/request.ts';
 import { hasCommand, hasScript, isRequest } from '../../commands/request.ts';
-import { checkKeyCount, TOO_MANY_KEYS } from '../../data/draft-host.ts';
+import { checkKeyCount } from '../../data/draft-host.ts';
 import type { RunLimits } from '../../limits.ts';
 import { LARGE_RETRY_MS_MAX, RETRY_MS_MAX } from '../../limits.ts';
 import { encodeReply } from '../../resp/encode-reply.ts';
@@ -184,7 +185,7 @@ class Transaction {
   /** Whether the limits of a large request could help (rule 6). A value or a reply that is too large stays so. */
   #mayFitAsLarge({ hasManyKeys, changes }: Attempt, { detail }: KvorumError): boolean {
     const writesMany = hasManyKeys && this.#steps.some((step) => isRequest(step) && step.writes);
-    return !this.#limits.isLarge && (detail.startsWith(TOO_MANY_KEYS) || changes.length > 0 || writesMany);
+    return !this.#limits.isLarge && (hasPhrase(detail, 'too-many-redis-keys') || changes.length > 0 || writesMany);
   }
 
   #restartDeadline(): void {

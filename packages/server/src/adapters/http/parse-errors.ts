@@ -7,6 +7,7 @@
 import type { ServerResponse } from 'node:http';
 import { maxHeaderSize, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { reasonOf } from '@kvorum/common/internal';
 
 interface ParseError extends Error {
   readonly code?: string;
@@ -58,7 +59,8 @@ function answerAndLinger(socket: Duplex, error: ParseError): void {
 
 function answerTo(failure: ParseError): string {
   const [status, code, error] = explain(failure);
-  const body = `${JSON.stringify({ error, code, outcome: 'not-applied' })}\n`;
+  const reason = reasonOf({ code, message: error });
+  const body = `${JSON.stringify({ error, code, reason, outcome: 'not-applied' })}\n`;
   const head = [
     `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`,
     'Connection: close',

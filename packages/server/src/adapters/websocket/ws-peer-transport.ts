@@ -24,7 +24,7 @@ import type {
   Timings,
 } from '@kvorum/common';
 import { formatAddress, FRAME_BYTES_MAX, nodeName, shortcutWholeMessages } from '@kvorum/common';
-import { atReceiptRate, PartialRecords, RECEIPT_INTERVAL_MS, sendReceipt } from '@kvorum/common/internal';
+import { atReceiptRate, hasPhrase, PartialRecords, RECEIPT_INTERVAL_MS, sendReceipt } from '@kvorum/common/internal';
 import { WebSocket } from 'ws';
 import { systemClock } from '../process/system-clock.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
@@ -428,7 +428,7 @@ export class WsPeerTransport implements PeerTransport {
   #report(link: Link, trouble: string, code?: ErrorCode): void {
     if (link.lastTrouble === trouble) return;
     link.lastTrouble = trouble;
-    if (trouble === NOT_A_MEMBER) {
+    if (hasPhrase(trouble, 'not-a-member')) {
       // Members dial a new node before it has its layout.
       const peer = nodeName(link.id);
       this.#logger.info(`waiting for ${peer} at ${formatAddress(link.address)} to join`, {

@@ -6,8 +6,9 @@
  */
 import type { ReplyBody } from '@kvorum/common';
 import { isReadReply, RETRY_AFTER_MS_MAX } from '@kvorum/common';
+import { hasPhrase } from '@kvorum/common/internal';
 import type { ReadBudget } from '../read-budget.ts';
-import { isOverBudget, NO_TIME, OVER_BUDGET, payloadBytes } from '../read-budget.ts';
+import { isOverBudget, OVER_BUDGET, payloadBytes } from '../read-budget.ts';
 import type { ReaderId } from '../reader-id.ts';
 import type { ReplyHost } from './one-reply.ts';
 import { OneReply } from './one-reply.ts';
@@ -73,7 +74,7 @@ export class PacedRead extends OneReply<ReadHost> implements ReadBudget, Deferre
     if (this.#isCounted) account.forwarded -= 1;
     this.#isCounted = false;
     if (this.expectedBytes > 0) pacer.settle(account, this);
-    if (body.type === 'refused' && body.message === NO_TIME.message) this.link.usage.onRefused('reads');
+    if (body.type === 'refused' && hasPhrase(body.message, 'over-read-share')) this.link.usage.onRefused('reads');
     if (isOverBudget(body)) {
       // An equal refusal that is another object has come from a peer.
       if (body !== OVER_BUDGET) pacer.slowDown(account);

@@ -7,7 +7,7 @@
  */
 import type { CancelTimer, Metrics, NodeId } from '@kvorum/common';
 import { clusterVersionOf, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
-import { Holdings } from '@kvorum/common/internal';
+import { hasPhrase, Holdings } from '@kvorum/common/internal';
 import type { Waiter } from '../replication/group-replica.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
@@ -19,7 +19,7 @@ import type { PinMessage } from '../pin-protocol.ts';
 import { beginsBackup, withHiddenKeys } from './old-backups.ts';
 import { Pins } from './pins.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
-import { expired, OPEN_SNAPSHOTS, RENEWAL_ROUNDS, REST_FACTOR } from './snapshot-host.ts';
+import { expired, RENEWAL_ROUNDS, REST_FACTOR } from './snapshot-host.ts';
 
 interface Client {
   readonly link: ClientLink;
@@ -145,7 +145,8 @@ export class ClusterSnapshots {
       this.#cancelRest = undefined;
       this.#startBarrier();
     });
-    if (refused?.message.includes(OPEN_SNAPSHOTS) === true && this.#evict(this.#yieldingPinsTo(clients)))
+    const lacksRoom = refused !== undefined && hasPhrase(refused.message, 'open-snapshots');
+    if (lacksRoom && this.#evict(this.#yieldingPinsTo(clients)))
       return void (this.#waiting = [...clients, ...this.#waiting]);
     if (refused !== undefined) return clients.forEach(({ responder }) => responder.reply(refused));
     this.#readers.set(barrier, clients.length);

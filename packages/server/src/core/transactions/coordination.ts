@@ -32,7 +32,7 @@ import type {
   TransactionOutcome,
   Verdict,
 } from '@kvorum/common/internal';
-import { QUOTA_REFUSAL, supports } from '@kvorum/common/internal';
+import { reasonOf, supports } from '@kvorum/common/internal';
 import { extended } from '../extended.ts';
 import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
@@ -293,8 +293,8 @@ export class Coordination {
   }
 }
 
-function isOverQuota({ message }: Problem): boolean {
-  return message.startsWith(QUOTA_REFUSAL);
+function isOverQuota(problem: Problem): boolean {
+  return reasonOf(problem) === 'quota';
 }
 
 /** Gives a coordinator's request the sender of the client's. */
