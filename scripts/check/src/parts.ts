@@ -50,6 +50,12 @@ const TEST_PARTS: readonly TestPart[] = [
 ];
 
 const OTHER_PARTS: readonly Part[] = [
+  {
+    name: 'compatibility',
+    summary: "the last release's tests of public interfaces, against this build",
+    script: ['check:compatibility'],
+    needs: ['redis-server', 'etcd-server', 'etcd-client'],
+  },
   { name: 'coverage', summary: 'seeds until every rare branch was reached', script: ['simulate:coverage'], needs: [] },
   { name: 'mutants', summary: 'the mutants that need no long search', script: ['mutants'], needs: [] },
 ];

@@ -27,7 +27,7 @@ function usage(parts: readonly Part[]): string {
 
 Runs the named parts, or else all that have not yet passed on this commit.
 
-${parts.map(({ name, summary }) => `  ${name.padEnd(11)} ${summary}`).join('\n')}`;
+${parts.map(({ name, summary }) => `  ${name.padEnd(14)} ${summary}`).join('\n')}`;
 }
 
 interface Outcome {

@@ -49,7 +49,9 @@ export function summaryOf({ name, passed, seconds, output }: Result): string {
   const counts = /^ +Tests +(.+) \(\d+\)$/m.exec(output)?.[1];
   const line = `${passed ? 'Passed' : 'FAILED'}: ${name}, ${seconds} s${counts === undefined ? '' : ` (${counts})`}`;
   if (passed) return line;
-  const tests = output.match(/^ (?:FAIL|OVER BUDGET) .*(?:\n.*)?/gm)?.slice(0, 6);
+  // The compatibility check expects some tests to fail, and names the others.
+  const failures = output.match(/^ UNEXPECTED .*\n.*/gm) ?? output.match(/^ (?:FAIL|OVER BUDGET) .*(?:\n.*)?/gm);
+  const tests = failures?.slice(0, 6);
   const details = tests?.flatMap((text) => text.split('\n')) ?? output.trimEnd().split('\n').slice(-12);
   return [line, ...details.map((detail) => `    ${detail.slice(0, 200)}`)].join('\n');
 }

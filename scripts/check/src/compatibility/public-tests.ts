@@ -1,0 +1,51 @@
+/** The rule that says which imports and files of a test are public. See docs/testing/tests.md. */
+import path from 'node:path';
+import type { Pruned } from './prune.ts';
+import { prune } from './prune.ts';
+
+/** Tests build their inputs and expectations with these, which keep the release's code: constants, and two utilities. */
+const TEST_TOOL = /^(?:[A-Z][A-Z\d_]+|RandomStream|inPairs)$/;
+const TEST_FOLDER = /^packages\/[^/]+\/test\//;
+const PUBLIC_FILE = /^(?:docs\/|fixtures\/|packages\/[^/]+\/(?:bin\/|test\/|package\.json$))/;
+
+export function isInternalPackage(specifier: string): boolean {
+  return /^@kvorum\/[^/]+\/(?:internal|core)(?:\/|$)/.test(specifier);
+}
+
+/**
+ * Removes the uses of internals from test files and from the helpers that they import, and returns both kinds by path.
+ * All paths start at the root of the release.
+ */
+export function publicTestsOf(
+  files: readonly string[],
+  entryPoints: readonly string[],
+  read: (file: string) => string,
+): Map<string, Pruned> {
+  const pruned = new Map<string, Pruned>();
+  const visited = new Set<string>();
+
+  function visit(file: string): void {
+    if (visited.has(file)) return;
+    visited.add(file);
+    const resolve = (relative: string): string => path.posix.join(path.posix.dirname(file), relative);
+    const result = prune(read(file), {
+      isImport: (specifier, name) =>
+        specifier.startsWith('.') ? isInternalExport(resolve(specifier), name) : isInternalPackage(specifier),
+      isFile: (relative) => !isPublicFile(resolve(relative)),
+    });
+    pruned.set(file, result);
+  }
+
+  function isInternalExport(file: string, name: string): boolean {
+    if (!TEST_FOLDER.test(file)) return !entryPoints.includes(file) && !TEST_TOOL.test(name);
+    visit(file);
+    return pruned.get(file)?.removedExports.includes(name) ?? false;
+  }
+
+  function isPublicFile(file: string): boolean {
+    return PUBLIC_FILE.test(file) || entryPoints.includes(file.replace(/\/dist\/(.*)\.js$/, '/src/$1.ts'));
+  }
+
+  for (const file of files) visit(file);
+  return pruned;
+}
