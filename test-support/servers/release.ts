@@ -14,7 +14,7 @@ const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
 /** The releases whose clients and clusters are supported. */
-const COMMITS = { '0.1': 'b16603c', '0.2': 'bef07cfe', '0.3': '6a8b7657', '0.4': '3d80a38d' };
+const COMMITS = { '0.1': 'b16603c', '0.2': 'bef07cfe', '0.3': '6a8b7657', '0.4': '3d80a38d', '0.5': '61d75fd2' };
 
 export interface Ended {
   readonly status: unknown;

@@ -1,89 +1,80 @@
-/** Real servers open what release 0.4 stored: its directories after a kill, its backup and its export. See fixtures/README.md. */
-import { createReadStream, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
-import { gunzipSync } from 'node:zlib';
-import type { Client } from '@kvorum/client';
-import { connect, richJson } from '@kvorum/client';
-import { LocalCluster } from '@kvorum/local';
+/** Real servers open what release 0.5 stored: its directories after a kill, its backup and its export. */
 import { expect, it } from 'vitest';
-import { extract, fixturePath } from '@kvorum/test-support/fixture';
-import { ioredisAt } from '@kvorum/test-support/redis/library';
-import type { Bench } from '@kvorum/test-support/servers/bench';
-import { testBench } from '@kvorum/test-support/servers/bench';
-import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
-import { outputOf, Release } from '@kvorum/test-support/servers/release';
+import type { Opened } from './release-fixtures.ts';
+import {
+  expectCollections,
+  expectHistory,
+  expectKeys,
+  importExport,
+  openDirectories,
+  restoreBackup,
+} from './release-fixtures.ts';
 
-const MEMBERS = Array.from({ length: 3000 }, (_, i) => `member-${String(i).padStart(4, '0')}`.padEnd(50, '.'));
-const NUMBERED = MEMBERS.flatMap((member, i) => [member, `${i / 2}`]);
-const FEW = MEMBERS.slice(0, 300);
+const COMMIT = '61d75fd2';
 
-async function start(bench: Bench) {
-  const cluster = await LocalCluster.start(bench.directory('.'), { firstPort: 0, redisPort: 0 });
-  bench.atEnd(() => cluster.stop());
-  await cluster.ready();
-  const client = await connect({ servers: cluster.addresses, timeoutMs: WAIT_MS_MAX });
-  bench.atEnd(() => client.close());
-  return { cluster, client, redis: ioredisAt({ bench, port: Number(new URL(cluster.redisUrl).port) }) };
+const range = <T>(length: number, itemAt: (i: number) => T): T[] => Array.from({ length }, (_, i) => itemAt(i));
+
+async function textsOf({ client }: Opened, keys: string[]) {
+  return (await client.getMany(keys)).map((entry) => entry?.text);
 }
 
-async function expectKeys(client: Client): Promise<void> {
-  const keys = Array.from({ length: 3000 }, (_, i) =>
-    i % 3 === 2 ? Uint8Array.of(255, 0, i >> 8, i & 255) : [`k${i}`, `{u${i % 7}}/${i}`][i % 3],
-  );
-  const found = await Promise.all(keys.map((key) => client.get(key)));
-  expect(found.map((each) => each && [...each.value])).toEqual(
-    keys.map((_, i) => (i % 10 === 0 ? undefined : [0, 254, i >> 8, i & 255])),
-  );
-  for (let i = 0; i < 40; i += 1)
-    expect((await client.get(`large/${i}`))?.text).toBe(Buffer.alloc(3000 + i * 1000, `${i},`).toString());
-  const rich = await client.bucket('rich', { codec: richJson() }).get('value');
-  expect(rich?.value).toEqual({ at: new Date(86_400_000), big: 2n ** 70n, list: [1] });
+async function expectBitmaps({ redis }: Opened): Promise<void> {
+  expect(await redis.bitcount('bits')).toBe(3);
+  expect(await redis.bitpos('bits', 1, 2)).toBe(40_000);
+  expect(await redis.call('bitfield', 'fields', 'get', 'u8', 0, 'get', 'i16', 16)).toEqual([255, -2]);
 }
 
-async function expectCollections(redis: ReturnType<typeof ioredisAt>): Promise<void> {
-  expect(await redis.lrange('paged/list', 0, -1)).toEqual([...MEMBERS.slice(100), 'w'.repeat(20_000)]);
-  expect(
-    Object.entries(await redis.hgetall('paged/hash'))
-      .sort()
-      .flat(),
-  ).toEqual(NUMBERED);
-  expect(await redis.call('zrange', 'paged/zset', 0, -1)).toEqual(MEMBERS);
-  expect(await redis.zscore('paged/zset', MEMBERS[2001])).toBe('1000.5');
-  expect((await redis.smembers('paged/set')).sort()).toEqual(MEMBERS);
-  expect(await redis.xrange('paged/stream', '-', '+')).toEqual(FEW.map((member, i) => [`${i + 1}-1`, ['m', member]]));
-  expect(await redis.exists('paged/before', 'paged/deleted')).toBe(0);
-  expect([(await redis.ttl('paged/hash')) > 0, await redis.ttl('paged/set')]).toEqual([true, -1]);
-  await redis.select(1);
-  expect([await redis.get('left'), await redis.lrange('paged/list', 0, -1)]).toEqual(['of database 1', FEW]);
-  expect(await redis.rpush('paged/list', 'new')).toBe(FEW.length + 1);
+async function expectQuotas({ client, redis }: Opened): Promise<void> {
+  expect(await redis.lrange('team/list', 0, -1)).toEqual(range(100, (i) => `${i}`.padEnd(50, '.')));
+  expect(await client.cluster.quotas()).toMatchObject([
+    { prefix: 'full/', keys: 3, keysMax: 2, bytes: 21 },
+    { prefix: 'team/', keys: 2, keysMax: 1000, bytesMax: 1 << 20 },
+  ]);
+  await expect(client.put('full/d', '4')).rejects.toThrow('quota exceeded');
 }
 
-it('opens the directories, with their history and their purge', async () => {
-  const bench = testBench();
-  const directory = bench.directory('.');
-  extract('3d80a38d-killed', directory);
-  for (const place of [0, 1, 2]) renameSync(path.join(directory, `d2520${place}`), bench.directory(`n${place + 1}`));
-  const { client, redis } = await start(bench);
-  await expectKeys(client);
-  await expectCollections(redis);
-  expect(await client.history({ key: 'secret' }).next()).toMatchObject({ done: true });
-  expect(await client.cluster.setHistory({})).toMatchObject({ exclude: ['cache/'], keepPrevious: ['config/'] });
-  expect(await client.verify()).toMatchObject({ differing: 0 });
+async function expectLargeTransaction(opened: Opened): Promise<void> {
+  const keys = range(1100, (i) => `p/${i < 900 ? '{p}' : ''}${i}`);
+  expect(await textsOf(opened, keys)).toEqual(keys.map(() => '1'));
+}
+
+/** The nodes were killed at the reply to this MSET, when it was decided but not finished. */
+async function expectUnfinishedWrite(opened: Opened): Promise<void> {
+  const keys = range(16, (i) => `{wide}/${i}`);
+  expect(await textsOf(opened, keys)).toEqual(keys.map(() => 'w'.repeat(200_000)));
+}
+
+/** After a purge, only the stored previous values have the texts that this revert restores. */
+async function expectPreviousValues({ client }: Opened): Promise<void> {
+  const to = (await client.get('undo-moment'))?.text;
+  expect(await client.revertPrefix('undo/', { to })).toMatchObject({ restored: 280, deleted: 20, skipped: 0 });
+  expect(await client.get('undo/77')).toMatchObject({ text: 'good 77'.repeat(2000) });
+}
+
+it('opens the directories, with their history, their quotas and an unfinished write', async () => {
+  const opened = await openDirectories(COMMIT, 25_300);
+  await expectKeys(opened);
+  await expectBitmaps(opened);
+  await expectQuotas(opened);
+  await expectLargeTransaction(opened);
+  await expectUnfinishedWrite(opened);
+  await expectCollections(opened);
+  await expectHistory(opened);
+  await expectPreviousValues(opened);
+  expect(await opened.client.verify()).toMatchObject({ differing: 0 });
 });
 
-it('restores the backup', async () => {
-  const { client, redis } = await start(testBench());
-  await client.restore(() => createReadStream(fixturePath('3d80a38d.backup')));
-  await expectKeys(client);
-  await expectCollections(redis);
+it('restores the backup, with its quotas', async () => {
+  const opened = await restoreBackup(COMMIT);
+  await expectKeys(opened);
+  await expectBitmaps(opened);
+  await expectQuotas(opened);
+  await expectLargeTransaction(opened);
 });
 
 it('imports the export', async () => {
-  const bench = testBench();
-  const { cluster, client, redis } = await start(bench);
-  const file = bench.directory('export.jsonl');
-  writeFileSync(file, gunzipSync(readFileSync(fixturePath('3d80a38d.jsonl.gz'))));
-  await outputOf(Release.current.kvorum('client', '-s', cluster.addresses[0], 'import', file));
-  await expectKeys(client);
-  await expectCollections(redis);
+  const opened = await importExport(COMMIT);
+  await expectKeys(opened);
+  await expectBitmaps(opened);
+  await expectCollections(opened);
 });

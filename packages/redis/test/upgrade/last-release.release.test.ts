@@ -1,4 +1,4 @@
-/** A BullMQ queue with a worker at each node, and a load of the library, through the upgrade from the last release. */
+/** A BullMQ queue with a worker at each node, and a load of the library, through upgrades from the last releases. */
 import { Queue, Worker } from 'bullmq';
 import { expect, it } from 'vitest';
 import { planRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
@@ -12,8 +12,9 @@ const BACKLOG = 300;
 const JOBS_PER_STEP = 30;
 const eventually = (value) => expect.poll(value, { timeout: 2 * WAIT_MS_MAX });
 
-it('keeps a queue running, and loses no job', async () => {
-  const [bench, last] = [testBench(), await Release.of('0.4')];
+it.each(['0.4', '0.5'] as const)('an upgrade from %s keeps a queue running, and loses no job', async (name) => {
+  const bench = testBench();
+  const last = await Release.of(name);
   const { cluster, ports, start } = await planRedisCluster(bench, 3);
   ports.forEach((port, place) => cluster.start(place, { program: last.server, flags: ['--redis-port', `${port}`] }));
   await cluster.healthy();

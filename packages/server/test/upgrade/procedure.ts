@@ -87,3 +87,21 @@ export async function expectEveryCall(cluster: Cluster, ofClient: Release, ofSer
   expect((await ofClient.kvorum('client', '-s', seed(cluster), 'status')).output).toContain('3 of 3 up');
   for (const key of ['a', 'b']) await client.delete(key);
 }
+
+/** The whole procedure under load, with one rollback. The finalize may find the cluster version current already. */
+export async function expectUpgradeFrom(old: Release) {
+  const cluster = await form(old, old, old);
+  await expectEveryCall(cluster, current, old);
+  const expectCoordination = await coordinate(await cluster.connect({}, old));
+  const { step, check } = await startLoad(cluster, [old, old, current, current]);
+  await step(0, current);
+  await step(1, current);
+  await step(0, old);
+  await step(2, current);
+  await step(0, current);
+  expect(await admin(cluster, 'finalize')).toMatchObject({ status: 0 });
+  expect(await status(cluster, old)).toMatchObject({ upgrade: 'none' });
+  await check();
+  await expectCoordination();
+  await expectEveryCall(await form(current, current, current), old, current);
+}

@@ -1,0 +1,90 @@
+/** Opens the fixtures of a release from 0.4 on with real servers, and checks the data that they have in common. */
+import { createReadStream, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { connect, richJson } from '@kvorum/client';
+import { LocalCluster } from '@kvorum/local';
+import { expect } from 'vitest';
+import { extract, fixturePath } from '@kvorum/test-support/fixture';
+import { ioredisAt } from '@kvorum/test-support/redis/library';
+import type { Bench } from '@kvorum/test-support/servers/bench';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { outputOf, Release } from '@kvorum/test-support/servers/release';
+
+const MEMBERS = Array.from({ length: 3000 }, (_, i) => `member-${String(i).padStart(4, '0')}`.padEnd(50, '.'));
+const NUMBERED = MEMBERS.flatMap((member, i) => [member, `${i / 2}`]);
+const FEW = MEMBERS.slice(0, 300);
+
+async function start(bench: Bench) {
+  const cluster = await LocalCluster.start(bench.directory('.'), { firstPort: 0, redisPort: 0 });
+  bench.atEnd(() => cluster.stop());
+  await cluster.ready();
+  const client = await connect({ servers: cluster.addresses, timeoutMs: WAIT_MS_MAX });
+  bench.atEnd(() => client.close());
+  return { cluster, client, redis: ioredisAt({ bench, port: Number(new URL(cluster.redisUrl).port) }) };
+}
+
+export type Opened = Awaited<ReturnType<typeof start>>;
+
+/** The archive names each directory after its node's port. */
+export function openDirectories(commit: string, firstPort: number): Promise<Opened> {
+  const bench = testBench();
+  const directory = bench.directory('.');
+  extract(`${commit}-killed`, directory);
+  for (const place of [0, 1, 2])
+    renameSync(path.join(directory, `d${firstPort + place}`), bench.directory(`n${place + 1}`));
+  return start(bench);
+}
+
+export async function restoreBackup(commit: string): Promise<Opened> {
+  const opened = await start(testBench());
+  await opened.client.restore(() => createReadStream(fixturePath(`${commit}.backup`)));
+  return opened;
+}
+
+export async function importExport(commit: string): Promise<Opened> {
+  const bench = testBench();
+  const opened = await start(bench);
+  const file = bench.directory('export.jsonl');
+  writeFileSync(file, gunzipSync(readFileSync(fixturePath(`${commit}.jsonl.gz`))));
+  await outputOf(Release.current.kvorum('client', '-s', opened.cluster.addresses[0], 'import', file));
+  return opened;
+}
+
+export async function expectKeys({ client }: Opened): Promise<void> {
+  const keys = Array.from({ length: 3000 }, (_, i) =>
+    i % 3 === 2 ? Uint8Array.of(255, 0, i >> 8, i & 255) : [`k${i}`, `{u${i % 7}}/${i}`][i % 3],
+  );
+  const found = await Promise.all(keys.map((key) => client.get(key)));
+  expect(found.map((each) => each && [...each.value])).toEqual(
+    keys.map((_, i) => (i % 10 === 0 ? undefined : [0, 254, i >> 8, i & 255])),
+  );
+  for (let i = 0; i < 40; i += 1)
+    expect((await client.get(`large/${i}`))?.text).toBe(Buffer.alloc(3000 + i * 1000, `${i},`).toString());
+}
+
+export async function expectCollections({ client, redis }: Opened): Promise<void> {
+  const rich = await client.bucket('rich', { codec: richJson() }).get('value');
+  expect(rich?.value).toEqual({ at: new Date(86_400_000), big: 2n ** 70n, list: [1] });
+  expect(await redis.lrange('paged/list', 0, -1)).toEqual([...MEMBERS.slice(100), 'w'.repeat(20_000)]);
+  expect(
+    Object.entries(await redis.hgetall('paged/hash'))
+      .sort()
+      .flat(),
+  ).toEqual(NUMBERED);
+  expect(await redis.call('zrange', 'paged/zset', 0, -1)).toEqual(MEMBERS);
+  expect(await redis.zscore('paged/zset', MEMBERS[2001])).toBe('1000.5');
+  expect((await redis.smembers('paged/set')).sort()).toEqual(MEMBERS);
+  expect(await redis.xrange('paged/stream', '-', '+')).toEqual(FEW.map((member, i) => [`${i + 1}-1`, ['m', member]]));
+  expect(await redis.exists('paged/before', 'paged/deleted')).toBe(0);
+  expect([(await redis.ttl('paged/hash')) > 0, await redis.ttl('paged/set')]).toEqual([true, -1]);
+  await redis.select(1);
+  expect([await redis.get('left'), await redis.lrange('paged/list', 0, -1)]).toEqual(['of database 1', FEW]);
+  expect(await redis.rpush('paged/list', 'new')).toBe(FEW.length + 1);
+}
+
+export async function expectHistory({ client }: Opened): Promise<void> {
+  expect(await client.history({ key: 'secret' }).next()).toMatchObject({ done: true });
+  expect(await client.cluster.setHistory({})).toMatchObject({ exclude: ['cache/'], keepPrevious: ['config/'] });
+}
