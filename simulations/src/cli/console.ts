@@ -2,6 +2,7 @@
  * The terminal of the command line: results on standard output, progress on standard error.
  */
 import { availableParallelism } from 'node:os';
+import { inspect } from 'node:util';
 import { bundledSource } from './bundled.ts';
 import { several } from './figures.ts';
 import { ProgressLine } from './progress.ts';
@@ -46,7 +47,7 @@ export function interruption(): AbortSignal {
   for (const name of ['SIGHUP', 'SIGQUIT'] as const) process.on(name, () => afterWorkers(() => endBySignal(name)));
   process.on('uncaughtException', (error) => {
     afterWorkers(() => {
-      console.error(error);
+      process.stderr.write(`${inspect(error)}\n`);
       process.exit(1);
     });
   });

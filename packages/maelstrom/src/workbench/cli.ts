@@ -5,6 +5,7 @@ import { accessSync, constants as access, existsSync, writeFileSync } from 'node
 import { constants } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { inspect } from 'node:util';
 import { CommanderError } from 'commander';
 import { systemClock } from '../node/stdio.ts';
 import { loadProgram } from '../programs/index.ts';
@@ -83,7 +84,7 @@ function killNodesBeforeExit(): void {
     process.on(signal, () => void killNodes().then(() => process.exit(128 + constants.signals[signal])));
   process.on('uncaughtException', (error) => {
     void killNodes().then(() => {
-      console.error(error);
+      process.stderr.write(`${inspect(error)}\n`);
       process.exit(1);
     });
   });
