@@ -11,6 +11,8 @@ const VARIABLE = /(?=REDISCLI_AUTH=)/;
 
 /** The part of a login that is no secret. A user can be told from a password only after a whole scheme. */
 const PUBLIC_START = /^["']?(?:[\w+-]+:\/\/(?:[\w.-]*:)?)?/;
+/** A URL that was cut off before its "@" has the password in place of a port. */
+const CUT_LOGIN = /^(["']?[\w+-]+:\/\/[\w.-]*:)(?!\d{1,5}\b|PORT\b)[^\s"']+/;
 const PASSWORD_NAME = /[?&;,][\w.[\]-]*(?:pass|pwd|auth|secret|token)[\w\]]*=|_AUTH=|\s(?:-a|--pass\w*)[\s=](?!\()/i;
 /** What ends a named password, which may itself hold any character: a flag of `import`, or a message's next clause. */
 const AFTER_PASSWORD = /["']?(?:\s--(?:prefix|overwrite|dry-run|all-shards|json)\b|\n|$)|"; |' is invalid/;
@@ -57,7 +59,7 @@ function addressStart(line: string): number | undefined {
 
 function hideLogin(address: string): string {
   const end = address.lastIndexOf('@');
-  return end <= 0 ? address : `${publicStart(address)}***${address.slice(end)}`;
+  return end <= 0 ? address.replace(CUT_LOGIN, '$1***') : `${publicStart(address)}***${address.slice(end)}`;
 }
 
 function publicStart(address: string): string {

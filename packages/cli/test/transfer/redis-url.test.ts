@@ -63,6 +63,10 @@ it.each([
   fc.assert(property, { seed: 1 });
 });
 
+it('hides the password of a URL that was cut off before its host', () => {
+  expect(hideRedisPassword('import redis://u:secret')).toBe('import redis://u:***');
+});
+
 it('keeps the flags after a password, and lines without one', () => {
   expect(hideRedisPassword("import 'redis://h?password=p' --dry-run")).toBe(
     "import 'redis://h?password=***' --dry-run",
