@@ -53,7 +53,7 @@ export class ServerInfo {
     if (!hasKeys && this.#hello.includes('replica'))
       this.#fail('is an empty replica that may never have synced; import its primary, or allow INFO');
     if (this.#field('master_link_status') !== 'down') return;
-    if (!hasKeys && this.#field('master_sync_in_progress') === '1')
+    if (!hasKeys && this.#wasLinked && this.#field('master_sync_in_progress') === '1')
       this.#fail(`is a replica that has not finished its sync; ${REPLICA_REMEDY}`);
     if (this.#wasLinked || (hasKeys && this.#mayHaveReplicatedKeys)) return;
     const ownKeys = hasKeys ? '; to copy the keys that it had before, run REPLICAOF NO ONE there' : '';
