@@ -122,8 +122,10 @@ it('imports a collection beside the one that it was renamed to, and a second tim
 it('imports no pages for a key that it skips, so a full quota does not stop it', async () => {
   const { client, redis, run } = await startRedis(2);
   await redis.call('rpush', 'list', ...items(100, 100));
+  const { out } = await run(['export']);
+  await redis.call('rpop', 'list');
   await client.cluster.setQuota('list', { bytes: 1 });
-  const { err } = await run(['import', '-'], (await run(['export'])).out);
+  const { err } = await run(['import', '-'], out);
   expect(err).toContain('1 key exists with another value');
 });
 
@@ -133,4 +135,51 @@ it('exports the pages once if a native client has copied the link', async () => 
   await source.client.put('copy', (await source.client.get('list'))?.value ?? '');
   expect(await target.run(['import', '-'], (await source.run(['export'])).out)).toMatchObject({ status: 0 });
   expect(await target.redis.call('llen', 'list')).toBe(':100\r\n');
+});
+
+it('keeps the old value, names the key and exits with 3 if any line of its pages is missing or stale', async () => {
+  const { redis, run } = await startRedis(2);
+  const linesOf = async (...command) => (await run(command)).out.trim().split('\n');
+  await redis.call('rpush', 'list', ...items(60, 100));
+  const earlier = await linesOf('export');
+  await redis.call('lset', 'list', 0, 'changed');
+  const lines = await linesOf('export');
+  const withoutOnePage = lines.slice(1, -1).map((page) => lines.filter((line) => line !== page));
+  const files = [lines.slice(0, 1), [...lines.slice(0, 2), ...earlier.slice(2)], ...withoutOnePage];
+  await redis.call('set', 'list', 'old');
+  for (const file of files) {
+    const { status, err } = await run(
+      ['import', '-', '--overwrite'],
+      [...file, '{"key":"other","value":"v"}'].join('\n'),
+    );
+    expect([status, err]).toEqual([3, expect.stringContaining('large Redis collection "list"')]);
+    expect(await redis.pipeline(words('get list, del other'))).toEqual(['$3\r\nold\r\n', ':1\r\n']);
+  }
+  const renamed = lines.join('\n').replace('"list"', '"renamed"');
+  expect(await run(['import', '-'], renamed)).toMatchObject({ status: 3 });
+  expect(await run(['import', '-', '--overwrite'], lines.toReversed().join('\n'))).toMatchObject({ status: 0 });
+  expect(await redis.pipeline(words('llen list, exists renamed'))).toEqual([':60\r\n', ':0\r\n']);
+});
+
+it('keeps the old value if a quota stops the import among the pages of a collection', async () => {
+  const { client, redis, run } = await startRedis(2);
+  await redis.pipeline([1, 2].map(() => ['rpush', 'list', ...items(700, 1000)]));
+  const { out } = await run(['export']);
+  await redis.call('set', 'list', 'old');
+  await client.cluster.setQuota('list', { bytes: 100_000 });
+  expect(await run(['import', '-', '--overwrite'], out)).toMatchObject({ status: 1 });
+  expect(await redis.call('get', 'list')).toBe('$3\r\nold\r\n');
+});
+
+it('imports an exported void link with status 0, unless it would replace a value', async () => {
+  const { client, redis, run } = await startRedis(2);
+  await redis.call('rpush', 'list', ...items(100, 100));
+  const { value } = await client.get('list');
+  await client.put('copy', value);
+  const { out } = await run(['export', 'copy']);
+  await client.put('copy', 'old');
+  expect(await run(['import', '-', '--overwrite'], out)).toMatchObject({ status: 3 });
+  expect(await redis.call('getdel', 'copy')).toBe('$3\r\nold\r\n');
+  expect(await run(['import', '-'], out)).toMatchObject({ status: 0, err: '' });
+  expect((await client.get('copy')).value).toEqual(value);
 });

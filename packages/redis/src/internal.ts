@@ -8,3 +8,6 @@ export { describeKey, readKey, Refusal, scan, unlessRefused } from './import/rea
 export type { Call, Description } from './import/read-key.ts';
 export { openTarget, writeKey } from './import/write-key.ts';
 export { fromBytes, toBytes } from './resp/reply.ts';
+export { type ReadSaved, SavedCollection } from './import/saved-collection.ts';
+export { STAGING_SPACE } from './import/stage-pages.ts';
+export { shapeOf, type Target } from './import/target.ts';

@@ -3,8 +3,9 @@
  * changes meanwhile does no harm.
  *
  * State: blocks of entries, all but the last in a temporary file. An entry is its line and TTL (48 bits each), the lengths of its key
- * (16 bits) and value (32 bits), the key and the value.
+ * (16 bits) and value (32 bits), whether it is a void link (8 bits), the key and the value.
  */
+import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import type { Bytes } from '@kvorum/client';
 import { defaultLimits } from '@kvorum/common';
@@ -14,13 +15,19 @@ import type { Entry } from './entry.ts';
 import { BadInput, quote } from './entry.ts';
 
 const BLOCK_BYTES = 256 * 1024;
-const HEAD_BYTES = 18;
+const HEAD_BYTES = 19;
+
+export interface SpooledEntry extends Required<Entry<Buffer>> {
+  /** The entry's offset in the spool. */
+  readonly position: number;
+}
 
 export class EntrySpool {
   hasHiddenKeys = false;
   readonly #prefix: Uint8Array;
   #file: FileHandle | undefined;
   readonly #storedLengths: number[] = [];
+  #storedBytes = 0;
   readonly #full: Buffer[] = [];
   #block = Buffer.allocUnsafe(BLOCK_BYTES);
   #used = 0;
@@ -42,7 +49,7 @@ export class EntrySpool {
   }
 
   /** Throws a BadInput for an entry that no cluster would accept. */
-  readonly add = ({ line, key, value, ttlMs }: Entry): void => {
+  readonly add = ({ line, key, value, ttlMs, isVoid = false }: Entry): void => {
     const { keyBytesMax, valueBytesMax } = defaultLimits;
     const keyBytes = this.#prefix.length + Buffer.byteLength(key);
     const valueBytes = Buffer.byteLength(value);
@@ -70,6 +77,7 @@ export class EntrySpool {
     at = block.writeUIntLE(ttlMs ?? 0, at, 6);
     at = block.writeUInt16LE(keyBytes, at);
     at = block.writeUInt32LE(valueBytes, at);
+    at = block.writeUInt8(Number(isVoid), at);
     put(block, at, this.#prefix);
     put(block, at + this.#prefix.length, key);
     put(block, at + keyBytes, value);
@@ -84,21 +92,47 @@ export class EntrySpool {
       this.#file ??= await openSpoolFile();
       await this.#file.writeFile(block).catch(failToSpool);
       this.#storedLengths.push(block.length);
+      this.#storedBytes += block.length;
     }
   }
 
   /** All entries in input order, a block at a time. */
-  async *read(signal: AbortSignal): AsyncGenerator<Entry<Buffer>[], void, undefined> {
+  async *read(signal: AbortSignal): AsyncGenerator<SpooledEntry[], void, undefined> {
     let position = 0;
     for (const length of this.#storedLengths) {
       const block = Buffer.allocUnsafe(length);
       for (let filled = 0; filled < length;)
         filled += (await (this.#file as FileHandle).read(block, filled, length - filled, position + filled)).bytesRead;
-      position += length;
       signal.throwIfAborted();
-      yield entriesOf(block);
+      yield entriesOf(block, position);
+      position += length;
     }
-    for (const block of [...this.#full, this.#block.subarray(0, this.#used)]) yield entriesOf(block);
+    for (const block of this.#unstored) {
+      yield entriesOf(block, position);
+      position += block.length;
+    }
+  }
+
+  entryAt(position: number): SpooledEntry {
+    const head = this.#bytesAt(position, HEAD_BYTES);
+    return entriesOf(this.#bytesAt(position, sizeAt(head, 0)), position)[0] as SpooledEntry;
+  }
+
+  get #unstored(): Buffer[] {
+    return [...this.#full, this.#block.subarray(0, this.#used)];
+  }
+
+  /** Returns bytes that lie within one block. */
+  #bytesAt(position: number, length: number): Buffer {
+    let at = position - this.#storedBytes;
+    for (const block of this.#unstored) {
+      if (at >= 0 && at < block.length) return block.subarray(at, at + length);
+      at -= block.length;
+    }
+    const bytes = Buffer.allocUnsafe(length);
+    for (let filled = 0; filled < length;)
+      filled += readSync((this.#file as FileHandle).fd, bytes, filled, length - filled, position + filled);
+    return bytes;
   }
 
   async close(): Promise<void> {
@@ -111,12 +145,18 @@ function put(block: Buffer, at: number, data: Bytes): void {
   else block.set(data, at);
 }
 
-function entriesOf(block: Buffer): Entry<Buffer>[] {
-  const entries: Entry<Buffer>[] = [];
+function sizeAt(block: Buffer, at: number): number {
+  return HEAD_BYTES + block.readUInt16LE(at + 12) + block.readUInt32LE(at + 14);
+}
+
+function entriesOf(block: Buffer, blockPosition: number): SpooledEntry[] {
+  const entries: SpooledEntry[] = [];
   for (let at = 0; at < block.length;) {
     const keyEnd = at + HEAD_BYTES + block.readUInt16LE(at + 12);
-    const end = keyEnd + block.readUInt32LE(at + 14);
+    const end = at + sizeAt(block, at);
     entries.push({
+      position: blockPosition + at,
+      isVoid: block[at + 18] === 1,
       line: block.readUIntLE(at, 6),
       ttlMs: block.readUIntLE(at + 6, 6) || undefined,
       key: block.subarray(at + HEAD_BYTES, keyEnd),

@@ -11,6 +11,8 @@ export interface Entry<Data extends Bytes = Bytes> {
   readonly key: Data;
   readonly value: Data;
   readonly ttlMs: number | undefined;
+  /** Whether the value is a link that had no pages in the exported cluster. */
+  readonly isVoid?: boolean;
 }
 
 export type OnEntry = (entry: Entry) => void;
@@ -92,6 +94,6 @@ export function quote(data: Bytes): string {
   return `"${showBytes(bytes.subarray(0, QUOTED_BYTES_MAX))}${bytes.length > QUOTED_BYTES_MAX ? '...' : ''}"`;
 }
 
-export function quoteAll(names: readonly string[]): string {
+export function quoteAll(names: readonly Bytes[]): string {
   return names.slice(0, QUOTED_NAMES_MAX).map(quote).join(', ') + (names.length > QUOTED_NAMES_MAX ? ' and more' : '');
 }

@@ -4,6 +4,7 @@
  * Invariant: the output of an export that fails or is cancelled ends with an error object, which `import` refuses.
  */
 import type { ScanResult } from '@kvorum/client';
+import type { WholeResult } from '@kvorum/client/internal';
 import { scanWholeOf } from '@kvorum/client/internal';
 import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
 import { isOfKind, linkOf } from '@kvorum/common/internal';
@@ -60,7 +61,7 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
     }
   }
 
-  async function lineOf(scanned: ScanResult): Promise<string> {
+  async function lineOf(scanned: WholeResult): Promise<string> {
     const found = await withLifetime(scanned);
     const { lease, expiresInMs } = found?.lifetime ?? {};
     if (lease !== undefined) leased += 1;
@@ -71,7 +72,7 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
     // Without this member, `import` could not tell the line from one that was cut out of the output of etcd or Consul.
     const isAmbiguous = [record['key'], record['value']].some((text = '') => isEncodedText(text));
     const command = isAmbiguous && !record['encoding'] && !record['keyEncoding'] ? 'export' : undefined;
-    return `${toJsonLine({ ...record, ttlMs, command })}\n`;
+    return `${toJsonLine({ ...record, ttlMs, command, found: scanned.isVoid ? false : undefined })}\n`;
   }
 
   try {

@@ -1,7 +1,6 @@
 /**
  * The command `import`: checks the whole input, then writes it.
  */
-import { MissingPages, missingPagesText } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { SINCE, supports } from '@kvorum/common/internal';
@@ -13,19 +12,18 @@ import { exitStatus } from '../process/exit-status.ts';
 import { fileFault } from '../process/file-fault.ts';
 import { readOnce } from '../input/input-file.ts';
 import type { Report } from '../output/report.ts';
-import { escapeControls } from '../text/terminal-text.ts';
+import { bytesToJson } from '../text/show-bytes.ts';
 import { UsageError } from '../text/words.ts';
 import { EntrySpool } from './entry-spool.ts';
-import type { Entry } from './entry.ts';
 import { BadInput, quote } from './entry.ts';
 import { findDuplicates } from './find-duplicates.ts';
 import type { Parsed } from './read-entries.ts';
 import { readEntries } from './read-entries.ts';
-import { relinked } from './relink.ts';
-import { Tally, writeEntries } from './write-entries.ts';
+import { FileCollections } from './redis/file-collections.ts';
+import type { Write } from './write-entries.ts';
+import { plainWrite, Tally, writeEntries } from './write-entries.ts';
 
 const DUPLICATES_NAMED_MAX = 10;
-const LINK_BYTES_MAX = 64;
 /** Progress is shown at each percent, and at least this often. */
 const PROGRESS_KEYS = 10_000;
 
@@ -49,10 +47,14 @@ export async function importKeys(command: ImportCommand, context: CommandContext
     if (spool.keyWithTtl !== undefined)
       await client.ttl(spool.keyWithTtl, { timeoutMs, signal }).catch(unlessForbidden);
     isWriting = !command.dryRun;
-    const read = () => spool.read(signal);
-    for (const entries of spool.hasHiddenKeys ? await relinked(read, layout) : [read()])
-      await writeEntries(client, entries, command, { timeoutMs, signal, tally, onProgress });
-    return report(command, parsed, tally);
+    const collections = new FileCollections(spool, tally, command, layout, context);
+    const writes = async function* (): AsyncIterable<Iterable<Write>> {
+      for await (const entries of spool.read(signal))
+        yield entries.filter((entry) => !collections.take(entry)).map((entry) => plainWrite(entry, command, context));
+      yield collections.writes();
+    };
+    await writeEntries(writes(), tally, signal, onProgress);
+    return report(command, { ...parsed, warnings: [...parsed.warnings, ...collections.warnings()] }, tally);
   } catch (error) {
     const cause = signal.aborted ? new KvorumError('cancelled', 'the import was cancelled') : error;
     throw isWriting ? explainPartial(cause, tally, spool.count) : explain(cause, command);
@@ -73,19 +75,7 @@ async function check(command: ImportCommand, spool: EntrySpool, context: Command
     context.onProgress(`import: checked ${counted(spool.count, 'key')}`);
     return spool.flush();
   };
-  const pages = new MissingPages();
-  const add = (entry: Entry): void => {
-    spool.add(entry);
-    // Links and hidden keys are never text.
-    if (typeof entry.key !== 'string' || typeof entry.value !== 'string')
-      pages.add(Buffer.from(entry.key), Buffer.from(entry.value.slice(0, LINK_BYTES_MAX)));
-  };
-  const { format, warnings } = await readEntries(readOnce(command.file, context), command, { add, flush });
-  const missing = pages.keys;
-  const parsed = {
-    format,
-    warnings: missing.length > 0 ? [...warnings, escapeControls(missingPagesText(missing))] : warnings,
-  };
+  const parsed = await readEntries(readOnce(command.file, context), command, { add: spool.add, flush });
   const duplicates = await findDuplicates(spool, DUPLICATES_NAMED_MAX + 1, context.signal);
   const [first] = duplicates;
   if (first === undefined) return parsed;
@@ -128,9 +118,9 @@ export function report(
   tally: Tally,
   fromRedis?: Readonly<Record<'leftOut' | 'gone' | 'changed', number>>,
 ): Report {
-  const { leftOut = 0, changed = 0 } = fromRedis ?? {};
+  const { leftOut = tally.missing.length, changed = 0 } = fromRedis ?? {};
   const { done: keys, written, unchanged, kept, keptNames, replaced, unusedTtls } = tally;
-  const skipped = kept + tally.omitted;
+  const skipped = kept + tally.missing.length + tally.omitted;
   const isExact = kept + leftOut + changed === 0;
   const counts = [
     `${counted(written, 'key')} ${dryRun ? 'would be imported' : 'imported'}${format ? ` from ${format}` : ''}`,
@@ -155,6 +145,7 @@ export function report(
       unchanged,
       skipped,
       ...fromRedis,
+      ...(tally.missing.length > 0 && { missing: tally.missing.map((key) => bytesToJson('key', key)) }),
       warnings: notices,
     },
     lines: [`${dryRun ? 'dry run: ' : isExact ? 'OK ' : ''}${counts.join(', ')}`],

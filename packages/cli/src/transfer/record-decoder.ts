@@ -91,7 +91,8 @@ export class RecordDecoder {
     for (const name of optionalFields) fields[name] = members[name] ?? undefined;
     if (decodedAs === 'etcd' || keyName === 'keyBase64') fields.keyEncoding ||= 'base64';
     if (decodedAs !== undefined || valueName === 'valueBase64') fields.encoding ||= 'base64';
-    this.#onEntry(entryOf(line, fields));
+    const entry = entryOf(line, fields);
+    this.#onEntry(members['found'] === 'false' ? { ...entry, isVoid: true } : entry);
 
     if (decodedAs === 'consul' && value !== '')
       this.#hasOnlyWords = this.#hasOnlyWords !== false && isLikelyWord(value);

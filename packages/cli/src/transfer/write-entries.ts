@@ -3,13 +3,13 @@
  *
  * Invariant: no request starts after one has failed or the import was cancelled.
  */
-import type { Client } from '@kvorum/client';
 import { KvorumError } from '@kvorum/common';
-import { attachmentIdOf, linkOf } from '@kvorum/common/internal';
+import type { CommandContext } from '../command.ts';
 import type { ImportCommand } from './options.ts';
 import type { Entry } from './entry.ts';
 import { quote } from './entry.ts';
-import { anchorOf } from './relink.ts';
+
+export type Outcome = 'written' | 'replaced' | 'unchanged' | 'kept';
 
 /** In a dry run, what would happen. */
 export class Tally {
@@ -21,17 +21,18 @@ export class Tally {
   /** Keys that existed with another value, and the first few of them. */
   kept = 0;
   readonly keptNames: string[] = [];
-  /** The ids of the links that were not written, and the number of their attachments, which would only fill a quota. */
-  readonly unlinked = new Set<string>();
+  /** The links that were left out, because the input lacks their pages. */
+  readonly missing: Buffer[] = [];
+  /** The attachments of the links that were not written. */
   omitted = 0;
   /** In a dry run with --overwrite: the written keys that exist. */
   replaced = 0;
 
   get done(): number {
-    return this.written + this.unchanged + this.kept + this.omitted;
+    return this.written + this.unchanged + this.kept + this.missing.length + this.omitted;
   }
 
-  count(outcome: 'written' | 'replaced' | 'unchanged' | 'kept', quoteKey: () => string, hasTtl: boolean): void {
+  count(outcome: Outcome, quoteKey: () => string, hasTtl: boolean): void {
     this[outcome] += 1;
     if (outcome === 'replaced') this.written += 1;
     if (outcome === 'unchanged' && hasTtl) this.unusedTtls += 1;
@@ -43,59 +44,65 @@ const NAMED_KEYS_MAX = 5;
 const IN_FLIGHT_MAX = 4000;
 const IN_FLIGHT_BYTES_MAX = 2 * 1024 * 1024;
 
-export interface WriteContext {
-  readonly timeoutMs: number;
-  readonly signal: AbortSignal;
-  readonly tally: Tally;
-  readonly onProgress: () => void;
+/** The import of one key. */
+export interface Write {
+  readonly entry: Entry<Buffer>;
+  /** What the write has in flight. */
+  readonly bytes: number;
+  /** Writes the key, unless its pages are `missing`. */
+  readonly send: () => Promise<Outcome | 'missing'>;
+}
+
+/** Returns the write of an entry that is neither a link nor an attachment. */
+export function plainWrite(
+  entry: Entry<Buffer>,
+  { overwrite, dryRun }: ImportCommand,
+  { client, timeoutMs }: CommandContext,
+): Write {
+  const { key, value, ttlMs } = entry;
+  // The requests get no signal, because thousands of listeners on one signal cost more than the writes.
+  const send = async (): Promise<Outcome> => {
+    let existing: Uint8Array | undefined;
+    if (dryRun) existing = (await client.get(key, { timeoutMs }))?.value;
+    else if (overwrite) await client.put(key, value, { timeoutMs, ttlMs });
+    else {
+      const result = await client.cas(key, { expectedVersion: 0 }, value, { timeoutMs, ttlMs });
+      if (!result.applied) existing = result.value;
+    }
+    if (existing === undefined) return 'written';
+    if (overwrite) return 'replaced';
+    return value.equals(existing) ? 'unchanged' : 'kept';
+  };
+  return { entry, bytes: key.length + value.length, send };
 }
 
 /** Rejects with a failure once the requests in flight have ended, and with the signal's reason at once. */
 export async function writeEntries(
-  client: Client,
-  blocks: AsyncIterable<readonly Entry<Buffer>[]>,
-  command: Pick<ImportCommand, 'overwrite' | 'dryRun'>,
-  { timeoutMs, signal, tally, onProgress }: WriteContext,
+  blocks: AsyncIterable<Iterable<Write>>,
+  tally: Tally,
+  signal: AbortSignal,
+  onProgress: () => void,
 ): Promise<void> {
-  const { overwrite, dryRun } = command;
-  let [inFlight, inFlightBytes] = [0, 0];
+  let inFlight = 0;
+  let inFlightBytes = 0;
   let failure: { readonly error: unknown } | undefined;
   let wake = (): void => undefined;
   const changed = (): Promise<void> => new Promise((resolve) => (wake = resolve));
 
-  function count({ key, value, ttlMs }: Entry<Buffer>, existing: Uint8Array | undefined): void {
-    const outcome =
-      existing === undefined ? 'written' : overwrite ? 'replaced' : value.equals(existing) ? 'unchanged' : 'kept';
-    tally.count(outcome, () => quote(key), ttlMs !== undefined);
-    const id = outcome === 'kept' ? linkOf(value) : undefined;
-    if (id !== undefined) tally.unlinked.add(id);
-  }
-
-  // The requests get no signal, because thousands of listeners on one signal cost more than the writes.
-  async function send(entry: Entry<Buffer>): Promise<void> {
-    const { key, value, ttlMs } = entry;
+  async function start({ entry, bytes, send }: Write): Promise<void> {
     inFlight += 1;
-    inFlightBytes += key.length + value.length;
-    const anchor = anchorOf(key);
+    inFlightBytes += bytes;
     try {
-      if (tally.unlinked.has(attachmentIdOf(key) ?? '')) tally.omitted += 1;
-      else if (dryRun) count(entry, (await client.get(key, { timeoutMs }))?.value);
-      else if (anchor !== undefined) {
-        const write = client.atomic().check(anchor, { exists: true }).put(key, value);
-        const result = await (overwrite ? write : write.check(key, { version: 0 })).commit({ timeoutMs });
-        count(entry, result.applied ? undefined : result.failed.at(-1)?.value);
-      } else if (overwrite) count(entry, void (await client.put(key, value, { timeoutMs, ttlMs })));
-      else {
-        const result = await client.cas(key, { expectedVersion: 0 }, value, { timeoutMs, ttlMs });
-        count(entry, result.applied ? undefined : result.value);
-      }
+      const outcome = await send();
+      if (outcome === 'missing') tally.missing.push(entry.key);
+      else tally.count(outcome, () => quote(entry.key), entry.ttlMs !== undefined);
     } catch (error) {
       // One unknown outcome makes that of the import unknown.
       if (failure === undefined || (error instanceof KvorumError && error.outcome === 'unknown'))
         failure = { error: located(error, entry) };
     }
     inFlight -= 1;
-    inFlightBytes -= key.length + value.length;
+    inFlightBytes -= bytes;
     onProgress();
     wake();
   }
@@ -104,10 +111,11 @@ export async function writeEntries(
   const isStopped = (): boolean => failure !== undefined || signal.aborted;
   signal.addEventListener('abort', onAbort);
   try {
-    for await (const entries of blocks) {
-      for (const entry of entries) {
+    for await (const writes of blocks) {
+      for (const write of writes) {
         while (!isStopped() && (inFlight >= IN_FLIGHT_MAX || inFlightBytes >= IN_FLIGHT_BYTES_MAX)) await changed();
-        if (!isStopped()) void send(entry);
+        if (isStopped()) break;
+        void start(write);
       }
       if (isStopped()) break;
     }

@@ -203,6 +203,6 @@ export function decodeNode(height: number, text: string, start: number): Entry[]
  * Throws the error for a missing page. A concurrent change has the same effect. The transaction then finds that the head has
  * changed, and starts again.
  */
-function incomplete(): never {
+export function incomplete(): never {
   throw new KvorumError('bad-request', 'the collection lacks some of its pages; complete its import, or delete it');
 }

@@ -15,7 +15,10 @@ import { scanResultOf, sourceOf } from './range-reads.ts';
 import type { Scanned } from './scan.ts';
 import { scanGroups } from './scan.ts';
 
-type Entries = AsyncGenerator<Scanned, void, undefined>;
+/** `isVoid` marks a link that owns no attachments. */
+export type WholeResult = ScanResult & { readonly isVoid?: true };
+
+type Entries = AsyncGenerator<Scanned & Pick<WholeResult, 'isVoid'>, void, undefined>;
 
 interface WholeScan {
   readonly context: ClientContext;
@@ -27,7 +30,7 @@ interface WholeScan {
 export async function* scanWhole(
   context: ClientContext,
   options: RangeOptions,
-): AsyncGenerator<ScanResult, void, undefined> {
+): AsyncGenerator<WholeResult, void, undefined> {
   const range = keyRange(options);
   const ranges = range.start.length === 0 ? [range, keysWith(mapKeyToBytes(hiddenKinds.named))] : [range];
   const source = await sourceOf(context, options);
@@ -36,7 +39,9 @@ export async function* scanWhole(
     for (const each of ranges)
       for await (const entry of entriesOf(source, each))
         if (entry.value === undefined || linkOf(entry.value) === undefined) yield scanResultOf(entry);
-        else for await (const linked of withAttachments(whole, source, entry)) yield scanResultOf(linked);
+        else
+          for await (const linked of withAttachments(whole, source, entry))
+            yield Object.assign(scanResultOf(linked), linked.isVoid && { isVoid: linked.isVoid });
   } finally {
     source.snapshot?.release();
   }
@@ -64,7 +69,9 @@ async function* withAttachments(whole: WholeScan, source: Source, entry: Scanned
   const isOwner = isWhole && owner?.value !== undefined && equalBytes(owner.value, entry.key);
   // A single page is consistent by itself. Anything more needs a cluster snapshot.
   if (source.snapshot === undefined && (!isOwner || next !== undefined)) return yield* inSnapshot(whole, entry.key);
-  if (!isOwner) return yield entry;
+  // An interrupted import of 0.4 leaves pages without an owner record, whose link is not void.
+  if (isWhole && owner === undefined) return yield entry;
+  if (!isOwner) return yield { ...entry, isVoid: true };
   if (returnedIds.has(id)) return;
   returnedIds.add(id);
   yield entry;

@@ -1,0 +1,118 @@
+/**
+ * A large collection as a file holds it: a link, and whichever of its pages survived the filters that the file went through.
+ *
+ * Invariant: a collection is written only if the file has every page that its head leads to, each with the expected stamp.
+ */
+import { KvorumError } from '@kvorum/common';
+import { parseItems } from '../data/items.ts';
+import { decodeNode, headKeyOf, incomplete, pageKeyOf, STAMP_BYTES } from '../data/pages.ts';
+import type { Entry, Node } from '../data/tree.ts';
+import type { Link } from '../data/value.ts';
+import { decodeLink, encodeLink } from '../data/value.ts';
+import { inPairs } from '../resp/encode-reply.ts';
+import { toBytes } from '../resp/reply.ts';
+import { stagePages } from './stage-pages.ts';
+import { storedDigest } from './stored-digest.ts';
+import type { Outcome, Target } from './target.ts';
+import { digestIn } from './target.ts';
+
+/** Returns the text that the file has for the key of a head or a page. */
+export type ReadSaved = (key: string) => string | undefined;
+
+/** Bounds the recursion. A tree grows a level only when its root splits, so no stored one comes near this. */
+const HEIGHT_MAX = 64;
+
+export class SavedCollection {
+  /** The key that the head names. A link under any other key is a copy, and void. */
+  readonly key: string;
+  readonly #link: Link;
+  readonly #read: ReadSaved;
+  readonly #head: string;
+  /** The height and the root of each tree. */
+  readonly #tops: readonly Entry[];
+
+  private constructor(link: Link, read: ReadSaved) {
+    this.#link = link;
+    this.#read = read;
+    this.#head = read(headKeyOf(link.id)) ?? '';
+    const [key = '', , , ...tops] = parseItems(this.#head) ?? [];
+    this.key = key;
+    this.#tops = inPairs(tops);
+  }
+
+  /** Opens the collection that a value links to; undefined unless the file has all of it. */
+  static open(value: string, read: ReadSaved): SavedCollection | undefined {
+    const link = decodeLink(value);
+    if (link === undefined) return undefined;
+    const collection = new SavedCollection(link, read);
+    return collection.#isWhole() ? collection : undefined;
+  }
+
+  /** Copies the collection into the cluster under a new id. The old one may be in use under another key, or in the middle of its removal. */
+  async writeTo(target: Target, ttlMs: number | undefined, onProgress: (pages: number) => void): Promise<Outcome> {
+    const { client, timeoutMs, signal, overwrite, dryRun } = target;
+    const { key } = this;
+    const found = await client.get(toBytes(key), { timeoutMs });
+    if (found && overwrite && dryRun) return 'replaced';
+    const version = found?.version ?? 0;
+    const present = found && (await digestIn(target, key, found.value).catch(unlessDamaged));
+    if (found && present !== undefined) {
+      const isEqual = present === (await this.#digest());
+      if (!overwrite) return isEqual ? 'unchanged' : 'kept';
+      signal.throwIfAborted();
+      // An equal collection needs only its TTL, so a repeated import takes no room under a quota.
+      const setTtl = () => client.cas(toBytes(key), { expectedVersion: version }, found.value, { timeoutMs, ttlMs });
+      if (isEqual && (await setTtl()).applied) return 'written';
+    }
+    if (dryRun) return 'written';
+    const pagesFor = (id: string) => this.#pagesFor(id);
+    return stagePages(target, { key, type: this.#link.type, version, pagesFor, ttlMs: () => ttlMs, onProgress });
+  }
+
+  #digest(): Promise<string | undefined> {
+    return storedDigest(this.key, encodeLink(this.#link), (page) => Promise.resolve(this.#read(page) ?? ''));
+  }
+
+  #isWhole(): boolean {
+    if (this.#tops.length !== (this.#link.type === 'zset' ? 2 : 1)) return false;
+    const seen = new Set<string>();
+    try {
+      for (const [key] of this.#pagesFor('')) {
+        if (seen.has(key)) return false;
+        seen.add(key);
+      }
+      return true;
+    } catch (error) {
+      if (isDamage(error)) return false;
+      throw error;
+    }
+  }
+
+  *#pagesFor(id: string): Iterable<Entry> {
+    for (const [height, root] of this.#tops) yield* this.#pagesBelow(Number(height), root, id);
+    yield [headKeyOf(id), this.#head];
+  }
+
+  *#pagesBelow(height: number, node: string, id: string): Iterable<Entry> {
+    if (!(height >= 0 && height <= HEIGHT_MAX)) incomplete();
+    const children = decodeNode(height, node, 0);
+    if (height === 0) return;
+    for (const { page, stamp } of children as Node[]) {
+      const text = this.#read(pageKeyOf(this.#link.id, page));
+      if (text?.startsWith(stamp) !== true) incomplete();
+      yield [pageKeyOf(id, page), text];
+      yield* this.#pagesBelow(height - 1, text.slice(STAMP_BYTES), id);
+    }
+  }
+}
+
+/** Whether the error is that of a missing or malformed page. */
+function isDamage(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === 'bad-request';
+}
+
+/** Gives a damaged collection a digest that equals no other, so that an import can replace it. */
+function unlessDamaged(error: unknown): string {
+  if (isDamage(error)) return '';
+  throw error;
+}

@@ -1,0 +1,35 @@
+/** The cluster that an import writes to. Stateless. */
+import type { Client } from '@kvorum/client';
+import type { Layout } from '@kvorum/common';
+import { clusterVersionOf } from '@kvorum/common';
+import type { Shape } from '../data/draft-host.ts';
+import { fromBytes, toBytes } from '../resp/reply.ts';
+import { storedDigest } from './stored-digest.ts';
+
+export interface Target {
+  readonly client: Client;
+  readonly shape: Shape;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+  readonly overwrite: boolean;
+  readonly dryRun: boolean;
+}
+
+/** What the import did with a key. Only a dry run tells `replaced` from `written`. */
+export type Outcome = 'written' | 'replaced' | 'unchanged' | 'kept';
+
+export function shapeOf(layout: Layout): Shape {
+  return { routing: layout.routing, partitions: layout.groups.length - 1, clusterVersion: clusterVersionOf(layout) };
+}
+
+/** Returns the digest of the value that a key has in the cluster; undefined for a void link. */
+export function digestIn(
+  { client, timeoutMs, signal }: Target,
+  key: string,
+  stored: Uint8Array,
+): Promise<string | undefined> {
+  return storedDigest(key, fromBytes(stored), async (page) => {
+    signal.throwIfAborted();
+    return fromBytes((await client.get(toBytes(page), { timeoutMs }))?.value ?? new Uint8Array());
+  });
+}
