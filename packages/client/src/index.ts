@@ -151,7 +151,17 @@ export { SystemClock } from './adapters/system-clock.ts';
 export { SystemRandom } from './adapters/system-random.ts';
 export { WsDialer } from './adapters/ws-dialer.ts';
 export type { DialCredentials, WsDialerOptions } from './adapters/ws-dialer.ts';
-export type { Address, ErrorCode, Layout, Outcome, Role, SecurityStatus, TokenInfo, Version } from '@kvorum/common';
+export type {
+  Address,
+  ErrorCode,
+  ErrorReason,
+  Layout,
+  Outcome,
+  Role,
+  SecurityStatus,
+  TokenInfo,
+  Version,
+} from '@kvorum/common';
 export type { SkippedToken } from '@kvorum/common/internal';
 export { KvorumError, limits } from '@kvorum/common';
 export type {

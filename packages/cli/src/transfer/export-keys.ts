@@ -84,7 +84,9 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
   } catch (error) {
     // With --json the session prints the error object.
     if (error instanceof KvorumError && !isJson && !isTerminal(output.data))
-      output.printJson({ error: { code: error.code, message: error.detail, outcome: error.outcome } });
+      output.printJson({
+        error: { code: error.code, reason: error.reason, message: error.detail, outcome: error.outcome },
+      });
     throw error;
   }
   if (leased > 0) output.notice(`left out ${counted(leased, 'key')} with a lease`);

@@ -57,7 +57,7 @@ export async function importKeys(command: ImportCommand, context: CommandContext
     return report(command, { ...parsed, warnings: [...parsed.warnings, ...collections.warnings()] }, tally);
   } catch (error) {
     const cause = signal.aborted ? new KvorumError('cancelled', 'the import was cancelled') : error;
-    throw isWriting ? explainPartial(cause, tally, spool.count) : explain(cause, command);
+    throw isWriting ? explainPartial(explainSpoolFailure(cause), tally, spool.count) : explain(cause, command);
   } finally {
     await spool.close();
   }
@@ -98,6 +98,16 @@ function explain(error: unknown, { file }: ImportCommand): unknown {
   if (!(error instanceof Error) || !('syscall' in error)) return error;
   const hint = file.startsWith('@') ? '; name the file without "@"' : '';
   return new UsageError(`cannot read ${name}: ${fileFault(error as NodeJS.ErrnoException)}${hint}`);
+}
+
+/** Once the import writes, the only file that it reads is its spool. */
+function explainSpoolFailure(error: unknown): unknown {
+  if (!(error instanceof Error) || !('syscall' in error)) return error;
+  const fault = fileFault(error as NodeJS.ErrnoException);
+  return new KvorumError('unavailable', `cannot read the copy of the input in TMPDIR: ${fault}`, {
+    cause: error,
+    outcome: 'unknown',
+  });
 }
 
 export function explainPartial(error: unknown, { done, written }: Tally, total: number): unknown {
