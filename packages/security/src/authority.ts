@@ -14,7 +14,7 @@ import { createAuthority } from './certificates.ts';
 import { FILES, hostFolders, read, write } from './files.ts';
 import { SetupError } from './setup-error.ts';
 
-interface Authority {
+export interface Authority {
   readonly identity: Identity;
   readonly certificate: X509Certificate;
   readonly bundle: readonly X509Certificate[];
@@ -42,8 +42,7 @@ export async function startRotation(directory: string): Promise<void> {
     throw new SetupError(`a CA rotation is in progress in ${directory}; renew every host, then run it with --finish`);
   }
   const next = await createAuthority();
-  writeBundle(directory, next.cert + identity.cert);
-  write(directory, { [FILES.caKey]: next.key });
+  writeBundle(directory, next.cert + identity.cert, next.key);
 }
 
 /** Removes all but the signing CA from every bundle. */
@@ -74,9 +73,13 @@ export function readCertificates(folder: string, name: string): [X509Certificate
   }
 }
 
-/** The top file comes last, so that an interrupted command can be repeated. */
-function writeBundle(directory: string, bundle: string): void {
-  for (const folder of [...hostFolders(directory), directory]) write(folder, { [FILES.caCert]: bundle });
+/** The top files come last, so that an interrupted command can be repeated. `key` replaces the key of the CA. */
+function writeBundle(directory: string, bundle: string, key?: string): void {
+  const files = { [FILES.caCert]: bundle };
+  write([
+    ...hostFolders(directory).map((folder) => ({ folder, files })),
+    { folder: directory, files: key === undefined ? files : { ...files, [FILES.caKey]: key } },
+  ]);
 }
 
 function parseKey(pem: string, file: string): KeyObject {

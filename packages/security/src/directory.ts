@@ -1,14 +1,16 @@
 /**
  * Creates a security directory, and issues and renews the folders of its hosts. files.ts describes the layout.
  *
- * Invariants: a command validates all its input before it writes. Only renewal replaces a file.
+ * Invariants: a command validates all its input before its one `write`. Only renewal replaces a file.
  */
-import { createHash, randomBytes } from 'node:crypto';
+import { createHash, randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import type { Authority } from './authority.ts';
 import { loadAuthority, readCertificates } from './authority.ts';
 import type { Validity } from './certificates.ts';
 import { createAuthority, inDays, issueCertificate, namesOf, NODE_DAYS } from './certificates.ts';
+import type { FolderUpdate } from './files.ts';
 import { FILES, hostFolder, hostFolders, read, write } from './files.ts';
 import { checkAltNames, checkHosts, distinct } from './names.ts';
 import { SetupError } from './setup-error.ts';
@@ -34,9 +36,14 @@ export async function initDirectory(directory: string, options: HostOptions): Pr
     'use "kvorum security issue" to add a host, or name a new directory',
   );
   const requests = newHosts(directory, options);
-  const { cert, key } = await createAuthority();
-  write(directory, { [FILES.caKey]: key, [FILES.caCert]: cert, [FILES.adminToken]: `${newToken()}\n` });
-  return issue(directory, requests, options);
+  const identity = await createAuthority();
+  const certificate = new X509Certificate(identity.cert);
+  const token = newToken();
+  const hash = (existsSync(directory) ? adminHash(directory) : undefined) ?? hashLine(token);
+  const { hosts, updates } = await certify({ identity, certificate, bundle: [certificate] }, hash, requests, options);
+  const files = { [FILES.caKey]: identity.key, [FILES.caCert]: identity.cert, [FILES.adminToken]: `${token}\n` };
+  write([{ folder: directory, files }, ...updates]);
+  return hosts;
 }
 
 /** Adds hosts. They get the alternative names that the existing hosts share, and those in `altNames`. */
@@ -71,7 +78,7 @@ export function createAdminToken(directory: string): void {
     'name a new directory',
   );
   const token = newToken();
-  write(directory, { [FILES.adminToken]: `${token}\n`, [FILES.adminHash]: hashLine(token) });
+  write([{ folder: directory, files: { [FILES.adminToken]: `${token}\n`, [FILES.adminHash]: hashLine(token) } }]);
 }
 
 /** The host's own name comes first. */
@@ -99,24 +106,37 @@ function newHosts(directory: string, { hosts, altNames = [] }: HostOptions): Req
 }
 
 async function issue(directory: string, requests: readonly Request[], validity: Validity): Promise<IssuedHost[]> {
-  const { identity, certificate, bundle } = loadAuthority(directory);
-  const authorityEnd = new Date(certificate.validTo);
-  if (authorityEnd <= new Date()) {
+  const authority = loadAuthority(directory);
+  if (new Date(authority.certificate.validTo) <= new Date()) {
     throw new SetupError(`the CA in ${directory} has expired; replace it with "kvorum security rotate-ca"`);
   }
+  const { hosts, updates } = await certify(authority, adminHash(directory), requests, validity);
+  write(updates);
+  return hosts;
+}
+
+/** Makes the contents of the hosts' folders. `hash` is that of the admin token. */
+async function certify(
+  { identity, certificate, bundle }: Authority,
+  hash: string | undefined,
+  requests: readonly Request[],
+  validity: Validity,
+): Promise<{ hosts: IssuedHost[]; updates: FolderUpdate[] }> {
+  const authorityEnd = new Date(certificate.validTo);
   const { notBefore, notAfter: wanted = inDays(NODE_DAYS) } = validity;
   const notAfter = wanted < authorityEnd ? wanted : authorityEnd;
-  const hash = adminHash(directory);
+  const updates: FolderUpdate[] = [];
   for (const { folder, names } of requests) {
     const { cert, key } = await issueCertificate(identity, { names, notAfter, ...(notBefore && { notBefore }) });
-    write(folder, {
+    const files = {
       [FILES.caCert]: bundle.join(''),
       ...(hash !== undefined && { [FILES.adminHash]: hash }),
       [FILES.nodeKey]: key,
       [FILES.nodeCert]: cert,
-    });
+    };
+    updates.push({ folder, files });
   }
-  return requests.map((request) => ({ ...request, notAfter }));
+  return { hosts: requests.map((request) => ({ ...request, notAfter })), updates };
 }
 
 /** All hosts get the same hash, also after the operator has moved or replaced admin.token. */

@@ -5,7 +5,7 @@
  *   DIR/HOST/  ca.crt, node.crt, node.key, admin.token.sha256    goes to that host
  *
  * Invariants: only the owner can enter a folder or read a secret, from the moment it exists. A reader never sees half a file.
- * What `write` has written survives a power failure.
+ * What `write` has written survives a power failure. It changes nothing until all new contents are on disk.
  */
 import {
   closeSync,
@@ -15,7 +15,9 @@ import {
   openSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   renameSync,
+  rmdirSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
@@ -47,23 +49,78 @@ export function read(folder: string, name: string): string {
   return readFileSync(path.join(folder, name), 'utf8');
 }
 
-/** Creates or replaces files, in the order given. */
-export function write(folder: string, files: Readonly<Record<string, string>>): void {
-  makeFolder(folder);
-  for (const [name, text] of Object.entries(files)) {
-    const temporary = path.join(folder, `.${name}.tmp`);
-    rmSync(temporary, { force: true });
-    writeFileSync(temporary, text, { flag: 'wx', mode: name.endsWith('.crt') ? 0o644 : 0o600, flush: true });
-    renameSync(temporary, path.join(folder, name));
-    syncFolder(folder);
+/** The new contents of some files of a folder, by name. */
+export interface FolderUpdate {
+  readonly folder: string;
+  readonly files: Readonly<Record<string, string>>;
+}
+
+/** A write has failed after it began to put its files in place. */
+export class PartialWrite extends Error {}
+
+interface StagedFile {
+  readonly temporary: string;
+  readonly target: string;
+}
+
+/**
+ * Creates or replaces files, in the order given, with one update for each folder. After any error but a
+ * {@link PartialWrite}, nothing has changed.
+ */
+export function write(updates: readonly FolderUpdate[]): void {
+  // Host folders may be links to one folder, whose files can be staged only once.
+  const lastByFolder = new Map(updates.map((update) => [realFolder(update.folder), update]));
+  const staged = stage([...lastByFolder.values()]);
+  let renamed = 0;
+  try {
+    for (const { temporary, target } of staged) {
+      renameSync(temporary, target);
+      renamed += 1;
+      syncFolder(path.dirname(target));
+    }
+  } catch (cause) {
+    const steps = staged.slice(renamed).map(({ temporary, target }) => `\n  rename ${temporary} to ${target}`);
+    const remedy =
+      steps.length === 0
+        ? 'all files are written, but may not survive a power failure; check the disk'
+        : `the command stopped part of the way. To complete it:${steps.join('')}`;
+    throw new PartialWrite(`${(cause as Error).message}; ${remedy}`, { cause });
   }
 }
 
-function makeFolder(folder: string): void {
+function realFolder(folder: string): string {
+  return existsSync(folder) ? realpathSync(folder) : folder;
+}
+
+/** Writes the files under temporary names. If that fails, it removes them and the folders that it has created. */
+function stage(updates: readonly FolderUpdate[]): StagedFile[] {
+  const staged: StagedFile[] = [];
+  const created: string[] = [];
+  try {
+    for (const { folder, files } of updates) {
+      makeFolder(folder, created);
+      for (const [name, text] of Object.entries(files)) {
+        const temporary = path.join(folder, `.${name}.tmp`);
+        rmSync(temporary, { force: true });
+        staged.push({ temporary, target: path.join(folder, name) });
+        writeFileSync(temporary, text, { flag: 'wx', mode: name.endsWith('.crt') ? 0o644 : 0o600, flush: true });
+      }
+    }
+    return staged;
+  } catch (error) {
+    for (const { temporary } of staged) rmSync(temporary, { force: true });
+    for (const folder of created.toReversed()) rmdirSync(folder);
+    throw error;
+  }
+}
+
+/** Appends the folders that it creates to `created`, parents first. */
+function makeFolder(folder: string, created: string[]): void {
   const parent = path.dirname(folder);
   if (existsSync(folder)) return;
-  if (parent !== folder) makeFolder(parent);
+  if (parent !== folder) makeFolder(parent, created);
   mkdirSync(folder, { mode: 0o700 });
+  created.push(folder);
   syncFolder(parent);
 }
 

@@ -10,7 +10,7 @@ import { finishRotation, startRotation } from './authority.ts';
 import { inDays, NODE_DAYS } from './certificates.ts';
 import type { IssuedHost } from './directory.ts';
 import { createAdminToken, initDirectory, issueHosts, renewHosts } from './directory.ts';
-import { FILES } from './files.ts';
+import { FILES, PartialWrite } from './files.ts';
 import { SetupError } from './setup-error.ts';
 
 const DAY_MS = 86_400_000;
@@ -23,6 +23,8 @@ interface HostFlags {
 }
 
 const examples = `
+Exit status: 0 success; 1 an error, and no file was changed; 4 an error after files were changed.
+
 A secured three-node cluster on this machine; start a server for each of the three ports:
   kvorum security init certs --hosts 127.0.0.1
   kvorum server -p PORT --seeds 127.0.0.1:45678,127.0.0.1:45679,127.0.0.1:45680 --security-dir certs/127.0.0.1
@@ -43,6 +45,10 @@ export async function main(argv: readonly string[]): Promise<number> {
     return 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode;
+    if (error instanceof PartialWrite) {
+      process.stderr.write(`error: ${error.message}\n`);
+      return 4;
+    }
     if (!(error instanceof SetupError || (error instanceof Error && 'syscall' in error))) throw error;
     process.stderr.write(`error: ${nameSystemError(error, constants.errno).message}\n`);
     return 1;

@@ -9,7 +9,7 @@ it.runIf(process.platform === 'linux')('syncs each new folder and file in its pa
   const base = mkdtempSync(path.join(tmpdir(), 'kvorum-files-'));
   onTestFinished(() => rmSync(base, { recursive: true }));
   const isDurable = watchSyncs();
-  write(path.join(base, 'a/certs'), { 'ca.key': 'key' });
+  write([{ folder: path.join(base, 'a/certs'), files: { 'ca.key': 'key' } }]);
   const created = ['a', 'a/certs', 'a/certs/ca.key'];
   expect(created.filter((name) => isDurable(path.join(base, name)))).toEqual(created);
 });
