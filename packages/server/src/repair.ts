@@ -15,12 +15,29 @@ export async function main(): Promise<void> {
       '--force',
       'repair even if no corruption is found, for example on a member that "kvorum client verify" reports',
     )
+    .addHelpText(
+      'after',
+      '\nExit status: 0 success; 1 an error, and nothing was changed; 4 an error after the repair began.',
+    )
     .allowExcessArguments(false)
     .parse(process.argv.slice(3), { from: 'user' });
 
   const directory = path.resolve(command.args[0] as string);
+  const { force = false } = command.opts<{ force?: boolean }>();
+  let hasBegun = false;
+  const fail = (error: Error): void => {
+    const outcome = hasBegun ? 'may be partly repaired' : 'was not repaired';
+    const remedy = hasBegun ? '; remove the cause, then repeat the repair with --force' : '';
+    process.stderr.write(`kvorum server repair: ${directory} ${outcome}: ${error.message}${remedy}\n`);
+    process.exitCode = hasBegun ? 4 : 1;
+  };
+  // A commit that fails throws in the background, and never completes.
+  process.once('uncaughtException', (error) => {
+    fail(error);
+    process.exit();
+  });
   try {
-    const { cluster, node, setAside } = await repair(directory, command.opts<{ force?: boolean }>().force === true);
+    const { cluster, node, setAside } = await repair(directory, force, () => (hasBegun = true));
     const whereabouts =
       setAside.length === 0 ? 'missing, so nothing was set aside' : `in ${setAside.join(' and ')} now`;
     process.stdout.write(
@@ -29,7 +46,6 @@ export async function main(): Promise<void> {
         'REPAIR NO OTHER SERVER BEFORE IT DOES: data that a majority has lost cannot be recovered. Afterwards you can delete the corrupt files.\n',
     );
   } catch (error) {
-    process.stderr.write(`kvorum server repair: ${directory} was not repaired: ${(error as Error).message}\n`);
-    process.exitCode = 1;
+    fail(error as Error);
   }
 }

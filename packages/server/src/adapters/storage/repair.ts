@@ -27,9 +27,9 @@ export interface Repair {
 
 /**
  * Repairs a data directory. Rejects with NoDataDirectory, UnknownFormat, DirectoryInUse or {@link Irreparable}. With `force`, it repairs
- * even if no corruption is found.
+ * even if no corruption is found. It calls `onChanging` before its first change.
  */
-export async function repair(directory: string, force: boolean): Promise<Repair> {
+export async function repair(directory: string, force: boolean, onChanging: () => void): Promise<Repair> {
   const { damage } = await inspect(directory);
   if (damage.length === 0 && !force) throw new Irreparable('no corruption was found; use --force to repair it anyway');
   const claimed = claimDirectory(directory);
@@ -42,6 +42,7 @@ export async function repair(directory: string, force: boolean): Promise<Repair>
     const own = await openOwnRecords(directory, false);
     const write = (written: readonly NodeRecord[]): Promise<void> =>
       new Promise((done) => own.records.write(written, done));
+    onChanging();
     await write(records);
     const setAside = setPartsAside(directory);
     const options = { known: undefined, newId: randomInt(1, 2 ** 32), segmentBytes: defaultLimits.logSegmentBytes };
