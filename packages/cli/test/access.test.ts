@@ -59,6 +59,13 @@ describe('kvorum token', () => {
     expect(revoke).toHaveBeenCalledWith('app');
   });
 
+  it('exits with 4 if it can neither deliver nor revoke a new token', async () => {
+    const { streams, revoke, createInto } = await setUp();
+    revoke.mockRejectedValue(new KvorumError('unavailable', 'connection refused'));
+    expect(await createInto(path.join(temporaryDirectory(), 'missing', 'app.token'))).toBe(4);
+    expect(streams.err).toContain('run "kvorum token revoke app"');
+  });
+
   it('lists prefixes escaped, and marks expired tokens', async () => {
     const { streams, run } = await setUp();
     await run(listTokens);

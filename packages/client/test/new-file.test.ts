@@ -69,9 +69,10 @@ it('syncs the directory once the file has its name', async () => {
   expect(seen).toEqual([['backup']]);
 });
 
-it('does without the directory sync where the platform has none, but reports an I/O error', async () => {
+it('does without the directory sync where the platform has none, but leaves no file after an I/O error', async () => {
   const codes = ['EPERM', 'EIO'];
   onDirectorySync(() => Promise.reject(systemError(codes.shift() ?? '', 'fsync')));
   await writeNewFile(file, content);
   await expect(writeNewFile(`${file}-2`, content)).rejects.toMatchObject({ code: 'EIO' });
+  expect(readdirSync(directory)).toEqual(['backup']);
 });

@@ -8,7 +8,7 @@ import type { Command } from 'commander';
 import { Option } from 'commander';
 import type { Role, TokenInfo } from '@kvorum/client';
 import { writeNewFile } from '@kvorum/client/new-file';
-import { roles } from '@kvorum/common';
+import { KvorumError, roles } from '@kvorum/common';
 import type { RunAction } from '../cluster/admin-program.ts';
 import { runAdminProgram } from '../cluster/admin-program.ts';
 import type { ClusterCommandContext } from '../cluster/run-command.ts';
@@ -102,11 +102,10 @@ export async function createToken(context: ClusterCommandContext, name: string, 
   if (file !== undefined && exists(file)) throw new UsageError(`${file} exists already; name a new file`);
   const { token, ...info } = await client.tokens.create({ name, role, prefixes, expiresAtMs }, { signal });
   const withdraw = async (fault: string): Promise<never> => {
-    const fate = await client.tokens.revoke(name).then(
-      () => 'the token was revoked',
-      () => `run "kvorum token revoke ${name}"`,
-    );
-    throw new UsageError(`${fault}; ${fate}`);
+    await client.tokens.revoke(name).catch((cause: unknown) => {
+      throw new KvorumError('outcome-unknown', `${fault}; run "kvorum token revoke ${name}"`, { cause });
+    });
+    throw new UsageError(`${fault}; the token was revoked`);
   };
   const result = { command: 'token create', ...tokenToJson(info) };
   const created = `created the ${role} token ${name}`;

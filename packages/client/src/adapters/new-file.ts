@@ -12,8 +12,8 @@ const STEM_CHARACTERS_MAX = 50;
 const CANNOT_SYNC_DIRECTORY = new Set(['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP', 'ENOSYS', 'EBADF']);
 
 /**
- * Only the owner can read the file. Rejects with the system's error, EEXIST if the name is taken, or with the error of `chunks`. A
- * killed process leaves a `.part-*` file behind, which no later run uses.
+ * Only the owner can read the file. Rejects with the system's error, EEXIST if the name is taken, or with the error of
+ * `chunks`, and then leaves no file. A killed process leaves a `.part-*` file behind, which no later run uses.
  *
  * @internal
  */
@@ -35,10 +35,17 @@ export async function writeNewFile(
       await handle.close();
     }
     await publish(part, file);
-  } finally {
+  } catch (error) {
     await fs.rm(part, { force: true });
+    throw error;
   }
-  await syncDirectory(directory);
+  try {
+    await fs.rm(part, { force: true });
+    await syncDirectory(directory);
+  } catch (error) {
+    await fs.rm(file, { force: true });
+    throw error;
+  }
 }
 
 async function publish(part: string, file: string): Promise<void> {

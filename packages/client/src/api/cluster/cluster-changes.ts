@@ -17,7 +17,7 @@ import { learnersOf, planRecovery, recoveryChange } from './recovery-plan.ts';
 import { resolveChange } from './resolve-change.ts';
 import { submitChange } from './submit.ts';
 import type { ClusterContext, Survey } from './survey.ts';
-import { survey } from './survey.ts';
+import { requireAnswer, survey } from './survey.ts';
 
 const REQUEST_FIELDS = { type: true, addresses: true, nodes: true, factor: true } as const;
 
@@ -112,12 +112,6 @@ function requireLoss(survivors: Survey): RecoveryPlan {
   const down = plan.lost.map(({ id }) => nodeName(id)).join(' ');
   const remedy = down === '' ? '' : `; to remove a dead node without losing data, run "kvorum cluster drain ${down}"`;
   throw badRequest(`every group has a live majority, so there is nothing to recover${remedy}`);
-}
-
-function requireAnswer({ layout, statuses }: Survey): void {
-  if (statuses.size > 0) return;
-  const addresses = layout.nodes.map(({ address }) => formatAddress(address)).join(', ');
-  throw new KvorumError('unavailable', `no member of the cluster answers; start one of ${addresses}`);
 }
 
 /** A fingerprint of what a plan abandons. It tolerates a missing plan, which a JavaScript caller may pass. */

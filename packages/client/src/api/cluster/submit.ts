@@ -14,7 +14,7 @@ import type { Action, Steps } from '../../core/steps/steps.ts';
 import { perform, performAll } from '../../core/steps/steps.ts';
 import { runProcedure, systemHost, throwIfAborted } from '../calls/bridge.ts';
 import type { ClusterContext, Survey } from './survey.ts';
-import { attemptMsAt } from './survey.ts';
+import { attemptMsAt, requireAnswer } from './survey.ts';
 
 interface Failure {
   /** `lost`: no reply came, or the call was cancelled or the client closed. */
@@ -55,7 +55,11 @@ async function submit<Reply, Result>(
         attemptMs,
       )(timeoutMs, (outcome) => {
         const reply = outcome instanceof KvorumError ? outcome : outcome.answer;
-        if (!(reply instanceof KvorumError) && submission.accepts(reply)) return done({ type: 'accepted', reply });
+        if (!(reply instanceof KvorumError) && submission.accepts(reply)) {
+          // A round that asks all members can still fail.
+          mayBeProposed = true;
+          return done({ type: 'accepted', reply });
+        }
         const failure = failureOf(reply, address);
         mayBeProposed ||= submission.mayBeProposed(failure);
         done(failure);
@@ -81,12 +85,13 @@ async function submit<Reply, Result>(
  * Asks one member per round. Resolves with the layout that holds the change, which the client adopts unless this is a dry run. The
  * survey has at least one answer.
  */
-export function submitChange(
+export async function submitChange(
   context: ClusterContext,
   survey: Survey,
   change: ClusterChange,
   dryRun: boolean,
 ): Promise<Layout> {
+  requireAnswer(survey);
   const members = rankMembers(survey);
   const submission: Submission<LayoutReply> = {
     body: { type: 'change', change, dryRun },

@@ -5,6 +5,7 @@ import type { NodeLayout } from '@kvorum/common';
 import { formatAddress, KvorumError, nodeName } from '@kvorum/common';
 import type { ClientFilter, ClientList } from '@kvorum/common/internal';
 import { badRequest } from '../options/arguments.ts';
+import { allWrites } from '../calls/after-write.ts';
 import type { ClusterContext } from './survey.ts';
 import { ask, survey } from './survey.ts';
 
@@ -40,7 +41,8 @@ export async function surveyClients(context: ClusterContext, request: ClientsReq
     if (reply.code === 'unsupported-version') return { ...empty, state: 'older-release' };
     throw new KvorumError(reply.code, `${empty.node}: ${reply.message}`);
   };
-  return Promise.all(selected(layout.nodes, request.node).map(askNode));
+  const answers = selected(layout.nodes, request.node).map(askNode);
+  return disconnect ? allWrites('nodes', answers) : Promise.all(answers);
 }
 
 function selected(members: readonly NodeLayout[], wanted: string | undefined): readonly NodeLayout[] {

@@ -192,3 +192,10 @@ export async function ask(
   throwIfAborted(signal);
   return (await toPromise(asking(core, address, body, timeoutMs), signal)).answer;
 }
+
+/** Throws unless a member has answered. */
+export function requireAnswer({ layout, statuses }: Survey): void {
+  if (statuses.size > 0) return;
+  const addresses = layout.nodes.map(({ address }) => formatAddress(address)).join(', ');
+  throw new KvorumError('unavailable', `no member of the cluster answers; start one of ${addresses}`);
+}
