@@ -52,6 +52,12 @@ it('has an unknown outcome when one reply is lost', async () => {
   await expect(result).rejects.toMatchObject({ outcome: 'unknown' });
 });
 
+it('has an unknown outcome when one member accepts and another denies access', async () => {
+  const denied: ReplyBody = { type: 'refused', code: 'forbidden', message: 'no', leader: 0, epoch: 0 };
+  const result = finalize((node, request) => (request === 'status' ? statusAt(1) : node === 1 ? finalized : denied));
+  await expect(result).rejects.toMatchObject({ code: 'forbidden', outcome: 'unknown' });
+});
+
 it('can be repeated while a member is down', async () => {
   const result = finalize((node, request) => (node === 3 ? silent : request === 'status' ? statusAt(2) : finalized));
   expect(await result).toEqual({ clusterVersion: 2, changed: false });

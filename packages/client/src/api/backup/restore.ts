@@ -83,7 +83,10 @@ export async function restoreInto(
     await markers.finish(marked);
   };
   try {
-    if (found === undefined) return await write();
+    if (found === undefined) {
+      await write();
+      return await target.mergeSettings?.();
+    }
     if (found.size > 0 && !found.has(FIRST_GROUP)) return await finish(found);
     // Markers are set only after all groups are fenced, so a resumed restore ends no lease that was granted since.
     if (found.size === 0) await target.fence(groups);
