@@ -44,7 +44,7 @@ const LISTING_START =
 const ETCD_HEADER = /^\s*\{\s*"header"\s*:\s*\{\s*"(?:cluster_id|clusterId|member_id|raft_term)"/;
 const EMPTY_LISTING = /^\s*\{\s*"entries"\s*:\s*\[\s*\]\s*(?:\}|,\s*"(?:folders|next)")/;
 /** Matches the start of Consul's export. Consul indents with tabs, unlike the filters that could have decoded its values. */
-const CONSUL_EXPORT = /^\[\r?\n\t\{\r?\n\t\t"key": .*\r?\n\t\t"flags": \d/;
+const CONSUL_EXPORT = /^\[\r?\n\t\{\r?\n\t\t"key": .*\r?\n\t\t"flags": /;
 const CONSUL_VALUE = /(?<=^\t\t"value": ").+(?=",?$)/gm;
 const KEY_COMMANDS: readonly unknown[] = ['get', 'scan', 'keys', 'put', 'history', 'watch'];
 const RECORD_MEMBERS = new Set([...KEY_NAMES, ...VALUE_NAMES, ...BOOKKEEPING, ...optionalFields]);
@@ -81,7 +81,7 @@ function chooseJson(head: string, { format }: InputOptions): Choice {
   const isPlain = format !== 'json' && !isInvalid && !KEY_NAMES.some((name) => name in (first ?? {}));
   const warnings = isPlain ? checkIsPlainJson(head) : [];
   if (/^\s*\[/.test(head)) {
-    const known = format ?? (isConsulExport(head) ? 'consul' : undefined);
+    const known = format ?? (isConsulExport(head, first) ? 'consul' : undefined);
     return { known, plain: 'json', container: 'array', warnings, open: arrayReader };
   }
   if (format !== 'jsonl' && !hasRecords(head, first, end, format))
@@ -91,7 +91,7 @@ function chooseJson(head: string, { format }: InputOptions): Choice {
 }
 
 /** Whether the input has the layout of Consul's export, as an application's records may, and also its base64. */
-function isConsulExport(head: string): boolean {
+function isConsulExport(head: string, first: JsonObject = {}): boolean {
   if (!CONSUL_EXPORT.test(head)) return false;
   const values = new Base64Evidence();
   for (const [value] of head.matchAll(CONSUL_VALUE)) {
@@ -100,7 +100,8 @@ function isConsulExport(head: string): boolean {
     values.add(isEncodedText(padded) ? padded : value);
   }
   // An export with a few damaged values counts too, so that the decoder names their lines.
-  return values.example !== undefined && (values.isAllValid || values.isMostlyEncodedText);
+  if (values.isMostlyEncodedText) return true;
+  return values.example !== undefined && values.isAllValid && toolOf(first) === 'consul';
 }
 
 /** Returns the kind of listing that the input is, if any. An object with further members is a map of keys instead. */

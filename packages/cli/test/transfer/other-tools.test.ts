@@ -236,6 +236,7 @@ describe("records with the layout of Consul's export", () => {
 
   test('are decoded if all values are base64, even of binary data or without padding', async () => {
     expect(await valuesOf(fileOf(['AAEC']).replaceAll('\n', '\r\n'))).toEqual(['\0\x01\x02']);
+    expect(await valuesOf(fileOf([base64('hello')], null))).toEqual(['hello']);
     expect(await valuesOf(fileOf(['aGVsbG8']))).toEqual(['hello']);
   });
 
