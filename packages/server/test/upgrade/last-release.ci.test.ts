@@ -1,5 +1,5 @@
 /** The upgrade that most users make. The release tier has those from the earlier releases. */
-import { beforeAll, expect, it } from 'vitest';
+import { beforeAll, it } from 'vitest';
 import { Release } from '@kvorum/test-support/servers/release';
 import { expectUpgradeFrom } from './procedure.ts';
 
