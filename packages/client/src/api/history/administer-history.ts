@@ -10,7 +10,6 @@ import {
   READ_HISTORY_POLICY,
   supports,
 } from '@kvorum/common/internal';
-import { withOutcome } from '../../core/steps/errors.ts';
 import type { Submitted } from '../../core/procedures/requests.ts';
 import { badArgument, badRequest, checkFlag, keyBytes, rangeBytes } from '../options/arguments.ts';
 import { awaitErasure, unsupportedHolders } from '../cluster/await-erasure.ts';
@@ -20,10 +19,13 @@ import type { ClusterContext } from '../cluster/survey.ts';
 import type { ClientContext } from '../context.ts';
 import { currentLayout, requireFeature } from '../current-layout.ts';
 import type { Bytes } from '../key-value.ts';
+import { afterWrite, allWrites } from '../calls/after-write.ts';
 import { resultIn, textDecoder, unexpected } from '../calls/results.ts';
 import { checkSize } from '../options/size.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
+
+const PURGED = 'the values are purged, and the nodes go on erasing them';
 
 export function historyAdministration(
   context: ClientContext,
@@ -55,11 +57,13 @@ export function historyAdministration(
         ? { type: 'purge', key: range.start, end: range.end }
         : { ...READ_HISTORY_POLICY, purges: true };
       const replies = await sendToAll(context, command, options);
-      const settings = settingsOf(range ? await sendToAll(context, READ_HISTORY_POLICY, options) : replies);
+      const readSettings = () => sendToAll(context, READ_HISTORY_POLICY, options);
+      const settings = settingsOf(range ? await afterWrite(PURGED, readSettings) : replies);
       if (waits !== true) return settings;
       if (!supports(layout, 'undo')) return { ...settings, holders: unsupportedHolders(layout) };
       const revisions = new Map(replies.map(({ group, reply }) => [group, reply.served.revision]));
-      return { ...settings, holders: await awaitErasure(await clusterOf(options), revisions, options.onProgress) };
+      const cluster = await afterWrite(PURGED, () => clusterOf(options));
+      return { ...settings, holders: await awaitErasure(cluster, revisions, options.onProgress) };
     },
   };
 }
@@ -137,12 +141,7 @@ async function sendToAll(
   const sending = (await context.dataGroups(options)).map((group) =>
     context.submit(command, options, undefined, group),
   );
-  const reached = (await Promise.allSettled(sending)).filter(({ status }) => status === 'fulfilled').length;
-  return Promise.all(sending).catch((cause: unknown) => {
-    if (reached === 0 || !(cause instanceof KvorumError)) throw cause;
-    const message = `${cause.message}; only ${reached} of ${sending.length} partitions have answered, so repeat the call`;
-    throw withOutcome(new KvorumError(cause.code, message, { cause }), 'unknown');
-  });
+  return allWrites('partitions', sending);
 }
 
 function settingsOf(replies: readonly Submitted[]): HistorySettings {

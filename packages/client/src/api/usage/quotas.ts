@@ -10,6 +10,7 @@ import type { ClusterContext } from '../cluster/survey.ts';
 import { survey } from '../cluster/survey.ts';
 import type { ClientContext } from '../context.ts';
 import { refreshLayout, requireFeature } from '../current-layout.ts';
+import { afterWrite } from '../calls/after-write.ts';
 import { textDecoder, unexpected } from '../calls/results.ts';
 import { checkSize } from '../options/size.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
@@ -41,11 +42,13 @@ export function quotaAdministration(
       const { bytes = quotaIn(before.layout)?.bytesMax, keys = quotaIn(before.layout)?.keysMax } = change;
       const quotas = [{ prefix, bytesMax: bytes ?? undefined, keysMax: keys ?? undefined }];
       const layout = await submitChange(cluster, before, { type: 'quotas', quotas }, false);
-      const counts = await awaitCounts(context, layout, quotas, options);
-      const quota = quotaIn(layout);
-      // A first count begins with a flush, so it needs no other.
-      const isCurrent = quotaIn(before.layout) === undefined || counts.includes(undefined);
-      return quota && usageOf(quota, isCurrent ? counts : await askGroups(context, layout, true, options));
+      return afterWrite('the quota is changed, but not every partition has confirmed it', async () => {
+        const counts = await awaitCounts(context, layout, quotas, options);
+        const quota = quotaIn(layout);
+        // A first count begins with a flush, so it needs no other.
+        const isCurrent = quotaIn(before.layout) === undefined || counts.includes(undefined);
+        return quota && usageOf(quota, isCurrent ? counts : await askGroups(context, layout, true, options));
+      });
     },
   };
 }
