@@ -69,12 +69,12 @@ The outcome "unknown" means that a write may still take effect, whatever a read 
 Such an error prints a command that repeats the write safely for five minutes; in JSON it is the field "repeat".
 
 Exit status: 0 success; 1 usage error; 2 no server or no majority answers; 3 not found, a comparison, check or guard
-failed, a lease has ended, add could not add, revert found no such version or lost a race, or verify found keys that differ;
-4 the outcome of a write is unknown; 5 access denied. A script continues after a
-failed line, and exits with the status of the first failure. If one command on a line cannot be parsed, no command on
-that line runs. Lost output stops a script: the status is 1 if the
-output cannot be written (a full disk), and 141 if the pipe was closed (| head). "lock" and "elect" exit with the status of
-their command, 75 if the lock was not acquired in time, and 76 if it was lost.
+failed, a lease has ended, add could not add, revert found no such version or lost a race, or verify found keys that
+differ; 4 a write is partly done or its outcome is unknown; 5 access denied. After 1, 2 or 5 the command wrote nothing.
+A script continues after a failed line, and exits with the status of the first failure. If one command on a line cannot
+be parsed, no command on that line runs. Lost output stops a script: the status is 1, or 4 for the result of a write, if
+the output cannot be written (a full disk), and 141 if the pipe was closed (| head). "lock" and "elect" exit with the
+status of their command, 75 if the lock was not acquired in time, and 76 if it was lost.
 
 Environment: KVORUM_CA_FILE and KVORUM_TOKEN_FILE stand for --ca-file and --token-file. KVORUM_HISTFILE names the file of
 the prompt's history (default ~/.kvorum_history, empty for none); NO_COLOR turns colours off.

@@ -97,7 +97,7 @@ export async function main([command, ...rest]: readonly string[], importModule: 
   // The client checks its own arguments, since it has a program of its own too.
   const altered = command === 'client' ? undefined : explainAlteredArguments(rest);
   if (altered !== undefined) return fail(altered);
-  if (!startsServer(command, rest)) guardStandardOutput();
+  if (!startsServer(command, rest)) guardStandardOutput(writesFiles(command, rest));
   // The status of the client may be that of a program under a lock.
   if (command !== 'client') endByInterruptIfReported();
   if (command === 'help' || command === '--help' || command === '-h') await showHelp(rest, importModule);
@@ -109,9 +109,19 @@ export async function main([command, ...rest]: readonly string[], importModule: 
 /** Of `kvorum`, and of each of its commands, which are one program. */
 const isVersion = (word: string | undefined): boolean => word === '--version' || word === '-V';
 
+function asksForHelp(words: readonly string[]): boolean {
+  return words.some((word) => word === '--help' || word === '-h' || isVersion(word));
+}
+
+/** Whether the program changes files, and prints only afterwards. */
+function writesFiles(command: string | undefined, rest: readonly string[]): boolean {
+  if (asksForHelp(rest)) return false;
+  return command === 'security' || command === 'migrate' || (command === 'server' && rest[0] === 'repair');
+}
+
 /** A server prints no results, and losing its log does not change its exit status. */
 function startsServer(command: string | undefined, rest: readonly string[]): boolean {
-  if (rest.some((word) => word === '--help' || word === '-h' || isVersion(word))) return false;
+  if (asksForHelp(rest)) return false;
   if (command === 'lab') return rest[0] === 'node';
   return command === 'server' && rest[0] !== 'inspect' && rest[0] !== 'repair';
 }

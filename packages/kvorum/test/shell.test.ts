@@ -39,6 +39,13 @@ describe.skipIf(process.platform !== 'linux')('in a shell on Linux', () => {
     });
   });
 
+  test('a full disk gives status 4 to a program that has written its files', () => {
+    expect(shell('kvorum security admin-token certs > /dev/full')).toEqual({
+      status: 4,
+      stderr: 'cannot write the output: there is no disk space left; the command has taken effect\n',
+    });
+  });
+
   test('a short write fails', () => {
     const { status, stderr } = shell("ulimit -f 1; trap '' XFSZ; kvorum client --help > help.txt");
     expect(stderr).toContain('cannot write the output: EFBIG');

@@ -28,8 +28,8 @@ function addCommands(program: Command, run: RunAction): void {
   program.action(() => run(enforce, 'Repeating the command is safe.'));
 }
 
-async function enforce({ client, output, signal }: ClusterCommandContext): Promise<Report> {
+export async function enforce({ client, output, signal }: ClusterCommandContext): Promise<Report> {
   const { changed } = await client.cluster.enforceSecurity({ signal });
   const line = ok(output, `security is ${changed ? 'now' : 'already'} enforced`);
-  return { json: { command: 'security enforce', changed }, lines: [line] };
+  return { json: { command: 'security enforce', changed }, lines: [line], hasWritten: changed };
 }

@@ -113,7 +113,11 @@ export async function createToken(context: ClusterCommandContext, name: string, 
     await writeNewFile(file, [Buffer.from(`${token}\n`)]).catch((error: unknown) =>
       withdraw(`cannot write ${file}: ${fileFault(error as NodeJS.ErrnoException)}`),
     );
-    return { json: { ...result, file }, lines: [ok(output, `${created} in ${file}${limitsOf(info)}`)] };
+    return {
+      json: { ...result, file },
+      lines: [ok(output, `${created} in ${file}${limitsOf(info)}`)],
+      hasWritten: true,
+    };
   }
   printMessage(context, { json: { ...result, token }, lines: [token] });
   await output.flushed();
@@ -136,7 +140,12 @@ export async function revokeToken(context: ClusterCommandContext, name: string):
   const hint = existed && name === FIRST_ADMIN ? FIRST_ADMIN_ADVICE : undefined;
   const json = { command: 'token revoke', name, existed, hint };
   if (existed)
-    return { json, lines: [ok(output, `revoked the token ${name}`)], notices: hint === undefined ? [] : [hint] };
+    return {
+      json,
+      lines: [ok(output, `revoked the token ${name}`)],
+      notices: hint === undefined ? [] : [hint],
+      hasWritten: true,
+    };
   return {
     json,
     notices: [`there is no token ${name}; "kvorum token list" shows the names`],

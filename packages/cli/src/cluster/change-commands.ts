@@ -49,7 +49,11 @@ export async function runChange(
     return client.cluster.change(request, { ...options, onProgress });
   });
   const rest = request.type === 'cancel' ? afterCancel(client, blockedBy) : '';
-  return { json: { command, dryRun, ...accepted, blockedBy }, lines: [summary(context, request, accepted) + rest] };
+  return {
+    json: { command, dryRun, ...accepted, blockedBy },
+    lines: [summary(context, request, accepted) + rest],
+    hasWritten: true,
+  };
 }
 
 function afterCancel({ layout }: Client, blockedBy: string | undefined): string {
@@ -73,7 +77,7 @@ export async function runRecover(context: ClusterCommandContext, flags: ChangeFl
   const now = Math.min(...(client.layout?.groups ?? []).map(({ members }) => members.length));
   const advice = `; the replication factor is now ${now}, so add nodes and run "kvorum cluster set replication ${before}"`;
   const recovered = `recovered ${counted(plan.groups.length, 'group')}${now < before ? advice : ''}`;
-  return { json, lines: [ok(context.output, recovered)] };
+  return { json, lines: [ok(context.output, recovered)], hasWritten: true };
 }
 
 /** With --json the plan is part of the result, and is shown beforehand only if a question about it follows. */

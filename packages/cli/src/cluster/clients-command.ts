@@ -41,7 +41,7 @@ export async function runClients(context: ClusterCommandContext, flags: ClientsF
   const json = { command: 'clients', disconnected, nodes };
   if (disconnected === 0) return { json, lines, status: status || exitStatus.mismatch };
   const done = ok(output, `closed ${disconnected} ${disconnected === 1 ? 'connection' : 'connections'}`);
-  return { json, lines: [...lines, done], notices: [RECONNECTS], status };
+  return { json, lines: [...lines, done], notices: [RECONNECTS], status, hasWritten: true };
 }
 
 function cellsOf(group: ClientGroup): string[] {

@@ -32,8 +32,8 @@ Sizes: 16G, 16Gi and 16GiB are the same binary size, and 16GB is decimal; likewi
 
 Exit status: 0 success; 1 usage error, the change is refused or not confirmed, or the output cannot be written; 2 a node or a
 quorum that the command needs does not answer, or runs an older release; 3 the change was cancelled or rolled back, the node
-cannot be stopped, a node still has purged values, or there is no client to disconnect; 4 the outcome is unknown, so repeat the
-command; 5 access denied; 130 interrupted or detached.
+cannot be stopped, a node still has purged values, or there is no client to disconnect; 4 the outcome is unknown or could not be
+printed, so repeat the command; 5 access denied; 130 interrupted or detached.
 
 Examples:
   kvorum cluster status -s 10.0.0.1:45678
@@ -132,7 +132,7 @@ function withChangeFlags(command: Command, yes = 'apply the plan without asking'
 async function finalize({ client, output, signal }: ClusterCommandContext): Promise<Report> {
   const { clusterVersion, changed } = await client.cluster.finalize({ signal });
   const line = ok(output, `the cluster version is ${changed ? 'now' : 'already'} ${clusterVersion}`);
-  return { json: { command: 'finalize', clusterVersion, changed }, lines: [line] };
+  return { json: { command: 'finalize', clusterVersion, changed }, lines: [line], hasWritten: changed };
 }
 
 function parseFactor(text: string): number {

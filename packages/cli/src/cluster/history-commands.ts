@@ -71,7 +71,7 @@ export async function runSetHistory(context: ClusterCommandContext, flags: Histo
   const after = await client.cluster.setHistory(change, { signal });
   const outcome =
     change.enabled === false ? 'history is off, and its changes are dropped' : 'the history settings are changed';
-  return report(after, [ok(output, outcome), ...settingLines(after)]);
+  return { ...report(after, [ok(output, outcome), ...settingLines(after)]), hasWritten: true };
 }
 
 export async function runPurgeHistory(context: ClusterCommandContext, flags: PurgeFlags): Promise<Report> {
@@ -92,13 +92,14 @@ export async function runPurgeHistory(context: ClusterCommandContext, flags: Pur
   };
   const { holders } = await client.cluster.purgeHistory({ ...selection, wait, onProgress, signal });
   const purged = `${subject ?? 'the history'} is purged`;
-  if (holders === undefined) return { json, lines: [ok(output, `${purged}; the nodes go on erasing its values`)] };
+  const report = { json: { ...json, holders }, hasWritten: true };
+  if (holders === undefined) return { ...report, lines: [ok(output, `${purged}; the nodes go on erasing its values`)] };
   if (holders.length === 0)
-    return { json: { ...json, holders }, lines: [ok(output, `${purged}, and its values are erased on all nodes`)] };
+    return { ...report, lines: [ok(output, `${purged}, and its values are erased on all nodes`)] };
   // The command of 0.3, which took no key, promised only that the changes are unreadable.
   const needsErasure = flags.wait === true || subject !== undefined;
   return {
-    json: { ...json, holders },
+    ...report,
     lines: [`${purged}, but these nodes still have its bytes:`, ...holders.map((holder) => `  ${holderLine(holder)}`)],
     status: needsErasure && holders.some(({ kind }) => kind !== 'unsupported') ? exitStatus.mismatch : exitStatus.done,
   };

@@ -60,7 +60,8 @@ export async function runSetQuota(
     if (limits === undefined || present.length === 0) return report(present, ...absent);
   }
   const quota = await client.cluster.setQuota(prefix, limits, { signal });
-  return report(quota ? [quota] : [], ok(output, `the quota of ${name} is ${quota ? 'set' : 'removed'}`));
+  const outcome = ok(output, `the quota of ${name} is ${quota ? 'set' : 'removed'}`);
+  return { ...report(quota ? [quota] : [], outcome), hasWritten: true };
 }
 
 /** A table of the quotas; nothing if there are none. */

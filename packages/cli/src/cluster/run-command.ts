@@ -23,6 +23,7 @@ export async function runClusterCommand(
   try {
     const report = await action(context);
     printMessage(context, report);
+    if (report.hasWritten === true) await context.output.flushWriteResult();
     return await context.output.finish(report.status ?? exitStatus.done);
   } catch (error) {
     return context.output.finish(showError(context, error, ifUnknown));

@@ -26,6 +26,7 @@ import { isSpecialFile, writeSpecialFile } from '../input/special-file.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
+import { asPartialWrite } from '../writes/partial-write.ts';
 
 /** These paths cannot be opened if the stream is a socket, and look like an existing file if it is redirected to one. */
 const STANDARD_OUTPUT = new Set(['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1']);
@@ -143,6 +144,7 @@ async function saveBackup({ file, tokens, snapshot }: BackupCommand, context: Co
     json: { command: 'backup', file, keys, bytes, kind, tokens: report },
     ...(warning !== undefined && { warning }),
     lines: [ok(output, `${counted(keys, 'key')}${tokenCounts(report)}, ${bytes} bytes ${place}`)],
+    hasWritten: !STANDARD_OUTPUT.has(file),
     notices: tokenNotices(report),
   };
 }
@@ -172,14 +174,20 @@ async function restoreBackup({ file, tokens }: BackupCommand, context: CommandCo
   const onKind = (...reported: [BackupKind, string?]): void => void ([kind, warning] = reported);
   let start: Uint8Array = new Uint8Array();
   async function* sampled(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
-    for await (const chunk of chunks) {
-      if (start.length < SAMPLE_BYTES) start = Buffer.concat([start, chunk]);
-      yield chunk;
+    const isSecondPass = start.length > 0;
+    try {
+      for await (const chunk of chunks) {
+        if (start.length < SAMPLE_BYTES) start = Buffer.concat([start, chunk]);
+        yield chunk;
+      }
+    } catch (error) {
+      throw isSecondPass ? asPartialWrite(error, `cannot read ${name}`) : error;
     }
   }
   const reportOf = (keys: number, missing?: readonly Uint8Array[]): Report => ({
     ...(warning !== undefined && { warning }),
     notices: tokenNotices(report),
+    hasWritten: true,
     ...outcomeOf(
       context,
       { command: 'restore', file, keys, kind, tokens: report },

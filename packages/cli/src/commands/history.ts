@@ -105,7 +105,12 @@ const revert = defineCommand({
       context.client.revert(key, revertedTo, { ...call, expectedVersion, restoreTtl }),
     );
     const json = { command: 'revert', ...bytesToJson('key', key), type, version, revertedTo };
-    return { key, json, lines: [ok(context.output, `${type === 'put' ? '' : 'deleted, '}version ${version}`)] };
+    return {
+      key,
+      json,
+      lines: [ok(context.output, `${type === 'put' ? '' : 'deleted, '}version ${version}`)],
+      hasWritten: true,
+    };
   },
 });
 

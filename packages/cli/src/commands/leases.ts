@@ -86,7 +86,7 @@ async function runLease(command: LeaseCommand, context: CommandContext): Promise
   switch (command.action) {
     case 'grant': {
       const { id, ttlMs } = await client.lease({ ...call, ttlMs: command.ttlMs, renew: false });
-      return { json: { ...head, id, ttlMs }, lines: [id] };
+      return { json: { ...head, id, ttlMs }, lines: [id], hasWritten: true };
     }
     case 'list': {
       const leases = await client.leases.list(call);
@@ -107,7 +107,10 @@ async function runLease(command: LeaseCommand, context: CommandContext): Promise
     }
     case 'revoke': {
       const { existed } = await client.leases.revoke(command.id, call);
-      return { json: { ...head, id: command.id, existed }, ...(existed ? { lines: ['OK'] } : notFound) };
+      return {
+        json: { ...head, id: command.id, existed },
+        ...(existed ? { lines: ['OK'], hasWritten: true } : notFound),
+      };
     }
   }
 }

@@ -115,7 +115,7 @@ async function breakLock(client: Client, { lockName, token }: BreakCommand, call
   }
   const who = holder.label === undefined ? '' : ` (${escapeControls(holder.label)})`;
   const lines = [`OK the holder with the fencing token ${holder.token}${who} has lost the lock`];
-  return { json: { ...json, holder: holderToJson(holder) }, lines };
+  return { json: { ...json, holder: holderToJson(holder) }, lines, hasWritten: true };
 }
 
 function rowsOf({ name, holders, waiting }: LockInfo): string[][] {

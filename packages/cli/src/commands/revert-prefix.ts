@@ -111,6 +111,7 @@ export async function revertPrefix(args: PrefixRevert, context: CommandContext):
   return {
     json: summaryJson(prefix, result, false),
     lines: [isComplete ? ok(output, outcome) : `${outcome}, ${skipped} skipped; the prefix is only partly reverted`],
+    hasWritten: restored + deleted > 0,
     status: isComplete ? exitStatus.done : exitStatus.mismatch,
   };
 

@@ -81,5 +81,8 @@ const persist = defineCommand({
 export const ttlCommands = [ttl, touch, persist];
 
 function reportChange(command: string, key: Word, { existed }: TouchResult): Report {
-  return { json: { command, ...bytesToJson('key', key.bytes), existed }, ...(existed ? { lines: ['OK'] } : notFound) };
+  return {
+    json: { command, ...bytesToJson('key', key.bytes), existed },
+    ...(existed ? { lines: ['OK'], hasWritten: true } : notFound),
+  };
 }

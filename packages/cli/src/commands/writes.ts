@@ -139,7 +139,12 @@ const remove = defineCommand({
       context.client.delete(key, { ...call, ...guardOption(args) }),
     );
     const json = { command: 'delete', ...bytesToJson('key', key), existed, version };
-    return { key, json, ...(existed ? { lines: [context.output.paintData('green', 'OK')] } : notFound) };
+    return {
+      key,
+      json,
+      hasWritten: existed,
+      ...(existed ? { lines: [context.output.paintData('green', 'OK')] } : notFound),
+    };
   },
   step: (args, atomic) => 'key' in args && atomic.delete(args.key.bytes),
 });
@@ -172,7 +177,12 @@ const add = defineCommand({
     );
     // As text: a number of 64 bits does not survive JSON.
     const value = sum.toString();
-    return { key, json: { command: 'add', ...bytesToJson('key', key), value, version }, lines: [value] };
+    return {
+      key,
+      json: { command: 'add', ...bytesToJson('key', key), value, version },
+      lines: [value],
+      hasWritten: true,
+    };
   },
   step: ({ key, delta, expiry }, atomic) => atomic.add(key.bytes, delta, expiry),
 });
@@ -208,6 +218,7 @@ async function write(args: Write & CommonArguments, context: CommandContext): Pr
     key,
     json: { ...json, version },
     lines: [ok(output, `version ${version}`)],
+    hasWritten: true,
   });
   if (expectation === undefined) {
     const { version } = await writeOnce(args, context, (call) => client.put(key, next, { ...call, ...options }));
@@ -268,6 +279,7 @@ async function deletePrefix({ prefix, all }: DeletePrefix, context: CommandConte
   return {
     json: { command: 'delete', ...bytesToJson('prefix', prefix), deleted },
     lines: [`OK ${counted(deleted, 'key')} deleted`],
+    hasWritten: deleted > 0,
     notices: hint === undefined ? [] : [hint],
   };
 }

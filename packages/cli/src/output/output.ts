@@ -24,6 +24,8 @@ export class Output {
   /** Resolves when the latest write of data has succeeded or failed. */
   #written: Promise<void> = Promise.resolve();
   #inLine = false;
+  /** Whether the lost output includes the result of a command that has changed something. */
+  #isWriteUnreported = false;
   readonly #broken = new AbortController();
 
   constructor(data: Writable, notices: Writable, env: Environment) {
@@ -62,6 +64,12 @@ export class Output {
     this.writeData(`${toJsonLine(value)}\n`);
   }
 
+  /** Call this after printing the result of a command that has changed something. Its loss then gives status 4. */
+  async flushWriteResult(): Promise<void> {
+    await this.flushed();
+    this.#isWriteUnreported ||= this.broken.aborted;
+  }
+
   /** Data may end anywhere; a prompt would be written over the rest of its last line. */
   endLine(): void {
     if (this.#inLine) this.printLine('');
@@ -92,7 +100,7 @@ export class Output {
   async finish(status: number): Promise<number> {
     await this.release();
     if (this.#failure === undefined) return status;
-    const lost = reportLostOutput(this.#failure, (line) => this.notice(line));
+    const lost = reportLostOutput(this.#failure, this.#isWriteUnreported, (line) => this.notice(line));
     return status === exitStatus.unknown ? status : lost;
   }
 

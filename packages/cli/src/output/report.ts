@@ -27,6 +27,8 @@ export interface Message {
 export interface Report extends Message {
   /** The exit status. Default: 0. */
   readonly status?: number;
+  /** Whether the command has changed something. If this report cannot be printed, the status is then 4 and not 1. */
+  readonly hasWritten?: boolean;
   /** Any number of messages, which are printed no faster than they are read. */
   readonly stream?: AsyncIterable<Message>;
   /** A key that completion offers from now on. */

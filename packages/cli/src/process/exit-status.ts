@@ -1,5 +1,7 @@
 /**
  * What a process says by its exit status. Part of the command line's contract, see `kvorum client --help`.
+ *
+ * Invariant: a command that ends with `usage`, `unreachable` or `denied` has written nothing.
  */
 import type { KvorumError } from '@kvorum/common';
 
@@ -11,7 +13,7 @@ export const exitStatus = {
   unreachable: 2,
   /** Not found, or the key has something that the command cannot go on from. */
   mismatch: 3,
-  /** A write that may or may not have taken effect. */
+  /** A write may have taken effect, has stopped part of the way, or could not print its result. */
   unknown: 4,
   /** The credentials are missing or refused, or do not allow the command. */
   denied: 5,
@@ -22,7 +24,7 @@ export const exitStatus = {
   /** The program of `lock` or `elect` cannot be run, or does not exist; as in shells. */
   notExecutable: 126,
   notFound: 127,
-  /** Stopped with Ctrl-C before anything took effect; what shells use for that. */
+  /** Stopped with Ctrl-C; what shells use for that. */
   interrupted: 130,
   /** The reader of the output went away; what shells report for SIGPIPE. */
   closedPipe: 141,

@@ -11,8 +11,11 @@ import { UsageError } from '../text/words.ts';
 /** Both a session and the guard of its process see a failure, which needs one message. */
 const reported = new WeakSet<Error>();
 
-/** From now on, a process that loses output does not exit with status 0, whichever code wrote the output. @internal */
-export function guardStandardOutput(): void {
+/**
+ * From now on, a process that loses output does not exit with status 0, whichever code wrote the output. `writes` says
+ * that the program has changed something if it succeeds. @internal
+ */
+export function guardStandardOutput(writes = false): void {
   let failure: Error | undefined;
   completeShortWrites(process.stdout);
   process.stdout.on('error', (error: Error) => (failure ??= error));
@@ -20,17 +23,24 @@ export function guardStandardOutput(): void {
     // process.exit() does not wait for the error event.
     const error = failure ?? process.stdout.errored;
     if (error === null) return;
-    const lost = reportLostOutput(error, (line) => process.stderr.write(`${line}\n`));
+    const lost = reportLostOutput(error, writes && status === exitStatus.done, (line) =>
+      process.stderr.write(`${line}\n`),
+    );
     if (status === exitStatus.done) process.exitCode = lost;
   });
 }
 
 /** Returns the exit status. A closed pipe (`| head`) gets no message, as with other Unix tools. */
-export function reportLostOutput(error: NodeJS.ErrnoException, tell: (line: string) => void): number {
+export function reportLostOutput(
+  error: NodeJS.ErrnoException,
+  hasWritten: boolean,
+  tell: (line: string) => void,
+): number {
   if (error.code === 'EPIPE' || error.code === 'ERR_STREAM_DESTROYED') return exitStatus.closedPipe;
-  if (!reported.has(error)) tell(`cannot write the output: ${fileFault(error)}`);
+  const effect = hasWritten ? '; the command has taken effect' : '';
+  if (!reported.has(error)) tell(`cannot write the output: ${fileFault(error)}${effect}`);
   reported.add(error);
-  return exitStatus.usage;
+  return hasWritten ? exitStatus.unknown : exitStatus.usage;
 }
 
 /**

@@ -173,6 +173,7 @@ export class Session {
       : command.run(context));
     if (report.key !== undefined) this.#noteKey(report.key);
     printMessage(context, report, report.timing);
+    if (report.hasWritten === true) await output.flushWriteResult();
     for await (const message of report.stream ?? []) {
       printMessage(context, message);
       await output.drained();

@@ -14,6 +14,7 @@ import { readOnce } from '../input/input-file.ts';
 import type { Report } from '../output/report.ts';
 import { bytesToJson } from '../text/show-bytes.ts';
 import { UsageError } from '../text/words.ts';
+import { asPartialWrite } from '../writes/partial-write.ts';
 import { EntrySpool } from './entry-spool.ts';
 import { BadInput, quote } from './entry.ts';
 import { findDuplicates } from './find-duplicates.ts';
@@ -57,7 +58,8 @@ export async function importKeys(command: ImportCommand, context: CommandContext
     return report(command, { ...parsed, warnings: [...parsed.warnings, ...collections.warnings()] }, tally);
   } catch (error) {
     const cause = signal.aborted ? new KvorumError('cancelled', 'the import was cancelled') : error;
-    throw isWriting ? explainPartial(explainSpoolFailure(cause), tally, spool.count) : explain(cause, command);
+    if (!isWriting) throw explain(cause, command);
+    throw explainPartial(asPartialWrite(cause, 'cannot read the temporary copy of the input'), tally, spool.count);
   } finally {
     await spool.close();
   }
@@ -98,16 +100,6 @@ function explain(error: unknown, { file }: ImportCommand): unknown {
   if (!(error instanceof Error) || !('syscall' in error)) return error;
   const hint = file.startsWith('@') ? '; name the file without "@"' : '';
   return new UsageError(`cannot read ${name}: ${fileFault(error as NodeJS.ErrnoException)}${hint}`);
-}
-
-/** Once the import writes, the only file that it reads is its spool. */
-function explainSpoolFailure(error: unknown): unknown {
-  if (!(error instanceof Error) || !('syscall' in error)) return error;
-  const fault = fileFault(error as NodeJS.ErrnoException);
-  return new KvorumError('unavailable', `cannot read the copy of the input in TMPDIR: ${fault}`, {
-    cause: error,
-    outcome: 'unknown',
-  });
 }
 
 export function explainPartial(error: unknown, { done, written }: Tally, total: number): unknown {
@@ -160,6 +152,7 @@ export function report(
     },
     lines: [`${dryRun ? 'dry run: ' : isExact ? 'OK ' : ''}${counts.join(', ')}`],
     notices,
+    hasWritten: written > 0 && !dryRun,
     status: !isExact && !dryRun ? exitStatus.mismatch : exitStatus.done,
   };
 }

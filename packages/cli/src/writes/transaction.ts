@@ -97,7 +97,8 @@ function reportApplied({ version, results }: AtomicResult & { applied: true }, k
         return { ...head, found: true, ...bytesToJson('value', result.value), version: result.version };
     }
   });
-  return { json: { command: 'txn', applied: true, version, results: objects }, lines, notices };
+  const hasWritten = results.some(({ type }) => type !== 'get');
+  return { json: { command: 'txn', applied: true, version, results: objects }, lines, notices, hasWritten };
 }
 
 function reportRejected(states: readonly KeyState[]): Report {
