@@ -38,10 +38,10 @@ const leases = async (client: Client) => (await client.leases.list()).length;
 const tokens = async (client: Client) => (await client.tokens.list()).map(({ name }) => name);
 const quotas = async (client: Client) => (await client.cluster.quotas()).map(({ keysMax }) => keysMax);
 
-async function changes(client: Client): Promise<number> {
-  let count = 0;
-  for await (const _change of client.history({ prefix: 'k/' })) count += 1;
-  return count;
+async function changes(client: Client): Promise<string[]> {
+  const types: string[] = [];
+  for await (const { type } of client.history({ prefix: 'k/' })) types.push(type);
+  return types;
 }
 
 async function members(client: Client): Promise<unknown> {
