@@ -28,6 +28,13 @@ export function resemblesAddress(text: string): boolean {
   );
 }
 
+/** Whether the ";" between two parts of an unquoted word lies in the login of an address or in a password option. */
+export function isInsidePassword(before: string, after: string): boolean {
+  if (DATA_FILE.test(before)) return false;
+  // No command has an "@" in its name.
+  return /^\S*@/.test(after) || (/[?&,]\w*password=[^&]*$/i.test(before) && /^\S/.test(after));
+}
+
 /**
  * Replaces the passwords in a command or message with "***". People paste passwords without encoding them, so a login
  * reaches to the last "@", and in doubt too much is hidden.

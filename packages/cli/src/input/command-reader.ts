@@ -6,10 +6,12 @@
  * Any other backslash stands for itself. Single quotes keep everything as it is; an apostrophe inside a word is plain text.
  * After the word "--" only \" and \\ in double quotes are escapes, as in a POSIX shell.
  * A word that is a JSON object or array is taken as it stands. A # at the start of a command begins a comment.
+ * A ";" inside a password of `import` is plain text, or an error would show the rest of the password as a command.
  *
  * State: what of a line was read, and what is open at its end. A quote or JSON that is open goes on in the next line.
  */
 import { encodeUtf8 } from '@kvorum/common';
+import { isInsidePassword } from '../arguments/redis-url.ts';
 import { JsonScan, jsonTrouble, looksLikeJson } from '../text/json-word.ts';
 import { explainLookalike } from '../text/lookalikes.ts';
 import type { Word } from '../text/words.ts';
@@ -126,7 +128,7 @@ export class CommandReader {
     }
     if ((char === '{' || char === '[') && startsWord && this.#startJson()) return;
     if (blank.test(char)) this.#endWord();
-    else if (char === ';') this.#endCommand();
+    else if (char === ';' && !this.#isInsidePassword()) this.#endCommand();
     else if (char === "'" && !this.#inText) this.#openQuote(singleQuote);
     else if (char === '"' && this.#inText && this.#startsWithBracket()) throw notJson('its quotes would be lost');
     else if (char === '"') this.#openQuote(doubleQuote);
@@ -136,6 +138,11 @@ export class CommandReader {
       this.#inText = true;
     }
     this.#at += 1;
+  }
+
+  #isInsidePassword(): boolean {
+    if (!this.#inText || this.#words[0]?.text.toLowerCase() !== 'import') return false;
+    return isInsidePassword(String(this.#parts?.[0]), this.#line.slice(this.#at + 1));
   }
 
   // ---- quotes ----

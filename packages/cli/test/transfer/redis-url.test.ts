@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { hideRedisPassword } from '../../src/arguments/redis-url.ts';
+import { CommandReader } from '../../src/input/command-reader.ts';
 import { parseRedisUrl } from '../../src/transfer/redis/parse-url.ts';
 import { sourceUrl } from '../../src/transfer/redis/source-url.ts';
 
@@ -61,6 +62,19 @@ it.each([
     expect(hideRedisPassword(line.replaceAll('$', password))).not.toContain('Z');
   });
   fc.assert(property, { seed: 1 });
+});
+
+it.each([
+  ['import redis://:a;b;c@h;get a@b', ['import redis://:a;b;c@h', 'get a@b']],
+  ['IMPORT --dry-run a;b@h:1', ['IMPORT --dry-run a;b@h:1']],
+  ['import /s?password=a;b; get a', ['import /s?password=a;b', 'get a']],
+  ['import rediss://h?ssl_password=;b&db=1;get a', ['import rediss://h?ssl_password=;b&db=1', 'get a']],
+  ['import "redis://h?password=a";get a', ['import redis://h?password=a', 'get a']],
+  ['import a.csv;#a@b', ['import a.csv']],
+  ['put a redis://h?password=a;get a', ['put a redis://h?password=a', 'get a']],
+])('splits commands at each ";" outside the password of an import: %s', (line, expected) => {
+  const commands = new CommandReader().push(line);
+  expect(commands?.map((words) => words.map(({ text }) => text).join(' '))).toEqual(expected);
 });
 
 it('hides the password of a URL that was cut off before its host', () => {
