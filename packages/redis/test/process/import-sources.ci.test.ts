@@ -1,7 +1,7 @@
 /** `kvorum client import` from real Redis servers in each of their setups, and its exit status when a step fails. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { KvorumError } from '@kvorum/client';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -59,7 +59,9 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
   it('presents a client certificate, and verifies the server unless the URL says not to', async () => {
     const cwd = newDirectory();
     const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=localhost -passout pass:secret';
-    execFileSync('openssl', `${request} -keyout key -out crt`.split(' '), { cwd, stdio: 'ignore' });
+    // These bytes put a "+" into the Base64 text.
+    const comment = '-addext nsComment=>>>';
+    execFileSync('openssl', `${request} ${comment} -keyout key -out crt`.split(' '), { cwd, stdio: 'ignore' });
     const crt = path.join(cwd, 'crt');
     const key = path.join(cwd, 'key');
     const port = await freePort();
@@ -67,7 +69,14 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
     const { run } = await setUp('--tls-port', `${port}`, ...files, '--tls-key-file-pass', 'secret');
     const own = `ssl_certfile=${crt}&ssl_keyfile=${key}&ssl_password=secret`;
     const ca = `ssl_ca_certs=${crt}`;
+    const pem = readFileSync(crt, 'utf8');
+    symlinkSync(crt, path.join(cwd, 'present.0'));
+    symlinkSync('removed', path.join(cwd, 'dangling.0'));
     for (const [host, options, expected] of [
+      ['localhost', `${own}&ssl_ca_path=${cwd}`, { status: 0 }],
+      ['localhost', `${own}&ssl_ca_data=${encodeURIComponent(pem)}`, { status: 0 }],
+      ['localhost', `${own}&ssl_ca_data=${pem}`, { status: 0 }],
+      ['localhost', `${own}&ssl_ca_data=${crt}`, ended(1, 'ssl_ca_certs takes a file')],
       ['localhost', `${own}&${ca}`, { status: 0 }],
       ['localhost', `${own}&ssl_cert_reqs=CERT_NONE`, { status: 0 }],
       ['127.0.0.1', `${own}&${ca}&ssl_check_hostname=False`, { status: 0 }],
@@ -164,11 +173,18 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
       const { status, out } = await run(as('u:secret'), '--all-shards', '--json');
       expect([status, JSON.parse(out)]).toMatchObject([0, { keys: 3, written: 2, shards: { copied: 2, total: 2 } }]);
     }
+    // An aborted migration leaves an outdated copy of "b" behind.
+    await b.send(`cluster setslot 3300 importing ${a.id}, asking, set b outdated, cluster setslot 3300 stable`);
+    expect(await a.run(a.url, '--all-shards', '--overwrite')).toMatchObject(ended(3, `${b.url} does not own the slot`));
+    expect(await a.run()).toMatchObject({ status: 0 });
+    await replica.send('acl setuser u -readonly');
+    expect(await replica.run(replica.as('u:secret'), '--dry-run')).toMatchObject(ended(2, 'name a primary'));
     await a.send('acl setuser u -cluster -info');
     expect((await a.run(a.as('u:secret'))).out).toContain('1 of an unknown number of shards');
     expect(await b.run(b.as('u:secret'), '--all-shards')).toMatchObject(ended(5, `${a.url} answered: NOPERM`));
     await a.send(`cluster setslot 1 migrating ${b.id}`);
     expect(await b.run(b.url, '--all-shards')).toMatchObject(ended(2, 'resharding'));
+    expect(await a.run()).toMatchObject(ended(0, 'is being moved'));
     await a[Symbol.asyncDispose]();
     expect(await b.run(b.url, '--all-shards')).toMatchObject(ended(2, `cannot read ${a.url}`));
     expect(await b.client.count({ prefix: '' })).toBe(0);

@@ -33,6 +33,10 @@ export class ServerInfo {
     return this.#hello.length > 0 ? this.#hello.includes('cluster') : undefined;
   }
 
+  get isReplica(): boolean {
+    return this.#field('role') === 'slave' || this.#hello.includes('replica');
+  }
+
   refuseSentinel(): void {
     if (this.#field('(?:redis|server)_mode') !== 'sentinel' && !this.#hello.includes('sentinel')) return;
     const scheme = /^\w+(?:ss|ys):/i.test(this.#shown) ? 'rediss' : 'redis';

@@ -74,7 +74,10 @@ export class Servers {
   async #openOneShard(seed: Connection): Promise<Connection[]> {
     // Without this, a replica redirects every read.
     await seed.in(0)('readonly').catch(unlessRefused);
-    const total = (await primariesOf(seed).catch(unlessRefused))?.length ?? null;
+    const primaries = await primariesOf(seed).catch(unlessRefused);
+    if (primaries?.some(({ isMigrating }) => isMigrating))
+      this.warnings.push('a slot of this shard is being moved, so keys may be missing; import again afterwards');
+    const total = primaries?.length ?? null;
     this.shards = { copied: 1, total };
     const remedy = `--all-shards copies them all${total === null ? ', given the right +cluster|nodes' : ''}`;
     if (total !== 1)

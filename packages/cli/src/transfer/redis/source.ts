@@ -11,6 +11,9 @@ const KEYS_AT_ONCE = 1000;
 const BYTES_AT_ONCE = 4 * 1024 * 1024;
 const TRIED_DATABASES_MAX = 256;
 const FIELD_TTLS = /(?:subexpiry|keys_with_volatile_items)=[1-9]/;
+const STRAY_KEYS_REMEDY =
+  'if slots were moving, import again afterwards; otherwise an earlier resharding has left keys on the wrong node, ' +
+  'which "redis-cli --cluster check HOST:PORT --cluster-search-multiple-owners" shows';
 
 const infoWarnings = [
   [/^master_link_status:down/m, 'the source is a replica without a link to its primary, and may lack data'],
@@ -33,6 +36,7 @@ export class Source {
   readonly #connection: Connection;
   readonly #onProgress: (detail: string, key?: Listed) => void;
   #mayHaveFieldTtls = false;
+  #isReplica = false;
 
   constructor(connection: Connection, onProgress: (detail: string, key?: Listed) => void) {
     this.#connection = connection;
@@ -43,6 +47,7 @@ export class Source {
   async list(keys: Sorter, onlyDatabase: number | undefined): Promise<number> {
     const info = await ServerInfo.of(this.#connection);
     info.refuseLoading();
+    this.#isReplica = info.isReplica;
     const databases = await this.#databases(info.text);
     info.refuseUnsyncedReplica(databases.length > 0);
     const others = databases.filter((database) => database !== (onlyDatabase ?? database));
@@ -136,6 +141,11 @@ export class Source {
     if (error instanceof LeftOut) return error;
     if (!(error instanceof Refusal)) throw error;
     if (error.message.startsWith('WRONGTYPE')) return undefined;
+    // After an aborted migration, a primary keeps listing keys that no client can read there.
+    if (error.message.startsWith('MOVED') && !this.#isReplica) {
+      this.warnings.add(STRAY_KEYS_REMEDY);
+      return new LeftOut(`${this.#connection.shown} does not own the slot`);
+    }
     if (!error.message.startsWith('NOPERM')) throw error;
     this.warnings.add(`to read every key, ${RIGHTS_REMEDY}`);
     return new LeftOut('the source denies access');

@@ -1,4 +1,5 @@
 /** Turns the ssl_ options of redis-py and Celery into those of Node.js, and reads the files that they name. Stateless. */
+import { X509Certificate } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
@@ -43,7 +44,7 @@ async function secureContextOf(options: URLSearchParams): Promise<SecureContext>
   const cert = await read('ssl_certfile');
   const key = (await read('ssl_keyfile')) ?? cert;
   if (key !== undefined && cert === undefined) throw new UsageError('the option ssl_keyfile needs ssl_certfile');
-  const given = [await read('ssl_ca_certs'), await read('ssl_ca_path', readCaDirectory), options.get('ssl_ca_data')];
+  const given = [await read('ssl_ca_certs'), await read('ssl_ca_path', readCaDirectory), caDataOf(options)];
   const authorities = given.filter((pem) => typeof pem === 'string');
   const ca = authorities.length > 0 ? [...authorities, ...rootCertificates] : undefined;
   try {
@@ -54,6 +55,24 @@ async function secureContextOf(options: URLSearchParams): Promise<SecureContext>
   }
 }
 
+function caDataOf(options: URLSearchParams): string | undefined {
+  const data = options.get('ssl_ca_data');
+  if (!data) return undefined;
+  if (!data.includes('-----BEGIN '))
+    throw new UsageError('the option ssl_ca_data must be a certificate in PEM format; ssl_ca_certs takes a file');
+  // A query's parser turns each unencoded "+" of the Base64 lines into a space. Indented text is valid as it is.
+  return isCertificate(data) ? data : data.replaceAll(/^[^-\n]+$/gm, (line) => line.replaceAll(' ', '+'));
+}
+
+function isCertificate(pem: string): boolean {
+  try {
+    new X509Certificate(pem);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 async function readPem(file: string): Promise<string> {
   return text(createReadStream(file, { end: PEM_BYTES_MAX }));
 }
@@ -61,6 +80,12 @@ async function readPem(file: string): Promise<string> {
 async function readCaDirectory(directory: string): Promise<string> {
   const pems = [];
   for (const name of await readdir(directory))
-    if (/\.(?:\d+|pem|crt)$/.test(name)) pems.push(await readPem(path.join(directory, name)));
+    if (/\.(?:\d+|pem|crt)$/.test(name)) pems.push(await readPem(path.join(directory, name)).catch(unlessUnusable));
   return pems.join('\n');
+}
+
+/** A directory of CAs often also has dangling links, and private keys that only their owner may read. */
+function unlessUnusable(error: NodeJS.ErrnoException): string {
+  if (['ENOENT', 'EACCES', 'EISDIR'].includes(error.code ?? '')) return '';
+  throw error;
 }
