@@ -9,3 +9,4 @@ export { explainAlteredArguments } from './process/process-arguments.ts';
 export { guardStandardOutput } from './process/standard-streams.ts';
 export { programsEnded } from './locks/running-programs.ts';
 export { clusterCommandOf } from './text/shell-commands.ts';
+export { hideRedisPassword } from './arguments/redis-url.ts';

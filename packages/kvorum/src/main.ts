@@ -3,6 +3,8 @@
  */
 import { readFileSync } from 'node:fs';
 import {
+  clusterCommandOf,
+  hideRedisPassword,
   endByInterrupt,
   endByInterruptIfReported,
   explainAlteredArguments,
@@ -103,7 +105,7 @@ export async function main([command, ...rest]: readonly string[], importModule: 
   if (command === 'help' || command === '--help' || command === '-h') await showHelp(rest, importModule);
   else if (isVersion(command) || (isVersion(rest[0]) && rest.length === 1)) process.stdout.write(`${version()}\n`);
   else if (command !== undefined && Object.hasOwn(programs, command)) await programs[command]?.(rest, importModule);
-  else await refuse(command);
+  else await refuse(command, rest);
 }
 
 /** Of `kvorum`, and of each of its commands, which are one program. */
@@ -129,11 +131,11 @@ function startsServer(command: string | undefined, rest: readonly string[]): boo
 async function showHelp([about, ...command]: readonly string[], importModule: ImportModule): Promise<void> {
   if (about === undefined) process.stdout.write(help);
   else if (Object.hasOwn(programs, about)) await programs[about]?.([...command, '--help'], importModule);
-  else await refuse(about);
+  else await refuse(about, command);
 }
 
-async function refuse(command: string | undefined): Promise<void> {
-  if (command !== undefined) return fail(await explainUnknown(command));
+async function refuse(command: string | undefined, rest: readonly string[]): Promise<void> {
+  if (command !== undefined) return fail(await explainUnknown(command, rest));
   process.exitCode = 1;
   process.stderr.write(help);
 }
@@ -143,14 +145,16 @@ function fail(message: string): void {
   process.stderr.write(`kvorum: ${message}\n`);
 }
 
-async function explainUnknown(command: string): Promise<string> {
+async function explainUnknown(command: string, rest: readonly string[]): Promise<string> {
   const { didYouMean, findCommand } = await import('@kvorum/cli');
   if (findCommand(command) !== undefined) {
     return `"${command}" is a command of the client: kvorum client ${command} ...`;
   }
+  const clusterCommand = clusterCommandOf([command, ...rest]);
+  if (clusterCommand !== undefined) return `unknown command "${command}"; did you mean "${clusterCommand}"?`;
   const meant = didYouMean(command, [...Object.keys(programs), 'help']);
   const hint = meant === undefined ? '"kvorum help" lists the commands' : `did you mean "kvorum ${meant}"?`;
-  return `unknown command "${command}"; ${hint}`;
+  return `unknown command "${hideRedisPassword(command)}"; ${hint}`;
 }
 
 function version(): string {

@@ -67,7 +67,10 @@ export async function runSetHistory(context: ClusterCommandContext, flags: Histo
   });
   if (Object.values(change).every((value) => value === undefined)) return report(before, settingLines(before));
 
-  if (!(await approve(context, flags, lossesOf(change, before)))) return report(before, [DRY_RUN]);
+  if (!(await approve(context, flags, lossesOf(change, before)))) {
+    const size = change.bytes === undefined ? [] : [`The size would be ${showSize(change.bytes)}.`];
+    return report(before, [...size, DRY_RUN]);
+  }
   const after = await client.cluster.setHistory(change, { signal });
   const outcome =
     change.enabled === false ? 'history is off, and its changes are dropped' : 'the history settings are changed';

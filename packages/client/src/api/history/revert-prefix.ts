@@ -226,6 +226,6 @@ class PrefixRevert {
     const { restored, deleted, plan } = this.#progress;
     const remedy = error.code === 'not-in-history' ? 'the rest cannot be' : `continue with the plan ${plan}`;
     const message = `${error.detail}; at least ${restored + deleted} of the keys are reverted; ${remedy}`;
-    return new KvorumError(error.code, message, { cause: error.cause, outcome: 'unknown' });
+    return new KvorumError(error.code, message, { cause: error.cause, outcome: 'unknown', reason: error.reason });
   }
 }
