@@ -42,7 +42,7 @@ async function runLane(steps: readonly Step[], priority?: number): Promise<void>
 }
 
 async function check(isAfterTests: boolean): Promise<boolean> {
-  const missing = missingOf(['chromium', 'curl', 'redis-server', 'strace']);
+  const missing = missingOf(['chromium', 'curl', 'openssl', 'redis-server', 'strace']);
   if (missing.length > 0) {
     print(`The checks need programs that are missing. ${installAdvice(missing)}`);
     return false;

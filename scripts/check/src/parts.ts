@@ -20,7 +20,7 @@ const TEST_PARTS: readonly TestPart[] = [
     name: 'redis',
     summary: 'the Redis port on real servers, with its libraries',
     pattern: /^packages\/redis\/test\/(?:process|exclusive)\//,
-    needs: ['redis-server', 'redis-tools', 'python3-redis', 'python3-celery', 'ruby-sidekiq'],
+    needs: ['openssl', 'redis-server', 'redis-tools', 'python3-redis', 'python3-celery', 'ruby-sidekiq'],
   },
   {
     name: 'servers',
@@ -54,7 +54,7 @@ const OTHER_PARTS: readonly Part[] = [
     name: 'compatibility',
     summary: "the last release's tests of public interfaces, against this build",
     script: ['check:compatibility'],
-    needs: ['redis-server', 'etcd-server', 'etcd-client'],
+    needs: ['openssl', 'redis-server', 'etcd-server', 'etcd-client'],
   },
   { name: 'coverage', summary: 'seeds until every rare branch was reached', script: ['simulate:coverage'], needs: [] },
   { name: 'mutants', summary: 'the mutants that need no long search', script: ['mutants'], needs: [] },
