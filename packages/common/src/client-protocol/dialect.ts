@@ -7,6 +7,7 @@ import { protocol10 } from './protocol-10.ts';
 import { protocol11 } from './protocol-11.ts';
 import { protocol12 } from './protocol-12.ts';
 import { protocol13 } from './protocol-13.ts';
+import { protocol14 } from './protocol-14.ts';
 
 /** @internal */
 export interface Dialect {
@@ -35,5 +36,6 @@ export function dialectOf(protocolVersion: number | undefined): Dialect {
   if (protocolVersion === 10) return protocol10;
   if (protocolVersion === 11) return protocol11;
   if (protocolVersion === 12) return protocol12;
-  return protocolVersion === 13 ? protocol13 : current;
+  if (protocolVersion === 13) return protocol13;
+  return protocolVersion === 14 ? protocol14 : current;
 }

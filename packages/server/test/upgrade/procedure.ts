@@ -88,7 +88,7 @@ export async function expectEveryCall(cluster: Cluster, ofClient: Release, ofSer
   for (const key of ['a', 'b']) await client.delete(key);
 }
 
-/** The whole procedure under load, with one rollback. The finalize may find the cluster version current already. */
+/** The whole procedure under load, with one rollback. */
 export async function expectUpgradeFrom(old: Release) {
   const cluster = await form(old, old, old);
   await expectEveryCall(cluster, current, old);
@@ -99,7 +99,8 @@ export async function expectUpgradeFrom(old: Release) {
   await step(0, old);
   await step(2, current);
   await step(0, current);
-  expect(await admin(cluster, 'finalize')).toMatchObject({ status: 0 });
+  expect(await status(cluster, old)).toMatchObject({ upgrade: 'ready' });
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 6\n' });
   expect(await status(cluster, old)).toMatchObject({ upgrade: 'none' });
   await check();
   await expectCoordination();

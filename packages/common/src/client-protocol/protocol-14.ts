@@ -1,0 +1,11 @@
+/** The dialect of client protocol 14, spoken by release 0.5. A node that joins with it supports cluster version 5. */
+import type { ReplyBody, RequestBody } from './client-protocol.ts';
+
+export const protocol14 = {
+  supports: (): boolean => true,
+
+  upgradeRequest: (request: RequestBody): RequestBody =>
+    request.type === 'check-in' ? { ...request, clusterVersionMax: 5 } : request,
+
+  downgradeReply: (reply: ReplyBody): ReplyBody => reply,
+};
