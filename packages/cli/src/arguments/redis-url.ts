@@ -8,12 +8,14 @@ const SCHEME = /(?:redis|valkey|unix|socket|sentinel)[\w+-]{0,10}:\/+/i;
 const IMPORT = /(?:^|;|\bkvorum\s[^;]*?)\s*import\s+(?:--prefix\s+\S+\s+|--\S*\s+)*/gi;
 const BARE_LOGIN = /(?<=^|[\s"'])(?=[^\s/"']+@[\w.-]+:\d)/;
 const VARIABLE = /(?=REDISCLI_AUTH=)/;
+/** The commands in which a word like "admin@db:5432" is a key or a value. Recalled from the history, it must be the same. */
+const DATA_COMMAND = /^\s*(?:put|cas|add|m?get|delete)\s/i;
 
 /** The part of a login that is no secret. A user can be told from a password only after a whole scheme. */
 const PUBLIC_START = /^["']?(?:[\w+-]+:\/\/(?:[\w.-]*:)?)?/;
 /** A URL that was cut off before its "@" has the password in place of a port. */
 const CUT_LOGIN = /^(["']?[\w+-]+:\/\/[\w.-]*:)(?!\d{1,5}\b|PORT\b)[^\s"']+/;
-const PASSWORD_NAME = /[?&;,][\w.[\]-]*(?:pass|pwd|auth|secret|token)[\w\]]*=|_AUTH=|\s(?:-a|--pass\w*)[\s=](?!\()/i;
+const PASSWORD_NAME = /[?&;,][\w.[\]-]*(?:pass|pwd|auth|secret|token|%)[\w%\]]*=|_AUTH=|\s(?:-a|--pass\w*)[\s=](?!\()/i;
 /** What ends a named password, which may itself hold any character: a flag of `import`, or a message's next clause. */
 const AFTER_PASSWORD = /["']?(?:\s--(?:prefix|overwrite|dry-run|all-shards|json)\b|\n|$)|"; |' is invalid/;
 
@@ -56,7 +58,8 @@ export function hideRedisPassword(line: string): string {
 }
 
 function addressStart(line: string): number | undefined {
-  const starts = [SCHEME, BARE_LOGIN, VARIABLE].map((pattern) => line.search(pattern)).filter((at) => at >= 0);
+  const signs = DATA_COMMAND.test(line) ? [SCHEME, VARIABLE] : [SCHEME, BARE_LOGIN, VARIABLE];
+  const starts = signs.map((pattern) => line.search(pattern)).filter((at) => at >= 0);
   for (const { index, 0: command } of line.matchAll(IMPORT)) {
     const operand = index + command.length;
     if (!DATA_FILE.test(line.slice(operand))) starts.push(operand);

@@ -55,6 +55,7 @@ it.each([
   'get a; import --overwrite $@h',
   'kvorum client -s a:1 import redsi:/$@h',
   'import h:6380,password=$,ssl=True',
+  'import redis://h?pass%77ord=$',
   'import redis://h -a $',
   'REDISCLI_AUTH=$ import redis://h',
 ])('hides any password at the $ of: %s', (line) => {
@@ -85,6 +86,12 @@ it('keeps the flags after a password, and lines without one', () => {
   expect(hideRedisPassword("import 'redis://h?password=p' --dry-run")).toBe(
     "import 'redis://h?password=***' --dry-run",
   );
-  const lines = ['put mail a@b.example', 'import a@2.csv', 'import redis://h:1/2?db=2', 'put a "import b@c"'];
+  const lines = [
+    'put db admin@db.local:5432',
+    'put mail a@b.example',
+    'import a@2.csv',
+    'import redis://h:1/2?db=2',
+    'put a "import b@c"',
+  ];
   expect(lines.map(hideRedisPassword)).toEqual(lines);
 });
