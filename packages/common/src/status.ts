@@ -16,6 +16,8 @@ export type NodeStatus = {
   /** The address that the node advertises, as "HOST:PORT". */
   readonly address: string;
   readonly zone?: string | undefined;
+  /** The node's Redis port, if it has one. Before 0.6.0, only the HTTP status has it. */
+  readonly redisPort?: number | undefined;
   readonly state: 'forming' | 'spare' | 'member' | 'removed' | 'stopping';
   /** Why the node cannot join its cluster. */
   readonly joinProblem?: string | undefined;

@@ -82,7 +82,7 @@ export class Shared {
   readonly #ticks = setInterval(() => {
     for (const holder of this.connections.keys()) holder.checkLogin();
     if (this.large.isRunning) this.services.cluster.announceLargeRequest();
-    this.services.tick();
+    void this.services.tick();
     this.services.orphans.tick(performance.now(), this.connections.keys());
   }, TICK_MS).unref();
   #bufferedBytes = 0;

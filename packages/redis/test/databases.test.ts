@@ -7,6 +7,7 @@ import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { KeyCounts } from '../src/services/key-counts.ts';
 import { OwnCluster } from '../src/services/own-cluster.ts';
+import { Revisions } from '../src/services/revisions.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const { client } = cluster;
@@ -39,14 +40,16 @@ it('keeps equal names apart, and shows native clients only database 0', async ()
 
 it('counts the keys of each database for INFO, and then pauses', async () => {
   using redis = await gateway.open();
-  const counts = new KeyCounts(new OwnCluster({ layout: () => client.layout, connect: () => client }));
+  const own = new OwnCluster({ layout: () => client.layout, connect: () => client });
+  const counts = new KeyCounts(own, new Revisions(own));
+  expect(counts.read()).toEqual([]);
   await last(redis, `rpush paged ${'x'.repeat(5000)}, select 10, mset a 1 b 1, copy a a db 11, copy a a db 15`);
   await counts.tick(0);
   await last(redis, 'flushdb');
   await counts.tick(1000);
-  expect(counts.latest.join('')).toBe('1000000000210001');
+  expect(counts.read().join('')).toBe('1000000000210001');
   await counts.tick(performance.now() + 5000);
-  expect(counts.latest.join('')).toBe('1000000000010001');
+  expect(counts.read().join('')).toBe('1000000000010001');
 });
 
 it.each([

@@ -9,7 +9,7 @@ import { Sweeper } from '../src/services/sweeper.ts';
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const { client } = cluster;
 // Among many collections, the next sweep is far away.
-const sweep = vi.spyOn(Sweeper.prototype, 'sweep').mockResolvedValue(0);
+const sweep = vi.spyOn(Sweeper.prototype, 'pauseMs').mockReturnValue(Infinity);
 const gateway = await serveRedis(cluster);
 const redis = await gateway.open();
 

@@ -2,19 +2,20 @@
 import type { Client } from '@kvorum/client';
 import type { TransactionParts } from '@kvorum/client/internal';
 import { transactionPartsOf } from '@kvorum/client/internal';
-import { mapKeyToBytes } from '@kvorum/common';
+import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds, keyOfId, linkOf } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
-import { OwnCluster } from '../src/services/own-cluster.ts';
 import { OwnerlessPages } from '../src/services/ownerless-pages.ts';
+import { PageCollector } from '../src/services/page-collector.ts';
 import { Sweeper } from '../src/services/sweeper.ts';
+import { fullPassOf } from './support/collect.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const { client } = cluster;
 // The tests decide when a sweep runs.
-const tick = vi.spyOn(Sweeper.prototype, 'tick').mockReturnValue();
+const tick = vi.spyOn(PageCollector.prototype, 'tick').mockResolvedValue();
 const gateway = await serveRedis(cluster);
 const redis = await gateway.open();
 const parts = Object.getPrototypeOf(transactionPartsOf(client)) as TransactionParts;
@@ -35,9 +36,9 @@ const fill = (key: string, count = 100) => redis.call('rpush', key, ...Array<str
 
 /** The first sweep only notes the records. */
 async function sweep(own: Client = client): Promise<number> {
-  const sweeper = new Sweeper(new OwnCluster({ layout: () => own.layout, connect: () => own }), vi.fn());
-  await sweeper.sweep();
-  return sweeper.sweep();
+  const pass = fullPassOf(own, Sweeper);
+  await pass();
+  return pass();
 }
 
 it.each<[string, () => Promise<unknown>]>([
@@ -104,10 +105,10 @@ it('stops when an import brings the head back, and otherwise completes an interr
 it('deletes the messages that were stored around the finalize', async () => {
   // This cluster stores no event, so an ordinary key stands in for one.
   await client.put('stored event', 'message');
-  const keys = client.keys.bind(client);
-  const spy = vi.spyOn(client, 'keys').mockImplementationOnce((options) => {
-    expect(options).toEqual({ prefix: Buffer.from(hiddenKinds.event, 'latin1') });
-    return keys({ prefix: 'stored event' });
+  const scanIn = Reflect.get(parts, 'scanIn');
+  const spy = vi.spyOn(parts, 'scanIn').mockImplementation(function (this: TransactionParts, group, range, ...rest) {
+    if (bytesToMapKey(range.start) === hiddenKinds.event) return this.scanGroup(mapKeyToBytes('stored event'));
+    return scanIn.call(this, group, range, ...rest);
   });
   await sweep().finally(() => spy.mockRestore());
   expect(await client.get('stored event')).toBeUndefined();
@@ -132,10 +133,10 @@ it('gives ownerless pages their record if they are linked, and frees the others,
   for (const suffix of ['{0123456789abcdef}', '{without-any-head}1', 'an-id-without-tags1', 'an-id-without-tags2'])
     await client.put(keyOfId('attachment', suffix), 'junk');
   const before = await stored();
-  const pages = new OwnerlessPages(new OwnCluster({ layout: () => client.layout, connect: () => client }), vi.fn());
-  await pages.search();
+  const search = fullPassOf(client, OwnerlessPages);
+  await search();
   expect(await stored()).toBe(before);
-  await pages.search();
+  await search();
   expect([await sweep(), await stored()]).toEqual([1, kept]);
 });
 

@@ -23,6 +23,7 @@ export class NodeActivity implements NodeObserver {
   readonly #metrics: MetricsRegistry;
   readonly #disk: Readonly<DiskSpace>;
   readonly #memoryBudgetBytes: number;
+  readonly #redisPort: number | undefined;
   readonly #startedAtMs: number;
   readonly #events: { readonly atMs: number; readonly fields: StatusEvent }[] = [];
   #elections = 0;
@@ -32,7 +33,9 @@ export class NodeActivity implements NodeObserver {
     metrics: MetricsRegistry,
     disk: Readonly<DiskSpace>,
     memoryBudgetBytes: number,
+    redisPort?: number,
   ) {
+    this.#redisPort = redisPort;
     this.#clock = clock;
     this.#metrics = metrics;
     this.#disk = disk;
@@ -55,12 +58,13 @@ export class NodeActivity implements NodeObserver {
     }
   }
 
-  status(): Pick<NodeStatus, 'transactionAttempts' | 'vitals' | 'events'> {
+  status(): Pick<NodeStatus, 'transactionAttempts' | 'vitals' | 'events' | 'redisPort'> {
     const nowMs = this.#clock.monotonicMs();
     const requests = (operations: readonly RequestOperation[]): number[] =>
       bucketCounts(operations.map((operation) => this.#servedBuckets(operation)));
     const attempts = (outcome: string): number => this.#metrics.value('transaction_attempts_total', { outcome }) ?? 0;
     return {
+      redisPort: this.#redisPort,
       transactionAttempts: {
         decided: attempts('decided'),
         conflict: attempts('conflict'),

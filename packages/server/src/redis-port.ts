@@ -6,7 +6,17 @@ import { once } from 'node:events';
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { Address, Credential, Layout, Logger, Metrics, Settings } from '@kvorum/common';
+import type {
+  Address,
+  Credential,
+  GroupId,
+  Layout,
+  Logger,
+  Metrics,
+  NodeLayout,
+  Settings,
+  Version,
+} from '@kvorum/common';
 import type { NodeStatus, QuotaStatus } from '@kvorum/common/internal';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import { toClientName } from '@kvorum/common/internal';
@@ -34,6 +44,8 @@ export interface RedisPortParts {
   readonly guard: RequestGuard | undefined;
   readonly layout: () => Layout | undefined;
   readonly quotas: () => readonly QuotaStatus[];
+  readonly revisionOf: (group: GroupId) => Version | undefined;
+  readonly earlierMembers: () => readonly NodeLayout[];
   readonly announceLargeRequest: () => void;
   readonly status: () => NodeStatus | undefined;
   readonly tokenOf: (credential: Credential) => { readonly prefixes: readonly Uint8Array[] } | undefined;
@@ -67,6 +79,8 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
     node: {
       layout: parts.layout,
       quotas: parts.quotas,
+      revisionOf: parts.revisionOf,
+      earlierMembers: parts.earlierMembers,
       isRejoining,
       announceLargeRequest: parts.announceLargeRequest,
       connect: () => ownClientOf(parts.dialingNode() as DialingNode),

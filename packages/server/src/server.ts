@@ -228,7 +228,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       settings,
       release: packageVersion(),
       clients: registry,
-      observer: new NodeActivity(systemClock, metrics, processMetrics.disk, flags.memory.bytes),
+      observer: new NodeActivity(systemClock, metrics, processMetrics.disk, flags.memory.bytes, redis?.address.port),
       warnings: () =>
         [storages.warning, memory.warning, budget.warning, ...(security?.certificates.warnings ?? [])].filter(
           (each) => each !== undefined,
@@ -311,6 +311,8 @@ async function startRedis(
       tokenOf: (credential) => dialingNode()?.node.tokenOf(credential),
       announceLargeRequest: () => running.node?.announceLargeRequest(),
       quotas: () => running.node?.quotas ?? [],
+      revisionOf: (group) => running.node?.revisionOf(group),
+      earlierMembers: () => running.node?.earlierMembers ?? [],
     },
   ));
 }

@@ -1,6 +1,6 @@
 /** The reads and the commit of an optimistic transaction, for a gateway that decides itself what to batch and when to retry. Stateless. */
-import type { TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
-import { groupOfKey, keysWith, KvorumError } from '@kvorum/common';
+import type { GroupId, KeyRange, ScanDetail, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
+import { ANY_PAGE, groupOfKey, keysWith, KvorumError } from '@kvorum/common';
 import { READ_HISTORY_POLICY } from '@kvorum/common/internal';
 import type { WriteFilter } from '../core/data-path/deadlines.ts';
 import type { KeyStep, LargeOutcome } from '../core/procedures/large-transaction.ts';
@@ -17,7 +17,7 @@ import { sourceOf } from '../api/reads/range-reads.ts';
 import { RestoreMarkers } from '../api/backup/restore-markers.ts';
 import { resultIn, unexpected } from '../api/calls/results.ts';
 import type { Scanned } from '../api/reads/scan.ts';
-import { scanGroups } from '../api/reads/scan.ts';
+import { countGroups, scanGroups } from '../api/reads/scan.ts';
 import { runReads } from '../api/reads/snapshot-reads.ts';
 import { readVersions } from '../api/reads/versions.ts';
 import type { Verdict } from '../api/writes/commit.ts';
@@ -86,8 +86,28 @@ export class TransactionParts {
   async *scanGroup(prefix: Uint8Array): AsyncGenerator<Scanned, void, undefined> {
     const context = this.#context;
     const group = groupOfKey(context.core.layout ?? (await context.ready(NO_OPTIONS)), prefix);
-    const { ask } = await sourceOf(context, NO_OPTIONS);
-    yield* scanGroups([group], ask, { range: keysWith(prefix), reverse: false, limit: Infinity }, 'values');
+    yield* this.scanIn(group, keysWith(prefix), 'values');
+  }
+
+  /** One group's entries in a range. */
+  async *scanIn(
+    group: GroupId,
+    range: KeyRange,
+    detail: ScanDetail,
+    limit = Infinity,
+  ): AsyncGenerator<Scanned, void, undefined> {
+    const { ask } = await sourceOf(this.#context, NO_OPTIONS);
+    yield* scanGroups([group], ask, { range, reverse: false, limit }, detail);
+  }
+
+  async countIn(group: GroupId, range: KeyRange): Promise<number> {
+    const { ask } = await sourceOf(this.#context, NO_OPTIONS);
+    return countGroups([group], ask, { range, reverse: false, limit: Infinity });
+  }
+
+  async revisionOf(group: GroupId, timeoutMs: number): Promise<Version> {
+    const { ask } = await sourceOf(this.#context, { timeoutMs });
+    return (await ask(group, ANY_PAGE)).served.revision;
   }
 
   /** The current versions of ascending keys that have few others between them; undefined for an absent key. */

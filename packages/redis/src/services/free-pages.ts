@@ -6,6 +6,7 @@ import { linkOf, nameStartOf } from '@kvorum/common/internal';
 import { headKeyOf, ownerKeyOf, PAGE_BYTES } from '../data/pages.ts';
 import { KEY_BYTES_MAX } from '../limits.ts';
 import { toBytes } from '../resp/reply.ts';
+import type { Outcome, RestoreCheck } from './page-collector.ts';
 
 /** The size of the pages that one transaction frees. Each counts `PAGE_BYTES` more, which bounds their number. */
 const FREED_BYTES_MAX = 512 * PAGE_BYTES;
@@ -18,6 +19,19 @@ export async function proveUnlinked(client: Client, id: string, owner: Uint8Arra
   if (owner.length === 0 || owner.length > KEY_BYTES_MAX || nameStartOf(owner) === undefined) return [];
   const found = await client.get(owner);
   return found && linkOf(found.value) === id ? undefined : [{ key: owner, version: found?.version ?? 0 }];
+}
+
+/** Frees the pages of a collection unless the key that its owner record names links to them. */
+export async function freeIfUnlinked(
+  client: Client,
+  id: string,
+  record: Pick<ScanResult, 'value' | 'version'>,
+  isRestoring: RestoreCheck,
+): Promise<Outcome> {
+  const evidence = await proveUnlinked(client, id, record.value);
+  if (evidence === undefined) return 'in-use';
+  if (await isRestoring()) return 'later';
+  return (await freePages(client, id, record.version, evidence)) ? 'done' : 'later';
 }
 
 /** Deletes the pages of a collection, by rules 2 and 3. Returns false if a write has interfered. */

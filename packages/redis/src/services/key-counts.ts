@@ -1,50 +1,82 @@
 /**
- * Counts the keys of each database in the background, so that INFO never waits.
+ * Counts the keys of each database in the background, so that INFO never waits. Only a partition that has changed is
+ * counted again.
  *
- * State: the last complete count, and the time of the next.
+ * State: each partition's counts and their revision, and the time of the next count.
  */
+import { transactionPartsOf } from '@kvorum/client/internal';
+import type { GroupId, Version } from '@kvorum/common';
+import { keysWith } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { databasePrefix, DATABASES } from '../data/names.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
+import type { Revisions } from './revisions.ts';
 
 const PAUSE_MS_MIN = 5000;
 /** The pause between counts for each key, so that counting takes little of the cluster's time. */
 const PAUSE_MS_PER_KEY = 0.5;
+/** How often the partitions that this node does not host are asked for changes, while nobody reads the counts. */
+const UNREAD_DELAY_MS = 60_000;
+const NAMED_KEYS = keysWith(toBytes(hiddenKinds.named));
 
 export class KeyCounts {
-  /** The number of keys, by database. Empty until the first count has ended. */
-  latest: readonly number[] = [];
   readonly #cluster: OwnCluster;
+  readonly #revisions: Revisions;
+  readonly #counts = new Map<GroupId, readonly number[]>();
+  readonly #seen = new Map<GroupId, Version>();
+  #totals: readonly number[] = [];
+  #wasRead = false;
   /** When the next count starts; Infinity during a count. */
   #dueMs = 0;
 
-  constructor(cluster: OwnCluster) {
+  constructor(cluster: OwnCluster, revisions: Revisions) {
     this.#cluster = cluster;
+    this.#revisions = revisions;
+  }
+
+  /** Returns the number of keys, by database. Empty until the first count has ended. */
+  read(): readonly number[] {
+    this.#wasRead = true;
+    return this.#totals;
   }
 
   async tick(nowMs: number): Promise<void> {
     if (nowMs < this.#dueMs || !this.#cluster.hasHiddenKeys) return;
     this.#dueMs = Infinity;
-    this.latest = (await this.#count().catch(ignoreOutage)) ?? this.latest;
-    const keys = this.latest.reduce((sum, count) => sum + count, 0);
-    this.#dueMs = performance.now() + Math.max(PAUSE_MS_MIN, PAUSE_MS_PER_KEY * keys);
+    await this.#countChanged().catch(ignoreOutage);
+    const partitions = [...this.#counts.values()];
+    this.#totals = Array.from({ length: DATABASES }, (_, at) => sumOf(partitions.map((counts) => counts[at] ?? 0)));
+    this.#dueMs = performance.now() + Math.max(PAUSE_MS_MIN, PAUSE_MS_PER_KEY * sumOf(this.#totals));
   }
 
-  async #count(): Promise<number[]> {
+  async #countChanged(): Promise<void> {
+    const ageMsMax = this.#wasRead ? 0 : UNREAD_DELAY_MS;
+    this.#wasRead = false;
+    const changed = await this.#revisions.changedSince(this.#seen, ageMsMax);
+    await Promise.all([...changed].map(([group, revision]) => this.#count(group, revision).catch(ignoreOutage)));
+  }
+
+  async #count(group: GroupId, revision: Version): Promise<void> {
+    const parts = transactionPartsOf(this.#cluster.client);
     const counts = Array<number>(DATABASES).fill(0);
-    for (let database = 0; database < DATABASES; database = await this.#firstInUse(database + 1))
-      counts[database] = await this.#cluster.client.count({ prefix: toBytes(databasePrefix(database)) });
-    return counts;
+    for (let database = 0; database < DATABASES; database = await this.#firstInUse(group, database + 1))
+      counts[database] = await parts.countIn(group, keysWith(toBytes(databasePrefix(database))));
+    this.#counts.set(group, counts);
+    this.#seen.set(group, revision);
   }
 
   /** Returns the first database from this one on that has a key, or else `DATABASES`. It takes one read. */
-  async #firstInUse(from: number): Promise<number> {
+  async #firstInUse(group: GroupId, from: number): Promise<number> {
     if (from === DATABASES) return from;
-    const options = { prefix: toBytes(hiddenKinds.named), cursor: toBytes(databasePrefix(from)), limit: 1 };
-    for await (const { key } of this.#cluster.client.keys(options))
+    const range = { start: toBytes(databasePrefix(from)), end: NAMED_KEYS.end };
+    for await (const { key } of transactionPartsOf(this.#cluster.client).scanIn(group, range, 'keys', 1))
       return parseInt(fromBytes(key).charAt(hiddenKinds.named.length), DATABASES);
     return DATABASES;
   }
+}
+
+function sumOf(numbers: readonly number[]): number {
+  return numbers.reduce((sum, each) => sum + each, 0);
 }

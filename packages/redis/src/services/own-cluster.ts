@@ -5,10 +5,10 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
-import type { Layout } from '@kvorum/common';
+import type { GroupId, Layout, NodeLayout, Version } from '@kvorum/common';
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
 import type { QuotaStatus } from '@kvorum/common/internal';
-import { filledShareOf, QUOTA_WARNING_SHARE, supports } from '@kvorum/common/internal';
+import { dataGroups, filledShareOf, QUOTA_WARNING_SHARE, supports } from '@kvorum/common/internal';
 import type { Shape } from '../data/draft-host.ts';
 import { UNANNOUNCED_STEPS_MAX } from '../limits.ts';
 
@@ -16,6 +16,10 @@ import { UNANNOUNCED_STEPS_MAX } from '../limits.ts';
 export interface GatewayNode {
   /** Returns the node's layout; undefined until the node has joined a cluster. */
   layout(): Layout | undefined;
+  /** The revision of the node's replica of a group; undefined unless it has one that is caught up. */
+  revisionOf?(group: GroupId): Version | undefined;
+  /** The members before this node in the layout, without the suspected ones. All members come before a spare. */
+  earlierMembers?(): readonly NodeLayout[];
   quotas?(): readonly QuotaStatus[];
   /** Whether the node is a member that has not reached its cluster since its start. */
   isRejoining?(): boolean;
@@ -42,6 +46,20 @@ export class OwnCluster {
   get shape(): Shape | undefined {
     const layout = this.#node.layout();
     return layout && shapeOf(layout);
+  }
+
+  /** The groups of the partitions. */
+  get groups(): readonly GroupId[] {
+    const layout = this.#node.layout();
+    return layout === undefined ? [] : dataGroups(layout);
+  }
+
+  get earlierMembers(): readonly NodeLayout[] {
+    return this.#node.earlierMembers?.() ?? [];
+  }
+
+  localRevisionOf(group: GroupId): Version | undefined {
+    return this.#node.revisionOf?.(group);
   }
 
   /** Whether the gateway may store data of its own. */

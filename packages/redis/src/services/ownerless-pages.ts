@@ -6,10 +6,11 @@
  * 2. If the head names a key that links to it, the collection is in use, and gets its record.
  * 3. Otherwise the pages are freed, except during a restore.
  *
- * State: the time of the next search, and the ids that the last one found.
+ * State: the ids that the last search of each partition found.
  */
 import type { Client } from '@kvorum/client';
 import { transactionPartsOf } from '@kvorum/client/internal';
+import type { GroupId, KeyRange } from '@kvorum/common';
 import { keysWith } from '@kvorum/common';
 import { attachmentIdOf, hiddenKinds } from '@kvorum/common/internal';
 import { parseItems } from '../data/items.ts';
@@ -17,65 +18,71 @@ import { headKeyOf, ownerKeyOf } from '../data/pages.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import { freePages, proveUnlinked } from './free-pages.ts';
 import type { OwnCluster } from './own-cluster.ts';
-import { ignoreOutage } from './own-cluster.ts';
+import type { Candidate, CandidateSource, Outcome, RestoreCheck } from './page-collector.ts';
 
 const PAUSE_MS_MIN = 30_000;
 /** The pause between searches for each collection that has an owner, because a search reads the first pages of all. */
 const PAUSE_MS_PER_COLLECTION = 100;
 /** The pages of one collection after which a search skips the rest. A new scan is then cheaper than reading on. */
 const PAGES_BEFORE_SKIP = 100;
-const IDS_AT_ONCE = 32;
-const FOUND_MAX = 100_000;
+/** The most ids that a search remembers for one partition. */
+const FOUND_MAX = 10_000;
+const RECORDS = keysWith(toBytes(hiddenKinds.owner));
 /** The form of an id that is one routing tag. Any other id spreads its pages over partitions that lack the record. */
 const VALID_ID = /^\{[^}]+\}$/;
 
-export class OwnerlessPages {
+export class OwnerlessPages implements CandidateSource {
+  readonly delayMsMax = PAUSE_MS_MIN;
   readonly #cluster: OwnCluster;
-  readonly #onError: (error: unknown) => void;
-  /** When the next search starts; Infinity during a search. */
-  #dueMs = performance.now() + PAUSE_MS_MIN;
-  #found = new Set<string>();
+  readonly #found = new Map<GroupId, ReadonlySet<string>>();
 
-  constructor(cluster: OwnCluster, onError: (error: unknown) => void) {
+  constructor(cluster: OwnCluster) {
     this.#cluster = cluster;
-    this.#onError = onError;
   }
 
-  tick(): void {
-    if (performance.now() < this.#dueMs || !this.#cluster.hasHiddenKeys) return;
-    this.#dueMs = Infinity;
-    void this.search()
-      .catch(ignoreOutage)
-      .catch(this.#onError)
-      .then((owned) => (this.#dueMs = performance.now() + PAUSE_MS_MIN + PAUSE_MS_PER_COLLECTION * (owned ?? 0)));
+  pauseMs(inUse: number): number {
+    return PAUSE_MS_MIN + PAUSE_MS_PER_COLLECTION * inUse;
   }
 
-  /** Searches once, and returns the number of collections that have a record. */
-  async search(): Promise<number> {
+  async *candidatesIn(group: GroupId): AsyncGenerator<Candidate> {
     const { client } = this.#cluster;
+    const hasRecord = recordFinder(client, group);
     const found = new Set<string>();
-    let isRestoring: Promise<boolean> | undefined;
-    let owned = 0;
-    const visit = async (id: string): Promise<void> => {
-      if (VALID_ID.test(id) && (await client.get(toBytes(ownerKeyOf(id)))) !== undefined) owned += 1;
-      else if (this.#found.has(id) && !(await (isRestoring ??= transactionPartsOf(client).isRestoring())))
-        await adoptOrFree(client, id);
-      else if (found.size < FOUND_MAX) found.add(id);
-    };
-    const ids: string[] = [];
-    const visitAll = () => Promise.all(ids.splice(0).map((id) => visit(id).catch(ignoreOutage)));
-    for await (const id of storedIds(client)) if (ids.push(id) === IDS_AT_ONCE) await visitAll();
-    await visitAll();
-    this.#found = found;
-    return owned;
+    for await (const id of storedIds(client, group)) {
+      if (VALID_ID.test(id) && (await hasRecord(id))) {
+        yield { id, settle: () => 'in-use' };
+        continue;
+      }
+      if (found.size < FOUND_MAX) found.add(id);
+      if (this.#found.get(group)?.has(id) === true)
+        yield { id, settle: (isRestoring) => settle(client, id, isRestoring) };
+      else yield { id, settle: () => 'later' };
+    }
+    this.#found.set(group, found);
   }
 }
 
-async function* storedIds(client: Client): AsyncGenerator<string, void, undefined> {
-  const { start, end: to } = keysWith(toBytes(hiddenKinds.attachment));
+/** Returns a test of whether an id has an owner record. The ids must ascend, because one scan serves all. */
+function recordFinder(client: Client, group: GroupId): (id: string) => Promise<boolean> {
+  const records = transactionPartsOf(client).scanIn(group, RECORDS, 'keys');
+  let current = '';
+  return async (id) => {
+    const wanted = ownerKeyOf(id);
+    while (current < wanted) {
+      const next = await records.next();
+      if (next.done === true) return false;
+      current = fromBytes(next.value.key);
+    }
+    return current === wanted;
+  };
+}
+
+async function* storedIds(client: Client, group: GroupId): AsyncGenerator<string, void, undefined> {
+  const { start, end } = keysWith(toBytes(hiddenKinds.attachment));
   let [last, pages] = ['', 0];
   for (let from: Uint8Array | undefined = start; from !== undefined;) {
-    const keys = client.keys({ from, to });
+    const range: KeyRange = { start: from, end };
+    const keys = transactionPartsOf(client).scanIn(group, range, 'keys');
     from = undefined;
     for await (const { key } of keys) {
       const id = attachmentIdOf(key);
@@ -87,6 +94,12 @@ async function* storedIds(client: Client): AsyncGenerator<string, void, undefine
       break;
     }
   }
+}
+
+async function settle(client: Client, id: string, isRestoring: RestoreCheck): Promise<Outcome> {
+  if (!(await isRestoring())) await adoptOrFree(client, id);
+  // The next search shows whether a write has interfered.
+  return 'later';
 }
 
 async function adoptOrFree(client: Client, id: string): Promise<unknown> {

@@ -1,14 +1,17 @@
 /** What the gateways of a cluster share through hidden keys, and the background work for it. */
 import type { Settings } from '@kvorum/common';
 import { BlockedClients } from './blocked-clients.ts';
+import { CollectorChoice } from './collector-choice.ts';
 import { Cursors } from './cursors.ts';
 import { KeptPrefixes } from './kept-prefixes.ts';
 import { KeyCounts } from './key-counts.ts';
 import { MessageHub } from './message-hub.ts';
 import { OrphanedJobs } from './orphaned-jobs.ts';
 import type { GatewayNode } from './own-cluster.ts';
-import { OwnCluster } from './own-cluster.ts';
+import { ignoreOutage, OwnCluster } from './own-cluster.ts';
 import { OwnerlessPages } from './ownerless-pages.ts';
+import { PageCollector } from './page-collector.ts';
+import { Revisions } from './revisions.ts';
 import { Scripts } from './scripts.ts';
 import { SubscriberCounts } from './subscriber-counts.ts';
 import { Sweeper } from './sweeper.ts';
@@ -29,9 +32,7 @@ export class Services {
   readonly subscribers: SubscriberCounts;
   readonly hub: MessageHub;
   readonly blocked: BlockedClients;
-  readonly sweeper: Sweeper;
-  readonly #unlinked: UnlinkedPages;
-  readonly #ownerless: OwnerlessPages;
+  readonly #collectors: readonly PageCollector[];
   readonly #onError: (error: unknown) => void;
 
   constructor(node: GatewayNode, { limits, timings }: Settings, onError: (error: unknown) => void) {
@@ -40,28 +41,27 @@ export class Services {
     this.cluster = new OwnCluster(node);
     this.cursors = new Cursors(this.cluster, cursorBytes);
     this.keptPrefixes = new KeptPrefixes(this.cluster);
-    this.keyCounts = new KeyCounts(this.cluster);
+    const revisions = new Revisions(this.cluster);
+    this.keyCounts = new KeyCounts(this.cluster, revisions);
     this.orphans = new OrphanedJobs(this.cluster);
     this.scripts = new Scripts(this.cluster, redisCacheBytes - cursorBytes);
     this.subscribers = new SubscriberCounts(this.cluster);
     this.hub = new MessageHub(this.cluster, this.subscribers, timings.redisWaitMs, onError);
     this.blocked = new BlockedClients(this.cluster, timings.redisWaitMs);
     this.#onError = onError;
-    this.sweeper = new Sweeper(this.cluster, onError);
-    this.#unlinked = new UnlinkedPages(this.cluster, onError);
-    this.#ownerless = new OwnerlessPages(this.cluster, onError);
+    const dependencies = { cluster: this.cluster, revisions, choice: new CollectorChoice(this.cluster), onError };
+    const sources = [new UnlinkedPages(this.cluster), new Sweeper(this.cluster), new OwnerlessPages(this.cluster)];
+    this.#collectors = sources.map((source) => new PageCollector(source, dependencies));
   }
 
-  /** Starts the background work that is due. To be called once a second. */
-  tick(): void {
+  /** Runs the background work that is due. To be called once a second, also while earlier calls are running. */
+  async tick(): Promise<void> {
     const nowMs = performance.now();
     this.hub.tick(nowMs);
     this.blocked.tick(nowMs);
-    this.sweeper.tick();
-    this.#unlinked.tick();
-    this.#ownerless.tick();
-    this.keyCounts.tick(nowMs).catch(this.#onError);
-    this.scripts.storeLate().catch(this.#onError);
+    const passes = this.#collectors.map((collector) => collector.tick().catch(ignoreOutage));
+    const work = [...passes, this.keyCounts.tick(nowMs), this.scripts.storeLate()];
+    await Promise.all(work.map((each) => each.catch(this.#onError)));
   }
 
   close(): Promise<void> {

@@ -38,7 +38,7 @@ export const serverCommands: SessionCommands = {
 };
 
 function info({ shared, seesAllKeys }: SessionContext, names: readonly string[]): Reply {
-  const counts = seesAllKeys ? shared.services.keyCounts.latest : [];
+  const counts = seesAllKeys ? shared.services.keyCounts.read() : [];
   // Keys with a TTL are not counted apart, but exporters skip a line without those fields.
   const databases = counts.flatMap((keys, at) =>
     keys > 0 ? [[`db${at}`, `keys=${keys},expires=0,avg_ttl=0`] as const] : [],

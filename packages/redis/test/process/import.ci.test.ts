@@ -8,8 +8,8 @@ import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
 import type { Word } from '@kvorum/test-support/redis/resp-client';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { toBytes } from '../../src/resp/reply.ts';
-import { OwnCluster } from '../../src/services/own-cluster.ts';
 import { Sweeper } from '../../src/services/sweeper.ts';
+import { fullPassOf } from '../support/collect.ts';
 import { startImportSource } from '../support/import-source.ts';
 import { hasRedisServer } from '../support/redis-server.ts';
 
@@ -24,9 +24,9 @@ const items = (count: number, bytes: number) =>
   Array.from({ length: count }, (_, at) => `${at}\xff`.padEnd(bytes, '.'));
 
 async function sweep(): Promise<void> {
-  const sweeper = new Sweeper(new OwnCluster({ layout: () => client.layout, connect: () => client }), vi.fn());
-  await sweeper.sweep();
-  await sweeper.sweep();
+  const pass = fullPassOf(client, Sweeper);
+  await pass();
+  await pass();
 }
 
 /** A client that calls `act` after its first transaction. */

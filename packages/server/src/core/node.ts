@@ -244,6 +244,23 @@ export class NodeCore {
     return this.#local.knownLayout?.nodes.find(({ id }) => id === node)?.address;
   }
 
+  /** The unsuspected members before this node in the layout. All members come before a spare. @internal */
+  get earlierMembers(): Layout['nodes'] {
+    const members = this.knownLayout?.nodes ?? [];
+    const place = members.findIndex(({ id }) => id === this.#local.groups?.self);
+    const earlier = place < 0 ? members : members.slice(0, place);
+    return earlier.filter(({ id }) => this.#local.groups?.suspects(id) !== true);
+  }
+
+  /** The revision of this node's replica of the group; undefined unless it has one that is caught up. @internal */
+  revisionOf(group: GroupId): number | undefined {
+    const { groups } = this.#local;
+    const replica = groups?.replicas.get(group);
+    return replica !== undefined && groups?.fitness.isCaughtUp(replica) === true
+      ? replica.applied?.revision
+      : undefined;
+  }
+
   /** This node's replica of the group; undefined if it has none. */
   group(group: GroupId): GroupView | undefined {
     return this.#local.groups?.replicas.get(group);

@@ -1,0 +1,21 @@
+/** Runs the collector of pages when a test decides. */
+import type { Client } from '@kvorum/client';
+import { CollectorChoice } from '../../src/services/collector-choice.ts';
+import { OwnCluster } from '../../src/services/own-cluster.ts';
+import type { CandidateSource } from '../../src/services/page-collector.ts';
+import { PageCollector } from '../../src/services/page-collector.ts';
+import { Revisions } from '../../src/services/revisions.ts';
+
+/** Returns a function that runs one full pass, and returns the number of collections in use. */
+export function fullPassOf(client: Client, Source: new (cluster: OwnCluster) => CandidateSource) {
+  const cluster = new OwnCluster({ layout: () => client.layout, connect: () => client });
+  const collector = new PageCollector(new Source(cluster), {
+    cluster,
+    revisions: new Revisions(cluster),
+    choice: new CollectorChoice(cluster),
+    onError: (error) => {
+      throw error;
+    },
+  });
+  return () => collector.pass(cluster.groups);
+}
