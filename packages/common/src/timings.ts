@@ -99,7 +99,7 @@ export const defaultTimings = {
   firstFrameTimeoutMs: 10_000,
   /** An unfinished client frame must be completed, or grow by `transferBytesMin`, within this time. */
   frameTimeoutMs: 10_000,
-  /** A deferred or parked read is refused as `busy` after this time, well before its client's attempt times out. */
+  /** A deferred read, or one in a backlog, is refused as `busy` after this time, before its attempt times out. */
   readWaitMsMax: 500,
   /** A client that has used up a read budget and reads nothing for this long is closed. */
   clientStallMsMax: 5000,

@@ -209,7 +209,7 @@ function wireReplication(
   };
   const flusher = new Flusher(clock, ports.stateStorage, flusherHost, settings, checkpointDuration);
   const workBudget = new WorkBudget(clock, settings.limits, (group) => loop.wake(group));
-  const readScheduler = new ReadScheduler(clock, ports.stateStorage, settings);
+  const readScheduler = new ReadScheduler(clock, ports.stateStorage, settings, () => layout().groups.length);
   const rebuildHost = { ...shared, flusher, isLearner: () => !learning.isEmpty, rebuild: () => options.onRebuild?.() };
   const rebuildGuard = new RebuildGuard(ports, rebuildHost, firstTransfer);
   const eraser = new Eraser(ports, {

@@ -4,6 +4,8 @@ import { readerOfClient } from '../../../src/core/reader-id.ts';
 import { ReadScheduler } from '../../../src/core/replication/reads/read-scheduler.ts';
 import { ColdStorage } from '../cold-storage.ts';
 
+const GROUPS = 13;
+
 class Rig {
   nowMs = 0;
   readonly storage = new ColdStorage();
@@ -14,6 +16,7 @@ class Rig {
     { monotonicMs: () => this.nowMs, defer: (slice) => void this.#slices.push(slice) },
     this.storage,
     defaultSettings,
+    () => GROUPS,
   );
   readonly #source = {
     claimOf: ({ who, isRange }) => ({ reader: readerOfClient(who.split('/'), who), isRange, operations: 1 }),
@@ -97,6 +100,17 @@ it('refuses the reads that have waited too long, a part in each slice', () => {
   rig.nowMs += defaultSettings.timings.readWaitMsMax;
   expect([rig.slices().length, rig.refused.length]).toEqual([10, 128]);
   expect([rig.slices(100).length, rig.refused.length]).toEqual([2, 178]);
+});
+
+it.each(['warm', 'cold'])('serves a %s page of every group and a bystander, however slow the node is', (data) => {
+  const rig = new Rig();
+  if (data === 'cold') rig.storage.evictAll();
+  rig.read('a', GROUPS, { ms: defaultSettings.timings.readWaitMsMax }).read('b', 1, { isRange: false });
+  const served = [...rig.served, ...rig.slices(100)];
+  rig.storage.load();
+  served.push(...rig.slices(100));
+  expect(rig.refused).toEqual([]);
+  expect(served).toHaveLength(GROUPS + 1);
 });
 
 it('refuses the ranges that wait for a hung disk', () => {

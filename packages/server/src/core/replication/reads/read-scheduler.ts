@@ -8,7 +8,9 @@
  * 3. A cold read is parked again once its data is loaded. It then goes first within its holder, because it holds memory.
  * 4. The disk serves loads in order of arrival, so a range does not start while many others are cold. While many keys are
  *    cold, a holder below its share loads a few ahead of them.
- * 5. A read that is parked for `readWaitMsMax` is refused, because its client is about to send it again.
+ * 5. A read that is parked for `readWaitMsMax` is refused if the node has a backlog, because its client is about to
+ *    send it again. One count or scan reads every group at once, so a few reads per group are no backlog: they are
+ *    late because the node is slow, and a refusal would only send them to the end of the queue.
  *
  * State: the parked reads, the recent time of each holder, and what this turn has spent. Invariant: a slice runs at least one read.
  */
@@ -55,6 +57,8 @@ const COLD_RANGES_MAX = 32;
 const FEW_COLD_KEYS = 64;
 /** The most reads that are refused at once. A refusal is work too, and thousands would hold up the replies to other clients. */
 const REFUSALS_AT_ONCE_MAX = 128;
+/** More parked reads than this per group are a backlog. It allows for one call beside the node's own reads. */
+const FEW_READS_PER_GROUP = 2;
 const KEY_QUERIES: readonly (Query | GetBlock)['type'][] = [
   'get',
   'gets',
@@ -74,6 +78,7 @@ export class ReadScheduler {
   readonly #clock: Pick<Clock, 'monotonicMs' | 'defer'>;
   readonly #storage: Pick<AppliedStateStorage, 'prefetch'>;
   readonly #settings: Settings;
+  readonly #groupCount: () => number;
   /** The reads that can run, weighed by their operations. */
   readonly #ready = new Holdings<Parked>();
   /** The ready reads that are not ranges. */
@@ -100,10 +105,12 @@ export class ReadScheduler {
     clock: Pick<Clock, 'monotonicMs' | 'defer'>,
     storage: Pick<AppliedStateStorage, 'prefetch'>,
     settings: Settings,
+    groupCount: () => number = () => 1,
   ) {
     this.#clock = clock;
     this.#storage = storage;
     this.#settings = settings;
+    this.#groupCount = groupCount;
     this.#prefetcher = this.#newPrefetcher();
   }
 
@@ -150,6 +157,10 @@ export class ReadScheduler {
     return this.#coldRanges.size >= COLD_RANGES_MAX;
   }
 
+  get #hasBacklog(): boolean {
+    return this.#deadlines.size + this.#loading.size > FEW_READS_PER_GROUP * this.#groupCount();
+  }
+
   #isSpent(sliceMs: number): boolean {
     return this.#spentMs >= sliceMs || this.#spentBytes > this.#settings.limits.readBytesPerTurnMax;
   }
@@ -193,6 +204,7 @@ export class ReadScheduler {
 
   /** Rule 5. */
   #refuseOverdue(): void {
+    if (!this.#hasBacklog) return;
     const nowMs = this.#clock.monotonicMs();
     let left = REFUSALS_AT_ONCE_MAX;
     for (const [parked, deadlineMs] of this.#deadlines) {
