@@ -93,6 +93,13 @@ export async function openLoop(rate, hasMore, operation) {
   return results.finish();
 }
 
+/** An open loop that lasts for `seconds`. At a rate of 0 it only waits. */
+export async function paced(rate, seconds, operation) {
+  const hasMore = (next) => next < rate * seconds;
+  const [result] = await Promise.all([openLoop(rate, hasMore, operation), delay(seconds * 1000)]);
+  return result;
+}
+
 class Results {
   ended = 0;
   #startMs = performance.now();

@@ -3,7 +3,7 @@
  * quorum has synced it. With Go and etcd's Go sources, etcd's own client loads all members or only the leader. A minimal gRPC client in
  * Node.js is always available.
  */
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import path from 'node:path';
@@ -21,8 +21,12 @@ const QUOTA_BYTES = 8 * 2 ** 30;
 const GRPC_HEADERS = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' };
 const GRPC_HEAD_BYTES = 5;
 
-export async function start({ nodes = 3 } = {}) {
-  const program = await buildGoLoad();
+export function version() {
+  return /Version: (\S+)/.exec(execFileSync('etcd', ['--version'], { encoding: 'utf8' }))[1];
+}
+
+/** Starts a cluster without clients. */
+export async function startMembers(nodes = 3) {
   const peerUrls = (await freePorts(2 * nodes)).map((port) => `http://${HOST}:${port}`);
   const urls = peerUrls.splice(nodes);
   const members = peerUrls.map((url, index) => `n${index}=${url}`).join();
@@ -33,7 +37,13 @@ export async function start({ nodes = 3 } = {}) {
     ...['--quota-backend-bytes', QUOTA_BYTES, '--logger', 'zap', '--log-level', 'error'],
   ]);
   for (const url of urls) await until(`etcd at ${url}`, async () => (await fetch(`${url}/health`)).ok);
-  const leader = await leaderOf(urls);
+  return { ...servers, urls, leader: await leaderOf(urls) };
+}
+
+export async function start({ nodes } = {}) {
+  const program = await buildGoLoad();
+  const { urls, leader, ...servers } = await startMembers(nodes);
+  process.stderr.write(`comparing with etcd ${version()}\n`);
   const inGo = [
     { name: 'etcd, client in Go', command: [program, urls.join()], isGo: true },
     // The client does not prefer the leader by itself, so the other members forward its requests.
