@@ -60,7 +60,7 @@ describe('a layout', () => {
   it('golden', () => {
     const golden = (layout: Layout): string => layout.groups.map(({ members }) => members.join('')).join(' ');
     expect(golden(place(3, 8, 3))).toBe('321 213 132 213 132 312 213 312 123');
-    expect(golden(place(5, 16, 3))).toBe('342 253 145 421 513 123 245 432 321 143 542 235 431 351 512 345 154');
+    expect(golden(place(5, 16, 3))).toBe('254 253 543 421 514 123 245 432 321 143 541 231 431 352 512 345 154');
   });
 });
 
@@ -77,16 +77,21 @@ describe('one node more', () => {
     );
     let moved = 0;
     for (const [i, group] of before.groups.entries()) {
+      if (i === METADATA_GROUP) continue;
       const gained = after[i]?.filter((member) => !group.members.includes(member)) ?? [];
       expect(gained.every((member) => member === count + 1)).toBe(true);
       moved += gained.length;
     }
-    expect(moved).toBe(Math.floor((before.groups.length * replication) / (count + 1)));
+    expect(moved).toBe(Math.floor((partitions * replication) / (count + 1)));
   });
 });
 
 describe('load', () => {
   it.each([
+    [3, 12, 3],
+    [4, 12, 3],
+    [6, 12, 3],
+    [12, 12, 3],
     [3, 16, 3],
     [3, 128, 3],
     [5, 16, 3],
@@ -98,7 +103,7 @@ describe('load', () => {
   ])('of leaders is even: %i nodes, %i partitions, %i replicas', (count, partitions, replication) => {
     const layout = place(count, partitions, replication);
     const led = new Map(layout.nodes.map(({ id }) => [id, 0]));
-    for (const { members } of layout.groups) led.set(members[0] ?? 0, (led.get(members[0] ?? 0) ?? 0) + 1);
+    for (const { members } of layout.groups.slice(1)) led.set(members[0] ?? 0, (led.get(members[0] ?? 0) ?? 0) + 1);
     expect(led.size).toBe(count);
     expect(Math.max(...led.values()) - Math.min(...led.values())).toBeLessThanOrEqual(1);
   });

@@ -64,6 +64,20 @@ function clusters(nodesMax: number, groupsMax: number, zones: readonly (string |
   );
 }
 
+/** No choice for the partitions costs less, nor any for the metadata group beside the planned partitions. */
+function expectCheapest<T>(
+  before: Groups,
+  planned: readonly T[],
+  options: readonly (readonly T[])[],
+  cost: (chosen: readonly T[], before: Groups) => number,
+): void {
+  const partitions = planned.slice(1);
+  const ofPartitions = combinations(options.slice(1)).map((chosen) => cost(chosen, before.slice(1)));
+  expect(cost(partitions, before.slice(1))).toBe(Math.min(...ofPartitions));
+  const ofAll = combinations(options.slice(0, 1)).map((metadata) => cost([...metadata, ...partitions], before));
+  expect(cost(planned, before)).toBe(Math.min(...ofAll));
+}
+
 describe('compared with every possible placement', () => {
   it('is best in zone spread, then in balance, then in moves', () => {
     const property = fc.property(clusters(5, 3, ['a', 'b', undefined]), ({ nodes, groups, goal: { rebalance } }) => {
@@ -75,11 +89,11 @@ describe('compared with every possible placement', () => {
         return subsets(free, members.length - kept.length).map((chosen) => [...kept, ...chosen]);
       });
       fc.pre(options.every((ofGroup) => ofGroup.length > 0));
-      const cost = (placed: Groups): number =>
+      const cost = (placed: Groups, before: Groups): number =>
         1e6 * sum(placed.map((members) => unevenness(members.map((id) => nodeOf(id).zone)))) +
         1e3 * unevenness(placed.flat()) +
-        sum(movesPerGroup(groups, placed));
-      expect(cost(plan({ nodes, groups, goal: { rebalance } }))).toBe(Math.min(...combinations(options).map(cost)));
+        sum(movesPerGroup(before, placed));
+      expectCheapest(groups, plan({ nodes, groups, goal: { rebalance } }), options, cost);
     });
     fc.assert(property, fixed);
   });
@@ -87,10 +101,15 @@ describe('compared with every possible placement', () => {
   it('changes the fewest leaders', () => {
     const groups = fc.array(fc.shuffledSubarray(range(4), { minLength: 1, maxLength: 3 }), { maxLength: 5 });
     const property = fc.property(groups, (before) => {
-      const cost = (leaders: readonly (NodeId | undefined)[]): number =>
-        1e3 * unevenness(leaders) + leaders.filter((leader, group) => leader !== before[group]?.[0]).length;
+      const cost = (leaders: readonly (NodeId | undefined)[], from: Groups): number =>
+        1e3 * unevenness(leaders) + leaders.filter((leader, group) => leader !== from[group]?.[0]).length;
       const planned = plan({ nodes: plain(4), groups: before, goal: { rebalance: false } });
-      expect(cost(planned.map(([leader]) => leader))).toBe(Math.min(...combinations(before).map(cost)));
+      expectCheapest(
+        before,
+        planned.map(([leader]) => leader),
+        before,
+        cost,
+      );
     });
     fc.assert(property, { ...fixed, numRuns: 100 });
   });
@@ -128,12 +147,22 @@ describe('any plan', () => {
     const property = fc.property(anyCluster, fc.constantFrom(1, 3), (cluster, replication) => {
       const nodes = plain(cluster.nodes.length);
       const groups = plan({ nodes, groups: cluster.groups, goal: { rebalance: true, replication } });
-      const leaders = groups.map(([leader]) => leader);
+      const partitions = groups.slice(1);
+      const leaders = partitions.map(([leader]) => leader);
+      expect(spread(loadsOf(nodes, partitions.flat()))).toBeLessThanOrEqual(1);
       expect(spread(loadsOf(nodes, groups.flat()))).toBeLessThanOrEqual(1);
       expect(spread(loadsOf(nodes, leaders))).toBeLessThanOrEqual(1);
     });
     fc.assert(property, { ...fixed, numRuns: 100 });
   });
+});
+
+it('evens out three nodes that lead 5, 4 and 3 partitions by changing one of their leaders', () => {
+  const before = [3, 1, 1, 1, 1, 1, 2, 2, 2, 2, 3, 3, 3];
+  const groups = before.map((leader) => [...new Set([leader, 1, 2, 3])]);
+  const leaders = plan({ nodes: plain(3), groups, goal: REBALANCE }).map(([leader]) => leader);
+  expect(loadsOf(plain(3), leaders.slice(1))).toEqual([4, 4, 4]);
+  expect(leaders.filter((leader, group) => leader !== before[group])).toEqual([3]);
 });
 
 it('drops the members that are down when a group shrinks', () => {
@@ -142,9 +171,9 @@ it('drops the members that are down when a group shrinks', () => {
 });
 
 it('mixes the groups when a cluster doubles, so that a later drain moves only the drained replicas', () => {
-  const doubled = plan({ nodes: plain(6), groups: range(64).map(() => [1, 2, 3]), goal: REBALANCE });
+  const doubled = plan({ nodes: plain(6), groups: range(1 + 64).map(() => [1, 2, 3]), goal: REBALANCE });
   const nodes = [{ id: 1, leaving: 'drained' } as const, ...plain(6).slice(1)];
-  expect(sum(movesPerGroup(doubled, plan({ nodes, groups: doubled, goal: REBALANCE })))).toBe(32);
+  expect(sum(movesPerGroup(doubled, plan({ nodes, groups: doubled, goal: REBALANCE })).slice(1))).toBe(32);
 });
 
 it('places 1,024 groups on 100 nodes in three zones, and rebuilds a lost zone', () => {
@@ -152,11 +181,20 @@ it('places 1,024 groups on 100 nodes in three zones, and rebuilds a lost zone', 
   const groups = plan({ nodes, groups: range(1024).map(() => [1, 2, 3]), goal: REBALANCE });
   expect(groups.filter((members) => tally(members.map((id) => id % 3)).length < 3)).toEqual([]);
   for (const zone of [0, 1, 2]) {
-    expect(spread(tally(groups.flat().filter((id) => id % 3 === zone)))).toBeLessThanOrEqual(1);
+    expect(
+      spread(
+        tally(
+          groups
+            .slice(1)
+            .flat()
+            .filter((id) => id % 3 === zone),
+        ),
+      ),
+    ).toBeLessThanOrEqual(1);
   }
 
   const marked = nodes.map((node) => (node.id % 3 === 0 ? { ...node, leaving: 'dead' as const } : node));
   const healed = plan({ nodes: marked, groups, goal: { rebalance: false } });
   expect(new Set(movesPerGroup(groups, healed))).toEqual(new Set([1]));
-  expect(spread(loadsOf(marked.filter(isTarget), healed.flat()))).toBeLessThanOrEqual(1);
+  expect(spread(loadsOf(marked.filter(isTarget), healed.slice(1).flat()))).toBeLessThanOrEqual(1);
 });

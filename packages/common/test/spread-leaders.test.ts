@@ -5,6 +5,11 @@ import type { NodeId } from '../src/index.ts';
 import { complete } from '../src/layout/computation.ts';
 import { spreadLeaders } from '../src/layout/spread-leaders.ts';
 
+/** Spreads the leaders of these partitions, beside a metadata group on node 1. */
+function spreadPartitions(partitions: readonly (readonly NodeId[])[]): (readonly NodeId[])[] {
+  return complete(spreadLeaders([[1], ...partitions])).slice(1);
+}
+
 function loads(groups: readonly (readonly NodeId[])[]): number[] {
   const led = new Map<NodeId, number>(groups.flat().map((node) => [node, 0]));
   for (const [first] of groups) led.set(first as NodeId, (led.get(first as NodeId) ?? 0) + 1);
@@ -25,7 +30,7 @@ function leastUneven(groups: readonly (readonly NodeId[])[]): number {
 }
 
 it('hands leads along where no single exchange would help', () => {
-  expect(complete(spreadLeaders([[1, 2], [1, 2], [2, 3], [2, 3], [1], [1]])).map(([first]) => first)).toEqual([
+  expect(spreadPartitions([[1, 2], [1, 2], [2, 3], [2, 3], [1], [1]]).map(([first]) => first)).toEqual([
     2, 2, 3, 3, 1, 1,
   ]);
 });
@@ -33,7 +38,7 @@ it('hands leads along where no single exchange would help', () => {
 it('no other choice of leaders is more even, and the members stay the same', () => {
   const members = fc.uniqueArray(fc.integer({ min: 1, max: 5 }), { minLength: 1, maxLength: 3 });
   const property = fc.property(fc.array(members, { minLength: 1, maxLength: 7 }), (groups) => {
-    const spread = complete(spreadLeaders(groups));
+    const spread = spreadPartitions(groups);
     expect(spread.map((group) => [...group].sort())).toEqual(groups.map((group) => [...group].sort()));
     expect(unevenness(spread)).toBe(leastUneven(groups));
   });

@@ -1,8 +1,10 @@
 /**
  * What must hold for the layout after a rebalance: every group has its full size and spans as many zones as it can, and the nodes of a
- * zone differ by at most one replica and one preferred leadership. Stateless, and independent of the planner.
+ * zone differ by at most one replica and one preferred leadership of a partition.
+ * Stateless, and independent of the planner.
  */
 import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
+import { METADATA_GROUP } from '@kvorum/common';
 
 export function placementComplaints(
   { nodes, groups }: Pick<Layout, 'nodes' | 'groups'>,
@@ -22,10 +24,11 @@ export function placementComplaints(
     replicas: ({ members }, node) => members.includes(node),
     leaders: ({ members }, node) => members[0] === node,
   };
+  const partitions = groups.filter(({ id }) => id !== METADATA_GROUP);
   for (const zone of zones) {
     const ids = nodes.filter((node) => node.zone === zone).map(({ id }) => id);
     for (const [what, has] of Object.entries(shares)) {
-      const counts = ids.map((id) => groups.filter((group) => has(group, id)).length);
+      const counts = ids.map((id) => partitions.filter((group) => has(group, id)).length);
       if (Math.max(...counts) - Math.min(...counts) > 1)
         complaints.push(`placement: the nodes of ${zone ?? 'the cluster'} have ${counts.join(', ')} ${what}`);
     }

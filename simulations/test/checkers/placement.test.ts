@@ -26,8 +26,8 @@ describe('the placement check', () => {
     ['aaa', '123 23', 3, 'group 1 has the members 2, 3, not 3 nodes'],
     ['aaa', '124', 3, 'group 0 has the members 1, 2, 4, not 3 nodes'],
     ['aabb', '12 31', 2, 'group 0 spans only 1 zones'],
-    ['aaaa', '123 231', 3, 'the nodes of a have 2, 2, 2, 0 replicas'],
-    ['aaa', '123 132', 3, 'the nodes of a have 2, 0, 0 leaders'],
+    ['aaaa', '412 123 231', 3, 'the nodes of a have 2, 2, 2, 0 replicas'],
+    ['aaa', '213 123 132', 3, 'the nodes of a have 2, 0, 0 leaders'],
   ])('rejects the zones %s with the groups %s', (zones, groups, replication, complaint) => {
     expect(complaintsOf(zones, groups, replication)).toEqual([`placement: ${complaint}`]);
   });

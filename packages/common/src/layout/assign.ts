@@ -23,6 +23,8 @@ export interface Choice {
   readonly current: readonly NodeId[];
 }
 
+type Zones = ReadonlyMap<NodeId, string | undefined>;
+
 interface Zone {
   /** An estimate of the load that the zone's nodes are filled up to. It affects only the running time. */
   level: number;
@@ -43,11 +45,27 @@ interface Demand extends Pick<Choice, 'count' | 'current'> {
   readonly candidates: readonly Host[];
 }
 
-/** Returns the chosen candidates of each group. Nodes without an entry in `zones` share one zone. */
-export function* assign(
-  choices: readonly Choice[],
-  zones?: ReadonlyMap<NodeId, string | undefined>,
-): Computation<NodeId[][]> {
+/**
+ * Returns the chosen candidates of each group. Nodes without an entry in `zones` share one zone.
+ *
+ * The first choice is the metadata group's. That group has almost no load, so the partitions are evened out without
+ * it, and it then takes the nodes that have the fewest of them.
+ */
+export function* assign([metadata, ...partitions]: readonly Choice[], zones?: Zones): Computation<NodeId[][]> {
+  if (metadata === undefined) return [];
+  const chosen = yield* solve(partitions, zones);
+  const settled = partitions.map(({ fixed }, index) => ({
+    fixed: [...fixed, ...(chosen[index] ?? [])],
+    candidates: [],
+    count: 0,
+    current: [],
+  }));
+  const [ofMetadata = []] = yield* solve([metadata, ...settled], zones);
+  return [ofMetadata, ...chosen];
+}
+
+/** Makes all these choices in one flow. */
+function* solve(choices: readonly Choice[], zones?: Zones): Computation<NodeId[][]> {
   const network = new FlowNetwork();
   const hosts = new Map<NodeId, Host>();
   const zonesByLabel = new Map<string | undefined, Zone>();

@@ -38,7 +38,7 @@ it('the keys may be spread over several groups; nodes on virtual time speak, too
   const flags = '-w lin-kv --node-count 3 --time-limit 5 --rate 40 --nemesis partition --nemesis-interval 1';
   expect(await run(`${flags} --seeds 2 --log-stderr -- --partitions 4`)).toBe(0);
   expect(errors).toContain('n1: cluster maelstrom is formed: 3 nodes, 4 partitions; this is n1\n');
-  expect(errors).toContain('leads groups 2, 4');
+  expect(errors).toContain('leads groups 1, 3');
 });
 
 it('many runs say how far they are', async () => {

@@ -7,7 +7,7 @@ import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { b, keyIn, text } from '@kvorum/test-support/core/values';
 import { Finisher } from '../../../src/core/transactions/finisher.ts';
 
-const [HOME, PARTICIPANT] = [1, 3];
+const [HOME, PARTICIPANT] = [1, 2];
 const NO_HEALING = settingsWith({ timings: { deadAfterMs: 0 } });
 
 /** Five nodes, so that either group can lose its quorum alone. The transaction writes one key in each. */
