@@ -9,6 +9,7 @@ import { unlistedAccount } from '@kvorum/common/internal';
 import type { TestCluster } from '@kvorum/testing/cluster';
 import { RedisGateway } from '../../packages/redis/src/index.ts';
 import { RespClient } from './resp-client.ts';
+import { prepareRedisThread } from '../../packages/server/src/adapters/process/v8-flags.ts';
 
 /** Each call stands for another node, which may see an earlier cluster version. Closing it throws the unexpected errors that it has had. */
 export async function serveRedis(
@@ -32,7 +33,10 @@ export async function serveRedis(
     settings: settingsWith({ limits, timings: { httpIdleMs: 3_600_000, redisWaitMs } }),
     metrics,
     release: '0.0.0',
-    startThread: (program) => new Worker(program, { eval: true, execArgv: [] }),
+    startThread: (program) => {
+      prepareRedisThread();
+      return new Worker(program, { eval: true, execArgv: [] });
+    },
     onError: (error) => errors.push(error),
   });
   const refused: string[] = [];

@@ -8,9 +8,12 @@ import { expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { ExecutorHost } from '../src/execution/scheduling/executor.ts';
 import { Executor } from '../src/execution/scheduling/executor.ts';
+import { exposeGc } from '../../server/src/adapters/process/v8-flags.ts';
 import { limitGarbage } from '../src/execution/threads/garbage.ts';
 import { ReadBudget } from '../src/execution/transaction/read-budget.ts';
 import type { Step } from '../src/commands/request.ts';
+
+exposeGc();
 
 const MIB = 1024 * 1024;
 

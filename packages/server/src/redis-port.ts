@@ -29,6 +29,7 @@ import type { RequestGuard } from './adapters/http/request-guard.ts';
 import { tokenCredential } from './adapters/http/request-guard.ts';
 import type { SocketBudget } from './adapters/http/socket-budget.ts';
 import { startThread } from './adapters/process/start-thread.ts';
+import { prepareRedisThread } from './adapters/process/v8-flags.ts';
 import { TlsAcceptor } from './adapters/tls/tls-acceptor.ts';
 import { callerOf, ownClientOf } from './callers.ts';
 import { packageVersion } from './flags.ts';
@@ -88,7 +89,10 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
     settings,
     metrics,
     release: packageVersion(),
-    startThread: (program) => startThread('redis', program, YOUNG_GENERATION_MIB, STACK_MIB),
+    startThread: (program) => {
+      prepareRedisThread();
+      return startThread('redis', program, YOUNG_GENERATION_MIB, STACK_MIB);
+    },
     onError: (error) => {
       const cause = error instanceof Error ? error.stack : String(error);
       logger.error(`a Redis command failed unexpectedly: ${cause}`, { event: 'redis.failed' });

@@ -3,7 +3,6 @@
  */
 import { hostname } from 'node:os';
 import path from 'node:path';
-import { setFlagsFromString } from 'node:v8';
 import { crc32 } from 'node:zlib';
 import type { Address, Credential } from '@kvorum/common';
 import {
@@ -23,7 +22,7 @@ import { purgedFiles } from './adapters/storage/purged-files.ts';
 import { fileDisposal } from './adapters/storage/removed-data.ts';
 import type { Storages } from './adapters/storage/storages.ts';
 import { openStorages } from './adapters/storage/storages.ts';
-import { restoreDuringStart } from './adapters/process/start-thread.ts';
+import { paceOptimizer, tuneV8 } from './adapters/process/v8-flags.ts';
 import { systemClock } from './adapters/process/system-clock.ts';
 import { descriptorLimit } from './adapters/process/descriptor-limit.ts';
 import type { ProcessMetrics } from './adapters/process/process-metrics.ts';
@@ -106,25 +105,6 @@ const shutdown = new Shutdown(logger, writer, settings.timings);
 
 useNativeCrc32(crc32);
 
-/**
- * Sets V8's flags. Must run after the storage thread has started: once flags change, V8 rejects the code cache of Node.js itself, and a
- * thread takes three times as long to start.
- */
-function tuneV8(): void {
-  // Buffers outside the small heap come and go fast, and would cause several full collections a second.
-  setFlagsFromString('--heap-growing-percent=200');
-  // The young generation shrinks while idle. Few objects survive, so it would stay small under load, and helper threads would not pay.
-  // A small budget has no room for its 32 MiB or more, and keeps the size that it has. Each new thread resets a factor of 1.
-  const factor = flags.memory.bytes < MEMORY_BYTES_DEFAULT / 2 ? 1 : 16;
-  const setGrowth = (): void => setFlagsFromString(`--semi-space-growth-factor=${factor}`);
-  setGrowth();
-  if (factor === 1) process.on('worker', (thread) => restoreDuringStart(thread, setGrowth));
-  setFlagsFromString('--no-parallel-scavenge');
-  // Node.js 20 has no mid-tier compiler, and a request passes hundreds of short functions, which would stay slow for 10,000 requests.
-  // With a still smaller budget, bursts of compilation delay requests. Later versions have that compiler, and reject the flag.
-  if (process.versions.node.startsWith('20.')) setFlagsFromString('--interrupt-budget=24000');
-}
-
 /** Stops the node at once, and ends the process once the reason is logged. */
 function fail(failure: Failure): void {
   running.node?.stop();
@@ -165,7 +145,12 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     ...settings,
   });
   // The storage thread is running by now.
-  tuneV8();
+  tuneV8(flags.memory.bytes < MEMORY_BYTES_DEFAULT / 2);
+  const countForOptimizer = paceOptimizer();
+  const onTraffic = (bytes: number): void => {
+    countForOptimizer(bytes);
+    running.memory?.onTraffic(bytes);
+  };
   const onGone = (error: Error): void => {
     running.storageFailure = error.message;
     fail(describeFailure(error, flags));
@@ -180,7 +165,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     clock: systemClock,
     logger,
     metrics,
-    onTraffic: (bytes) => running.memory?.onTraffic(bytes),
+    onTraffic,
     tokens: () => running.node,
   });
   const memory = watchMemory(flags.memory, { limits: settings.limits, logger, metrics, storages, registry });
@@ -195,7 +180,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   if (exposed !== undefined) logger.warn(exposed);
   const seedName = openSeedName(flags, address, storages.records, security);
   const transport = new WsPeerTransport(logger, address, metrics, settings, security?.tls);
-  transport.onTraffic = (bytes) => memory.onTraffic(bytes);
+  transport.onTraffic = onTraffic;
   const node = new Node(
     {
       clock: systemClock,

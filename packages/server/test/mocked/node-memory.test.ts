@@ -1,11 +1,13 @@
 import { defaultLimits } from '@kvorum/common';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { heapUse, setOptimizing } from '../../src/adapters/process/heap.ts';
+import { heapUse } from '../../src/adapters/process/heap.ts';
+import { setOptimizing } from '../../src/adapters/process/v8-flags.ts';
 import { systemClock } from '../../src/adapters/process/system-clock.ts';
 import { ceilingOf, limitsWithin, MEMORY_BYTES_MIN } from '../../src/config/memory-shares.ts';
 import { watchMemory } from '../../src/node-memory.ts';
 
 vi.mock('../../src/adapters/process/heap.ts');
+vi.mock('../../src/adapters/process/v8-flags.ts');
 vi.mock('node:perf_hooks');
 
 it('a node stops optimizing and lowers its limits while memory is short, undoes both afterwards, and ends its readers near the budget', () => {

@@ -5,7 +5,6 @@
  * `RangeError` or an error of the engine, the engine is not used again.
  */
 import { randomInt } from 'node:crypto';
-import { setFlagsFromString } from 'node:v8';
 import type { LuaEngine } from 'lua-redis-wasm';
 import { load } from 'lua-redis-wasm';
 import type { Arguments } from '../../commands/command.ts';
@@ -85,8 +84,6 @@ export class Lua {
   }
 
   static async start(resultBytesMax = RESULT_BYTES_MAX): Promise<Lua> {
-    // Node.js 20 can crash in optimized code that has inlined a call of the engine.
-    if (process.versions.node.startsWith('20.')) setFlagsFromString('--no-turbo-inline-js-wasm-calls');
     const lua = new Lua(resultBytesMax);
     const module = await load({ profile: 'redis-7.0', limits: { maxFuel: FUEL }, redisProps });
     lua.#engine = module.create({

@@ -3,7 +3,7 @@
  *
  * State: the least size of the heap and its buffers since the last collection.
  */
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapStatistics } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { RESULT_BYTES_MAX } from '../../limits.ts';
 
@@ -16,12 +16,11 @@ const GARBAGE_BYTES_MIN = 8 * 1024 * 1024;
 let leastBytes = usedBytes();
 let collect: (() => void) | undefined;
 
-/** Collects the garbage if the heap has grown by `bytesMax`. To be called between batches. */
+/** Collects the garbage if the heap has grown by `bytesMax`. To be called between batches. The thread's host exposes `gc`. */
 export function limitGarbage(bytesMax = RESULT_BYTES_MAX): void {
   const bytes = usedBytes();
   leastBytes = Math.min(leastBytes, bytes);
   if (bytes - leastBytes < Math.max(bytesMax, GARBAGE_BYTES_MIN)) return;
-  if (collect === undefined) setFlagsFromString('--expose-gc');
   (collect ??= runInNewContext('gc') as () => void)();
   leastBytes = usedBytes();
 }

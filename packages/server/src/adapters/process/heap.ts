@@ -1,8 +1,7 @@
 /** The calling thread's JavaScript heap, and the buffers that it keeps alive. */
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapStatistics } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-
-const OPTIMIZED_BYTES_DEFAULT = 60 * 1024;
+import { exposeGc, sweepBuffersAtOnce } from './v8-flags.ts';
 
 /** V8's collection function. Not named `gc`: a thread that starts later has that global, and its bundle could not declare the name. */
 let exposedGc: ((options?: { type: 'minor' }) => void) | undefined;
@@ -21,26 +20,18 @@ export function heapUse(): { readonly bytes: number; readonly limitShare: number
  * costs speed.
  */
 export function collectGarbage(generation: 'young' | 'all'): void {
-  setFlagsFromString('--no-concurrent-array-buffer-sweeping');
+  sweepBuffersAtOnce();
   collect(generation);
 }
 
 /** Forces a collection. V8 has no budget for buffers, and lets up to 100 MiB of dead ones pile up in each thread. */
 function collect(generation: 'young' | 'all'): void {
   if (exposedGc === undefined) {
-    setFlagsFromString('--expose-gc');
+    exposeGc();
     exposedGc = runInNewContext('gc') as NonNullable<typeof exposedGc>;
   }
   if (generation === 'young') exposedGc({ type: 'minor' });
   else exposedGc();
-}
-
-/**
- * Switches V8's optimizing compiler on or off. Each full collection discards optimized code. While they are frequent, compiling it again
- * costs more than the collections.
- */
-export function setOptimizing(isOn: boolean): void {
-  setFlagsFromString(`--max-optimized-bytecode-size=${isOn ? OPTIMIZED_BYTES_DEFAULT : 0}`);
 }
 
 /** Returns a function that keeps the thread's garbage near `bytesMax`, mostly by cheap collections of the young generation. */

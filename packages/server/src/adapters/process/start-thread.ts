@@ -4,8 +4,6 @@ import { Worker } from 'node:worker_threads';
 
 /** By default V8 reserves up to 512 MiB of address space for each thread's code, and aborts the process if `ulimit -v` forbids that. */
 const CODE_RANGE_MIB = 16;
-/** The time after which a new thread usually has its heap. */
-const HEAP_SETUP_MS = 10;
 
 /** `program` is CommonJS source text. Throws if the system or Node.js refuses a thread. */
 export function startThread(name: string, program: string, youngGenerationMib: number, stackMib = 4): Worker {
@@ -23,22 +21,6 @@ export function startThread(name: string, program: string, youngGenerationMib: n
       stackSizeMb: stackMib,
     },
   });
-}
-
-/**
- * Calls `restore` while the thread starts. Starting a thread resets a V8 flag, and `restore` must set it again. The reset happens early,
- * whereas the `online` event can take a second on a busy machine. So this pauses briefly for the reset, and repeats `restore` until the
- * thread is online, in case the reset comes late.
- */
-export function restoreDuringStart(thread: Worker, restore: () => void): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, HEAP_SETUP_MS);
-  restore();
-  const timer = setInterval(restore, 1).unref();
-  const end = (): void => {
-    clearInterval(timer);
-    restore();
-  };
-  thread.once('online', end).once('exit', end);
 }
 
 export function hasWorkingDirectory(): boolean {

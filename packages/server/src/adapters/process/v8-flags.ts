@@ -1,0 +1,94 @@
+/**
+ * Every flag of V8 that the server sets. A flag holds for all threads of the process. docs/benchmarks.md has what each one gains.
+ */
+import { setFlagsFromString } from 'node:v8';
+import type { Worker } from 'node:worker_threads';
+
+const IS_NODE_20 = process.versions.node.startsWith('20.');
+const OPTIMIZED_BYTES_DEFAULT = 60 * 1024;
+/** The time after which a new thread usually has its heap. */
+const HEAP_SETUP_MS = 10;
+/** The bytes of bytecode that a function runs between two steps towards its optimization. The first is V8's default. */
+const INTERRUPT_BUDGET = { first: 67_584, last: 24_000 };
+/** The factor by which that budget shrinks after each `TRAFFIC_STEP_BYTES`. */
+const BUDGET_DECAY = 0.9;
+const TRAFFIC_STEP_BYTES = 1024 * 1024;
+
+/**
+ * Sets the flags of a running server. Must run after the storage thread has started: once flags change, V8 rejects the code cache of Node.js itself, and a
+ * thread takes three times as long to start.
+ */
+export function tuneV8(hasSmallBudget: boolean): void {
+  // Buffers outside the small heap come and go fast, and would cause several full collections a second.
+  setFlagsFromString('--heap-growing-percent=200');
+  // The young generation shrinks while idle. Few objects survive, so it would stay small under load, and helper threads would not pay.
+  // A small budget has no room for its 32 MiB or more, and keeps the size that it has. Each new thread resets a factor of 1.
+  const setGrowth = (): void => setFlagsFromString(`--semi-space-growth-factor=${hasSmallBudget ? 1 : 16}`);
+  setGrowth();
+  if (hasSmallBudget) process.on('worker', (thread) => restoreDuringStart(thread, setGrowth));
+  setFlagsFromString('--no-parallel-scavenge');
+  // Node.js 20 optimizes a short function almost at once, and again inside each caller. Later versions reject the flag.
+  if (IS_NODE_20) setFlagsFromString('--max-bytecode-size-for-early-opt=0');
+}
+
+/**
+ * Makes V8 optimize the sooner, the more traffic the process has had. Returns the function that counts that traffic.
+ *
+ * Node.js 20 has no mid-tier compiler, and a request passes hundreds of short functions. A busy server needs them optimized soon. For a
+ * nearly idle one, compiling them all at once would take as much CPU time as its work. Later versions have that compiler, and reject the flag.
+ */
+export function paceOptimizer(): (trafficBytes: number) => void {
+  if (!IS_NODE_20) return () => undefined;
+  let budget = INTERRUPT_BUDGET.first;
+  let stepBytes = 0;
+  setFlagsFromString(`--interrupt-budget=${budget}`);
+  return (trafficBytes) => {
+    if (budget === INTERRUPT_BUDGET.last) return;
+    stepBytes += trafficBytes;
+    if (stepBytes < TRAFFIC_STEP_BYTES) return;
+    stepBytes = 0;
+    budget = Math.max(INTERRUPT_BUDGET.last, Math.round(budget * BUDGET_DECAY));
+    setFlagsFromString(`--interrupt-budget=${budget}`);
+  };
+}
+
+/** Sets the flags that a thread of the Redis port needs, before it starts. */
+export function prepareRedisThread(): void {
+  exposeGc();
+  // Node.js 20 can crash in optimized code that has inlined a call of the Lua engine.
+  if (IS_NODE_20) setFlagsFromString('--no-turbo-inline-js-wasm-calls');
+}
+
+/** Gives each later context the global `gc`. */
+export function exposeGc(): void {
+  setFlagsFromString('--expose-gc');
+}
+
+/** Makes a collection free dead buffers before it returns, which costs speed. */
+export function sweepBuffersAtOnce(): void {
+  setFlagsFromString('--no-concurrent-array-buffer-sweeping');
+}
+
+/**
+ * Switches V8's optimizing compiler on or off. Each full collection discards optimized code. While they are frequent, compiling it again
+ * costs more than the collections.
+ */
+export function setOptimizing(isOn: boolean): void {
+  setFlagsFromString(`--max-optimized-bytecode-size=${isOn ? OPTIMIZED_BYTES_DEFAULT : 0}`);
+}
+
+/**
+ * Calls `restore` while the thread starts. Starting a thread resets a V8 flag, and `restore` must set it again. The reset happens early,
+ * whereas the `online` event can take a second on a busy machine. So this pauses briefly for the reset, and repeats `restore` until the
+ * thread is online, in case the reset comes late.
+ */
+export function restoreDuringStart(thread: Worker, restore: () => void): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, HEAP_SETUP_MS);
+  restore();
+  const timer = setInterval(restore, 1).unref();
+  const end = (): void => {
+    clearInterval(timer);
+    restore();
+  };
+  thread.once('online', end).once('exit', end);
+}
