@@ -50,7 +50,8 @@ export class ThreadedTree implements Tree {
   readonly #mirror: TreeMirror;
   readonly #sender = new RecordSender();
   readonly #commits = new Serial();
-  readonly #pollTimer = setInterval(() => this.#poll(), POLL_INTERVAL_MS).unref();
+  /** Undefined while the tree's thread is idle. */
+  #pollTimer: NodeJS.Timeout | undefined;
   readonly #calls = new Set<Promise<unknown>>();
   #isPolling = false;
   #phase: 'opening' | 'open' | 'ended' = 'opening';
@@ -62,8 +63,14 @@ export class ThreadedTree implements Tree {
   ) {
     this.#mirror = new TreeMirror(files, cacheBytesMax, (id) => this.#channel.notify('release', id));
     const calls: HostCalls = {
-      publish: (version) => this.#mirror.update(version),
-      measure: async () => space?.measure(),
+      publish: (version) => {
+        this.#startPolling();
+        return this.#mirror.update(version);
+      },
+      measure: async () => {
+        this.#startPolling();
+        await space?.measure();
+      },
       fail: (error) => onFailure(receivedError(error)),
     };
     const state = (): HostState => ({
@@ -193,8 +200,17 @@ export class ThreadedTree implements Tree {
     await this.#call(call, await this.#sender.pack(runs, (blocks) => this.#call('stage', blocks)));
   }
 
+  #startPolling(): void {
+    if (this.#phase !== 'ended') this.#pollTimer ??= setInterval(() => this.#poll(), POLL_INTERVAL_MS).unref();
+  }
+
   #poll(): void {
-    if (this.#isPolling || (this.#calls.size === 0 && !this.isCompacting)) return;
+    if (this.#isPolling) return;
+    if (this.#calls.size === 0 && !this.isCompacting) {
+      clearInterval(this.#pollTimer);
+      this.#pollTimer = undefined;
+      return;
+    }
     this.#isPolling = true;
     // A rejection means that the thread has died, which its `error` and `exit` listeners report.
     this.#channel.call('poll').then(
@@ -209,6 +225,7 @@ export class ThreadedTree implements Tree {
   ): Promise<Awaited<ReturnType<TreeCalls[Name]>>> {
     const call = this.#channel.call(name, ...args);
     this.#calls.add(call);
+    this.#startPolling();
     this.#worker.ref();
     try {
       return await call;

@@ -5,7 +5,7 @@
  *
  * A group is due for a flush:
  * 1. when its cost exceeds `flushBytes`, when it has applied nothing for `flushIntervalMs`, or when its changes reach about
- *    `flushAgeMsMax`;
+ *    `flushAgeMsMax`. Idle groups with few changes are flushed at most twice in that time, or a light load would pay a flush for each write;
  * 2. when the cost of all groups exceeds `flushBytesPerNode` and it is among the costliest;
  * 3. when its stored state predates its configuration, or a caller of `flushAll` waits for it.
  *
@@ -40,6 +40,8 @@ interface Started {
 
 /** The multiple of a WAL write's limit after which a flush counts as stalled. A flush is larger, and may wait for a compaction. */
 const STALL_FACTOR = 5;
+/** Changes are few below this share of the cost that justifies a transaction. */
+const FEW_SHARE = 1 / 32;
 
 export class Flusher {
   readonly #clock: Clock;
@@ -66,6 +68,8 @@ export class Flusher {
   /** For each group with unflushed changes, the end of the interval in which they were first seen. */
   readonly #unflushedSinceMs = new Map<GroupId, number>();
   #intervalStartMs = 0;
+  /** When a group last became due for being idle. */
+  #idleFlushMs = -Infinity;
   /** Undefined while there is nothing to write. */
   #cancelInterval: CancelTimer | undefined;
   /** Whether a transaction is in flight or scheduled. */
@@ -189,9 +193,13 @@ export class Flusher {
     const active = this.#active;
     this.#active = new Set();
     const unflushed = this.#unflushed();
+    const takesFew = nowMs - this.#idleFlushMs >= this.#ageMsMax / 2;
     for (const group of unflushed) {
       if (!this.#unflushedSinceMs.has(group)) this.#unflushedSinceMs.set(group, nowMs);
-      if (!stoodStill && !active.has(group)) this.#add(group);
+      if (stoodStill || active.has(group)) continue;
+      if (!takesFew && this.#costOf(group) < FEW_SHARE * this.#worthBytes) continue;
+      this.#idleFlushMs = nowMs;
+      this.#add(group);
     }
     if (!stoodStill) this.#addOldest(nowMs);
     if (unflushed.length > 0) this.#beginInterval();
