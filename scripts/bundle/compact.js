@@ -8,8 +8,8 @@ import { minifySync } from 'rolldown/utils';
 import { withPlainMembers } from './plain-members.js';
 
 const OPTIONS = { compress: false, mangle: { keepNames: true }, codegen: { removeWhitespace: false } };
-/** The scripts that every write passes. */
-const HOT = /^(?:server-(?:node|server)-|tree-thread)/;
+/** The scripts that every write passes, also through the Redis port. */
+const HOT = /^(?:server-(?:node|server|callers|redis-port)-|(?:tree|redis)-thread)/;
 
 /** Shrinks the scripts of a directory, but not those of its subdirectories. */
 export function compactScripts(directory) {
