@@ -59,6 +59,9 @@ export const SINCE = {
   memoryReports: 5,
   /** A commit across groups can yield to a reservation. */
   yielding: 5,
+
+  /** The entries that several leaders propose for one cause share a sync. */
+  syncWaves: 6,
 } as const;
 
 /** @internal */

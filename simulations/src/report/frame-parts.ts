@@ -97,6 +97,8 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
     case 'size-request':
     case 'size-reply':
       return part('layout', NO_GROUP, 'disk full');
+    case 'sync-wave':
+      return part('forward', NO_GROUP, `one sync for groups ${message.groups.join(', ')}`);
     case 'large-request':
       return part('heartbeat', NO_GROUP, 'a large request is running');
     case 'memory':

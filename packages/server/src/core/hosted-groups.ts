@@ -190,6 +190,7 @@ export class HostedGroups implements Member {
     this.exports.close();
     this.snapshots.stop();
     this.#parts.transactions.stop();
+    this.#parts.waves.stop();
     this.#parts.quotaGuard.stop();
     this.#parts.firstCounts.stop();
     this.watches.stop();
@@ -384,6 +385,7 @@ export class HostedGroups implements Member {
     }
     this.#parts.balancer.onHeartbeatRound();
     this.router.onHeartbeatRound();
+    this.#parts.waves.onHeartbeatRound();
     this.#parts.transactions.onHeartbeatRound();
     if (this.#parts.transactions.large.isActive) this.announceLargeRequest();
     this.#parts.firstCounts.update();

@@ -15,6 +15,7 @@ import type { PeerMessage } from './peer-protocol.ts';
 import { ClockWatch } from './peers/clock-watch.ts';
 import { Heartbeats } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
+import { SyncWaves } from './peers/sync-waves.ts';
 import { PeerLiveness } from './peers/liveness.ts';
 import { FirstCounts } from './quotas/first-counts.ts';
 import { QuotaGuard } from './quotas/quota-guard.ts';
@@ -43,8 +44,8 @@ import { WatchHub } from './watch/watch-hub.ts';
 
 /** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
 const TRANSFERS_PER_INCARNATION = 2 ** 20;
-/** The size of the range in which each incarnation numbers its barriers, pins and cluster snapshots. */
-const SNAPSHOT_IDS_PER_INCARNATION = 2 ** 28;
+/** The size of the range in which each incarnation numbers its barriers, pins and cluster snapshots, and its sync waves. */
+const IDS_PER_INCARNATION = 2 ** 28;
 
 interface MembershipParts {
   readonly set: ReplicaSet;
@@ -73,6 +74,7 @@ interface RequestParts {
   readonly quotaGuard: QuotaGuard;
   readonly firstCounts: FirstCounts;
   readonly unlinkedNotes: UnlinkedNotes;
+  readonly waves: SyncWaves;
   readonly transactions: Coordinator;
   readonly readBudgets: PeerReadBudgets;
   readonly router: Router;
@@ -256,8 +258,9 @@ function wireRequests(
   });
   const admit: RouterHost['admit'] = (replica, request, waiter, type) =>
     admitRequest(stages, replica, request, waiter, type);
+  const waves = new SyncWaves({ ...shared, loop: host.loop }, incarnation * IDS_PER_INCARNATION);
   const transactions = new Coordinator(
-    { ...shared, admit, partBytesMax: () => budgets.partBytesMax },
+    { ...shared, admit, shareSync: (groups) => waves.start(groups), partBytesMax: () => budgets.partBytesMax },
     measures.metrics,
   );
   const isAdmin = (author: string): boolean => options.access?.isAdmin?.(author) === true;
@@ -283,7 +286,18 @@ function wireRequests(
     onDelayed: host.onDelayed,
     onRedirect: (reason) => measures.redirects[reason].add(1),
   });
-  return { diskGuard, budgets, memoryGuard, quotaGuard, firstCounts, unlinkedNotes, transactions, readBudgets, router };
+  return {
+    diskGuard,
+    budgets,
+    memoryGuard,
+    quotaGuard,
+    firstCounts,
+    unlinkedNotes,
+    waves,
+    transactions,
+    readBudgets,
+    router,
+  };
 }
 
 function wireStreams(
@@ -300,13 +314,13 @@ function wireStreams(
     flush: (done: () => void) => flusher.flushAll(done),
   };
   const exports = new Exports(stateStorage, clock, exportHost, settings);
-  let lastSnapshotId = options.incarnation * SNAPSHOT_IDS_PER_INCARNATION;
+  let lastSnapshotId = options.incarnation * IDS_PER_INCARNATION;
   const snapshotHost: SnapshotHost = {
     ...shared,
     readScheduler,
     roundTripMs: () => heartbeats.roundTripMs,
     nextId: () => (lastSnapshotId += 1),
-    hasRestarted: (node, id) => id < heartbeats.incarnationOf(node) * SNAPSHOT_IDS_PER_INCARNATION,
+    hasRestarted: (node, id) => id < heartbeats.incarnationOf(node) * IDS_PER_INCARNATION,
     send: (to, body) =>
       to === self ? clock.defer(() => snapshots.onMessage(self, body)) : shared.send(to, { type: 'pin', body }),
     readPin: (node, request, waiter) => {

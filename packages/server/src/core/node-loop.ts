@@ -83,6 +83,7 @@ export class NodeLoop {
   #running = false;
   #stopped = false;
   #committing: CommitBatch | undefined;
+  #isHeld = false;
   #next = new CommitBatch();
   /** The number of heartbeat rounds that the commit in flight has taken. */
   #commitRounds = 0;
@@ -105,6 +106,17 @@ export class NodeLoop {
   wakeToWrite(group: GroupId): void {
     if (this.#committing === undefined) this.wake(group);
     else this.#committing.waiting.add(group);
+  }
+
+  /** Whether a commit is in flight. @internal */
+  get isCommitting(): boolean {
+    return this.#committing !== undefined;
+  }
+
+  /** Keeps the next commit from starting, so that writes that are on their way can join it (sync-waves.ts). @internal */
+  holdCommits(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+    if (!isHeld) this.schedule();
   }
 
   schedule(): void {
@@ -239,7 +251,7 @@ export class NodeLoop {
   }
 
   #startCommit(): void {
-    if (this.#committing !== undefined || this.#next.isEmpty) return;
+    if (this.#committing !== undefined || this.#next.isEmpty || this.#isHeld) return;
     const batch = this.#next;
     this.#committing = batch;
     this.#commitRounds = 0;

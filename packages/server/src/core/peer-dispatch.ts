@@ -13,6 +13,7 @@ import type { CommitCount, PeerMessage } from './peer-protocol.ts';
 import { decodePeerFrame, SNAPSHOT_WINDOW } from './peer-protocol.ts';
 import type { ClockWatch } from './peers/clock-watch.ts';
 import type { Heartbeats } from './peers/heartbeats.ts';
+import type { SyncWaves } from './peers/sync-waves.ts';
 import type { PeerLiveness } from './peers/liveness.ts';
 import type { GroupReplica } from './replication/group-replica.ts';
 import type { SnapshotReceiver } from './replication/transfer/snapshot-receiver.ts';
@@ -29,6 +30,7 @@ export interface PeerHandlers {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly heartbeats: Heartbeats;
   readonly liveness: PeerLiveness;
+  readonly waves: SyncWaves;
   readonly clocks: ClockWatch;
   readonly layouts: LayoutManager;
   readonly router: Router;
@@ -107,6 +109,9 @@ export class PeerDispatcher {
         return;
       case 'large-request':
         this.#handlers.heartbeats.grace.extend();
+        return;
+      case 'sync-wave':
+        this.#handlers.waves.onAnnouncement(from, message);
         return;
       case 'commits':
         this.#onWriteCounts(from, message.own, message.yours);

@@ -89,6 +89,13 @@ export type PeerMessage =
     }
   /** The sender works on a large request. It needs cluster version 5. See grace-period.ts. */
   | { readonly type: 'large-request' }
+  /** This frame has the sender's part of the entries that `origin` causes in these groups. It needs cluster version 6. See sync-waves.ts. */
+  | {
+      readonly type: 'sync-wave';
+      readonly origin: NodeId;
+      readonly number: number;
+      readonly groups: readonly GroupId[];
+    }
   /** Asks for a heartbeat reply. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
@@ -207,6 +214,7 @@ const kinds = [
   'forward-for',
   'memory',
   'large-request',
+  'sync-wave',
 ] as const;
 
 /** The most times that a node can be started, far more than any real node is. */
@@ -263,6 +271,10 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       return;
     case 'memory':
       writer.uint(message.sessionBytes).uint(message.leaseBytes).uint(message.partBytes).bool(message.isFull);
+      return;
+    case 'sync-wave':
+      writer.uint(message.origin).uint(message.number);
+      writer.list(message.groups, (w, group) => w.uint(group));
       return;
     case 'pin':
       writePinMessage(writer, message.body);
@@ -348,6 +360,13 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { type, group: reader.uint(PARTITIONS_MAX), body: reader.sized() };
     case 'forward':
       return readForward(reader);
+    case 'sync-wave':
+      return {
+        type,
+        origin: reader.uint(),
+        number: reader.uint(),
+        groups: reader.list(PARTITIONS_MAX + 1, (r) => r.uint(PARTITIONS_MAX)),
+      };
     case 'pin':
       return { type, body: readPinMessage(reader) };
     case 'forward-as': {

@@ -62,6 +62,7 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
   }),
   fc.record({ type: type('disk-full') }),
   fc.record({ type: type('large-request') }),
+  fc.record({ type: type('sync-wave'), origin: fc.nat(), number: fc.nat(), groups: fc.array(fc.nat(12)) }),
   fc.record({ type: type('disk-space'), isLow: fc.boolean(), isBacklogged: fc.boolean(), spareBytes: fc.nat() }),
   fc.record({ type: type('clock-request'), probe: uint }),
   fc.record({ type: type('memory'), sessionBytes: uint, leaseBytes: uint, partBytes: uint, isFull: fc.boolean() }),

@@ -421,6 +421,7 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
     spare: () => ({ spare: { instance: 'other', address: at(5), zone: 'a' } }),
     'disk-full': () => ({}),
     'large-request': () => ({}),
+    'sync-wave': () => ({ origin: from, number: 1, groups: [group] }),
     'disk-space': () => ({ isLow: false, isBacklogged: false, spareBytes: 2 ** 29 }),
     'clock-request': () => ({ probe: 1 }),
     memory: () => ({ sessionBytes: 2 ** 20, leaseBytes: 2 ** 20, partBytes: 2 ** 20, isFull: false }),

@@ -14,6 +14,30 @@ const inParts = { scenario: 'large-transactions' };
 const stalled = { ...inParts, breaks: 'liveness' };
 
 export const transactionBugs = [
+  // Shared syncs.
+  mutant(
+    'wave-never-released',
+    'A node holds its WAL until every announcement has arrived.',
+    'SyncWaves.#await',
+    '() => this.#release()',
+    '() => undefined',
+    { breaks: 'liveness' },
+  ),
+  mutant(
+    'held-write-acknowledged',
+    'A follower acknowledges entries whose write is held.',
+    'NodeLoop.#collect',
+    'this.#next.messages.push({ replica, outgoing });',
+    'if (this.#isHeld) this.#sendOf(replica, outgoing); else this.#next.messages.push({ replica, outgoing });',
+  ),
+  mutant(
+    'few-records-never-forgotten',
+    'Commit records are forgotten only along with others.',
+    'Finisher.onHeartbeatRound',
+    'this.#roundsUnforgotten >= FORGET_ROUNDS',
+    'false',
+    leftBehind,
+  ),
   // Reservations.
   mutant(
     'reservation-holds-nothing',

@@ -30,6 +30,7 @@ import type {
   ReplicationProtocol,
 } from './replication-protocol.ts';
 import type { Waiter } from '../waiter.ts';
+import type { TickNeed } from './ticks/ticker.ts';
 
 export type { Waiter };
 
@@ -176,6 +177,18 @@ export class GroupReplica extends DeprecatedGroupView {
   pauseProposals(isPaused: boolean): void {
     if (this.#logReplica !== undefined) this.#logReplica.isPaused = isPaused;
     if (!isPaused) this.#host.wake(this.group);
+  }
+
+  /** @internal */
+  tickNeed(nowMs: number): TickNeed {
+    return this.#logReplica?.tickNeed(nowMs) ?? 'none';
+  }
+
+  /** Has a leader propose in this turn, even if the WAL is busy: its queued writes, or else a tick if it has use for one. @internal */
+  proposeNow(): void {
+    if (this.#logReplica === undefined || !this.serves) return;
+    this.#logReplica.mayTickEarly = true;
+    this.#host.wake(this.group);
   }
 
   /** Returns the number of operations submitted since the last call. */

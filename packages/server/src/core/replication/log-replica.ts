@@ -35,6 +35,7 @@ import { ReadQueue } from './reads/read-queue.ts';
 import { RedundantRounds } from './inputs/redundant-rounds.ts';
 import type { LogPosition, LogSeat, LogView, Outcome, Replica, ReplicaEffects } from './replication-protocol.ts';
 import type { ReplicaEvent, ReplicaInput, ReplicaSeat } from './replication-protocol.ts';
+import type { TickNeed } from './ticks/ticker.ts';
 import { TickSchedule } from './ticks/tick-schedule.ts';
 
 /** The usual reason for an unknown outcome. */
@@ -47,6 +48,8 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly log: LogView;
   /** Whether the replica queues writes and proposes no entry, not even a tick. Reads continue. */
   isPaused = false;
+  /** Whether the next step ticks along with other groups, if this one has use for a tick. */
+  mayTickEarly = false;
   readonly #seat: LogSeat;
   readonly #protocol: LogProtocol<T>;
   readonly #codec: LogCodec<T>;
@@ -93,7 +96,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#heartbeats = new PeerHeartbeats(this.#codec);
     this.#rounds = new RedundantRounds(settings.timings, {
       isSteady: () => this.#isSteady,
-      isIdle: () => this.#isSteady && !this.#time.hasDeadlines && this.#log.isSettled === true,
+      isIdle: () => this.#isSteady && !this.#time.measuresOutages && this.#log.isSettled === true,
       decidedIndex: () => this.#log.decidedIndex,
       hasSameVote: (from, body) => this.#heartbeats.hasSameVote(from, body),
     });
@@ -157,7 +160,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     let leaderIndex: number | undefined = this.#log.decidedIndex;
     if (!this.#log.leading && this.#protocol.leaderIndexIn !== undefined) {
       const body = answers.get(this.leader);
-      const heartbeat = body && this.#heartbeats.peek(body);
+      const heartbeat = body && this.#heartbeats.peek(this.leader, body);
       leaderIndex = heartbeat === undefined ? undefined : this.#protocol.leaderIndexIn(heartbeat, this.#log);
     }
     return leaderIndex === undefined ? undefined : { leaderIndex, appliedIndex: this.#state.applied.index };
@@ -189,6 +192,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
       for (const { from, body } of this.#heldMessages.takeAll()) this.#onMessage(from, body);
     for (const input of inputs) if (!this.#holdsBack(input, nowMs)) this.#onInput(input);
     if (!this.#isParking) this.#propose(nowMs);
+    this.mayTickEarly = false;
     const effects = this.#log.step(this.#inputs);
     this.#inputs = [];
     this.#time.onEffects(effects, nowMs);
@@ -240,6 +244,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   canSkip(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number, hasInputs: boolean): boolean {
+    this.#time.estimate.update(this.#state.applied, nowMs);
     return this.#rounds.trySkip(round, hasInputs, nowMs);
   }
 
@@ -265,7 +270,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
         ticket: this.#reads.closeBatch(this.#time.readHorizon(nowMs)),
       });
     const hasQueued = this.#hasProposals;
-    if (!hasQueued && (nowMs < this.#tickAtMs || this.#tickInMs(nowMs) > 0)) return;
+    if (!hasQueued && !this.#shouldTick(nowMs)) return;
     const passed = this.#time.passed(nowMs);
     const header = this.#seat.header();
     const proposals = hasQueued
@@ -278,6 +283,15 @@ export class LogReplica<T extends LogTypes> implements Replica {
 
   get #hasProposals(): boolean {
     return this.#proposals.hasQueued && !this.isPaused;
+  }
+
+  tickNeed(nowMs: number): TickNeed {
+    return this.#time.tickNeed(nowMs);
+  }
+
+  #shouldTick(nowMs: number): boolean {
+    if (this.mayTickEarly && this.tickNeed(nowMs) !== 'none') return this.#tickInMs(nowMs) < Infinity;
+    return nowMs >= this.#tickAtMs && this.#tickInMs(nowMs) <= 0;
   }
 
   /** Only a leader that has applied its whole log knows what is due. That also keeps a second tick from following an undecided one. */

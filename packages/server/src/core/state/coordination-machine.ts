@@ -206,7 +206,7 @@ export class CoordinationMachine implements StateMachine {
     return this.#tables.keys.timers.size + this.#tables.leases.size > 0;
   }
 
-  get leases(): Pick<LeaseTable, 'hasFewerThan'> {
+  get leases(): Pick<LeaseTable, 'hasFewerThan' | 'size'> {
     return this.#tables.leases;
   }
 

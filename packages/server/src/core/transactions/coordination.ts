@@ -115,6 +115,7 @@ export class Coordination {
   /** Rule 1. */
   #prepareAtOnce(shares: readonly Share[]): void {
     if (shares.length === 0) return this.#decide();
+    this.#parts.host.shareSync(shares.map(({ group }) => group));
     let left = shares.length;
     let worst: Problem | undefined;
     for (const share of shares) {

@@ -38,6 +38,10 @@ export class Coordinator {
     const host: TransactionHost = {
       ...node,
       sendToLeader: (request, waiter) => (this.#isStopped ? waiter.reply(STOPPED) : node.sendToLeader(request, waiter)),
+      shareSync: (groups) => {
+        // Concurrent transactions share syncs anyway, and would only wait for each other's waves.
+        if (!this.#isStopped && this.#running.size <= 1) node.shareSync(groups);
+      },
       admit: (replica, request, waiter) =>
         this.#isStopped ? waiter.reply(STOPPED) : node.admit(replica, request, waiter),
     };

@@ -2,8 +2,9 @@
  * The second phase of two-phase commit: tells groups the fate of their intents, and cleans up after coordinators that could not.
  *
  * 1. The fates that become known in one turn go to each group in one `finish`, which is repeated while it leaves parts.
- * 2. Home deletes a commit record with `forget` after the participant has applied the intent, once per heartbeat round.
- * 3. Home's leader repeats the `finish` of a stale commit record.
+ * 2. Home deletes a commit record with `forget` after the participant has applied the intent. Nobody waits for that, so the
+ *    records of many transactions share an entry.
+ * 3. Home's leader repeats the `finish` of a stale commit record, unless it is about to forget that record.
  * 4. A participant's leader asks home to `resolve` a stale intent, and finishes it accordingly. So an abort is never repeated.
  *
  * State: the fates to send, the commit records to forget, and the requests of rules 3 and 4 in flight. All of it is volatile.
@@ -23,10 +24,18 @@ type HomeRecord = CommitRecord & { readonly home: GroupId };
 /** An intent without a commit record is dropped. */
 export type Fate = HomeRecord | IntentId;
 
+/** Applied commit records are forgotten after this many heartbeat rounds, or in the next round if there are this many of them. */
+export const FORGET_ROUNDS = 15;
+const FORGET_RECORDS = 256;
+/** From this round on, they are forgotten along with the next finishes, which saves their sync. */
+const FORGET_ALONG_ROUNDS = 10;
+
 export class Finisher {
   readonly #host: TransactionHost;
   readonly #fates: Fate[] = [];
-  readonly #applied: HomeRecord[] = [];
+  /** The commit records whose intent is applied, by its name. */
+  readonly #applied = new Map<string, HomeRecord>();
+  #roundsUnforgotten = 0;
   readonly #inFlight = new Set<string>();
 
   constructor(host: TransactionHost) {
@@ -63,20 +72,23 @@ export class Finisher {
   }
 
   onHeartbeatRound(): void {
-    this.#forget();
     for (const replica of this.#host.replicas.values()) {
       if (replica.staleUpTo === 0 || !replica.serves) continue;
       this.#repeatCommits(replica);
       this.#resolveIntents(replica);
     }
+    if (this.#applied.size > 0) this.#roundsUnforgotten += 1;
+    if (this.#roundsUnforgotten >= FORGET_ROUNDS || this.#applied.size >= FORGET_RECORDS) this.#forget();
   }
 
   /** Rule 1. */
   #queue(fate: Fate): void {
     if (this.#fates.push(fate) > 1) return;
     this.#host.clock.defer(() => {
-      for (const batch of batchesOf(this.#fates.splice(0), ({ group }) => group))
-        this.#finishAll(batch[0].group, batch);
+      const batches = batchesOf(this.#fates.splice(0), ({ group }) => group);
+      const homes = this.#roundsUnforgotten >= FORGET_ALONG_ROUNDS ? this.#forget() : [];
+      this.#host.shareSync([...new Set([...batches.map(([{ group }]) => group), ...homes])]);
+      for (const batch of batches) this.#finishAll(batch[0].group, batch);
     });
   }
 
@@ -86,7 +98,8 @@ export class Finisher {
     const after = Math.max(0, ...commits.map(({ decidedAt }) => decidedAt));
     const decisions = decisionsOf(commits);
     this.#finish(group, { commit: revisionsOf(commits), abort: revisionsOf(aborts), decisions }, after, (reply) => {
-      if (soleOutcome(reply).type === 'settled') this.#applied.push(...commits);
+      if (soleOutcome(reply).type === 'settled')
+        for (const record of commits) this.#applied.set(nameOf(record), record);
       done?.();
     });
   }
@@ -105,18 +118,28 @@ export class Finisher {
     });
   }
 
-  /** Rule 2. */
-  #forget(): void {
-    for (const batch of batchesOf(this.#applied.splice(0), ({ home, group }) => `${home} ${group}`)) {
+  /** Rule 2. Returns the homes. */
+  #forget(): GroupId[] {
+    const records = [...this.#applied.values()];
+    this.#applied.clear();
+    this.#roundsUnforgotten = 0;
+    for (const batch of batchesOf(records, ({ home, group }) => `${home} ${group}`)) {
       const [{ home, group }] = batch;
-      this.#send(home, { type: 'forget', key: NO_KEY, group, revisions: revisionsOf(batch) }, 0);
+      // The records are stale by now, and rule 3 would repeat their finish during a slow commit.
+      const name = `finish ${home} ${group}`;
+      const isOwner = !this.#inFlight.has(name);
+      this.#inFlight.add(name);
+      this.#send(home, { type: 'forget', key: NO_KEY, group, revisions: revisionsOf(batch) }, 0, () => {
+        if (isOwner) this.#inFlight.delete(name);
+      });
     }
+    return records.map(({ home }) => home);
   }
 
   /** Rule 3. */
   #repeatCommits({ group: home, logState, staleUpTo }: GroupReplica): void {
     const records = logState?.coordination?.decisions.commits ?? [];
-    const stale = [...records].filter(({ decidedAt }) => decidedAt <= staleUpTo);
+    const stale = [...records].filter((record) => record.decidedAt <= staleUpTo && !this.#applied.has(nameOf(record)));
     for (const batch of batchesOf(stale, ({ group }) => group)) {
       const [{ group }] = batch;
       this.#unlessInFlight(`finish ${home} ${group}`, (done) => {
@@ -153,6 +176,10 @@ export class Finisher {
   #send(group: GroupId, command: TwoPhaseCommand, after: Version, done?: (reply: GroupReply) => void): void {
     this.#host.sendToLeader(nodeRequest(group, command, after), { reply: (reply) => done?.(reply) });
   }
+}
+
+function nameOf({ group, revision }: IntentId): string {
+  return `${group} ${revision}`;
 }
 
 function revisionsOf(intents: readonly IntentId[]): Version[] {

@@ -10,6 +10,8 @@ export interface TransactionHost {
   partBytesMax(): number;
   /** Sends the request to its group's leader, which may be on another node. */
   sendToLeader(request: GroupRequest, waiter: Waiter): void;
+  /** Lets the requests that this node sends to these groups in this turn share one sync on each node. */
+  shareSync(groups: readonly GroupId[]): void;
   /** Hands the request to this node's replica, and never forwards it. */
   admit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void;
 }

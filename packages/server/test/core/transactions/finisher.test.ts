@@ -1,6 +1,7 @@
 /** The rules are those in the header of finisher.ts. */
 import { expect, it } from 'vitest';
 import { step } from '@kvorum/test-support/core/rig';
+import { FORGET_ROUNDS } from '../../../src/core/transactions/finisher.ts';
 import { distributed, prepare } from './commands.ts';
 import { A, B, LoneGroups } from './lone-groups.ts';
 
@@ -12,6 +13,8 @@ it('sends the fates of one turn in one finish, and forgets them in one command (
   for (const name of 'xyz') groups.enqueue(groups.request(writeBoth(name)));
   groups.settle();
   expect([count(groups, 'finish 2'), groups.intents, groups.tables(1).decisions.size]).toEqual([1, [0, 0, 0], 3]);
+  groups.rounds(FORGET_ROUNDS - 1);
+  expect([count(groups, 'finish 2'), count(groups, 'forget 1')]).toEqual([1, 0]);
   groups.rounds(1);
   expect([count(groups, 'forget 1'), groups.tables(1).decisions.size]).toEqual([1, 0]);
 });
@@ -26,6 +29,8 @@ it('keeps a commit record until the participant has applied the intent (rule 2)'
   expect([groups.tables(1).decisions.size, groups.values(B)]).toEqual([1, [undefined]]);
   groups.down.clear();
   groups.rounds(2);
+  expect(groups.values(B)).toEqual(['v']);
+  groups.rounds(FORGET_ROUNDS - 1);
   expect([groups.tables(1).decisions.size, groups.values(B)]).toEqual([0, ['v']]);
 });
 
@@ -37,7 +42,7 @@ it('repeats the finish of a commit record that an earlier leader left, one at a 
   groups.rounds(10);
   expect([count(groups, 'finish 2'), groups.tables(1).decisions.size]).toEqual([2, 1]);
   groups.last('finish 2').deliver();
-  groups.rounds(1);
+  groups.rounds(FORGET_ROUNDS);
   expect(groups.tables(1).decisions.size).toBe(0);
 });
 

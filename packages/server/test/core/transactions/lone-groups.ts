@@ -203,6 +203,7 @@ export class LoneGroups {
         clock: this.#clock,
         replicas: this.replicas,
         layout: () => this.layout,
+        shareSync: () => undefined,
         partBytesMax: () => 64 * 1024,
         sendToLeader: (request, waiter) =>
           this.#intercept(request, waiter, (to) => {

@@ -19,7 +19,7 @@ export class Deferral<T extends LogTypes> {
   readonly #log: ReplicatedLog<T>;
   readonly #codec: LogCodec<T>;
   readonly #isAwaited: () => boolean;
-  #role: 'leader' | 'unobserved-follower' | 'other' = 'other';
+  #role: 'leader' | 'unobserved-follower' | 'observed-follower' | 'other' = 'other';
 
   /** `isAwaited` tells whether anything on this node waits for the replica to apply entries. */
   constructor(log: ReplicatedLog<T>, codec: LogCodec<T>, isAwaited: () => boolean) {
@@ -30,11 +30,17 @@ export class Deferral<T extends LogTypes> {
 
   onStepEnd(): void {
     if (this.#log.leading && this.#log.canDefer !== undefined) this.#role = 'leader';
-    else this.#role = this.#isUnobservedFollower ? 'unobserved-follower' : 'other';
+    else if (this.#log.isFollowing !== true) this.#role = 'other';
+    else this.#role = this.#isAwaited() ? 'observed-follower' : 'unobserved-follower';
   }
 
   get #isUnobservedFollower(): boolean {
     return this.#log.isFollowing === true && !this.#isAwaited();
+  }
+
+  /** Whether all decided entries are on disk, so that the end of a sync lets nothing be applied. */
+  get #hasDecidedOnDisk(): boolean {
+    return this.#log.applicableIndex === this.#log.decidedIndex;
   }
 
   /** Applying several entries at a time finds the group's state in the CPU cache. */
@@ -49,6 +55,8 @@ export class Deferral<T extends LogTypes> {
 
   urgencyOf(input: ReplicaInput): Urgency {
     if (this.#role === 'other') return 'now';
+    if (this.#role === 'observed-follower')
+      return input.type === 'persisted' && this.#hasDecidedOnDisk ? 'next-step' : 'now';
     const isLeader = this.#role === 'leader';
     switch (input.type) {
       case 'request':

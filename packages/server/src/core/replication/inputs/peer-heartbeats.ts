@@ -26,12 +26,14 @@ export class PeerHeartbeats<T extends LogTypes> {
   hasSameVote(from: NodeId, body: Uint8Array): boolean {
     const last = this.#last.get(from);
     if (last === undefined || last.body === body) return last !== undefined;
-    const heartbeat = this.peek(body);
+    const heartbeat = this.peek(from, body);
     return heartbeat !== undefined && this.#codec.isSameVote?.(last.heartbeat, heartbeat) === true;
   }
 
   /** Decodes a heartbeat without remembering it. Undefined for a malformed one. */
-  peek(body: Uint8Array): T['heartbeat'] | undefined {
+  peek(from: NodeId, body: Uint8Array): T['heartbeat'] | undefined {
+    const last = this.#last.get(from);
+    if (last?.body === body) return last.heartbeat;
     return tryDecode(() => decodeAll(body, this.#codec.readHeartbeat));
   }
 }

@@ -17,7 +17,7 @@ const BUSY_ROUNDS_MAX = 4;
 export interface RoundsHost {
   /** Whether the replica has nothing that counts rounds, apart from entries in flight. */
   isSteady(): boolean;
-  /** Whether it has no entries in flight and no deadlines either. */
+  /** Whether it has no entries in flight and no leases either. */
   isIdle(): boolean;
   decidedIndex(): number;
   hasSameVote(from: NodeId, body: Uint8Array): boolean;

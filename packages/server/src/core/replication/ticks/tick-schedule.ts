@@ -15,7 +15,8 @@ import { entriesAfter } from '../log-view.ts';
 import type { NodeServices } from '../node-services.ts';
 import { noTime } from '../proposals.ts';
 import type { LogSeat } from '../replication-protocol.ts';
-import { hasNearDeadline, readHorizon, silenceMsMax, tickInMs } from './ticker.ts';
+import { hasNearDeadline, readHorizon, silenceMsMax, tickInMs, tickNeed } from './ticker.ts';
+import type { TickNeed } from './ticker.ts';
 import { TimeEstimate } from './time-estimate.ts';
 
 export class TickSchedule<T extends LogTypes> {
@@ -34,7 +35,12 @@ export class TickSchedule<T extends LogTypes> {
     this.expiryPacer = new ExpiryPacer(seat, log, state);
   }
 
-  /** Whether the group has deadlines. If so, its steps must keep measuring outages, which extend leases, and estimating log time. */
+  /** Whether the group's steps must keep measuring outages, which extend leases. Any deadline of a custom state machine may be a lease. */
+  get measuresOutages(): boolean {
+    const { coordination } = this.#state;
+    return coordination === undefined ? this.hasDeadlines : coordination.leases.size > 0;
+  }
+
   get hasDeadlines(): boolean {
     return silenceMsMax(this.#state.machine, this.#state.applied) > 0;
   }
@@ -58,6 +64,11 @@ export class TickSchedule<T extends LogTypes> {
     const historyMs = coordination?.history.tickInMs(applied.logMs, passed.elapsedMs, spareBytes, shares);
     const purgeMs = coordination?.purges.tickInMs(passed.elapsedMs);
     return Math.min(tickInMs(machine, applied, passed, this.expiryPacer), historyMs ?? Infinity, purgeMs ?? Infinity);
+  }
+
+  tickNeed(nowMs: number): TickNeed {
+    const { machine, applied, isBeingReplaced } = this.#state;
+    return isBeingReplaced ? 'none' : tickNeed(machine, applied, this.clock.peek(nowMs));
   }
 
   get hasNearDeadline(): boolean {

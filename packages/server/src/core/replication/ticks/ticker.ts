@@ -4,7 +4,8 @@
  *
  * 1. A group without deadlines ticks only for its history, which has a schedule of its own.
  * 2. The leader ticks when a deadline has passed, and at the pace of expiry if the last entry left overdue ones behind.
- * 3. It also ticks at an interval, which bounds the log time that a restart or an election can lose.
+ * 3. It also ticks at an interval, which bounds the log time that a restart or an election can lose. It may tick
+ *    earlier, so that the ticks of all groups share a sync (sync-waves.ts).
  * 4. A linearizable read waits for a tick if it would show something whose deadline passed more than `READ_GRACE_MS` before it arrived.
  */
 import type { Elapsed } from '../../state/batch.ts';
@@ -19,6 +20,13 @@ const READ_GRACE_MS = 50;
 const NEAR_MS = 60_000;
 const NEAR_INTERVAL_MS = 1000;
 const FAR_INTERVAL_MS = 10_000;
+/** The share of its interval after which a group ticks along with others. Below a half, so that any two groups fall into step. */
+const JOINING_SHARE = 0.4;
+/** How long before the end of its interval a group calls on the others: more than a usual heartbeat round. */
+const SOON_MS = 150;
+
+/** Rule 3: whether a group has no use for a tick, could join those of others, or must tick soon. */
+export type TickNeed = 'none' | 'joins' | 'soon';
 
 /** How quickly a group may expire what is overdue. */
 interface Pace {
@@ -39,6 +47,12 @@ export function tickInMs(machine: StateMachine, applied: LogTime, passed: Elapse
   }
   const dueInMs = dueAfterMs(machine, applied, passed);
   return Math.min(Math.max(dueInMs + ROUNDING_MS, PAUSE_MS_MIN - elapsedMs), intervalMs(dueInMs) - elapsedMs);
+}
+
+export function tickNeed(machine: StateMachine, applied: LogTime, passed: Elapsed): TickNeed {
+  const dueInMs = dueAfterMs(machine, applied, passed);
+  if (dueInMs === Infinity || dueInMs <= 0 || passed.elapsedMs < JOINING_SHARE * intervalMs(dueInMs)) return 'none';
+  return passed.elapsedMs < intervalMs(dueInMs) - SOON_MS ? 'joins' : 'soon';
 }
 
 /** The time until the next deadline, once this much has passed since the applied entry. */

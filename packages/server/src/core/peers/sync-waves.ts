@@ -1,0 +1,131 @@
+/**
+ * Lets the entries that several leaders propose for one cause share one sync on each node. Such a set of entries is a _wave_: the prepares or the finishes of a
+ * transaction, or the ticks of idle groups. Otherwise a node syncs its own entries, and again as those of each other leader arrive.
+ *
+ * 1. The _origin_ announces a wave to the leaders of its groups, in the frames that carry its requests.
+ * 2. Each leader, the origin too, repeats the announcement to its followers, in the frames that carry its entries.
+ * 3. A node holds its next WAL write until it has heard from the leaders of the groups that it hosts, for at most `HOLD_MS_MAX`.
+ * 4. A node whose WAL is busy starts no wave, because its writes share syncs anyway.
+ *
+ * State: the latest wave of each origin, and the end of the hold. Invariant: a wave only delays a write, as a slower disk could. So a lost or
+ * repeated announcement, or a wrong view of a leader, costs at most one hold.
+ */
+import type { CancelTimer, Clock, GroupId, Layout, NodeId } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
+import type { PeerMessageOf } from '../peer-protocol.ts';
+import type { GroupReplica } from '../replication/group-replica.ts';
+
+type Announcement = PeerMessageOf<'sync-wave'>;
+
+interface WaveHost {
+  readonly self: NodeId;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
+  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  readonly loop: { readonly isCommitting: boolean; holdCommits(isHeld: boolean): void };
+  layout(): Layout;
+  send(to: NodeId, message: Announcement): void;
+}
+
+interface Wave {
+  readonly number: number;
+  /** The nodes whose announcement has not arrived yet. */
+  readonly awaited: Set<NodeId>;
+}
+
+/** Enough for a round trip between the zones of a region, and small beside a commit between regions. */
+const HOLD_MS_MAX = 10;
+
+export class SyncWaves {
+  readonly #host: WaveHost;
+  readonly #waves = new Map<NodeId, Wave>();
+  #lastNumber: number;
+  #cancelTimer: CancelTimer | undefined;
+
+  /** `firstNumber` is above the numbers of this node's earlier incarnations. */
+  constructor(host: WaveHost, firstNumber: number) {
+    this.#host = host;
+    this.#lastNumber = firstNumber;
+  }
+
+  /** Starts a wave for the requests that this node sends to these groups in this turn (rules 1 and 4). */
+  start(groups: readonly GroupId[]): void {
+    const { self, loop } = this.#host;
+    if (loop.isCommitting || !supports(this.#host.layout(), 'syncWaves')) return;
+    const leaders = new Set(groups.map((group) => this.#leaderOf(group)));
+    if (leaders.size < 2) return;
+    this.#lastNumber += 1;
+    const announcement = { type: 'sync-wave', origin: self, number: this.#lastNumber, groups } as const;
+    this.#propose(announcement, leaders);
+    this.#await(self, announcement);
+  }
+
+  onAnnouncement(from: NodeId, announcement: Announcement): void {
+    if (!this.#host.layout().nodes.some(({ id }) => id === announcement.origin)) return;
+    if (from === announcement.origin) this.#propose(announcement, []);
+    this.#await(from, announcement);
+  }
+
+  /** Starts a wave of ticks shortly before a group that this node leads would tick alone. */
+  onHeartbeatRound(): void {
+    const { clock, replicas } = this.#host;
+    const nowMs = clock.monotonicMs();
+    const all = [...replicas.values()];
+    if (!all.some((replica) => replica.serves && replica.tickNeed(nowMs) === 'soon')) return;
+    const ticking = all.filter((replica) => replica.tickNeed(nowMs) !== 'none');
+    for (const replica of ticking) replica.proposeNow();
+    this.start(ticking.map(({ group }) => group));
+  }
+
+  stop(): void {
+    this.#release();
+  }
+
+  /** The leader that this node's replica sees; otherwise the preferred one. */
+  #leaderOf(group: GroupId): NodeId {
+    return this.#host.replicas.get(group)?.leader ?? this.#host.layout().groups[group]?.members[0] ?? 0;
+  }
+
+  /** Has this node's leaders propose in this turn, and announces that to their followers and to `others` (rule 2). */
+  #propose(announcement: Announcement, others: Iterable<NodeId>): void {
+    const { self, replicas } = this.#host;
+    const receivers = new Set(others);
+    for (const group of announcement.groups) {
+      const replica = replicas.get(group);
+      if (replica?.serves !== true) continue;
+      replica.proposeNow();
+      for (const node of replica.hosts) receivers.add(node);
+    }
+    for (const node of receivers) if (node !== self && node !== 0) this.#host.send(node, announcement);
+  }
+
+  /** Rule 3. */
+  #await(from: NodeId, announcement: Announcement): void {
+    const { clock, loop } = this.#host;
+    const { origin, number } = announcement;
+    let wave = this.#waves.get(origin);
+    if (wave === undefined || wave.number < number) {
+      wave = { number, awaited: this.#sendersOf(announcement) };
+      this.#waves.set(origin, wave);
+    }
+    if (wave.number === number) wave.awaited.delete(from);
+    if ([...this.#waves.values()].every(({ awaited }) => awaited.size === 0)) return this.#release();
+    loop.holdCommits(true);
+    this.#cancelTimer ??= clock.setTimer(HOLD_MS_MAX, () => this.#release());
+  }
+
+  /** The nodes whose frames give this node something to write: the leaders of its groups, and the origin for those that it leads. */
+  #sendersOf({ origin, groups }: Announcement): Set<NodeId> {
+    const { self, replicas } = this.#host;
+    const leaders = groups.map((group) => replicas.get(group)?.leader ?? 0);
+    const senders = leaders.map((leader) => (leader === self ? origin : leader));
+    return new Set(senders.filter((node) => node !== self && node !== 0));
+  }
+
+  #release(): void {
+    if (this.#cancelTimer === undefined) return;
+    this.#cancelTimer();
+    this.#cancelTimer = undefined;
+    for (const { awaited } of this.#waves.values()) awaited.clear();
+    this.#host.loop.holdCommits(false);
+  }
+}

@@ -1,0 +1,59 @@
+/** The syncs of a lone transaction and of idle partitions with TTLs, counted in virtual time. */
+import { encodeUtf8, KvorumError, NO_EXPIRY } from '@kvorum/common';
+import { describe, expect, it } from 'vitest';
+import { World } from '../src/world/world.ts';
+
+/** Enough keys to reach all 12 partitions. */
+const KEYS = Array.from({ length: 60 }, (_, place) => encodeUtf8(`key-${place}`));
+
+function start(seed, nodes = 3) {
+  const world = new World({ seed, nodes, partitions: 12, replication: 3 });
+  world.startAll();
+  const { core } = world.client();
+  const put = (keys, expiry = NO_EXPIRY) => {
+    const operations = keys.map((key) => ({ type: 'put', key, value: key, expiry }));
+    let outcome;
+    const type = keys.length > 1 ? 'distributed' : 'atomic';
+    core.submit({ type, key: keys[0], checks: [], operations }, 10_000, (result) => (outcome = result));
+    expect(world.runUntil(() => outcome !== undefined, 10_000)).toBe(true);
+    expect(outcome).not.toBeInstanceOf(KvorumError);
+  };
+  const countDuring = (act) => {
+    const counts = { syncs: 0, flushes: 0 };
+    world.onPoint = (_process, what) => {
+      if (what === 'log commit: written') counts.syncs += 1;
+      if (what === 'state commit: written') counts.flushes += 1;
+    };
+    act();
+    return counts;
+  };
+  put(KEYS);
+  world.runFor(12_000);
+  return { world, put, countDuring };
+}
+
+describe.each([1, 2])('seed %i', (seed) => {
+  it.each([3, 5])('a transaction over all partitions of %i nodes syncs once per node and phase', (nodes) => {
+    const { world, put, countDuring } = start(seed, nodes);
+    const { syncs } = countDuring(() => {
+      put(KEYS);
+      world.runFor(300);
+    });
+    // The prepares, home's decision, and the finishes.
+    expect(syncs).toBe(nodes + 3 + nodes);
+  });
+
+  it('idle partitions with TTLs share their ticks, and seldom flush', () => {
+    const { world, put, countDuring } = start(seed);
+    for (const key of KEYS) {
+      put([key], { type: 'ttl', ttlMs: 50_000 });
+      world.runFor(37);
+    }
+    world.runFor(3000);
+    const { syncs, flushes } = countDuring(() => world.runFor(10_000));
+    expect(syncs).toBeGreaterThanOrEqual(3 * 10);
+    expect(syncs).toBeLessThanOrEqual(3 * 12);
+    expect(flushes).toBeGreaterThan(0);
+    expect(flushes).toBeLessThanOrEqual(3 * 4);
+  });
+});
