@@ -75,7 +75,7 @@ export const defaultTimings = {
   snapshotLifetimeMsMax: 6 * 60 * 60 * 1000,
   /** How long a watch waits for a member to confirm and reach its starting revision, before it must try another member. */
   watchStartMsMax: 1000,
-  /** An idle group flushes after this time, or a few seconds later if it has few changes. It exceeds an election, so that leaderless groups do not flush when their new leader needs the disk. */
+  /** An idle group flushes after this time, but with few changes only if the whole node is idle. It exceeds an election, so that leaderless groups do not flush when their new leader needs the disk. */
   flushIntervalMs: 500,
   /** A group that is never idle, because leases are renewed for instance, flushes after about this time, so that its deletes free disk space. */
   flushAgeMsMax: 10_000,

@@ -3,7 +3,7 @@ export { encodeItems, parseItems } from './data/items.ts';
 export type { Entry } from './data/tree.ts';
 export { LeftOut } from './import/content.ts';
 export type { Content, Sorter } from './import/content.ts';
-export { missingCommands } from './import/missing-commands.ts';
+export { missingCommands } from './session/missing-commands.ts';
 export { describeKey, readKey, Refusal, scan, unlessRefused } from './import/read-key.ts';
 export type { Call, Description } from './import/read-key.ts';
 export { openTarget, writeKey } from './import/write-key.ts';

@@ -5,7 +5,8 @@ import { parseAddress } from '@kvorum/common';
 import type { CommandSpec, FlagSpec } from './command-spec.ts';
 import { commonFlags, usageOf } from './command-spec.ts';
 import { didYouMean } from '../text/did-you-mean.ts';
-import { explainOperands, shortFlagHint } from '../text/hints.ts';
+import { explainOperands } from '../text/hints.ts';
+import { shortFlagHint } from './short-flag-hint.ts';
 import type { Word } from '../text/words.ts';
 import { shellWord, UsageError, verbatim, withoutPrefix } from '../text/words.ts';
 

@@ -26,7 +26,7 @@ import { isSpecialFile, writeSpecialFile } from '../input/special-file.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
-import { asPartialWrite } from '../writes/partial-write.ts';
+import { asPartialWrite } from '../process/partial-write.ts';
 
 /** These paths cannot be opened if the stream is a socket, and look like an existing file if it is redirected to one. */
 const STANDARD_OUTPUT = new Set(['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1']);

@@ -1,7 +1,6 @@
 /**
  * Hints for commands that follow the habits of another tool or of a word processor.
  */
-import type { CommandSpec } from '../arguments/command-spec.ts';
 import { explainLookalike } from './lookalikes.ts';
 import { showBytes } from './show-bytes.ts';
 import type { Word } from './words.ts';
@@ -74,16 +73,6 @@ export function curlyQuoteWarning(words: readonly Word[]): string | undefined {
   const word = words.find(({ literal, argument, text }) => !literal && !argument && /^[{[]*[“”„‘‚«»]/.test(text));
   if (word === undefined) return undefined;
   return 'warning: curly quotes do not quote and stay part of the key or value; use straight ones (")';
-}
-
-/** Explains the first operand that looks like a flag of another tool, such as the -h of `du -h`. */
-export function shortFlagHint(spec: CommandSpec, operands: readonly Word[]): string | undefined {
-  const index = operands.findIndex(({ literal, text }) => !literal && /^-(?:[a-z]{1,4}\d?|\?)$/i.test(text));
-  const word = operands[index];
-  if (word === undefined) return undefined;
-  const argument = spec.arguments[index];
-  const role = argument === undefined ? 'an argument' : `the ${argument.name.toLowerCase()}`;
-  return `"${word.text}" is taken as ${role}, not as a flag; "${spec.name} --help" lists the flags`;
 }
 
 /** A hint for a prefix that matched no key and looks like a glob pattern. */

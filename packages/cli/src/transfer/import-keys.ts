@@ -14,7 +14,7 @@ import { readOnce } from '../input/input-file.ts';
 import type { Report } from '../output/report.ts';
 import { bytesToJson } from '../text/show-bytes.ts';
 import { UsageError } from '../text/words.ts';
-import { asPartialWrite } from '../writes/partial-write.ts';
+import { asPartialWrite } from '../process/partial-write.ts';
 import { EntrySpool } from './entry-spool.ts';
 import { BadInput, quote } from './entry.ts';
 import { findDuplicates } from './find-duplicates.ts';

@@ -123,7 +123,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(24);
+    expect(seen.size).toBe(25);
   });
 
   it('read the same whatever their sender said before, and keep what it says again', () => {

@@ -21,7 +21,7 @@ it('a node stops optimizing and lowers its limits while memory is short, undoes 
   const rss = vi.spyOn(process.memoryUsage, 'rss').mockReturnValue(MEMORY_BYTES_MIN / 2);
   const memory = watchMemory({ bytes: MEMORY_BYTES_MIN }, {
     limits,
-    logger: { warn: vi.fn() },
+    logger: { info: vi.fn(), warn: vi.fn() },
     metrics: { gauge: () => ({ set: vi.fn() }) },
     storages: { dropCaches: vi.fn(), suspendReaders },
     registry: { disconnectLargest: () => 0 },

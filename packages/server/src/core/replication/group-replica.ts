@@ -179,6 +179,11 @@ export class GroupReplica extends DeprecatedGroupView {
     if (!isPaused) this.#host.wake(this.group);
   }
 
+  /** Whether the group ticks every second. @internal */
+  get hasNearDeadline(): boolean {
+    return this.#logReplica?.hasNearDeadline === true;
+  }
+
   /** @internal */
   tickNeed(nowMs: number): TickNeed {
     return this.#logReplica?.tickNeed(nowMs) ?? 'none';

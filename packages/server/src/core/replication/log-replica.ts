@@ -285,6 +285,10 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return this.#proposals.hasQueued && !this.isPaused;
   }
 
+  get hasNearDeadline(): boolean {
+    return this.#time.hasNearDeadline;
+  }
+
   tickNeed(nowMs: number): TickNeed {
     return this.#time.tickNeed(nowMs);
   }

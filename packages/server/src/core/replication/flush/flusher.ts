@@ -5,7 +5,8 @@
  *
  * A group is due for a flush:
  * 1. when its cost exceeds `flushBytes`, when it has applied nothing for `flushIntervalMs`, or when its changes reach about
- *    `flushAgeMsMax`. Idle groups with few changes are flushed at most twice in that time, or a light load would pay a flush for each write;
+ *    `flushAgeMsMax`. So that a light load does not pay a flush for each write, few changes wait until the whole node is idle. In a group
+ *    that ticks every second, they wait for the age limit;
  * 2. when the cost of all groups exceeds `flushBytesPerNode` and it is among the costliest;
  * 3. when its stored state predates its configuration, or a caller of `flushAll` waits for it.
  *
@@ -68,8 +69,6 @@ export class Flusher {
   /** For each group with unflushed changes, the end of the interval in which they were first seen. */
   readonly #unflushedSinceMs = new Map<GroupId, number>();
   #intervalStartMs = 0;
-  /** When a group last became due for being idle. */
-  #idleFlushMs = -Infinity;
   /** Undefined while there is nothing to write. */
   #cancelInterval: CancelTimer | undefined;
   /** Whether a transaction is in flight or scheduled. */
@@ -193,16 +192,17 @@ export class Flusher {
     const active = this.#active;
     this.#active = new Set();
     const unflushed = this.#unflushed();
-    const takesFew = nowMs - this.#idleFlushMs >= this.#ageMsMax / 2;
     for (const group of unflushed) {
       if (!this.#unflushedSinceMs.has(group)) this.#unflushedSinceMs.set(group, nowMs);
-      if (stoodStill || active.has(group)) continue;
-      if (!takesFew && this.#costOf(group) < FEW_SHARE * this.#worthBytes) continue;
-      this.#idleFlushMs = nowMs;
-      this.#add(group);
+      if (!stoodStill && !active.has(group) && this.#isWorthIdleFlush(group, active.size === 0)) this.#add(group);
     }
     if (!stoodStill) this.#addOldest(nowMs);
     if (unflushed.length > 0) this.#beginInterval();
+  }
+
+  #isWorthIdleFlush(group: GroupId, isNodeIdle: boolean): boolean {
+    if (this.#costOf(group) >= FEW_SHARE * this.#worthBytes) return true;
+    return isNodeIdle && this.#host.replicas.get(group)?.hasNearDeadline !== true;
   }
 
   /**

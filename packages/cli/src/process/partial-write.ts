@@ -1,6 +1,6 @@
 /** Local failures of a command that has begun to write. They must not become usage errors, which promise no change. */
 import { KvorumError } from '@kvorum/common';
-import { fileFault } from '../process/file-fault.ts';
+import { fileFault } from './file-fault.ts';
 import { UsageError } from '../text/words.ts';
 
 /** Gives the error of a file an unknown outcome, and returns others unchanged. `what` names the failed operation. */

@@ -1,5 +1,5 @@
 /** Finds the commands that the programs of a Redis server have used, and that the Redis port lacks. Stateless. */
-import { allCommands } from '../session/table.ts';
+import { allCommands } from './table.ts';
 
 /** The commands of operators, replicas and monitors. Any other counts as a data command, including those of modules. */
 const ADMINISTRATION = new Set(
