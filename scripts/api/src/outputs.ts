@@ -83,7 +83,9 @@ export async function listOutputs(kvorum: Program, { commandTable }: ClientComma
       }),
   );
   const tokens = await tokenFields(kvorum);
-  return [...formed, ...forming, ...pair, ...tokens, ...inspectFields(kvorum, 'formed'), ...labFields(kvorum)];
+  // The partitions with tags may have moved to the added node.
+  const tags = inspectFields(kvorum, 'spare').filter((field) => field.includes('.largestTags'));
+  return [...formed, ...forming, ...pair, ...tokens, ...tags, ...inspectFields(kvorum, 'formed'), ...labFields(kvorum)];
 }
 
 /** Runs each command, such as `cluster add`, with `--json` and the `flags`. */
