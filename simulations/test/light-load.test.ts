@@ -1,6 +1,8 @@
 /** The syncs of a lone transaction and of idle partitions with TTLs, counted in virtual time. */
 import { encodeUtf8, KvorumError, NO_EXPIRY } from '@kvorum/common';
+import { decodePeerFrame } from '@kvorum/server/core';
 import { describe, expect, it } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { World } from '../src/world/world.ts';
 
 /** Enough keys to reach all 12 partitions. */
@@ -32,7 +34,7 @@ function start(seed, nodes = 3) {
   return { world, put, countDuring };
 }
 
-describe.each([1, 2])('seed %i', (seed) => {
+describe.each(sampleOf([1, 2, 3], 3))('seed %i', (seed) => {
   it.each([3, 5])('a transaction over all partitions of %i nodes syncs once per node and phase', (nodes) => {
     const { world, put, countDuring } = start(seed, nodes);
     const { syncs } = countDuring(() => {
@@ -56,4 +58,17 @@ describe.each([1, 2])('seed %i', (seed) => {
     expect(flushes).toBeGreaterThan(0);
     expect(flushes).toBeLessThanOrEqual(3 * 4);
   });
+});
+
+it('starts no wave among nodes that are further apart than a hold lasts', () => {
+  const { world, put } = start(1);
+  world.network.faults = { ...world.network.faults, delayUs: [15_000, 16_000] };
+  world.runFor(6000);
+  const types = new Set();
+  world.onPoint = (_process, what, frame) => {
+    if (what === 'frame: sent') for (const { type } of decodePeerFrame(frame)) types.add(type);
+  };
+  put(KEYS);
+  expect(types).toContain('forward');
+  expect(types).not.toContain('sync-wave');
 });

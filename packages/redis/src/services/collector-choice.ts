@@ -10,22 +10,25 @@ import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 
 const CHOICE_MS = 30_000;
+/** While a quota is nearly full, a delete must make room within ten seconds. */
+const URGENT_CHOICE_MS = 4000;
 const TIMEOUT_MS = 1000;
 
 export class CollectorChoice {
   readonly #cluster: OwnCluster;
   #chosen: Promise<NodeId | 'self'> = Promise.resolve('self');
-  #validUntilMs = -Infinity;
+  #chosenMs = -Infinity;
 
   constructor(cluster: OwnCluster) {
     this.#cluster = cluster;
   }
 
   async isSelf(): Promise<boolean> {
-    const former = await this.#chosen;
+    const former = await this.#chosen.catch(() => undefined);
     const isAlive = former === 'self' || this.#cluster.earlierMembers.some(({ id }) => id === former);
-    if (!isAlive || performance.now() >= this.#validUntilMs) {
-      this.#validUntilMs = performance.now() + CHOICE_MS;
+    const validMs = this.#cluster.hasFullQuota ? URGENT_CHOICE_MS : CHOICE_MS;
+    if (!isAlive || performance.now() - this.#chosenMs >= validMs) {
+      this.#chosenMs = performance.now();
       this.#chosen = this.#choose();
     }
     return (await this.#chosen) === 'self';

@@ -33,7 +33,7 @@ export class Revisions {
 
   async #refresh(group: GroupId, ageMsMax: number): Promise<void> {
     const nowMs = performance.now();
-    const known = this.#known.get(group) ?? { revision: 0, readMs: nowMs };
+    const known = this.#known.get(group) ?? { revision: 0, readMs: -Infinity };
     this.#known.set(group, known);
     let revision = this.#cluster.localRevisionOf(group);
     if (revision === undefined && nowMs - known.readMs < ageMsMax) return;

@@ -385,7 +385,7 @@ export class HostedGroups implements Member {
     }
     this.#parts.balancer.onHeartbeatRound();
     this.router.onHeartbeatRound();
-    this.#parts.waves.onHeartbeatRound();
+    this.#parts.waves.onHeartbeatRound(this.heartbeatDelayMs);
     this.#parts.transactions.onHeartbeatRound();
     if (this.#parts.transactions.large.isActive) this.announceLargeRequest();
     this.#parts.firstCounts.update();

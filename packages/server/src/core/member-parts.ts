@@ -140,7 +140,10 @@ function wireMembership(host: MemberHost): MembershipParts {
   const heartbeatHost = {
     send,
     onHeartbeatRound: host.onHeartbeatRound,
-    onRoundTrip: (ms: number) => measures.heartbeatRoundTrip.observe(ms / 1000),
+    onRoundTrip: (ms: number, peer: NodeId) => {
+      measures.heartbeatRoundTrip.observe(ms / 1000);
+      parts().waves.onRoundTrip(peer, ms);
+    },
     onSuspected: () => measures.suspicions.add(1),
   };
   const heartbeats = new Heartbeats(clock, logger, [], heartbeatHost, timings);

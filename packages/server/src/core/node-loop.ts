@@ -30,6 +30,8 @@ class CommitBatch {
   sinceMs = 0;
   /** The size of its log entries. */
   bytes = 0;
+  /** Whether its writes have sat out a hold. No later hold delays them. */
+  wasHeld = false;
 
   get isEmpty(): boolean {
     return this.writes.length === 0;
@@ -116,7 +118,9 @@ export class NodeLoop {
   /** Keeps the next commit from starting, so that writes that are on their way can join it (sync-waves.ts). @internal */
   holdCommits(isHeld: boolean): void {
     this.#isHeld = isHeld;
-    if (!isHeld) this.schedule();
+    if (isHeld) return;
+    this.#next.wasHeld = !this.#next.isEmpty;
+    this.schedule();
   }
 
   schedule(): void {
@@ -251,7 +255,8 @@ export class NodeLoop {
   }
 
   #startCommit(): void {
-    if (this.#committing !== undefined || this.#next.isEmpty || this.#isHeld) return;
+    if (this.#committing !== undefined || this.#next.isEmpty) return;
+    if (this.#isHeld && !this.#next.wasHeld) return;
     const batch = this.#next;
     this.#committing = batch;
     this.#commitRounds = 0;

@@ -382,3 +382,14 @@ describe('a decision', () => {
     expect(rig.sent).toEqual(['2: 2.decide 1.accepted', '3: 2.decide']);
   });
 });
+
+it('holds a write once, even if another hold begins before the next turn', () => {
+  const rig = new Rig();
+  rig.loop.holdCommits(true);
+  rig.turn(1, { persist: { write: { group: 1, hardState: Uint8Array.of(1) }, receipt: 1 } });
+  expect(rig.loop.isCommitting).toBe(false);
+  rig.loop.holdCommits(false);
+  rig.loop.holdCommits(true);
+  rig.clock.settle();
+  expect(rig.loop.isCommitting).toBe(true);
+});

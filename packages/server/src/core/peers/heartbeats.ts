@@ -23,7 +23,7 @@ export interface HeartbeatHost {
   onHeartbeatRound(answers: ReadonlyMap<NodeId, HeartbeatReply>): void;
   onSuspected?(peer: NodeId): void;
   /** Reports the round-trip time of a heartbeat. */
-  onRoundTrip?(ms: number): void;
+  onRoundTrip?(ms: number, peer: NodeId): void;
 }
 
 export class Heartbeats {
@@ -193,7 +193,7 @@ export class Heartbeats {
     }
     const nowMs = this.#clock.monotonicMs();
     this.#answeredMs.set(from, nowMs);
-    if (message.round === this.#round) this.#host.onRoundTrip?.(nowMs - this.#roundStartedMs);
+    if (message.round === this.#round) this.#host.onRoundTrip?.(nowMs - this.#roundStartedMs, from);
     this.#lateReplies.onReply(from, message.round, this.slowLinks.isBusy(from), nowMs);
     this.slowLinks.onReply(from, message.round);
     if (this.#detector.onReply(from, message.round, nowMs)) this.#onBack(from);

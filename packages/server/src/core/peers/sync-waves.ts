@@ -6,8 +6,9 @@
  * 2. Each leader, the origin too, repeats the announcement to its followers, in the frames that carry its entries.
  * 3. A node holds its next WAL write until it has heard from the leaders of the groups that it hosts, for at most `HOLD_MS_MAX`.
  * 4. A node whose WAL is busy starts no wave, because its writes share syncs anyway.
+ * 5. A wave leaves out the groups whose leader is dead, or too far away to be heard within a hold.
  *
- * State: the latest wave of each origin, and the end of the hold. Invariant: a wave only delays a write, as a slower disk could. So a lost or
+ * State: the latest wave of each origin, when each peer last proved near, and the end of the hold. Invariant: a wave only delays a write, as a slower disk could. So a lost or
  * repeated announcement, or a wrong view of a leader, costs at most one hold.
  */
 import type { CancelTimer, Clock, GroupId, Layout, NodeId } from '@kvorum/common';
@@ -23,6 +24,7 @@ interface WaveHost {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly loop: { readonly isCommitting: boolean; holdCommits(isHeld: boolean): void };
   layout(): Layout;
+  isAlive(node: NodeId): boolean;
   send(to: NodeId, message: Announcement): void;
 }
 
@@ -34,10 +36,15 @@ interface Wave {
 
 /** Enough for a round trip between the zones of a region, and small beside a commit between regions. */
 const HOLD_MS_MAX = 10;
+/** How long one quick heartbeat proves a peer near. A busy peer answers most of them late. */
+const NEAR_MS = 5000;
+/** A wave of ticks starts if a tick would be due within this many heartbeat rounds, since the next round may be late. */
+const LOOK_AHEAD_ROUNDS = 1.5;
 
 export class SyncWaves {
   readonly #host: WaveHost;
   readonly #waves = new Map<NodeId, Wave>();
+  readonly #nearUntilMs = new Map<NodeId, number>();
   #lastNumber: number;
   #cancelTimer: CancelTimer | undefined;
 
@@ -47,10 +54,11 @@ export class SyncWaves {
     this.#lastNumber = firstNumber;
   }
 
-  /** Starts a wave for the requests that this node sends to these groups in this turn (rules 1 and 4). */
-  start(groups: readonly GroupId[]): void {
+  /** Starts a wave for the requests that this node sends to these groups in this turn (rules 1, 4 and 5). */
+  start(candidates: readonly GroupId[]): void {
     const { self, loop } = this.#host;
     if (loop.isCommitting || !supports(this.#host.layout(), 'syncWaves')) return;
+    const groups = candidates.filter((group) => this.#isNear(this.#leaderOf(group)));
     const leaders = new Set(groups.map((group) => this.#leaderOf(group)));
     if (leaders.size < 2) return;
     this.#lastNumber += 1;
@@ -65,19 +73,30 @@ export class SyncWaves {
     this.#await(from, announcement);
   }
 
+  onRoundTrip(peer: NodeId, ms: number): void {
+    if (ms < HOLD_MS_MAX) this.#nearUntilMs.set(peer, this.#host.clock.monotonicMs() + NEAR_MS);
+  }
+
   /** Starts a wave of ticks shortly before a group that this node leads would tick alone. */
-  onHeartbeatRound(): void {
+  onHeartbeatRound(roundMs: number): void {
     const { clock, replicas } = this.#host;
     const nowMs = clock.monotonicMs();
+    const soonMs = nowMs + LOOK_AHEAD_ROUNDS * roundMs;
     const all = [...replicas.values()];
-    if (!all.some((replica) => replica.serves && replica.tickNeed(nowMs) === 'soon')) return;
+    if (!all.some((replica) => replica.serves && replica.tickNeed(soonMs) === 'due')) return;
     const ticking = all.filter((replica) => replica.tickNeed(nowMs) !== 'none');
+    if (ticking.length < 2) return;
     for (const replica of ticking) replica.proposeNow();
     this.start(ticking.map(({ group }) => group));
   }
 
   stop(): void {
     this.#release();
+  }
+
+  #isNear(node: NodeId): boolean {
+    const { self, clock } = this.#host;
+    return node === self || (this.#host.isAlive(node) && clock.monotonicMs() < (this.#nearUntilMs.get(node) ?? 0));
   }
 
   /** The leader that this node's replica sees; otherwise the preferred one. */
@@ -95,7 +114,7 @@ export class SyncWaves {
       replica.proposeNow();
       for (const node of replica.hosts) receivers.add(node);
     }
-    for (const node of receivers) if (node !== self && node !== 0) this.#host.send(node, announcement);
+    for (const node of receivers) if (node !== self) this.#host.send(node, announcement);
   }
 
   /** Rule 3. */

@@ -8,6 +8,7 @@ const GROUPS = 13;
 
 class Rig {
   nowMs = 0;
+  groups = 1;
   readonly storage = new ColdStorage();
   readonly served: string[] = [];
   readonly refused: string[] = [];
@@ -16,7 +17,7 @@ class Rig {
     { monotonicMs: () => this.nowMs, defer: (slice) => void this.#slices.push(slice) },
     this.storage,
     defaultSettings,
-    () => GROUPS,
+    () => this.groups,
   );
   readonly #source = {
     claimOf: ({ who, isRange }) => ({ reader: readerOfClient(who.split('/'), who), isRange, operations: 1 }),
@@ -102,15 +103,18 @@ it('refuses the reads that have waited too long, a part in each slice', () => {
   expect([rig.slices(100).length, rig.refused.length]).toEqual([2, 178]);
 });
 
-it.each(['warm', 'cold'])('serves a %s page of every group and a bystander, however slow the node is', (data) => {
+it.each(['warm', 'cold'])('serves three %s pages of every group and a bystander, however slow the node is', (data) => {
   const rig = new Rig();
+  rig.groups = GROUPS;
   if (data === 'cold') rig.storage.evictAll();
-  rig.read('a', GROUPS, { ms: defaultSettings.timings.readWaitMsMax }).read('b', 1, { isRange: false });
+  rig.read('a', 3 * GROUPS, { ms: defaultSettings.timings.readWaitMsMax }).read('b', 1, { isRange: false });
   const served = [...rig.served, ...rig.slices(100)];
-  rig.storage.load();
-  served.push(...rig.slices(100));
+  for (let loads = 0; loads < 2; loads += 1) {
+    rig.storage.load();
+    served.push(...rig.slices(100));
+  }
   expect(rig.refused).toEqual([]);
-  expect(served).toHaveLength(GROUPS + 1);
+  expect(served).toHaveLength(3 * GROUPS + 1);
 });
 
 it('refuses the ranges that wait for a hung disk', () => {

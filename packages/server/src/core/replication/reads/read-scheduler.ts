@@ -57,8 +57,8 @@ const COLD_RANGES_MAX = 32;
 const FEW_COLD_KEYS = 64;
 /** The most reads that are refused at once. A refusal is work too, and thousands would hold up the replies to other clients. */
 const REFUSALS_AT_ONCE_MAX = 128;
-/** More parked reads than this per group are a backlog. It allows for one call beside the node's own reads. */
-const FEW_READS_PER_GROUP = 2;
+/** More parked reads than this per group are a backlog. It allows for one call beside the key counts and page collectors of a Redis port. */
+const FEW_READS_PER_GROUP = 4;
 const KEY_QUERIES: readonly (Query | GetBlock)['type'][] = [
   'get',
   'gets',

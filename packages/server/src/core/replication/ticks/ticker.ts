@@ -22,11 +22,9 @@ const NEAR_INTERVAL_MS = 1000;
 const FAR_INTERVAL_MS = 10_000;
 /** The share of its interval after which a group ticks along with others. Below a half, so that any two groups fall into step. */
 const JOINING_SHARE = 0.4;
-/** How long before the end of its interval a group calls on the others: more than a usual heartbeat round. */
-const SOON_MS = 150;
 
-/** Rule 3: whether a group has no use for a tick, could join those of others, or must tick soon. */
-export type TickNeed = 'none' | 'joins' | 'soon';
+/** Rule 3: whether a group has no use for a tick, could join those of others, or must tick. */
+export type TickNeed = 'none' | 'joins' | 'due';
 
 /** How quickly a group may expire what is overdue. */
 interface Pace {
@@ -52,7 +50,7 @@ export function tickInMs(machine: StateMachine, applied: LogTime, passed: Elapse
 export function tickNeed(machine: StateMachine, applied: LogTime, passed: Elapsed): TickNeed {
   const dueInMs = dueAfterMs(machine, applied, passed);
   if (dueInMs === Infinity || dueInMs <= 0 || passed.elapsedMs < JOINING_SHARE * intervalMs(dueInMs)) return 'none';
-  return passed.elapsedMs < intervalMs(dueInMs) - SOON_MS ? 'joins' : 'soon';
+  return passed.elapsedMs < intervalMs(dueInMs) ? 'joins' : 'due';
 }
 
 /** The time until the next deadline, once this much has passed since the applied entry. */
