@@ -1,5 +1,5 @@
 /**
- * Every flag of V8 that the server sets. A flag holds for all threads of the process. docs/benchmarks.md has what each one gains.
+ * Every flag of V8 that the server sets. A flag holds for all threads of the process.
  */
 import { setFlagsFromString } from 'node:v8';
 import type { Worker } from 'node:worker_threads';
@@ -27,8 +27,6 @@ export function tuneV8(hasSmallBudget: boolean): void {
   setGrowth();
   if (hasSmallBudget) process.on('worker', (thread) => restoreDuringStart(thread, setGrowth));
   setFlagsFromString('--no-parallel-scavenge');
-  // Node.js 20 optimizes a short function almost at once, and again inside each caller. Later versions reject the flag.
-  if (IS_NODE_20) setFlagsFromString('--max-bytecode-size-for-early-opt=0');
 }
 
 /**
