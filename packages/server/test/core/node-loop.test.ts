@@ -383,13 +383,19 @@ describe('a decision', () => {
   });
 });
 
-it('holds a write once, even if another hold begins before the next turn', () => {
+it('holds a write and its acknowledgement once, even if another hold begins before the next turn', () => {
   const rig = new Rig();
   rig.loop.holdCommits(true);
-  rig.turn(1, { persist: { write: { group: 1, hardState: Uint8Array.of(1) }, receipt: 1 } });
+  rig.turn(1, {
+    persist: { write: { group: 1, hardState: Uint8Array.of(1) }, receipt: 1 },
+    sendAfterPersist: [to(2, 'accepted')],
+  });
   expect(rig.loop.isCommitting).toBe(false);
   rig.loop.holdCommits(false);
   rig.loop.holdCommits(true);
   rig.clock.settle();
   expect(rig.loop.isCommitting).toBe(true);
+  expect(rig.sent).toEqual([]);
+  rig.finishCommit();
+  expect(rig.sent).toEqual(['2: 1.accepted']);
 });

@@ -24,13 +24,6 @@ export const transactionBugs = [
     { breaks: 'liveness' },
   ),
   mutant(
-    'held-write-acknowledged',
-    'A follower acknowledges entries whose write is held.',
-    'NodeLoop.#collect',
-    'this.#next.messages.push({ replica, outgoing });',
-    'if (this.#isHeld) this.#sendOf(replica, outgoing); else this.#next.messages.push({ replica, outgoing });',
-  ),
-  mutant(
     'few-records-never-forgotten',
     'Commit records are forgotten only along with others.',
     'Finisher.onHeartbeatRound',
