@@ -403,13 +403,17 @@ export class Routes {
     this.#askForLayout(1);
   }
 
-  /** Prefers an open connection to a member, so that an idle client opens no further ones. */
+  /**
+   * Prefers an open connection to a member, so that an idle client opens no further ones. A gateway asks its own node,
+   * within the process. If that node lags, the epoch in another node's reply shows it.
+   */
   poll(): void {
     if (this.#ports.clock.monotonicMs() - this.#layoutMs < this.#ports.timings.layoutPollMs / 2) return;
     const connected = this.#layout?.nodes.filter(({ address }) => this.#connected.has(formatAddress(address))) ?? [];
     const node = connected[this.#ports.random.nextUint32() % connected.length];
-    if (node === undefined) this.refresh();
-    else this.#fetchFrom(node.address);
+    const address = this.#ports.dialer.localAddress ?? node?.address;
+    if (address === undefined) this.refresh();
+    else this.#fetchFrom(address);
   }
 
   adopt(from: Address, reply: ReplyBody): void {
