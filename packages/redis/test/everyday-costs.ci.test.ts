@@ -1,0 +1,67 @@
+/** What a small application costs three nodes with Redis ports: BullMQ and the gateways, counted in virtual time. */
+import { once } from 'node:events';
+import { Queue, Worker } from 'bullmq';
+import { expect, it, onTestFinished } from 'vitest';
+import { SimulatedGateways } from './support/simulated-gateways.ts';
+
+const IDLE_REQUESTS_PER_SECOND_MAX = 0.1;
+const IDLE_WORKERS_SYNCS_PER_SECOND_MAX = 7;
+const SYNCS_PER_JOB_MAX = 34;
+const SYNCS_PER_TAGGED_JOB_MAX = 16;
+
+const QUEUES = 17;
+const JOB_INTERVAL_MS = 100;
+/** The period of a worker's check for stalled jobs, and of the choice of a collector. */
+const IDLE_SECONDS = 30;
+
+/** Starts the queues, with one worker each. `runJobs` passes one job through each queue. */
+async function startQueues(nameOf: (place: number) => string) {
+  const cluster = new SimulatedGateways();
+  const { time } = cluster;
+  const connection = cluster.connectionTo(0);
+  const pairs = Array.from({ length: QUEUES }, (_, place) => ({
+    queue: new Queue(nameOf(place), { connection, defaultJobOptions: { removeOnComplete: true } }),
+    worker: new Worker(nameOf(place), () => Promise.resolve(), { connection, concurrency: 5 }),
+  }));
+  onTestFinished(async () => {
+    await time.until(Promise.all(pairs.flatMap(({ queue, worker }) => [queue.close(), worker.close(true)])));
+  });
+  async function runJobs(): Promise<void> {
+    for (const { queue, worker } of pairs) {
+      const interval = new Promise((resolve) => setTimeout(resolve, JOB_INTERVAL_MS));
+      await time.until(Promise.all([once(worker, 'completed'), queue.add('job', {}), interval]));
+    }
+  }
+  await runJobs();
+  return { cluster, runJobs };
+}
+
+it('idle gateways send almost no request, and cause no sync', async () => {
+  const cluster = new SimulatedGateways();
+  await cluster.time.until(cluster.redisAt(0).set('key', 'value'));
+  await cluster.time.pass(35_000, 10);
+  const { requests, syncs } = await cluster.countDuring(() => cluster.time.pass(IDLE_SECONDS * 1000, 10));
+  expect(requests / IDLE_SECONDS).toBeLessThanOrEqual(IDLE_REQUESTS_PER_SECOND_MAX);
+  expect(syncs).toBe(0);
+});
+
+it('idle workers stay within their syncs per second', async () => {
+  const { cluster } = await startQueues((place) => `q${place}`);
+  await cluster.time.pass(3000, 5);
+  const { syncs } = await cluster.countDuring(() => cluster.time.pass(IDLE_SECONDS * 1000, 5));
+  expect(syncs).toBeGreaterThan(0);
+  expect(syncs / IDLE_SECONDS).toBeLessThanOrEqual(IDLE_WORKERS_SYNCS_PER_SECOND_MAX);
+});
+
+it.each([
+  { kind: 'without', nameOf: (place: number) => `q${place}`, syncsMax: SYNCS_PER_JOB_MAX },
+  { kind: 'with', nameOf: (place: number) => `{q${place}}`, syncsMax: SYNCS_PER_TAGGED_JOB_MAX },
+])('a lone job $kind a tag takes at most $syncsMax syncs', async ({ nameOf, syncsMax }) => {
+  const { cluster, runJobs } = await startQueues(nameOf);
+  const { syncs } = await cluster.countDuring(async () => {
+    await runJobs();
+    await runJobs();
+  });
+  expect(syncs).toBeGreaterThan(0);
+  expect(syncs / (2 * QUEUES)).toBeLessThanOrEqual(syncsMax);
+});

@@ -1,0 +1,73 @@
+/** Puts the timers and clocks of this process on the time of a simulated world, until the end of the test. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
+import { SystemClock } from '@kvorum/client';
+import { onTestFinished, vi } from 'vitest';
+import type { World } from '../../../../simulations/src/world/world.ts';
+import { prepareRedisThread } from '../../../server/src/adapters/process/v8-flags.ts';
+
+const WAIT_MS_MAX = 300_000;
+
+export class VirtualTime {
+  readonly #world: World;
+  /** The threads that owe an answer. Time stands still for them, so the speed of the machine changes no count. */
+  readonly #answers = new Set<Promise<unknown>>();
+
+  constructor(world: World) {
+    this.#world = world;
+    vi.useFakeTimers({
+      now: world.clockOf(0).wallMs(),
+      toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date', 'performance'],
+    });
+    const { prototype } = SystemClock;
+    const { monotonicMs, wallMs, setTimer } = prototype;
+    prototype.monotonicMs = () => world.nowMs;
+    prototype.wallMs = () => Date.now();
+    prototype.setTimer = (delayMs, callback) => {
+      const event = world.schedule.after(Math.max(1, delayMs) * 1000, callback);
+      return () => event.cancel();
+    };
+    onTestFinished(() => {
+      Object.assign(prototype, { monotonicMs, wallMs, setTimer });
+      vi.useRealTimers();
+    });
+  }
+
+  /** Starts a gateway's thread, which answers each message with one of its own. */
+  startThread(program: string): Worker {
+    prepareRedisThread();
+    const worker = new Worker(program, { eval: true, execArgv: [] });
+    const post = worker.postMessage.bind(worker);
+    let onAnswer = (): void => undefined;
+    worker.on('message', () => onAnswer()).on('exit', () => onAnswer());
+    worker.postMessage = (message) => {
+      this.#answers.add(new Promise<void>((resolve) => (onAnswer = resolve)));
+      post(message);
+    };
+    return worker;
+  }
+
+  /** Advances the time by `stepMs` in each turn of the event loop. */
+  async pass(durationMs: number, stepMs = 1): Promise<void> {
+    for (let passedMs = 0; passedMs < durationMs; passedMs += stepMs) {
+      this.#world.runFor(stepMs);
+      vi.advanceTimersByTime(stepMs);
+      await nextTurn();
+      for (const answer of this.#answers) {
+        await answer;
+        this.#answers.delete(answer);
+      }
+    }
+  }
+
+  /** Advances the time until the promise settles. */
+  async until<T>(pending: Promise<T>): Promise<T> {
+    let isSettled = false;
+    void Promise.allSettled([pending]).then(() => (isSettled = true));
+    for (let passedMs = 0; !isSettled; passedMs += 1) {
+      if (passedMs === WAIT_MS_MAX) throw new Error(`still pending after ${WAIT_MS_MAX} ms of virtual time`);
+      await this.pass(1);
+    }
+    return pending;
+  }
+}
