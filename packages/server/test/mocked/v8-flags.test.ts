@@ -1,18 +1,20 @@
 import { setFlagsFromString } from 'node:v8';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { paceOptimizer } from '../../src/adapters/process/v8-flags.ts';
 
 vi.mock('node:v8');
 
 it.runIf(process.versions.node.startsWith('20.'))(
-  'lowers the interrupt budget with the traffic, down to a floor',
+  'lowers the interrupt budget as the rate of traffic rises, and raises it again afterwards',
   () => {
-    const budgets = () => vi.mocked(setFlagsFromString).mock.calls.map(([flag]) => Number(flag.split('=')[1]));
+    const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+    onTestFinished(() => now.mockRestore());
     const count = paceOptimizer();
-    count(1000);
-    expect(budgets()).toEqual([67_584]);
-    for (let mebibytes = 0; mebibytes < 100; mebibytes += 1) count(1024 * 1024);
-    expect(budgets()).toEqual([...new Set(budgets())].sort((a, b) => b - a));
-    expect(budgets().at(-1)).toBe(24_000);
+    for (const stepMs of [60_000, 1000, 100, 0, 60_000]) {
+      now.mockReturnValue(performance.now() + stepMs);
+      count(100_000);
+    }
+    const budgets = vi.mocked(setFlagsFromString).mock.calls.map(([flag]) => Number(flag.split('=')[1]));
+    expect(budgets).toEqual([400_000, 48_000, 24_000, 400_000]);
   },
 );

@@ -8,11 +8,12 @@ const IS_NODE_20 = process.versions.node.startsWith('20.');
 const OPTIMIZED_BYTES_DEFAULT = 60 * 1024;
 /** The time after which a new thread usually has its heap. */
 const HEAP_SETUP_MS = 10;
-/** The bytes of bytecode that a function runs between two steps towards its optimization. The first is V8's default. */
-const INTERRUPT_BUDGET = { first: 67_584, last: 24_000 };
-/** The factor by which that budget shrinks after each `TRAFFIC_STEP_BYTES`. */
-const BUDGET_DECAY = 0.9;
-const TRAFFIC_STEP_BYTES = 1024 * 1024;
+/** The bytes of bytecode that a function runs between two steps towards its optimization. V8's default is 67,584. */
+const INTERRUPT_BUDGET = { min: 24_000, max: 400_000 };
+/** The traffic from which that budget is at its minimum. */
+const BUSY_BYTES_PER_MS = 200;
+/** The traffic over which its rate is measured. */
+const TRAFFIC_STEP_BYTES = 64 * 1024;
 
 /**
  * Sets the flags of a running server. Must run after the storage thread has started: once flags change, V8 rejects the code cache of Node.js itself, and a
@@ -30,22 +31,27 @@ export function tuneV8(hasSmallBudget: boolean): void {
 }
 
 /**
- * Makes V8 optimize the sooner, the more traffic the process has had. Returns the function that counts that traffic.
+ * Makes V8 optimize the sooner, the higher the rate of traffic is. Returns the function that counts that traffic.
  *
  * Node.js 20 has no mid-tier compiler, and a request passes hundreds of short functions. A busy server needs them optimized soon. For a
  * nearly idle one, compiling them all at once would take as much CPU time as its work. Later versions have that compiler, and reject the flag.
  */
 export function paceOptimizer(): (trafficBytes: number) => void {
   if (!IS_NODE_20) return () => undefined;
-  let budget = INTERRUPT_BUDGET.first;
+  let budget = INTERRUPT_BUDGET.max;
+  let stepStartMs = performance.now();
   let stepBytes = 0;
   setFlagsFromString(`--interrupt-budget=${budget}`);
   return (trafficBytes) => {
-    if (budget === INTERRUPT_BUDGET.last) return;
     stepBytes += trafficBytes;
     if (stepBytes < TRAFFIC_STEP_BYTES) return;
+    const nowMs = performance.now();
+    const load = Math.min(1, stepBytes / (nowMs - stepStartMs) / BUSY_BYTES_PER_MS);
+    const next = Math.min(INTERRUPT_BUDGET.max, Math.round(INTERRUPT_BUDGET.min / load));
     stepBytes = 0;
-    budget = Math.max(INTERRUPT_BUDGET.last, Math.round(budget * BUDGET_DECAY));
+    stepStartMs = nowMs;
+    if (next === budget) return;
+    budget = next;
     setFlagsFromString(`--interrupt-budget=${budget}`);
   };
 }
