@@ -41,8 +41,8 @@ describe.each(sampleOf([1, 2, 3], 3))('seed %i', (seed) => {
       put(KEYS);
       world.runFor(300);
     });
-    // The prepares, home's decision, and the finishes.
-    expect(syncs).toBe(nodes + 3 + nodes);
+    // The prepares, home's decision on a majority, and the finishes.
+    expect(syncs).toBe(nodes + 2 + nodes);
   });
 
   it('idle partitions with TTLs share their ticks, and seldom flush', () => {

@@ -263,7 +263,13 @@ function wireRequests(
     admitRequest(stages, replica, request, waiter, type);
   const waves = new SyncWaves({ ...shared, loop: host.loop }, incarnation * IDS_PER_INCARNATION);
   const transactions = new Coordinator(
-    { ...shared, admit, shareSync: (groups) => waves.start(groups), partBytesMax: () => budgets.partBytesMax },
+    {
+      ...shared,
+      admit,
+      shareSync: (groups) => waves.start(groups),
+      postponeSync: (home) => waves.giveNotice(home),
+      partBytesMax: () => budgets.partBytesMax,
+    },
     measures.metrics,
   );
   const isAdmin = (author: string): boolean => options.access?.isAdmin?.(author) === true;

@@ -7,6 +7,8 @@
  * 3. A node holds its next WAL write until it has heard from the leaders of the groups that it hosts, for at most `HOLD_MS_MAX`.
  * 4. A node whose WAL is busy starts no wave, because its writes share syncs anyway.
  * 5. A wave leaves out the groups whose leader is dead, or too far away to be heard within a hold.
+ * 6. An announcement without groups is a _notice_: its receiver holds until the origin's next wave. So the follower that a
+ *    transaction's decision does not need syncs it together with the finishes.
  *
  * State: the latest wave of each origin, when each peer last proved near, and the end of the hold. Invariant: a wave only delays a write, as a slower disk could. So a lost or
  * repeated announcement, or a wrong view of a leader, costs at most one hold.
@@ -54,17 +56,29 @@ export class SyncWaves {
     this.#lastNumber = firstNumber;
   }
 
-  /** Starts a wave for the requests that this node sends to these groups in this turn (rules 1, 4 and 5). */
-  start(candidates: readonly GroupId[]): void {
+  /** Starts a wave for the requests that this node sends to these groups in this turn (rules 1, 4 and 5). False if it starts none. */
+  start(candidates: readonly GroupId[]): boolean {
     const { self, loop } = this.#host;
-    if (loop.isCommitting || !supports(this.#host.layout(), 'syncWaves')) return;
+    if (loop.isCommitting || !supports(this.#host.layout(), 'syncWaves')) return false;
     const groups = candidates.filter((group) => this.#isNear(this.#leaderOf(group)));
     const leaders = new Set(groups.map((group) => this.#leaderOf(group)));
-    if (leaders.size < 2) return;
+    if (leaders.size < 2) return false;
     this.#lastNumber += 1;
     const announcement = { type: 'sync-wave', origin: self, number: this.#lastNumber, groups } as const;
     this.#propose(announcement, leaders);
     this.#await(self, announcement);
+    return true;
+  }
+
+  /** Sends a notice to the follower of the group that is furthest behind, if the others make a majority (rule 6). */
+  giveNotice({ members, log }: GroupReplica): void {
+    const { self } = this.#host;
+    const followers = members.filter((member) => member !== self);
+    if (followers.length < 2 || !followers.every((follower) => this.#isNear(follower))) return;
+    const acceptedBy = (follower: NodeId): number => log?.acceptedIndexOf?.(follower) ?? 0;
+    const last = followers.reduce((a, b) => (acceptedBy(a) < acceptedBy(b) ? a : b));
+    this.#lastNumber += 1;
+    this.#host.send(last, { type: 'sync-wave', origin: self, number: this.#lastNumber, groups: [] });
   }
 
   onAnnouncement(from: NodeId, announcement: Announcement): void {
@@ -121,12 +135,13 @@ export class SyncWaves {
   #await(from: NodeId, announcement: Announcement): void {
     const { clock, loop } = this.#host;
     const { origin, number } = announcement;
+    const isNotice = announcement.groups.length === 0;
     let wave = this.#waves.get(origin);
     if (wave === undefined || wave.number < number) {
-      wave = { number, awaited: this.#sendersOf(announcement) };
+      wave = { number, awaited: isNotice ? new Set([origin]) : this.#sendersOf(announcement) };
       this.#waves.set(origin, wave);
     }
-    if (wave.number === number) wave.awaited.delete(from);
+    if (wave.number === number && !isNotice) wave.awaited.delete(from);
     if ([...this.#waves.values()].every(({ awaited }) => awaited.size === 0)) return this.#release();
     loop.holdCommits(true);
     this.#cancelTimer ??= clock.setTimer(HOLD_MS_MAX, () => this.#release());

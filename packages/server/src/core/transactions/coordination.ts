@@ -115,7 +115,8 @@ export class Coordination {
   /** Rule 1. */
   #prepareAtOnce(shares: readonly Share[]): void {
     if (shares.length === 0) return this.#decide();
-    this.#parts.host.shareSync(shares.map(({ group }) => group));
+    const { host } = this.#parts;
+    const isWave = host.shareSync(shares.map(({ group }) => group));
     let left = shares.length;
     let worst: Problem | undefined;
     for (const share of shares) {
@@ -123,8 +124,10 @@ export class Coordination {
         if (worst === undefined || worst.code === 'conflict') worst = problem ?? worst;
         left -= 1;
         if (left > 0) return;
-        if (worst === undefined) this.#decide();
-        else this.#abort(worst);
+        if (worst !== undefined) return this.#abort(worst);
+        // The finishes go to the same groups, so they will be a wave too.
+        if (isWave) host.postponeSync(this.#home);
+        this.#decide();
       });
     }
   }

@@ -38,9 +38,9 @@ export class Coordinator {
     const host: TransactionHost = {
       ...node,
       sendToLeader: (request, waiter) => (this.#isStopped ? waiter.reply(STOPPED) : node.sendToLeader(request, waiter)),
-      shareSync: (groups) => {
-        // Concurrent transactions share syncs anyway, and would only wait for each other's waves.
-        if (!this.#isStopped && this.#running.size <= 1) node.shareSync(groups);
+      shareSync: (groups) => this.#mayShareSyncs && node.shareSync(groups),
+      postponeSync: (home) => {
+        if (this.#mayShareSyncs) node.postponeSync(home);
       },
       admit: (replica, request, waiter) =>
         this.#isStopped ? waiter.reply(STOPPED) : node.admit(replica, request, waiter),
@@ -56,6 +56,11 @@ export class Coordinator {
     this.#node = node;
     this.#parts = { host, finisher: new Finisher(host), attempts };
     this.large = new LargeQueue(this.#parts);
+  }
+
+  /** Concurrent transactions share syncs anyway, and would only wait for each other's waves. */
+  get #mayShareSyncs(): boolean {
+    return !this.#isStopped && this.#running.size <= 1;
   }
 
   onHeartbeatRound(): void {
