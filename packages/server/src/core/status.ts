@@ -75,6 +75,7 @@ export function nodeStatus(
       voters: replica.log?.configuration?.members,
       voting: replica.isVoter,
       caughtUp: replica.members.includes(node) ? groups?.fitness.isCaughtUp(replica) : undefined,
+      keysRevision: replica.logState?.coordination?.keysRevision(replica.logState.revision),
       acceptedBallot: ballotFields(replica.log?.acceptedBallot),
       copiedBytes: groups?.copiedBytesOf(replica.group),
       ...(replica.describe() as ReplicaFigures),

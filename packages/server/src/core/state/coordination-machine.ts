@@ -142,6 +142,7 @@ export type CoordinationView = Pick<
   | 'usage'
   | 'largeCommits'
   | 'keys'
+  | 'keysRevision'
   | 'restoreVersion'
   | 'canExpire'
   | 'mayBeOverdueAt'
@@ -194,6 +195,11 @@ export class CoordinationMachine implements StateMachine {
 
   get keys(): Pick<KeyTable, 'without' | 'storedKeys'> {
     return this.#tables.keys.table;
+  }
+
+  /** Returns a revision after which no key has changed, at most the `current` one. Replicas may differ in it. */
+  keysRevision(current: Version): Version {
+    return this.#tables.keys.unchangedAfter(current);
   }
 
   /** The version that the writes of the unfinished restore expect, if there is one. */

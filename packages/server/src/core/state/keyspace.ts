@@ -47,6 +47,8 @@ export class Keyspace implements Records {
   readonly #expirations: Counter;
   #removedVersionMax: Version = 0;
   #expiringVersionMax: Version = 0;
+  /** The last result of `unchangedAfter`; undefined if a key has changed since. */
+  #unchangedAfter: Version | undefined;
 
   constructor(
     place: GroupStorage,
@@ -78,6 +80,11 @@ export class Keyspace implements Records {
   /** Whether the keys of an ended lease may stay until later entries. It needs cluster version 5, which only the history stores. */
   get canDropLater(): boolean {
     return this.#history.defers;
+  }
+
+  /** Returns a revision after which no key has changed: the `current` one of the first call since the last change. */
+  unchangedAfter(current: Version): Version {
+    return (this.#unchangedAfter ??= current);
   }
 
   get(key: Uint8Array): KeyRecord | undefined {
@@ -209,6 +216,7 @@ export class Keyspace implements Records {
       return;
     }
 
+    this.#unchangedAfter = undefined;
     if (value === undefined) {
       this.table.remove(key, defers);
       // The key of a dropped lease has been absent since before the restore.
