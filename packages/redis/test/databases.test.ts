@@ -6,6 +6,7 @@ import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { KeyCounts } from '../src/services/key-counts.ts';
+import { MemberReports } from '../src/services/member-reports.ts';
 import { OwnCluster } from '../src/services/own-cluster.ts';
 import { Revisions } from '../src/services/revisions.ts';
 
@@ -41,9 +42,12 @@ it('keeps equal names apart, and shows native clients only database 0', async ()
 it('counts the keys of each database for INFO, and then pauses', async () => {
   using redis = await gateway.open();
   const own = new OwnCluster({ layout: () => client.layout, connect: () => client });
-  const counts = new KeyCounts(own, new Revisions(own));
+  const counts = new KeyCounts(own, new Revisions(own, new MemberReports(own)));
   expect(counts.read()).toEqual([]);
   await last(redis, `rpush paged ${'x'.repeat(5000)}, select 10, mset a 1 b 1, copy a a db 11, copy a a db 15`);
+  await expect
+    .poll(async () => (await client.inspect(client.layout!.nodes[0]!.address)).raw['caughtUpSinceStart'])
+    .toBe(true);
   await counts.tick(0);
   await last(redis, 'flushdb');
   await counts.tick(1000);

@@ -1,8 +1,7 @@
 /** The background work of three gateways, on a clock that the test advances. */
 import type { Client } from '@kvorum/client';
-import { transactionPartsOf } from '@kvorum/client/internal';
 import { groupOfKey, KvorumError, mapKeyToBytes, settingsWith } from '@kvorum/common';
-import { dataGroups, hiddenKinds } from '@kvorum/common/internal';
+import { hiddenKinds } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
@@ -31,11 +30,12 @@ async function setUp({ hostsReplicas = true, hasQuota = false } = {}) {
   const onError = vi.fn();
   const startGateway = async (self: number) => {
     const own: Client = await cluster.connect();
-    const inspect = vi
-      .spyOn(own, 'inspect')
-      .mockImplementation(({ port: node }) =>
-        Promise.resolve({ ...status, node, raw: { reachesQuorum: true, redisPort: node > 1 ? 6379 : undefined } }),
-      );
+    const inspect = vi.spyOn(own, 'inspect').mockImplementation(({ port }) => {
+      const node = alive.has(port) ? port : 1;
+      const groups = [...revisions].map(([group, revision]) => ({ group, revision, caughtUp: true }));
+      const raw = { groups, reachesQuorum: true, redisPort: node > 1 ? 6379 : undefined };
+      return Promise.resolve({ ...status, node, raw });
+    });
     const submit = vi.spyOn((own as NetworkClient).context(), 'submit');
     const get = vi.spyOn(own, 'get');
     const node = {
@@ -58,10 +58,10 @@ async function setUp({ hostsReplicas = true, hasQuota = false } = {}) {
     expect(onError).not.toHaveBeenCalled();
   });
   async function run(seconds: number): Promise<void> {
-    const parts = transactionPartsOf(client);
     for (let second = 0; second < seconds; second += 1) {
       nowMs += 1000;
-      await Promise.all(dataGroups(layout).map(async (id) => revisions.set(id, await parts.revisionOf(id, 5000))));
+      const { groups } = await client.inspect(layout.nodes[0]!.address);
+      for (const { group, revision = 0 } of groups) revisions.set(group, revision);
       for (const { self, services } of gateways) if (alive.has(self)) await services.tick();
     }
   }

@@ -336,6 +336,10 @@ export class NetworkClient implements Client {
     });
   }
 
+  leaseIn(home: GroupId, ttlMs: number): Promise<Lease> {
+    return this.#boundary.run('lease', undefined, () => grantLease(this.#leaseContext, { ttlMs }, home));
+  }
+
   mutex(name: Bytes, options?: LockOptions, extra?: unknown): Lock {
     refuseUnknownOptions('mutex', options, LOCK_OPTIONS, extra);
     return publicLock(this.#boundary, 'mutex', name, createLock(this.#leaseContext, name, 1, options));

@@ -1,6 +1,6 @@
 /** The reads and the commit of an optimistic transaction, for a gateway that decides itself what to batch and when to retry. Stateless. */
 import type { GroupId, KeyRange, ScanDetail, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
-import { ANY_PAGE, groupOfKey, keysWith, KvorumError } from '@kvorum/common';
+import { groupOfKey, keysWith, KvorumError } from '@kvorum/common';
 import { READ_HISTORY_POLICY } from '@kvorum/common/internal';
 import type { WriteFilter } from '../core/data-path/deadlines.ts';
 import type { KeyStep, LargeOutcome } from '../core/procedures/large-transaction.ts';
@@ -12,6 +12,7 @@ import { readSnapshot } from '../core/procedures/snapshot-read.ts';
 import { awaiting } from '../api/calls/bridge.ts';
 import type { Client } from '../api/client.ts';
 import type { ClientContext } from '../api/context.ts';
+import type { Lease } from '../api/leases/leases.ts';
 import type { NetworkClient } from '../api/network-client.ts';
 import { sourceOf } from '../api/reads/range-reads.ts';
 import { RestoreMarkers } from '../api/backup/restore-markers.ts';
@@ -34,14 +35,16 @@ const NO_OPTIONS = {};
 
 /** Returns the transaction parts of a client that `createClientOver` has created. */
 export function transactionPartsOf(client: Client): TransactionParts {
-  return new TransactionParts((client as NetworkClient).context());
+  return new TransactionParts(client as NetworkClient);
 }
 
 export class TransactionParts {
+  readonly #client: NetworkClient;
   readonly #context: ClientContext;
 
-  constructor(context: ClientContext) {
-    this.#context = context;
+  constructor(client: NetworkClient) {
+    this.#client = client;
+    this.#context = client.context();
   }
 
   /** A read without the TTL is cheaper, because the client sends such reads in blocks. */
@@ -105,19 +108,20 @@ export class TransactionParts {
     return countGroups([group], ask, { range, reverse: false, limit: Infinity });
   }
 
-  async revisionOf(group: GroupId, timeoutMs: number): Promise<Version> {
-    const { ask } = await sourceOf(this.#context, { timeoutMs });
-    return (await ask(group, ANY_PAGE)).served.revision;
-  }
-
   /** The current versions of ascending keys that have few others between them; undefined for an absent key. */
   versions(keys: readonly Uint8Array[]): Promise<(Version | undefined)[]> {
     return readVersions(this.#context, keys);
   }
 
-  async isRestoring(): Promise<boolean> {
+  /** Like `Client.lease`, with a chosen home group. */
+  leaseIn(home: GroupId, ttlMs: number): Promise<Lease> {
+    return this.#client.leaseIn(home, ttlMs);
+  }
+
+  /** Any one group can tell: a restore marks all before its first write, and clears none before its last. */
+  async isRestoring(group: GroupId): Promise<boolean> {
     const context = this.#context;
-    const markers = new RestoreMarkers(await context.dataGroups(NO_OPTIONS), async (command, group) =>
+    const markers = new RestoreMarkers([group], async (command) =>
       resultIn((await context.submit(command, NO_OPTIONS, undefined, group)).reply),
     );
     return ((await markers.read())?.size ?? 0) > 0;

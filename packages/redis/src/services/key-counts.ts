@@ -17,7 +17,7 @@ import type { Revisions } from './revisions.ts';
 const PAUSE_MS_MIN = 5000;
 /** The pause between counts for each key, so that counting takes little of the cluster's time. */
 const PAUSE_MS_PER_KEY = 0.5;
-/** How often the partitions that this node does not host are asked for changes, while nobody reads the counts. */
+/** How often other members are asked for the changes of their partitions, while nobody reads the counts. */
 const UNREAD_DELAY_MS = 60_000;
 const NAMED_KEYS = keysWith(toBytes(hiddenKinds.named));
 
@@ -54,7 +54,8 @@ export class KeyCounts {
   async #countChanged(): Promise<void> {
     const ageMsMax = this.#wasRead ? 0 : UNREAD_DELAY_MS;
     this.#wasRead = false;
-    const changed = await this.#revisions.changedSince(this.#seen, ageMsMax);
+    await this.#revisions.refresh(ageMsMax);
+    const changed = this.#revisions.changedSince(this.#seen);
     await Promise.all([...changed].map(([group, revision]) => this.#count(group, revision).catch(ignoreOutage)));
   }
 

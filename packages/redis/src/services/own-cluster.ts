@@ -16,7 +16,7 @@ import { UNANNOUNCED_STEPS_MAX } from '../limits.ts';
 export interface GatewayNode {
   /** Returns the node's layout; undefined until the node has joined a cluster. */
   layout(): Layout | undefined;
-  /** The revision of the node's replica of a group; undefined unless it has one that is caught up. */
+  /** A revision after which no key of the group has changed; undefined without a replica that is caught up. */
   revisionOf?(group: GroupId): Version | undefined;
   /** The members before this node in the layout, without the suspected ones. All members come before a spare. */
   earlierMembers?(): readonly NodeLayout[];
@@ -41,6 +41,10 @@ export class OwnCluster {
   get client(): Client {
     if (this.#isClosed) throw new KvorumError('closed', 'the node is shutting down');
     return (this.#client ??= this.#node.connect());
+  }
+
+  get layout(): Layout | undefined {
+    return this.#node.layout();
   }
 
   get shape(): Shape | undefined {

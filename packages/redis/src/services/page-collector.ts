@@ -4,11 +4,11 @@
  *
  * 1. Only the chosen gateway collects. The others mark nothing as seen, so a successor visits every partition that has
  *    changed.
- * 2. A pass visits the partitions that have changed, and those in which the last pass left work. A rare full pass
- *    visits all.
- * 3. Nothing is freed during a restore, which may write pages before their key.
+ * 2. A partition is due if it has changed, or its last visit left work. A rare full pass makes all due.
+ * 3. Each partition pauses between its own visits, so one that is unavailable delays no other.
+ * 4. Nothing is freed during a restore, which may write pages before their key.
  *
- * State: the revisions that the last pass saw, the unfinished partitions, and the candidates that are being settled.
+ * State: the revisions seen, the due partitions, the last visit of each, and the candidates that are being settled.
  */
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Version } from '@kvorum/common';
@@ -17,7 +17,7 @@ import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 import type { Revisions } from './revisions.ts';
 
-/** `later` asks for another pass over the candidate's partition. */
+/** `later` asks for another visit of the candidate's partition. */
 export type Outcome = 'in-use' | 'done' | 'later';
 export type RestoreCheck = () => Promise<boolean>;
 
@@ -30,7 +30,7 @@ export interface Candidate {
 export interface CandidateSource {
   /** How late the source may learn of a change in a partition that this node does not host. */
   readonly delayMsMax: number;
-  /** The pause after a pass that found so many collections in use. */
+  /** The pause between two visits of a partition, while the cluster has so many collections in use. */
   pauseMs(inUse: number): number;
   /** The other partitions in which a change can turn this one's pages into garbage. */
   dependenciesOf?(group: GroupId): Iterable<GroupId>;
@@ -44,20 +44,26 @@ interface Dependencies {
   readonly onError: (error: unknown) => void;
 }
 
+interface Visit {
+  readonly group: GroupId;
+  /** When its search ended; Infinity until then. Its candidates may take longer, and hold up no later visit. */
+  endedMs: number;
+  inUse: number;
+}
+
 const FULL_PASS_MS = 6 * 3_600_000;
 const RUNNING_MAX = 64;
-/** How long the candidates of a pass share one answer to whether a restore is running. */
+/** How long the candidates of a visit share one answer to whether a restore is running. */
 const RESTORE_CHECK_MS = 1000;
 
 export class PageCollector {
   readonly #source: CandidateSource;
   readonly #dependencies: Dependencies;
   readonly #seen = new Map<GroupId, Version>();
-  readonly #unfinished = new Set<GroupId>();
+  readonly #due = new Set<GroupId>();
+  readonly #visits = new Map<GroupId, Visit>();
   readonly #running = new Map<string, Promise<void>>();
-  #isBusy = false;
-  #inUse = 0;
-  #endedMs = performance.now();
+  readonly #startMs = performance.now();
   #fullPassMs = performance.now() + FULL_PASS_MS;
 
   constructor(source: CandidateSource, dependencies: Dependencies) {
@@ -65,73 +71,92 @@ export class PageCollector {
     this.#dependencies = dependencies;
   }
 
-  /** Runs a pass if one is due. Resolves when its candidates are settled. */
+  /** Visits the partitions that are due. Resolves when their candidates are settled. */
   async tick(): Promise<void> {
-    const isPausing = performance.now() - this.#endedMs < this.#source.pauseMs(this.#inUse);
-    if (this.#isBusy || isPausing || !this.#dependencies.cluster.hasHiddenKeys) return;
-    this.#isBusy = true;
-    const groups = await this.#takeDueGroups().finally(() => (this.#isBusy = false));
-    if (groups.length > 0) await this.pass(groups);
+    const { cluster, revisions, choice } = this.#dependencies;
+    if (!cluster.hasHiddenKeys || this.#restedGroups().length === 0 || !(await choice.isSelf())) return;
+    // The changes that are known do not wait for a member that is slow to report.
+    const refreshed = revisions.refresh(this.#source.delayMsMax);
+    await Promise.all([this.#visitDue(), refreshed.then(() => this.#visitDue())]);
   }
 
-  /** Visits the partitions, and returns the number of their collections that are in use. */
+  /** Visits the partitions, and returns the number of the cluster's collections that are known to be in use. */
   async pass(groups: readonly GroupId[]): Promise<number> {
-    const isRestoring = this.#newRestoreCheck();
-    this.#isBusy = true;
-    this.#inUse = 0;
-    await Promise.all(groups.map((group) => this.#attempt(group, () => this.#visit(group, isRestoring))));
-    // The next pass may start now, so that one large collection holds up no others.
-    this.#isBusy = false;
-    this.#endedMs = performance.now();
+    await Promise.all(groups.map((group) => this.#visit(group)));
     await Promise.all(this.#running.values());
     return this.#inUse;
   }
 
-  async #takeDueGroups(): Promise<GroupId[]> {
-    const { cluster, revisions, choice } = this.#dependencies;
-    if (!(await choice.isSelf())) return [];
-    if (performance.now() >= this.#fullPassMs) {
-      this.#fullPassMs = performance.now() + FULL_PASS_MS;
-      for (const group of cluster.groups) this.#unfinished.add(group);
-    }
-    const changed = await revisions.changedSince(this.#seen, this.#source.delayMsMax);
-    for (const [group, revision] of changed) this.#seen.set(group, revision);
-    const isAffected = (group: GroupId): boolean =>
-      [group, ...(this.#source.dependenciesOf?.(group) ?? [])].some((each) => changed.has(each));
-    const due = cluster.groups.filter((group) => this.#unfinished.has(group) || isAffected(group));
-    this.#unfinished.clear();
-    return due;
+  get #inUse(): number {
+    return [...this.#visits.values()].reduce((sum, { inUse }) => sum + inUse, 0);
   }
 
-  async #visit(group: GroupId, isRestoring: RestoreCheck): Promise<Outcome> {
+  /** The partitions whose pause is over. */
+  #restedGroups(): GroupId[] {
+    const endedMsMax = performance.now() - this.#source.pauseMs(this.#inUse);
+    const endedMsOf = (group: GroupId): number => this.#visits.get(group)?.endedMs ?? this.#startMs;
+    return this.#dependencies.cluster.groups.filter((group) => endedMsOf(group) <= endedMsMax);
+  }
+
+  async #visitDue(): Promise<void> {
+    this.#markDue();
+    const groups = this.#restedGroups().filter((group) => this.#due.has(group));
+    if (groups.length > 0) await this.pass(groups);
+  }
+
+  #markDue(): void {
+    const { cluster, revisions } = this.#dependencies;
+    if (performance.now() >= this.#fullPassMs) {
+      this.#fullPassMs = performance.now() + FULL_PASS_MS;
+      for (const group of cluster.groups) this.#due.add(group);
+    }
+    const changed = revisions.changedSince(this.#seen);
+    if (changed.size === 0) return;
+    for (const [group, revision] of changed) this.#seen.set(group, revision);
+    for (const group of cluster.groups) {
+      const causes = [group, ...(this.#source.dependenciesOf?.(group) ?? [])];
+      if (causes.some((cause) => changed.has(cause))) this.#due.add(group);
+    }
+  }
+
+  async #visit(group: GroupId): Promise<void> {
+    const visit: Visit = { group, endedMs: Infinity, inUse: 0 };
+    this.#visits.set(group, visit);
+    this.#due.delete(group);
+    await this.#attempt(visit, () => this.#search(visit));
+    visit.endedMs = performance.now();
+  }
+
+  async #search(visit: Visit): Promise<Outcome> {
+    const isRestoring = this.#newRestoreCheck(visit.group);
     let outcome: Outcome = 'done';
-    for await (const candidate of this.#source.candidatesIn(group)) {
+    for await (const candidate of this.#source.candidatesIn(visit.group)) {
       while (this.#running.size >= RUNNING_MAX) await Promise.race(this.#running.values());
       if (this.#running.has(candidate.id)) {
         outcome = 'later';
         continue;
       }
-      const settling = this.#attempt(group, async () => candidate.settle(isRestoring));
+      const settling = this.#attempt(visit, async () => candidate.settle(isRestoring));
       const running = settling.finally(() => this.#running.delete(candidate.id));
       this.#running.set(candidate.id, running);
     }
     return outcome;
   }
 
-  /** Records the outcome of some work. Work that fails leaves its partition unfinished. */
-  async #attempt(group: GroupId, work: () => Promise<Outcome>): Promise<void> {
+  /** Records the outcome of some work. Work that fails leaves its partition due. */
+  async #attempt(visit: Visit, work: () => Promise<Outcome>): Promise<void> {
     const outcome = await work().catch(ignoreOutage).catch(this.#dependencies.onError);
-    if (outcome === 'in-use') this.#inUse += 1;
-    else if (outcome !== 'done') this.#unfinished.add(group);
+    if (outcome === 'in-use') visit.inUse += 1;
+    else if (outcome !== 'done') this.#due.add(visit.group);
   }
 
-  #newRestoreCheck(): RestoreCheck {
+  #newRestoreCheck(group: GroupId): RestoreCheck {
     let answer: Promise<boolean> | undefined;
     let askedMs = 0;
     return () => {
       if (answer === undefined || performance.now() - askedMs >= RESTORE_CHECK_MS) {
         askedMs = performance.now();
-        answer = transactionPartsOf(this.#dependencies.cluster.client).isRestoring();
+        answer = transactionPartsOf(this.#dependencies.cluster.client).isRestoring(group);
       }
       return answer;
     };

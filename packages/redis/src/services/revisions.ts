@@ -1,44 +1,48 @@
 /**
- * Tells background work which partitions have changed. Every write and expiry raises its partition's revision, which
- * the node reads from its own replica without a request. Only a partition without such a replica is asked.
+ * Tells background work in which partitions keys have changed. The node reads the revisions of its own replicas
+ * without a request. For the other partitions it asks a few members that together host them all.
  *
- * State: the last known revision of each partition, and when it was read.
+ * State: the highest revision that a member has reported for each partition.
  */
-import { transactionPartsOf } from '@kvorum/client/internal';
-import type { GroupId, Version } from '@kvorum/common';
+import type { GroupId, NodeLayout, Version } from '@kvorum/common';
+import { METADATA_GROUP } from '@kvorum/common';
+import type { MemberReports } from './member-reports.ts';
 import type { OwnCluster } from './own-cluster.ts';
-import { ignoreOutage } from './own-cluster.ts';
-
-const TIMEOUT_MS = 1000;
 
 export class Revisions {
   readonly #cluster: OwnCluster;
-  readonly #known = new Map<GroupId, { revision: Version; readMs: number }>();
+  readonly #reports: MemberReports;
+  readonly #reported = new Map<GroupId, Version>();
 
-  constructor(cluster: OwnCluster) {
+  constructor(cluster: OwnCluster, reports: MemberReports) {
     this.#cluster = cluster;
+    this.#reports = reports;
   }
 
-  /**
-   * Returns the partitions whose revision differs from the one in `seen`, with the new revision. A partition that was
-   * never written has not changed. A revision that costs a request may be `ageMsMax` old.
-   */
-  async changedSince(seen: ReadonlyMap<GroupId, Version>, ageMsMax: number): Promise<Map<GroupId, Version>> {
-    await Promise.all(this.#cluster.groups.map((group) => this.#refresh(group, ageMsMax)));
+  /** Returns the partitions whose revision is above the one in `seen`, with the new revision. */
+  changedSince(seen: ReadonlyMap<GroupId, Version>): Map<GroupId, Version> {
     const changed = new Map<GroupId, Version>();
-    for (const [group, { revision }] of this.#known)
-      if (revision !== (seen.get(group) ?? 0)) changed.set(group, revision);
+    for (const group of this.#cluster.groups) {
+      const revision = this.#cluster.localRevisionOf(group) ?? this.#reported.get(group) ?? 0;
+      if (revision > (seen.get(group) ?? 0)) changed.set(group, revision);
+    }
     return changed;
   }
 
-  async #refresh(group: GroupId, ageMsMax: number): Promise<void> {
-    const nowMs = performance.now();
-    const known = this.#known.get(group) ?? { revision: 0, readMs: -Infinity };
-    this.#known.set(group, known);
-    let revision = this.#cluster.localRevisionOf(group);
-    if (revision === undefined && nowMs - known.readMs < ageMsMax) return;
-    known.readMs = nowMs;
-    revision ??= await transactionPartsOf(this.#cluster.client).revisionOf(group, TIMEOUT_MS).catch(ignoreOutage);
-    known.revision = revision ?? known.revision;
+  /** Learns the revisions that this node lacks, from reports younger than `ageMsMax`. */
+  async refresh(ageMsMax: number): Promise<void> {
+    const { groups = [], nodes = [] } = this.#cluster.layout ?? {};
+    let missing = groups.filter(({ id }) => id !== METADATA_GROUP && this.#cluster.localRevisionOf(id) === undefined);
+    const missingAt = ({ id }: NodeLayout): number => missing.filter(({ members }) => members.includes(id)).length;
+    const unasked = [...nodes];
+    while (missing.length > 0) {
+      unasked.sort((a, b) => missingAt(b) - missingAt(a));
+      const member = unasked.shift();
+      if (member === undefined || missingAt(member) === 0) return;
+      const { revisions } = await this.#reports.of(member, ageMsMax);
+      for (const [group, revision] of revisions)
+        this.#reported.set(group, Math.max(revision, this.#reported.get(group) ?? 0));
+      missing = missing.filter(({ id }) => !revisions.has(id));
+    }
   }
 }

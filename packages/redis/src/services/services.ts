@@ -5,6 +5,7 @@ import { CollectorChoice } from './collector-choice.ts';
 import { Cursors } from './cursors.ts';
 import { KeptPrefixes } from './kept-prefixes.ts';
 import { KeyCounts } from './key-counts.ts';
+import { MemberReports } from './member-reports.ts';
 import { MessageHub } from './message-hub.ts';
 import { OrphanedJobs } from './orphaned-jobs.ts';
 import type { GatewayNode } from './own-cluster.ts';
@@ -41,7 +42,8 @@ export class Services {
     this.cluster = new OwnCluster(node);
     this.cursors = new Cursors(this.cluster, cursorBytes);
     this.keptPrefixes = new KeptPrefixes(this.cluster);
-    const revisions = new Revisions(this.cluster);
+    const reports = new MemberReports(this.cluster);
+    const revisions = new Revisions(this.cluster, reports);
     this.keyCounts = new KeyCounts(this.cluster, revisions);
     this.orphans = new OrphanedJobs(this.cluster);
     this.scripts = new Scripts(this.cluster, redisCacheBytes - cursorBytes);
@@ -49,7 +51,8 @@ export class Services {
     this.hub = new MessageHub(this.cluster, this.subscribers, timings.redisWaitMs, onError);
     this.blocked = new BlockedClients(this.cluster, timings.redisWaitMs);
     this.#onError = onError;
-    const dependencies = { cluster: this.cluster, revisions, choice: new CollectorChoice(this.cluster), onError };
+    const choice = new CollectorChoice(this.cluster, reports);
+    const dependencies = { cluster: this.cluster, revisions, choice, onError };
     const sources = [new UnlinkedPages(this.cluster), new Sweeper(this.cluster), new OwnerlessPages(this.cluster)];
     this.#collectors = sources.map((source) => new PageCollector(source, dependencies));
   }

@@ -8,7 +8,7 @@
  */
 import type { Lease } from '@kvorum/client';
 import { transactionPartsOf } from '@kvorum/client/internal';
-import { keyHash } from '@kvorum/common';
+import { groupOfKey, keyHash } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { Holdings } from '@kvorum/common/internal';
 import { LRUCache } from 'lru-cache';
@@ -81,7 +81,7 @@ export class SubscriberCounts {
   async write(event: { readonly key: string; readonly value: string }): Promise<void> {
     const { client } = this.#cluster;
     const names = [...(this.#lease?.signal.aborted === false ? this.#changed : this.#own.keys())];
-    if (this.#lease?.signal.aborted !== false) this.#lease = await client.lease({ ttlMs: LEASE_MS });
+    if (this.#lease?.signal.aborted !== false) this.#lease = await this.#grantLease();
     for (const name of names) this.#changed.delete(name);
     try {
       let [atomic, bytes] = [client.atomic(), 0];
@@ -123,6 +123,13 @@ export class SubscriberCounts {
   async *namesOf(kind: SubscriptionKind): AsyncGenerator<string, void, undefined> {
     const names = kind === 'pattern' ? [PATTERNS] : Array.from({ length: CHANNEL_TABLES }, (_, at) => String(at));
     for (const name of names) yield* (await this.#read(name, new Map())).keys();
+  }
+
+  /** A lease whose home is the partition of the tables takes one request to renew, and needs no other partition. */
+  async #grantLease(): Promise<Lease> {
+    const { client } = this.#cluster;
+    const home = groupOfKey(client.layout ?? (await client.ready()), toBytes(ownKeys.subscribers));
+    return transactionPartsOf(client).leaseIn(home, LEASE_MS);
   }
 
   #change(claimant: Claimant, kind: SubscriptionKind, name: string, delta: number): void {

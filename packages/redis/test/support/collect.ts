@@ -1,6 +1,7 @@
 /** Runs the collector of pages when a test decides. */
 import type { Client } from '@kvorum/client';
 import { CollectorChoice } from '../../src/services/collector-choice.ts';
+import { MemberReports } from '../../src/services/member-reports.ts';
 import { OwnCluster } from '../../src/services/own-cluster.ts';
 import type { CandidateSource } from '../../src/services/page-collector.ts';
 import { PageCollector } from '../../src/services/page-collector.ts';
@@ -9,10 +10,11 @@ import { Revisions } from '../../src/services/revisions.ts';
 /** Returns a function that runs one full pass, and returns the number of collections in use. */
 export function fullPassOf(client: Client, Source: new (cluster: OwnCluster) => CandidateSource) {
   const cluster = new OwnCluster({ layout: () => client.layout, connect: () => client });
+  const reports = new MemberReports(cluster);
   const collector = new PageCollector(new Source(cluster), {
     cluster,
-    revisions: new Revisions(cluster),
-    choice: new CollectorChoice(cluster),
+    revisions: new Revisions(cluster, reports),
+    choice: new CollectorChoice(cluster, reports),
     onError: (error) => {
       throw error;
     },

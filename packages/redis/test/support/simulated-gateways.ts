@@ -100,13 +100,6 @@ export class SimulatedGateways {
     return createClientOver(dialer, [world.address(process)]);
   }
 
-  async kill(process: number): Promise<void> {
-    const gateway = this.#gateways.get(process);
-    this.#gateways.delete(process);
-    this.world.kill(process);
-    if (gateway !== undefined) await this.time.until(gateway.close(0));
-  }
-
   #startGateway(process: number): RedisGateway {
     const node = this.world.node(process)!;
     const report = node.report.bind(node);

@@ -1,5 +1,5 @@
 /** Implements `client.lease` and `client.leases`. Stateless. */
-import type { LeaseStatus } from '@kvorum/common';
+import type { GroupId, LeaseStatus } from '@kvorum/common';
 import { formatLeaseId, KvorumError } from '@kvorum/common';
 import { describeLease, listLeases } from '../../core/leases/lease-protocol.ts';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
@@ -10,13 +10,13 @@ import type { LeaseContext } from './lease-context.ts';
 import { LeaseHandle } from './lease-handle.ts';
 import type { Lease, LeaseInfo, LeaseOptions, Leases } from './leases.ts';
 
-export async function grantLease(context: LeaseContext, options: LeaseOptions): Promise<Lease> {
+export async function grantLease(context: LeaseContext, options: LeaseOptions, home?: GroupId): Promise<Lease> {
   const ttlMs = checkLeaseTtl(options ?? {});
   refuseUnknownOptions('lease', options, { ...known.wait, ttlMs: true, renew: true, ...known.internal });
   const { renew = true, idempotency } = options;
   if (typeof renew !== 'boolean') throw badArgument('renew must be a boolean', renew);
   const { engine } = context;
-  const grant = idempotency === undefined ? engine.grant(ttlMs, renew) : engine.grantOnce(ttlMs, idempotency);
+  const grant = idempotency === undefined ? engine.grant(ttlMs, renew, home) : engine.grantOnce(ttlMs, idempotency);
   return new LeaseHandle(context, await context.request(options, grant));
 }
 

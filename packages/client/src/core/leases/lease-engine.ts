@@ -51,11 +51,11 @@ export class LeaseEngine {
     return this.#action(steps(this.#requests, ...args));
   }
 
-  /** Grants a lease. If `renews`, the engine renews it, and revokes it on `close`. */
-  grant(ttlMs: number, renews: boolean): Action<KeptLease> {
+  /** Grants a lease in `home`, or in a random group. If `renews`, the engine renews it, and revokes it on `close`. */
+  grant(ttlMs: number, renews: boolean, home?: GroupId): Action<KeptLease> {
     // The lease has expired if the reply took longer than the TTL.
     const policy = { ...LOCK_RETRIES, mayRetry: ({ code }: KvorumError) => code === 'lease-expired' };
-    return this.#create((draft) => retry(this.#requests, policy, () => this.#grant(draft, ttlMs, renews)));
+    return this.#create((draft) => retry(this.#requests, policy, () => this.#grant(draft, ttlMs, renews, home)));
   }
 
   /** Grants a lease, or finds the one that was granted for this key. The engine does not renew it. */
@@ -128,10 +128,10 @@ export class LeaseEngine {
     this.#revoker.close(Math.max(CLOSE_WAIT_MS, waitMs), closed, done);
   }
 
-  *#grant(draft: Draft, ttlMs: number, renews: boolean): Steps<KeptLease> {
+  *#grant(draft: Draft, ttlMs: number, renews: boolean, givenHome: GroupId | undefined): Steps<KeptLease> {
     const { random } = this.#requests;
     const groups = dataGroups(yield* this.#requests.layout());
-    const home = groups[random.nextUint32() % groups.length] as GroupId;
+    const home = givenHome ?? (groups[random.nextUint32() % groups.length] as GroupId);
     const lease = drawLeaseId(random, home);
     const sentMs = this.#requests.nowMs();
     const command = { type: 'lease-grant', key: NO_KEY, lease, ttlMs, remainingMs: ttlMs } as const;

@@ -1,0 +1,51 @@
+/**
+ * What background work needs to know of other members. One status request tells it for all partitions of a member.
+ *
+ * State: each member's last report, or its failure, and when it was asked.
+ */
+import type { GroupId, NodeId, NodeLayout, Version } from '@kvorum/common';
+import type { GroupStatus, NodeStatus } from '@kvorum/common/internal';
+import { fieldsOf } from '@kvorum/common/internal';
+import type { OwnCluster } from './own-cluster.ts';
+import { ignoreOutage } from './own-cluster.ts';
+
+export interface MemberReport {
+  /** Whether the member has a Redis port and reaches a quorum. */
+  readonly canCollect: boolean;
+  /** For each replica that is caught up, a revision after which none of its keys has changed. */
+  readonly revisions: ReadonlyMap<GroupId, Version>;
+}
+
+const TIMEOUT_MS = 1000;
+const NO_ANSWER: MemberReport = { canCollect: false, revisions: new Map() };
+
+export class MemberReports {
+  readonly #cluster: OwnCluster;
+  readonly #last = new Map<NodeId, { readonly report: Promise<MemberReport>; readonly askedMs: number }>();
+
+  constructor(cluster: OwnCluster) {
+    this.#cluster = cluster;
+  }
+
+  /** Asks the member, unless its last report is younger than `ageMsMax`. */
+  of(member: NodeLayout, ageMsMax: number): Promise<MemberReport> {
+    const nowMs = performance.now();
+    const last = this.#last.get(member.id);
+    if (last !== undefined && nowMs - last.askedMs < ageMsMax) return last.report;
+    const report = this.#ask(member);
+    this.#last.set(member.id, { report, askedMs: nowMs });
+    return report;
+  }
+
+  async #ask({ id, address }: NodeLayout): Promise<MemberReport> {
+    const status = await this.#cluster.client.inspect(address, { timeoutMs: TIMEOUT_MS }).catch(ignoreOutage);
+    if (status?.node !== id || status.clusterId !== this.#cluster.layout?.clusterId) return NO_ANSWER;
+    const { redisPort, reachesQuorum, groups } = fieldsOf<NodeStatus>(status.raw);
+    const replicas = Array.isArray(groups) ? groups.map(fieldsOf<GroupStatus>) : [];
+    const revisions = new Map<GroupId, Version>();
+    for (const { group, caughtUp, revision, keysRevision = revision } of replicas)
+      if (caughtUp === true && typeof group === 'number' && typeof keysRevision === 'number')
+        revisions.set(group, keysRevision);
+    return { canCollect: redisPort !== undefined && reachesQuorum === true, revisions };
+  }
+}

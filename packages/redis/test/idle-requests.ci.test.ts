@@ -1,0 +1,86 @@
+/** The background work of gateways whose nodes host only some partitions, in virtual time. */
+import { transactionPartsOf } from '@kvorum/client/internal';
+import { groupOfKey, keysWith, mapKeyToBytes } from '@kvorum/common';
+import { hiddenKinds } from '@kvorum/common/internal';
+import { expect, it } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
+import type { ClusterShape } from './support/simulated-gateways.ts';
+import { SimulatedGateways } from './support/simulated-gateways.ts';
+
+const REQUESTS_PER_SECOND_MAX = 2;
+const STEP_MS = 20;
+const PAGES = keysWith(mapKeyToBytes(hiddenKinds.attachment));
+const ITEMS = Array<string>(20).fill('x'.repeat(1000));
+const NAMES = Array.from({ length: 200 }, (_, place) => `list${place}`);
+
+function start(shape: ClusterShape) {
+  const cluster = new SimulatedGateways(shape);
+  const { world, time, ports } = cluster;
+  const client = cluster.clientAt(0);
+  const layout = world.node(0)!.knownLayout!;
+  const groupOf = (name: string) => groupOfKey(layout, mapKeyToBytes(name));
+  const pass = (seconds: number) => time.pass(seconds * 1000, STEP_MS);
+  return {
+    cluster,
+    client,
+    time,
+    pass,
+    redis: cluster.redisAt(ports[0]!),
+    hostsOf: (name: string) => layout.groups[groupOf(name)]!.members.map((id) => world.processOf(id)!),
+    pagesBeside: (name: string) => time.until(transactionPartsOf(client).countIn(groupOf(name), PAGES)),
+    /** Lets the slowest poll notice the last write, and then counts for one period of it. */
+    idleRate: async () => {
+      await pass(70);
+      return (await cluster.countDuring(() => pass(60))).requests / 60;
+    },
+  };
+}
+
+const SHAPES = [
+  { nodes: 6, spares: 1, partitions: 48 },
+  { nodes: 5, ports: [2, 4] },
+  { nodes: 3, spares: 1, ports: [3] },
+  { nodes: 9, partitions: 48 },
+];
+
+it.each(sampleOf(SHAPES, SHAPES.length))(
+  '%j idles with blocked clients, and frees a list of another node',
+  async (shape) => {
+    const { cluster, time, redis, pass, hostsOf, pagesBeside, idleRate } = start(shape);
+    const name = NAMES.find((each) => !hostsOf(each).includes(cluster.ports[0]!))!;
+    await time.until(redis.rpush(name, ...ITEMS));
+    for (const port of cluster.ports) void Promise.allSettled([cluster.redisAt(port).blpop(`empty${port}`, 0)]);
+    expect(await idleRate()).toBeLessThanOrEqual(REQUESTS_PER_SECOND_MAX);
+    expect(await time.until(redis.info('keyspace'))).toContain('db0:keys=1,');
+    expect(await pagesBeside(name)).toBeGreaterThan(0);
+    await time.until(redis.del(name));
+    await pass(25);
+    expect(await pagesBeside(name)).toBe(0);
+  },
+);
+
+it('six nodes idle at a nearly full quota, and a delete makes room within ten seconds', async () => {
+  const { client, time, redis, pass, hostsOf, pagesBeside, idleRate } = start({ nodes: 6 });
+  const name = NAMES.find((each) => !hostsOf(each).includes(0))!;
+  await time.until(redis.rpush(name, ...ITEMS));
+  await time.until(client.cluster.setQuota('list', { bytes: 21_000 }));
+  expect(await idleRate()).toBeLessThanOrEqual(REQUESTS_PER_SECOND_MAX);
+  await time.until(redis.del(name));
+  await pass(10);
+  expect(await pagesBeside(name)).toBe(0);
+});
+
+it('frees lists at the usual pace while a partition that is due has no quorum', async () => {
+  const { cluster, time, redis, pass, hostsOf, pagesBeside } = start({ nodes: 5, ports: [0] });
+  const hosted = NAMES.filter((each) => hostsOf(each).includes(0));
+  const lost = hosted[0]!;
+  const victims = hostsOf(lost).filter((process) => process !== 0);
+  const name = hosted.find((each) => !victims.every((victim) => hostsOf(each).includes(victim)))!;
+  await time.until(Promise.all([redis.rpush(lost, ...ITEMS), redis.rpush(name, ...ITEMS)]));
+  await pass(6);
+  for (const victim of victims) cluster.world.kill(victim);
+  await pass(6);
+  await time.until(redis.del(name));
+  await pass(6);
+  expect(await pagesBeside(name)).toBe(0);
+});
