@@ -8,7 +8,7 @@
  * 4. A node whose WAL is busy starts no wave, because its writes share syncs anyway.
  * 5. A wave leaves out the groups whose leader is dead, or too far away to be heard within a hold.
  * 6. An announcement without groups is a _notice_: its receiver holds until the origin's next wave. So the follower that a
- *    transaction's decision does not need syncs it together with the finishes.
+ *    transaction's decision does not need syncs it together with the finishes. That hold spans two phases, and may last twice as long.
  *
  * State: the latest wave of each origin, when each peer last proved near, and the end of the hold. Invariant: a wave only delays a write, as a slower disk could. So a lost or
  * repeated announcement, or a wrong view of a leader, costs at most one hold.
@@ -144,7 +144,7 @@ export class SyncWaves {
     if (wave.number === number && !isNotice) wave.awaited.delete(from);
     if ([...this.#waves.values()].every(({ awaited }) => awaited.size === 0)) return this.#release();
     loop.holdCommits(true);
-    this.#cancelTimer ??= clock.setTimer(HOLD_MS_MAX, () => this.#release());
+    this.#cancelTimer ??= clock.setTimer(isNotice ? 2 * HOLD_MS_MAX : HOLD_MS_MAX, () => this.#release());
   }
 
   /** The nodes whose frames give this node something to write: the leaders of its groups, and the origin for those that it leads. */
