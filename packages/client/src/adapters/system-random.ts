@@ -1,5 +1,5 @@
 /** Implements the Random port with the operating system's generator. It fetches numbers in blocks, because each call is expensive. */
-import { webcrypto } from 'node:crypto';
+import { randomFillSync } from 'node:crypto';
 import type { Random } from '@kvorum/common';
 
 const BLOCK_SIZE = 64;
@@ -11,7 +11,7 @@ export class SystemRandom implements Random {
 
   nextUint32(): number {
     if (this.#used === BLOCK_SIZE) {
-      webcrypto.getRandomValues(this.#block);
+      randomFillSync(this.#block);
       this.#used = 0;
     }
     const value = this.#block[this.#used] as number;
