@@ -363,9 +363,14 @@ export class Reader {
   /** Like `bytes`, but returns `before` itself if it has the same content. */
   bytesOr(before: Uint8Array | undefined, maxBytes: number): Uint8Array {
     const length = this.uint(maxBytes);
-    if (before?.length !== length || !this.#goesOnWith(before)) return this.raw(length);
-    this.#offset += length;
-    return before;
+    return before?.length === length && this.skipIfNext(before) ? before : this.raw(length);
+  }
+
+  /** Skips `expected` if the input continues with it, and returns whether it does. @internal */
+  skipIfNext(expected: Uint8Array): boolean {
+    if (!this.#goesOnWith(expected)) return false;
+    this.#offset += expected.length;
+    return true;
   }
 
   raw(length: number): Uint8Array {

@@ -21,6 +21,7 @@ import type { ClockWatch } from './peers/clock-watch.ts';
 import type { Heartbeats } from './peers/heartbeats.ts';
 import { answersByGroup } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
+import { QuietRounds } from './peers/quiet-rounds.ts';
 import type { ReplicaHost } from './replication/group-replica.ts';
 import { GroupReplica } from './replication/group-replica.ts';
 import type { NodeServices } from './replication/node-services.ts';
@@ -50,6 +51,7 @@ export class HostedGroups implements Member {
   readonly #loop: NodeLoop;
   readonly #eventLog: GroupNews;
   readonly #keyHolds = { bytes: 0 };
+  readonly #quietRounds = new QuietRounds();
   readonly #parts: MemberParts;
   #isDiskStalled = false;
   #walWaitsForSpace = false;
@@ -279,6 +281,7 @@ export class HostedGroups implements Member {
       wake: (id) => this.#loop.wake(id),
       wakeToWrite: (id) => this.#loop.wakeToWrite(id),
       onEvent: (id, event) => this.#onEvent(id, event),
+      onChange: () => this.#parts.liveness.onReplicaChanged(),
     };
     const budgets = {
       ...noServices,
@@ -306,6 +309,7 @@ export class HostedGroups implements Member {
     const replica: GroupReplica =
       group === METADATA_GROUP ? open(budgets) : this.watches.openGroup(group, openDataGroup);
     this.#parts.balancer.onOpened(replica);
+    this.#parts.liveness.onReplicaChanged();
     return replica;
   }
 
@@ -327,6 +331,7 @@ export class HostedGroups implements Member {
   }
 
   #onClosed(group: GroupId): void {
+    this.#parts.liveness.onReplicaChanged();
     this.#parts.sender.forget(group);
     this.#parts.receiver.forget(group);
     this.#eventLog.forget(group);
@@ -357,38 +362,24 @@ export class HostedGroups implements Member {
     this.#isDiskStalled = !isDiskSound || this.#ports.logStorage.isFull;
     this.#parts.diskGuard.onHeartbeatRound();
     this.#parts.rebuildGuard.onHeartbeatRound();
-    this.#parts.budgets.onHeartbeatRound();
+    const nowMs = this.#ports.clock.monotonicMs();
+    const isQuiet = this.#quietRounds.onRound(replies, this.#isUntroubled, this.replicas, nowMs);
+    this.#parts.budgets.onHeartbeatRound(isQuiet);
     this.#eventLog.onHeartbeatRound(this.#loop.hungCommitMs, hungReadMs, hungFlushMs);
     this.#parts.liveness.onRound(
       replies,
       isDiskSound && !this.#parts.diskGuard.isLow && !this.#parts.balancer.isLeaving && !this.#isCatchingUp(),
     );
-    const nowMs = this.#ports.clock.monotonicMs();
-    const roundSeconds = (nowMs - this.#lastRoundMs) / 1000;
-    this.#lastRoundMs = nowMs;
-    const byGroup = answersByGroup(replies);
-    const { slowLinks } = this.#parts.heartbeats;
-    const { delayed } = slowLinks;
     this.#hasDelayedRequests = false;
-    this.fitness.onHeartbeatRound(byGroup, nowMs);
-    for (const [group, replica] of this.replicas) {
-      if (replica.leader === 0) this.#options.measures.leaderless.add(roundSeconds);
-      let answers = byGroup.get(group) ?? new Map<NodeId, Uint8Array>();
-      if (delayed.size > 0) {
-        const { members, leader, term } = replica;
-        this.#hasDelayedRequests ||= leader === this.self && !slowLinks.hasPromptMajority(members, answers);
-        answers = slowLinks.withoutFloodedLeader(term.node, members, answers);
-      }
-      // An elected replica that needs a snapshot would block its group until it has one, so it lets another member start an election.
-      const isUnfit = (stalled && !this.#leadsReadOnly(replica)) || this.#parts.receiver.isAwaited(group);
-      replica.onHeartbeatRound(answers, isUnfit, nowMs, delayed, this.#parts.balancer.unwantedLeaderOf(replica, nowMs));
-    }
-    this.#parts.balancer.onHeartbeatRound();
+    if (isQuiet) this.fitness.onQuietRound(nowMs);
+    else this.#deliverRound(replies, stalled, nowMs);
+    this.#lastRoundMs = nowMs;
+    this.#parts.balancer.onHeartbeatRound(isQuiet);
     this.router.onHeartbeatRound();
     this.#parts.waves.onHeartbeatRound(this.heartbeatDelayMs);
     this.#parts.transactions.onHeartbeatRound();
     if (this.#parts.transactions.large.isActive) this.announceLargeRequest();
-    this.#parts.firstCounts.update();
+    if (!isQuiet) this.#parts.firstCounts.update();
     this.#parts.unlinkedNotes.onHeartbeatRound();
     this.#parts.quotaGuard.onHeartbeatRound();
     if (this.#hasDelayedRequests) this.#options.onDelayed?.();
@@ -402,6 +393,34 @@ export class HostedGroups implements Member {
     this.#establish();
     this.#options.control?.onHeartbeatRound();
     this.#options.access?.onHeartbeatRound();
+  }
+
+  /** Whether nothing but the peers' answers and their own input could concern the replicas in this round. */
+  get #isUntroubled(): boolean {
+    const { heartbeats, diskGuard, receiver } = this.#parts;
+    const hasSoundLinks = heartbeats.slowLinks.delayed.size === 0 && heartbeats.erratic.length === 0;
+    const hasSoundDisk = !this.#isDiskStalled && !diskGuard.isLow;
+    return hasSoundLinks && hasSoundDisk && !receiver.isFetching && this.fitness.isLevel;
+  }
+
+  #deliverRound(replies: HeartbeatReplies, stalled: boolean, nowMs: number): void {
+    const roundSeconds = (nowMs - this.#lastRoundMs) / 1000;
+    const byGroup = answersByGroup(replies);
+    const { slowLinks } = this.#parts.heartbeats;
+    const { delayed } = slowLinks;
+    this.fitness.onHeartbeatRound(byGroup, nowMs);
+    for (const [group, replica] of this.replicas) {
+      if (replica.leader === 0) this.#options.measures.leaderless.add(roundSeconds);
+      let answers = byGroup.get(group) ?? new Map<NodeId, Uint8Array>();
+      if (delayed.size > 0) {
+        const { members, leader, term } = replica;
+        this.#hasDelayedRequests ||= leader === this.self && !slowLinks.hasPromptMajority(members, answers);
+        answers = slowLinks.withoutFloodedLeader(term.node, members, answers);
+      }
+      // An elected replica that needs a snapshot would block its group until it has one, so it lets another member start an election.
+      const isUnfit = (stalled && !this.#leadsReadOnly(replica)) || this.#parts.receiver.isAwaited(group);
+      replica.onHeartbeatRound(answers, isUnfit, nowMs, delayed, this.#parts.balancer.unwantedLeaderOf(replica, nowMs));
+    }
   }
 
   /** @internal */

@@ -20,6 +20,11 @@ export interface FitnessHost {
 
 type Answers = ReadonlyMap<NodeId, Uint8Array>;
 
+/** A heartbeat round, and the time of its last repetition. */
+interface Round {
+  atMs: number;
+}
+
 /** Evidence outlasts an election or a few missed heartbeats, also when the rounds have grown longer than configured. */
 const EVIDENCE_ROUNDS = 20;
 const EVIDENCE_LONG_ROUNDS = 3;
@@ -29,8 +34,10 @@ export class NodeFitness {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #timings: Timings;
   readonly #host: FitnessHost;
-  readonly #progress = new WeakMap<GroupReplica, { readonly catchUp: CatchUp; reportedMs: number }>();
-  #quorumMs = -Infinity;
+  readonly #progress = new WeakMap<GroupReplica, { readonly catchUp: CatchUp; reportedIn: Round }>();
+  #round: Round = { atMs: -Infinity };
+  #quorumIn: Round = { atMs: -Infinity };
+  #isLevel = false;
   #hasCaughtUp = false;
   #isNewcomer: boolean;
 
@@ -49,7 +56,7 @@ export class NodeFitness {
 
   /** Whether a majority of at least one group answers. The loss of one group must not take every node out of service. */
   get reachesQuorum(): boolean {
-    return this.#isFresh(this.#quorumMs, this.#clock.monotonicMs());
+    return this.#isFresh(this.#quorumIn, this.#clock.monotonicMs());
   }
 
   /** Whether the node has been caught up, in all its groups that had a quorum, at some time since it started. */
@@ -57,23 +64,30 @@ export class NodeFitness {
     return this.#hasCaughtUp;
   }
 
+  /** Whether, in the last round, every replica had a leader and had applied all that it reported as decided. */
+  get isLevel(): boolean {
+    return this.#isLevel;
+  }
+
   /** A replica without a log has nothing to catch up with. */
   isCaughtUp(replica: GroupReplica): boolean {
     if (replica.log === undefined) return true;
     const progress = this.#progress.get(replica);
-    return progress?.catchUp.isCaughtUp === true && this.#isFresh(progress.reportedMs, this.#clock.monotonicMs());
+    return progress?.catchUp.isCaughtUp === true && this.#isFresh(progress.reportedIn, this.#clock.monotonicMs());
   }
 
   onHeartbeatRound(byGroup: ReadonlyMap<GroupId, Answers>, nowMs: number): void {
     const host = this.#host;
     this.#isNewcomer &&= hasMovesTo(host.self, host.layout);
+    this.#round = { atMs: nowMs };
+    this.#isLevel = true;
     let isBehind = false;
     for (const { id, members } of host.layout.groups) {
       const replica = host.replicas.get(id);
       const answers = byGroup.get(id) ?? NO_ANSWERS;
-      if (replica !== undefined) this.#track(replica, answers, nowMs);
+      if (replica !== undefined && !this.#track(replica, answers, nowMs)) this.#isLevel = false;
       // Once a round has found a quorum, only the first catch-up needs the other groups.
-      if (this.#quorumMs === nowMs && this.#hasCaughtUp) continue;
+      if (this.#quorumIn === this.#round && this.#hasCaughtUp) continue;
       const own = members.includes(host.self) ? replica : undefined;
       // A learner sends no heartbeat for its group, and is part of no quorum.
       const votes = (node: NodeId): boolean =>
@@ -83,29 +97,36 @@ export class NodeFitness {
             ? own.heartbeat() !== undefined
             : answers.has(node);
       if (2 * members.filter(votes).length <= members.length) continue;
-      this.#quorumMs = nowMs;
+      this.#quorumIn = this.#round;
       isBehind ||= own !== undefined && !this.isCaughtUp(own);
     }
-    this.#hasCaughtUp ||= this.#quorumMs === nowMs && !isBehind;
+    this.#hasCaughtUp ||= this.#quorumIn === this.#round && !isBehind;
   }
 
-  #track(replica: GroupReplica, answers: Answers, nowMs: number): void {
+  /** Renews the evidence of the last round, which a quiet one repeats. */
+  onQuietRound(nowMs: number): void {
+    this.#round.atMs = nowMs;
+  }
+
+  /** Returns whether the replica is level with a leader. */
+  #track(replica: GroupReplica, answers: Answers, nowMs: number): boolean {
     if (this.#host.copiedBytesOf(replica.group) !== undefined) {
       this.#progress.delete(replica);
-      return;
+      return false;
     }
     const position = replica.position(answers);
-    if (position === undefined) return;
+    if (position === undefined) return false;
     let progress = this.#progress.get(replica);
-    if (progress === undefined || !this.#isFresh(progress.reportedMs, nowMs)) {
-      progress = { catchUp: new CatchUp(), reportedMs: nowMs };
+    if (progress === undefined || !this.#isFresh(progress.reportedIn, nowMs)) {
+      progress = { catchUp: new CatchUp(), reportedIn: this.#round };
       this.#progress.set(replica, progress);
     }
-    progress.reportedMs = nowMs;
+    progress.reportedIn = this.#round;
     progress.catchUp.onRound(position.leaderIndex, position.appliedIndex);
+    return position.appliedIndex >= position.leaderIndex;
   }
 
-  #isFresh(atMs: number, nowMs: number): boolean {
+  #isFresh({ atMs }: Round, nowMs: number): boolean {
     const { heartbeatRoundMs } = this.#timings;
     return (
       nowMs - atMs <= Math.max(EVIDENCE_ROUNDS * heartbeatRoundMs, EVIDENCE_LONG_ROUNDS * this.#host.heartbeatDelayMs)

@@ -4,7 +4,6 @@
  */
 import type { GroupId, GroupReply, GroupRequest, Layout, NodeId, NodeLayout, Writer } from '@kvorum/common';
 import {
-  copyBytes,
   DecodeError,
   FRAME_BYTES_MAX,
   NODES_MAX,
@@ -24,16 +23,14 @@ import {
 } from '@kvorum/common';
 import { AUTHOR_BYTES_MAX } from '@kvorum/common/internal';
 import { extended } from './extended.ts';
+import type { GroupHeartbeat } from './heartbeat-protocol.ts';
+import { readGroupHeartbeats, writeGroupHeartbeats } from './heartbeat-protocol.ts';
 import type { PinMessage } from './pin-protocol.ts';
 import { readPinMessage, writePinMessage } from './pin-protocol.ts';
 import type { ReaderId } from './reader-id.ts';
 import type { StateRecord } from './storage/storage-ports.ts';
 
-/** A member's heartbeat state for one group, encoded by the group's protocol. */
-export interface GroupHeartbeat {
-  readonly group: GroupId;
-  readonly body: Uint8Array;
-}
+export type { GroupHeartbeat };
 
 /** A number of WAL writes of one node, and the proof that this node reported it. See peer-commits.ts. */
 export interface CommitCount {
@@ -222,7 +219,6 @@ export const INCARNATION_MAX = 2 ** 24;
 /** The longest key that a storage accepts. */
 const RECORD_KEY_BYTES_MAX = 2 ** 15;
 const PROOF_BYTES_MAX = 1024;
-const HEARTBEAT_BYTES_MAX = 1024;
 
 /** Begins a replica message, whose body the group's protocol writes directly into the frame. Pass the result to `writer.endSized` to end the message. */
 export function beginReplicaMessage(writer: Writer, group: GroupId): number {
@@ -246,7 +242,8 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       return;
     case 'heartbeat-reply':
       writer.uint(message.round).uint(message.incarnation).uint(message.number).uint(message.epoch);
-      writer.list(message.reaches, (w, node) => w.uint(node)).list(message.groups, writeGroupHeartbeat);
+      writer.list(message.reaches, (w, node) => w.uint(node));
+      writeGroupHeartbeats(writer, message.groups);
       return;
     case 'commits':
       writer.uint(message.own.count).uint(message.own.proof).uint(message.yours.count).uint(message.yours.proof);
@@ -352,7 +349,7 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
         number: reader.uint(),
         epoch: reader.uint(EPOCH_MAX),
         reaches: reader.list(NODES_MAX, (r) => r.uint()),
-        groups: reader.list(PARTITIONS_MAX + 1, (r, place) => readGroupHeartbeat(r, before[place])),
+        groups: readGroupHeartbeats(reader, before),
       };
     case 'commits':
       return { type, own: readCommitCount(reader), yours: readCommitCount(reader) };
@@ -472,15 +469,4 @@ function readForward(reader: Reader): PeerMessageOf<'forward'> {
     hops: reader.uint(),
     request: readGroupRequest(reader),
   };
-}
-
-function writeGroupHeartbeat(writer: Writer, { group, body }: GroupHeartbeat): void {
-  writer.uint(group).bytes(body);
-}
-
-function readGroupHeartbeat(reader: Reader, before: GroupHeartbeat | undefined): GroupHeartbeat {
-  const group = reader.uint(PARTITIONS_MAX);
-  const body = reader.bytesOr(before?.body, HEARTBEAT_BYTES_MAX);
-  // Copy the body: it is kept for as long as the sender repeats it, and a view would retain the whole frame.
-  return group === before?.group && body === before.body ? before : { group, body: copyBytes(body) };
 }

@@ -170,7 +170,8 @@ export class DiskGuard {
     if (spareBytes === 0 && this.#hadSpace) this.#host.flusher.trimLogs();
     this.#hadSpace = spareBytes > 0;
     this.#isAmple = spareBytes >= AMPLE_BYTES;
-    this.#limitEntries(spareBytes);
+    const wasLimited = this.#spareForHistory.size > 0;
+    if (wasLimited || !this.#isAmple || this.#reports.size > 0) this.#limitEntries(spareBytes);
     if (this.#isAmple) return;
     if ((spareBytes === 0 && !isLow) || this.#isCrowded(0)) this.#flush();
     if (!supports(this.#host.layout(), 'diskReports')) return;

@@ -109,6 +109,11 @@ export class IntentWaits {
     }
   }
 
+  /** Whether the last heartbeat round found intents or commit records, or a request waits. */
+  get countsRounds(): boolean {
+    return this.#revisions.length > 0 || this.#waits.length > 0;
+  }
+
   onHeartbeatRound(revision: Version): void {
     if (this.#state.intents.size + this.#state.decisions.size === 0) this.#revisions.length = 0;
     else if (this.#revisions.unshift(revision) > STUCK_ROUNDS + 1) this.#revisions.pop();

@@ -52,6 +52,7 @@ export class MemberBudgets {
   readonly #reports = new Map<NodeId, Report>();
   readonly #limits: GroupLimits[] = [];
   #rounds = 0;
+  #hasNewReport = false;
 
   constructor(host: BudgetsHost, memory: ProcessMemory | undefined) {
     this.#host = host;
@@ -71,9 +72,14 @@ export class MemberBudgets {
 
   onReport(from: NodeId, report: Report): void {
     this.#reports.set(from, report);
+    this.#hasNewReport = true;
   }
 
-  onHeartbeatRound(): void {
+  /** `isQuiet`: no replica and no peer's liveness has changed since the last round. */
+  onHeartbeatRound(isQuiet = false): void {
+    this.#rounds += 1;
+    if (isQuiet && !this.#hasNewReport && !this.#isReportDue) return;
+    this.#hasNewReport = false;
     const replicas = [...this.#host.replicas.values()].filter(({ group }) => group !== METADATA_GROUP);
     if (replicas.length === 0) return;
     const isSupported = supports(this.#host.layout(), 'memoryReports');
@@ -100,6 +106,11 @@ export class MemberBudgets {
     }
   }
 
+  get #isReportDue(): boolean {
+    const isFull = this.#memory?.isFull ?? false;
+    return this.#rounds % REPORT_ROUNDS === 0 || isFull !== this.#reports.get(this.#host.self)?.isFull;
+  }
+
   /** Rule 1. */
   #report(replicas: readonly GuardedReplica[], isSupported: boolean): Report {
     const { self, settings } = this.#host;
@@ -112,8 +123,7 @@ export class MemberBudgets {
       partBytes: settings.limits.unwrittenBytesPerNodeMax,
       isFull,
     };
-    this.#rounds += 1;
-    const isDue = this.#rounds % REPORT_ROUNDS === 0 || isFull !== this.#reports.get(self)?.isFull;
+    const isDue = this.#isReportDue;
     this.#reports.set(self, report);
     if (!isDue || !isSupported || this.#memory === undefined) return report;
     const partsHome = this.#host.layout().groups[PARTS_HOME]?.members ?? [];

@@ -24,6 +24,8 @@ export class LeaderBalancer {
   readonly #host: BalancerHost;
   readonly #preferredLeaders: PreferredLeaders;
   #onHandedOver: (() => void) | undefined;
+  /** Whether this node last led a group that prefers another leader. */
+  #leadsForOthers = false;
 
   constructor(clock: Clock, timings: Timings, host: BalancerHost) {
     this.#clock = clock;
@@ -46,10 +48,14 @@ export class LeaderBalancer {
     this.#requestTransfers();
   }
 
-  /** Updates the probations and requests the transfers that are due. The replicas must have seen the round. */
-  onHeartbeatRound(): void {
+  /**
+   * Updates the probations and requests the transfers that are due. The replicas must have seen the round.
+   * `isQuiet`: no replica has changed since the last round, and the disk is sound.
+   */
+  onHeartbeatRound(isQuiet = false): void {
     const { unavailable, delayed } = this.#host.liveness;
     this.#preferredLeaders.onRound(unavailable, this.#clock.monotonicMs(), delayed);
+    if (isQuiet && !this.#leadsForOthers && !this.isLeaving) return;
     if (this.#requestTransfers()) return;
     this.#onHandedOver?.();
     this.#onHandedOver = undefined;
@@ -96,7 +102,9 @@ export class LeaderBalancer {
     const nowMs = this.#clock.monotonicMs();
     const { steadyReplies } = liveness;
     let isInFlight = false;
+    this.#leadsForOthers = false;
     for (const replica of replicas.values()) {
+      this.#leadsForOthers ||= replica.serves && replica.members[0] !== self;
       const to = this.#preferredLeaders.successorOf(replica, steadyReplies, nowMs, this.#host.shouldHandOver(replica));
       if (to !== undefined) replica.input({ type: 'transfer-leader', to });
       // The successor has not taken over yet, or this node has been elected and does not serve yet.

@@ -11,6 +11,7 @@ import { supports } from '@kvorum/common/internal';
 import type { Reconciliation } from '../layout/reconcile.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
+import type { GroupHeartbeat } from '../heartbeat-protocol.ts';
 import type { Heartbeats } from './heartbeats.ts';
 
 type HeartbeatReply = Extract<PeerMessage, { type: 'heartbeat-reply' }>;
@@ -41,6 +42,8 @@ export class PeerLiveness {
   #reachable: readonly NodeId[] = [];
   /** The nodes that share a group with this one. */
   #groupPeers: readonly NodeId[] = [];
+  /** The groups of the last reply to each peer, until a replica changes. */
+  readonly #sharedGroups = new Map<NodeId, readonly GroupHeartbeat[]>();
   #heartbeatNumber = 0;
   /** Consecutive rounds without any reply. */
   #roundsAlone = 0;
@@ -106,9 +109,17 @@ export class PeerLiveness {
   }
 
   onRequest(from: NodeId, round: number): void {
-    const shared: GroupReplica[] = [];
-    for (const replica of this.#host.replicas.values()) if (replica.hosts.includes(from)) shared.push(replica);
-    this.#host.send(from, this.#heartbeat(round, shared));
+    let groups = this.#sharedGroups.get(from);
+    if (groups === undefined) {
+      groups = heartbeatsOf([...this.#host.replicas.values()].filter(({ hosts }) => hosts.includes(from)));
+      this.#sharedGroups.set(from, groups);
+    }
+    this.#host.send(from, this.#heartbeat(round, groups));
+  }
+
+  /** A replica was opened, assigned, stepped or closed, so the next replies may differ from the last. */
+  onReplicaChanged(): void {
+    if (this.#sharedGroups.size > 0) this.#sharedGroups.clear();
   }
 
   onReply(from: NodeId, reply: HeartbeatReply): void {
@@ -123,8 +134,9 @@ export class PeerLiveness {
   broadcast(group: GroupId): void {
     const replica = this.#host.replicas.get(group);
     if (replica === undefined) return;
+    const groups = heartbeatsOf([replica]);
     for (const member of replica.hosts) {
-      if (member !== this.#options.self) this.#host.send(member, this.#heartbeat(UNSOLICITED, [replica]));
+      if (member !== this.#options.self) this.#host.send(member, this.#heartbeat(UNSOLICITED, groups));
     }
   }
 
@@ -135,16 +147,20 @@ export class PeerLiveness {
     for (const { id } of layout.nodes) if (id !== this.#options.self) this.#host.send(id, { type: 'large-request' });
   }
 
-  #heartbeat(round: number, replicas: readonly GroupReplica[]): HeartbeatReply {
+  #heartbeat(round: number, groups: readonly GroupHeartbeat[]): HeartbeatReply {
     this.#heartbeatNumber += 1;
-    const groups: HeartbeatReply['groups'][number][] = [];
-    for (const replica of replicas) {
-      const body = replica.heartbeat();
-      if (body !== undefined) groups.push({ group: replica.group, body });
-    }
     const { incarnation } = this.#options;
     const number = this.#heartbeatNumber;
     const { epoch } = this.#host.layout();
     return { type: 'heartbeat-reply', round, incarnation, number, epoch, reaches: this.#reachable, groups };
   }
+}
+
+function heartbeatsOf(replicas: readonly GroupReplica[]): GroupHeartbeat[] {
+  const groups: GroupHeartbeat[] = [];
+  for (const replica of replicas) {
+    const body = replica.heartbeat();
+    if (body !== undefined) groups.push({ group: replica.group, body });
+  }
+  return groups;
 }

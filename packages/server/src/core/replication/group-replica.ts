@@ -41,6 +41,8 @@ export interface ReplicaHost {
   /** The replica has something to write, and needs no step before the WAL can take it. */
   wakeToWrite(group: GroupId): void;
   onEvent(group: GroupId, event: ReplicaEvent): void;
+  /** The replica's heartbeat or its hosts may change. @internal */
+  onChange?(): void;
 }
 
 interface Waiting {
@@ -155,6 +157,11 @@ export class GroupReplica extends DeprecatedGroupView {
     return (this.#heartbeat ??= this.#replica.heartbeat());
   }
 
+  #forgetHeartbeat(): void {
+    this.#heartbeat = undefined;
+    this.#host.onChange?.();
+  }
+
   /** The leader's decided index and this replica's applied index; undefined unless the round's answers show the former. @internal */
   position(answers: ReadonlyMap<NodeId, Uint8Array>): LogPosition | undefined {
     return this.#logReplica?.position(answers);
@@ -169,7 +176,7 @@ export class GroupReplica extends DeprecatedGroupView {
     this.members = layout.members;
     this.hosts = hostsOf(layout);
     this.#replica.assign?.(layout);
-    this.#heartbeat = undefined;
+    this.#forgetHeartbeat();
     this.#host.wake(this.group);
   }
 
@@ -243,6 +250,15 @@ export class GroupReplica extends DeprecatedGroupView {
     if (this.#isAwake || this.#logReplica?.canSkip(round, nowMs, this.#inputs.length > 0) !== true) this.input(round);
   }
 
+  /** Whether a repetition of the last round would change nothing. If so, this call replaces that round. @internal */
+  staysIdle(nowMs: number): boolean {
+    return (
+      this.#inputs.length === 0 &&
+      this.intentWaits?.countsRounds !== true &&
+      this.#logReplica?.staysIdle(nowMs) === true
+    );
+  }
+
   /** Steps the protocol once with all queued inputs, and answers the finished requests. `nowMs` is monotonic time. */
   turn(nowMs: number, share = 1): ReplicaEffects {
     // The writes that have waited for a commit share its entry.
@@ -250,7 +266,7 @@ export class GroupReplica extends DeprecatedGroupView {
     const inputs = this.#inputs;
     this.#inputs = [];
     this.#isAwake = false;
-    this.#heartbeat = undefined;
+    this.#forgetHeartbeat();
     const effects = this.#replica.step(inputs, nowMs, share);
     for (const { ticket, reply } of effects.outcomes) {
       const waiting = this.#waiting.get(ticket);

@@ -248,6 +248,11 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return this.#rounds.trySkip(round, hasInputs, nowMs);
   }
 
+  staysIdle(nowMs: number): boolean {
+    this.#time.estimate.update(this.#state.applied, nowMs);
+    return this.#rounds.isIdleAt(nowMs);
+  }
+
   get #isSteady(): boolean {
     const countsRounds = this.#reads.hasLocalReaders || this.#reads.needsTick;
     return !this.#isCandidate && this.#successor === 0 && !countsRounds && this.#log.isSteady === true;

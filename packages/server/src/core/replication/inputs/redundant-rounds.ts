@@ -49,9 +49,19 @@ export class RedundantRounds {
       this.#last = input;
       this.#busyRoundsLeft = BUSY_ROUNDS_MAX;
       this.#decidedIndex = this.#host.decidedIndex();
-      if (inputs.length === 1 && hasNone(effects) && this.#host.isIdle()) this.#idleUntilMs = nowMs + this.#idleMsMax;
+      if (inputs.length === 1 && hasNone(effects) && this.#host.isIdle()) this.#idleUntilMs = this.#endOfPeriod(nowMs);
     }
     for (const { type } of effects.events) if (type !== 'applied') this.#last = undefined;
+  }
+
+  /** The idle replicas of a node share their periods, so that one turn steps them all. */
+  #endOfPeriod(nowMs: number): number {
+    return nowMs - (nowMs % this.#idleMsMax) + this.#idleMsMax;
+  }
+
+  /** Whether rule 1 applies to a repetition of the last round. */
+  isIdleAt(nowMs: number): boolean {
+    return nowMs < this.#idleUntilMs;
   }
 
   /** Returns false if the round needs a step. `hasInputs`: deferred inputs wait for one. */
