@@ -117,6 +117,17 @@ it.each(['warm', 'cold'])('serves three %s pages of every group and a bystander,
   expect(served).toHaveLength(3 * GROUPS + 1);
 });
 
+it.each([
+  ['none', GROUPS],
+  ['some', 10 * GROUPS],
+])("refuses %s of a client's %i late pages in the backlog of another", (refused, pages) => {
+  const rig = new Rig();
+  rig.groups = GROUPS;
+  rig.read('a', pages, { ms: defaultSettings.timings.readWaitMsMax }).read('b', 1000).slices(1000);
+  expect(rig.refused.includes('a')).toBe(refused === 'some');
+  expect(rig.refused).toContain('b');
+});
+
 it('refuses the ranges that wait for a hung disk', () => {
   const rig = new Rig();
   rig.storage.evictAll();

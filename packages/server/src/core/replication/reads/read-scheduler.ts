@@ -10,7 +10,8 @@
  *    cold, a holder below its share loads a few ahead of them.
  * 5. A read that is parked for `readWaitMsMax` is refused if the node has a backlog, because its client is about to
  *    send it again. One count or scan reads every group at once, so a few reads per group are no backlog: they are
- *    late because the node is slow, and a refusal would only send them to the end of the queue.
+ *    late because the node is slow, and a refusal would only send them to the end of the queue. As many are
+ *    spared in the backlog of another holder.
  *
  * State: the parked reads, the recent time of each holder, and what this turn has spent. Invariant: a slice runs at least one read.
  */
@@ -157,8 +158,17 @@ export class ReadScheduler {
     return this.#coldRanges.size >= COLD_RANGES_MAX;
   }
 
+  get #fewReads(): number {
+    return FEW_READS_PER_GROUP * this.#groupCount();
+  }
+
   get #hasBacklog(): boolean {
-    return this.#deadlines.size + this.#loading.size > FEW_READS_PER_GROUP * this.#groupCount();
+    return this.#deadlines.size + this.#loading.size > this.#fewReads;
+  }
+
+  /** Whether another holder's queue is longer by more than a read per group. */
+  #isBelowShare({ holder }: Parked): boolean {
+    return this.#ready.yielding(holder, this.#groupCount()).size > 0;
   }
 
   #isSpent(sliceMs: number): boolean {
@@ -207,8 +217,13 @@ export class ReadScheduler {
     if (!this.#hasBacklog) return;
     const nowMs = this.#clock.monotonicMs();
     let left = REFUSALS_AT_ONCE_MAX;
+    let spared = 0;
     for (const [parked, deadlineMs] of this.#deadlines) {
       if (deadlineMs > nowMs || left === 0) break;
+      if (spared < this.#fewReads && this.#isBelowShare(parked)) {
+        spared += 1;
+        continue;
+      }
       left -= 1;
       for (const each of [this.#deadlines, this.#ready, this.#readyKeys, this.#held, this.#coldRanges])
         each.delete(parked);
