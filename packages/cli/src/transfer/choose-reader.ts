@@ -95,7 +95,7 @@ function isConsulExport(head: string, first: JsonObject = {}): boolean {
   if (!CONSUL_EXPORT.test(head)) return false;
   const values = new Base64Evidence();
   for (const [value] of head.matchAll(CONSUL_VALUE)) {
-    // Consul pads its values, but whoever edited the file may not have.
+    // Consul pads its values, but an edited file may lack the padding.
     const padded = value.padEnd(4 * Math.ceil(value.length / 4), '=');
     values.add(isEncodedText(padded) ? padded : value);
   }

@@ -252,12 +252,12 @@ export class NodeCore {
     return earlier.filter(({ id }) => this.#local.groups?.suspects(id) !== true);
   }
 
-  /** The revision of this node's replica of the group; undefined unless it has one that is caught up. @internal */
+  /** A revision after which no key of the group has changed; undefined without a replica that is caught up. @internal */
   revisionOf(group: GroupId): number | undefined {
     const { groups } = this.#local;
     const replica = groups?.replicas.get(group);
     return replica !== undefined && groups?.fitness.isCaughtUp(replica) === true
-      ? replica.applied?.revision
+      ? replica.logState?.coordination?.keysRevision(replica.logState.revision)
       : undefined;
   }
 

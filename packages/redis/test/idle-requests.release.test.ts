@@ -84,3 +84,9 @@ it('frees lists at the usual pace while a partition that is due has no quorum', 
   await pass(6);
   expect(await pagesBeside(name)).toBe(0);
 });
+
+it('subscribers at three nodes cost only the renewals of their leases', async () => {
+  const { cluster, time, idleRate } = start({ nodes: 3 });
+  for (const port of cluster.ports) await time.until(cluster.redisAt(port).subscribe('channel'));
+  expect(await idleRate()).toBeLessThanOrEqual(REQUESTS_PER_SECOND_MAX);
+});
