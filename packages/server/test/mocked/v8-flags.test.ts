@@ -5,16 +5,19 @@ import { paceOptimizer } from '../../src/adapters/process/v8-flags.ts';
 vi.mock('node:v8');
 
 it.runIf(process.versions.node.startsWith('20.'))(
-  'lowers the interrupt budget as the rate of traffic rises, and raises it again afterwards',
+  'lowers the interrupt budget for good after one busy second, and not for slow traffic',
   () => {
     const now = vi.spyOn(performance, 'now').mockReturnValue(0);
     onTestFinished(() => now.mockRestore());
     const count = paceOptimizer();
-    for (const stepMs of [60_000, 1000, 100, 0, 60_000]) {
-      now.mockReturnValue(performance.now() + stepMs);
-      count(100_000);
-    }
-    const budgets = vi.mocked(setFlagsFromString).mock.calls.map(([flag]) => Number(flag.split('=')[1]));
-    expect(budgets).toEqual([400_000, 48_000, 24_000, 400_000]);
+    const budgetsAfter = (gapsMs) => {
+      for (const gapMs of gapsMs) {
+        now.mockReturnValue(performance.now() + gapMs);
+        count(40_000);
+      }
+      return vi.mocked(setFlagsFromString).mock.calls.map(([flag]) => Number(flag.split('=')[1]));
+    };
+    expect(budgetsAfter([60_000, 2000, 2000])).toEqual([200_000]);
+    expect(budgetsAfter([500, 60_000, 500])).toEqual([200_000, 24_000]);
   },
 );

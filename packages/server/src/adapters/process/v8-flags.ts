@@ -9,11 +9,10 @@ const OPTIMIZED_BYTES_DEFAULT = 60 * 1024;
 /** The time after which a new thread usually has its heap. */
 const HEAP_SETUP_MS = 10;
 /** The bytes of bytecode that a function runs between two steps towards its optimization. V8's default is 67,584. */
-const INTERRUPT_BUDGET = { min: 24_000, max: 400_000 };
-/** The traffic from which that budget is at its minimum. */
-const BUSY_BYTES_PER_MS = 200;
-/** The traffic over which its rate is measured. */
-const TRAFFIC_STEP_BYTES = 64 * 1024;
+const INTERRUPT_BUDGET = { quiet: 200_000, busy: 24_000 };
+/** A server is busy once it has received this much within `BUSY_WINDOW_MS`. */
+const BUSY_BYTES = 32 * 1024;
+const BUSY_WINDOW_MS = 1000;
 
 /**
  * Sets the flags of a running server. Must run after the storage thread has started: once flags change, V8 rejects the code cache of Node.js itself, and a
@@ -31,28 +30,26 @@ export function tuneV8(hasSmallBudget: boolean): void {
 }
 
 /**
- * Makes V8 optimize the sooner, the higher the rate of traffic is. Returns the function that counts that traffic.
+ * Makes V8 optimize late in a new server, and early once it has been busy. Returns the function that counts the traffic.
  *
  * Node.js 20 has no mid-tier compiler, and a request passes hundreds of short functions. A busy server needs them optimized soon. For a
  * nearly idle one, compiling them all at once would take as much CPU time as its work. Later versions have that compiler, and reject the flag.
  */
 export function paceOptimizer(): (trafficBytes: number) => void {
   if (!IS_NODE_20) return () => undefined;
-  let budget = INTERRUPT_BUDGET.max;
-  let stepStartMs = performance.now();
-  let stepBytes = 0;
-  setFlagsFromString(`--interrupt-budget=${budget}`);
+  let hasBeenBusy = false;
+  let bytes = 0;
+  let sinceMs = performance.now();
+  setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET.quiet}`);
   return (trafficBytes) => {
-    stepBytes += trafficBytes;
-    if (stepBytes < TRAFFIC_STEP_BYTES) return;
+    if (hasBeenBusy) return;
+    bytes += trafficBytes;
+    if (bytes < BUSY_BYTES) return;
     const nowMs = performance.now();
-    const load = Math.min(1, stepBytes / (nowMs - stepStartMs) / BUSY_BYTES_PER_MS);
-    const next = Math.min(INTERRUPT_BUDGET.max, Math.round(INTERRUPT_BUDGET.min / load));
-    stepBytes = 0;
-    stepStartMs = nowMs;
-    if (next === budget) return;
-    budget = next;
-    setFlagsFromString(`--interrupt-budget=${budget}`);
+    hasBeenBusy = nowMs - sinceMs <= BUSY_WINDOW_MS;
+    bytes = 0;
+    sinceMs = nowMs;
+    if (hasBeenBusy) setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET.busy}`);
   };
 }
 
