@@ -129,7 +129,7 @@ export class ClientCore {
    */
   submit(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, group: GroupId = 0): Call {
     const weight = isQuery(operation) ? getBytes(operation.key) : commandBytes(operation);
-    const stallMsMax = operation.type === 'scan' ? timeoutMs : 0;
+    const stallMsMax = operation.type === 'scan' || operation.type === 'usage' ? timeoutMs : 0;
     const call: Call = { operation, group, weight, done, task: undefined, sequence: 0, stallMsMax };
     const { layout } = this;
     // Overload must not cost the client its leases.

@@ -21,6 +21,7 @@ import {
 import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
 import { expectMark } from '@kvorum/test-support/core/expect-mark';
+import { readSnapshotPage } from '../../src/api/reads/range-reads.ts';
 import type { Freshness, Seen } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
 
@@ -632,6 +633,37 @@ it.each([
   core.submit({ type: 'get', key: encodeUtf8('k') }, 5000, () => undefined);
   clock.advance(1000);
   expect(askedMs).toEqual([0, pauseMs]);
+});
+
+describe('a page that its node has no time for', () => {
+  const message = "this client's reads exceed its share of the node's time";
+
+  it('times out only once the node has stopped serving the other pages of the client', () => {
+    const clock = new ManualClock();
+    const { core } = answering(clock, [1], (_, request) =>
+      request.type === 'read' && request.query.type === 'scan' && decodeUtf8(request.query.key) === 'late'
+        ? { type: 'refused', code: 'busy', message, leader: 0, epoch: 0, retryAfterMs: 230 }
+        : { type: 'page', entries: [], count: 0, next: undefined, served: { node: 1, ballot: 1, revision: 1 } },
+    );
+    const query = { type: 'scan', end: undefined, reverse: false, detail: 'count', keysMax: 1000 } as const;
+    const done = vi.fn();
+    core.submit({ ...query, key: encodeUtf8('late') }, 5000, done, undefined, 1);
+    for (let second = 0; second < 20; second += 1) {
+      core.submit({ ...query, key: encodeUtf8('other') }, 5000, () => undefined, undefined, 1);
+      clock.advance(1000);
+    }
+    expect(done).not.toHaveBeenCalled();
+    clock.advance(5000);
+    expect(done.mock.calls).toMatchObject([[{ code: 'unavailable' }, 1]]);
+  });
+
+  it('is read from its snapshot again only if another page has arrived meanwhile', async () => {
+    const context = { snapshotPages: 0 };
+    const refused = vi.fn(() => Promise.reject(new KvorumError('busy', message)));
+    void readSnapshotPage(context, () => Promise.resolve());
+    await expect(readSnapshotPage(context, refused)).rejects.toThrow(message);
+    expect(refused).toHaveBeenCalledTimes(2);
+  });
 });
 
 describe('the commands of a block', () => {

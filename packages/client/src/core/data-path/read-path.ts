@@ -2,11 +2,12 @@
  * Sends reads and handles their replies. A linearizable read goes to the group's leader; a read with a freshness requirement goes to
  * any member, and may be hedged.
  *
- * State: none between calls; a read's progress is in its task. Invariants: a reply older than the task's `minRevision` is never
- * returned; a result's revision is recorded before its caller runs.
+ * State: when each node last served a page; a read's progress is in its task. Invariants: a reply older than the task's
+ * `minRevision` is never returned; a result's revision is recorded before its caller runs.
  */
 import type { GroupRequest, NodeId, RequestBody } from '@kvorum/common';
 import { isReadReply } from '@kvorum/common';
+import { hasPhrase } from '@kvorum/common/internal';
 import { queryOf } from './block-request.ts';
 import type { Channels } from '../routing/channels.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
@@ -21,6 +22,11 @@ import { isUnderWay, openOf } from '../state/task.ts';
 import type { Tasks } from './tasks.ts';
 import { OLDER_STATE } from '../routing/token-check.ts';
 
+/** Whether a read was refused because other reads take the node's time, or its memory for replies. */
+export function isReadBacklog({ message }: { readonly message: string }): boolean {
+  return hasPhrase(message, 'over-read-share') || hasPhrase(message, 'over-read-budget');
+}
+
 export class ReadPath {
   readonly #ports: ClientPorts;
   readonly #routes: Routes;
@@ -29,6 +35,7 @@ export class ReadPath {
   readonly #retries: Retries;
   readonly #host: RetriesHost;
   readonly #hedges: Hedges;
+  readonly #lastPageMs = new Map<NodeId, number>();
 
   constructor({ ports, routes, channels, tasks, retries, host }: PathContext, hedges: Hedges) {
     this.#ports = ports;
@@ -90,6 +97,17 @@ export class ReadPath {
     else this.#routes.latencies.noteRefusal(node, nowMs);
   }
 
+  /**
+   * A node that has no time for a page, but serves the client's other pages, is slow rather than unavailable. So the
+   * page's timeout counts from the last of those.
+   */
+  #extendBehindOwnPages(task: Task, node: NodeId): void {
+    const stallMsMax = task.calls[0]?.stallMsMax ?? 0;
+    const lastPageMs = this.#lastPageMs.get(node);
+    if (stallMsMax > 0 && lastPageMs !== undefined)
+      task.deadlineMs = Math.max(task.deadlineMs, lastPageMs + stallMsMax);
+  }
+
   /** `calls` are those of the request, in its order; some may have been cancelled since. */
   #onAnswer(task: Task, calls: readonly Call[], channel: GroupChannel, node: NodeId, answer: Answer): void {
     if (!isUnderWay(task)) return;
@@ -100,6 +118,7 @@ export class ReadPath {
     const { body } = answer;
     const isBatch = calls.length > 1;
     if (body.type === 'refused') {
+      if (isReadBacklog(body)) this.#extendBehindOwnPages(task, node);
       if (isBatch && PER_OPERATION_CODES.has(body.code)) this.#tasks.split(task);
       else this.#retries.onRefused(task, channel, node, body);
       return;
@@ -118,6 +137,7 @@ export class ReadPath {
     }
     // A follower may have forwarded the request.
     if (task.freshness === undefined) channel.leader = body.served.node;
+    if (body.type === 'page' || body.type === 'usage') this.#lastPageMs.set(node, this.#ports.clock.monotonicMs());
     const { fellBack } = task;
     if (body.type !== 'values') {
       this.#channels.observe(channel, body);
