@@ -66,6 +66,7 @@ export {
   SAVED_HIDDEN_KEYS,
   visibleParts,
 } from './key-value/hidden-keys.ts';
+export type { KeyScope } from './key-value/hidden-keys.ts';
 export type {
   HistoryAnswer,
   HistoryHoldCommand,

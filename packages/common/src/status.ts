@@ -124,6 +124,8 @@ export interface GroupStatus extends ReplicaFigures {
   readonly caughtUp?: boolean | undefined;
   /** A revision after which no key has changed. Renewals of leases do not raise it. Absent before 0.6.0. */
   readonly keysRevision?: number | undefined;
+  /** The same for hidden keys, such as the pages of large collections. */
+  readonly hiddenKeysRevision?: number | undefined;
   /** The ballot in which the replica last accepted entries: its number, priority and node. */
   readonly acceptedBallot?: readonly number[] | undefined;
   /** The bytes received so far, while the replica fetches a replica snapshot. */

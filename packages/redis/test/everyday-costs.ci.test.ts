@@ -1,5 +1,7 @@
 /** What a small application costs three nodes with Redis ports: BullMQ and the gateways, counted in virtual time. */
 import { once } from 'node:events';
+import { mapKeyToBytes } from '@kvorum/common';
+import { hiddenKinds } from '@kvorum/common/internal';
 import { Queue, Worker } from 'bullmq';
 import { expect, it, onTestFinished } from 'vitest';
 import { SimulatedGateways } from './support/simulated-gateways.ts';
@@ -43,6 +45,27 @@ it('idle gateways send almost no request, and cause no sync', async () => {
   const { requests, syncs } = await cluster.countDuring(() => cluster.time.pass(IDLE_SECONDS * 1000, 10));
   expect(requests / IDLE_SECONDS).toBeLessThanOrEqual(IDLE_REQUESTS_PER_SECOND_MAX);
   expect(syncs).toBe(0);
+});
+
+it('a plain write costs one count for INFO and no sweep, but the delete of a large list frees its pages', async () => {
+  const cluster = new SimulatedGateways({ partitions: 2, ports: [0] });
+  const { time } = cluster;
+  const redis = cluster.redisAt(0);
+  const client = cluster.clientAt(0);
+  const pages = () => time.until(client.count({ prefix: mapKeyToBytes(hiddenKinds.attachment) }));
+  const awaitSweeps = () => time.pass(12_000, 20);
+  await time.until(redis.pipeline().select(1).set('{a}', 'old').select(0).set('{a}', 'old').exec());
+  await awaitSweeps();
+  await time.until(redis.set('{a}2', 'new'));
+  expect((await cluster.countDuring(awaitSweeps)).requests).toBe(1);
+  expect(await time.until(redis.info('keyspace'))).toMatch(/db0:keys=2,.*db1:keys=1,/s);
+
+  await time.until(redis.rpush('list', ...Array<string>(20).fill('x'.repeat(1000))));
+  await awaitSweeps();
+  expect(await pages()).toBeGreaterThan(0);
+  await time.until(redis.del('list'));
+  await awaitSweeps();
+  expect(await pages()).toBe(0);
 });
 
 it('idle workers stay within their syncs per second', async () => {

@@ -17,7 +17,7 @@ import type {
   Settings,
   Version,
 } from '@kvorum/common';
-import type { NodeStatus, QuotaStatus } from '@kvorum/common/internal';
+import type { KeyScope, NodeStatus, QuotaStatus } from '@kvorum/common/internal';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import { toClientName } from '@kvorum/common/internal';
 import type { Peer } from '@kvorum/redis';
@@ -45,7 +45,7 @@ export interface RedisPortParts {
   readonly guard: RequestGuard | undefined;
   readonly layout: () => Layout | undefined;
   readonly quotas: () => readonly QuotaStatus[];
-  readonly revisionOf: (group: GroupId) => Version | undefined;
+  readonly revisionOf: (group: GroupId, scope: KeyScope) => Version | undefined;
   readonly earlierMembers: () => readonly NodeLayout[];
   readonly announceLargeRequest: () => void;
   readonly status: () => NodeStatus | undefined;

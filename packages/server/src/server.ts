@@ -296,7 +296,7 @@ async function startRedis(
       tokenOf: (credential) => dialingNode()?.node.tokenOf(credential),
       announceLargeRequest: () => running.node?.announceLargeRequest(),
       quotas: () => running.node?.quotas ?? [],
-      revisionOf: (group) => running.node?.revisionOf(group),
+      revisionOf: (group, scope) => running.node?.revisionOf(group, scope),
       earlierMembers: () => running.node?.earlierMembers ?? [],
     },
   ));

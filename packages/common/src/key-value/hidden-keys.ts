@@ -23,6 +23,9 @@ export const hiddenKinds = {
   event: `${HIDDEN}v{e}`,
 } as const;
 
+/** The keys of a group whose changes a revision covers. @internal */
+export type KeyScope = 'all' | 'hidden';
+
 /** The prefix of the temporary keys in which leaders list the ids of attachments whose link has gone. @internal */
 export const UNLINKED_NOTES = `${hiddenKinds.temporary}u`;
 

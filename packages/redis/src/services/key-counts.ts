@@ -1,8 +1,8 @@
 /**
  * Counts the keys of each database in the background, so that INFO never waits. Only a partition that has changed is
- * counted again.
+ * counted again. The databases after 0 consist of hidden keys, so their counts stand until one of those changes.
  *
- * State: each partition's counts and their revision, and the time of the next count.
+ * State: each partition's counts and their revisions, and the time of the next count.
  */
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Version } from '@kvorum/common';
@@ -26,6 +26,7 @@ export class KeyCounts {
   readonly #revisions: Revisions;
   readonly #counts = new Map<GroupId, readonly number[]>();
   readonly #seen = new Map<GroupId, Version>();
+  readonly #seenHidden = new Map<GroupId, Version>();
   #totals: readonly number[] = [];
   #wasRead = false;
   /** When the next count starts; Infinity during a count. */
@@ -56,16 +57,30 @@ export class KeyCounts {
     this.#wasRead = false;
     await this.#revisions.refresh(ageMsMax);
     const changed = this.#revisions.changedSince(this.#seen);
-    await Promise.all([...changed].map(([group, revision]) => this.#count(group, revision).catch(ignoreOutage)));
+    const hidden = this.#revisions.changedSince(this.#seenHidden, 'hidden');
+    await Promise.all(
+      [...changed].map(([group, revision]) => this.#count(group, revision, hidden.get(group)).catch(ignoreOutage)),
+    );
   }
 
-  async #count(group: GroupId, revision: Version): Promise<void> {
-    const parts = transactionPartsOf(this.#cluster.client);
-    const counts = Array<number>(DATABASES).fill(0);
-    for (let database = 0; database < DATABASES; database = await this.#firstInUse(group, database + 1))
-      counts[database] = await parts.countIn(group, keysWith(toBytes(databasePrefix(database))));
+  /** `hiddenRevision` is undefined if no hidden key has changed. */
+  async #count(group: GroupId, revision: Version, hiddenRevision: Version | undefined): Promise<void> {
+    const last = hiddenRevision === undefined ? this.#counts.get(group) : undefined;
+    const counts = last === undefined ? await this.#countAll(group) : last.with(0, await this.#countDatabase(group, 0));
     this.#counts.set(group, counts);
     this.#seen.set(group, revision);
+    if (hiddenRevision !== undefined) this.#seenHidden.set(group, hiddenRevision);
+  }
+
+  async #countAll(group: GroupId): Promise<number[]> {
+    const counts = Array<number>(DATABASES).fill(0);
+    for (let database = 0; database < DATABASES; database = await this.#firstInUse(group, database + 1))
+      counts[database] = await this.#countDatabase(group, database);
+    return counts;
+  }
+
+  #countDatabase(group: GroupId, database: number): Promise<number> {
+    return transactionPartsOf(this.#cluster.client).countIn(group, keysWith(toBytes(databasePrefix(database))));
   }
 
   /** Returns the first database from this one on that has a key, or else `DATABASES`. It takes one read. */

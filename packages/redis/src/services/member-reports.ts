@@ -4,16 +4,19 @@
  * State: each member's last report, or its failure, and when it was asked.
  */
 import type { GroupId, NodeId, NodeLayout, Version } from '@kvorum/common';
-import type { GroupStatus, NodeStatus } from '@kvorum/common/internal';
+import type { GroupStatus, KeyScope, NodeStatus } from '@kvorum/common/internal';
 import { fieldsOf } from '@kvorum/common/internal';
 import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 
+/** For each scope, a revision after which none of its keys has changed. */
+export type ScopeRevisions = Readonly<Record<KeyScope, Version>>;
+
 export interface MemberReport {
   /** Whether the member has a Redis port and reaches a quorum. */
   readonly canCollect: boolean;
-  /** For each replica that is caught up, a revision after which none of its keys has changed. */
-  readonly revisions: ReadonlyMap<GroupId, Version>;
+  /** The revisions of each replica that is caught up. */
+  readonly revisions: ReadonlyMap<GroupId, ScopeRevisions>;
 }
 
 const TIMEOUT_MS = 1000;
@@ -42,10 +45,16 @@ export class MemberReports {
     if (status?.node !== id || status.clusterId !== this.#cluster.layout?.clusterId) return NO_ANSWER;
     const { redisPort, reachesQuorum, groups } = fieldsOf<NodeStatus>(status.raw);
     const replicas = Array.isArray(groups) ? groups.map(fieldsOf<GroupStatus>) : [];
-    const revisions = new Map<GroupId, Version>();
-    for (const { group, caughtUp, revision, keysRevision = revision } of replicas)
-      if (caughtUp === true && typeof group === 'number' && typeof keysRevision === 'number')
-        revisions.set(group, keysRevision);
+    const revisions = new Map<GroupId, ScopeRevisions>();
+    for (const {
+      group,
+      caughtUp,
+      revision,
+      keysRevision: all = revision,
+      hiddenKeysRevision: hidden = all,
+    } of replicas)
+      if (caughtUp === true && typeof group === 'number' && typeof all === 'number' && typeof hidden === 'number')
+        revisions.set(group, { all, hidden });
     return { canCollect: redisPort !== undefined && reachesQuorum === true, revisions };
   }
 }

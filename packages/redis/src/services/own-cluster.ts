@@ -7,7 +7,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
 import type { GroupId, Layout, NodeLayout, Version } from '@kvorum/common';
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
-import type { QuotaStatus } from '@kvorum/common/internal';
+import type { KeyScope, QuotaStatus } from '@kvorum/common/internal';
 import { dataGroups, filledShareOf, QUOTA_WARNING_SHARE, supports } from '@kvorum/common/internal';
 import type { Shape } from '../data/draft-host.ts';
 import { UNANNOUNCED_STEPS_MAX } from '../limits.ts';
@@ -16,8 +16,8 @@ import { UNANNOUNCED_STEPS_MAX } from '../limits.ts';
 export interface GatewayNode {
   /** Returns the node's layout; undefined until the node has joined a cluster. */
   layout(): Layout | undefined;
-  /** A revision after which no key of the group has changed; undefined without a replica that is caught up. */
-  revisionOf?(group: GroupId): Version | undefined;
+  /** A revision after which no key of the scope has changed; undefined without a replica that is caught up. */
+  revisionOf?(group: GroupId, scope: KeyScope): Version | undefined;
   /** The members before this node in the layout, without the suspected ones. All members come before a spare. */
   earlierMembers?(): readonly NodeLayout[];
   quotas?(): readonly QuotaStatus[];
@@ -62,8 +62,8 @@ export class OwnCluster {
     return this.#node.earlierMembers?.() ?? [];
   }
 
-  localRevisionOf(group: GroupId): Version | undefined {
-    return this.#node.revisionOf?.(group);
+  localRevisionOf(group: GroupId, scope: KeyScope): Version | undefined {
+    return this.#node.revisionOf?.(group, scope);
   }
 
   /** Whether the gateway may store data of its own. */

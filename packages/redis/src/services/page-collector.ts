@@ -4,7 +4,8 @@
  *
  * 1. Only the chosen gateway collects. The others mark nothing as seen, so a successor visits every partition that has
  *    changed.
- * 2. A partition is due if it has changed, or its last visit left work. A rare full pass makes all due.
+ * 2. A partition is due if one of its hidden keys has changed, such as a page, an owner record or a note. It is also
+ *    due if any key of a dependency has changed, or its last visit left work. A rare full pass makes all due.
  * 3. Each partition pauses between its own visits, so one that is unavailable delays no other.
  * 4. Nothing is freed during a restore, which may write pages before their key.
  *
@@ -12,6 +13,7 @@
  */
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Version } from '@kvorum/common';
+import type { KeyScope } from '@kvorum/common/internal';
 import type { CollectorChoice } from './collector-choice.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
@@ -32,7 +34,7 @@ export interface CandidateSource {
   readonly delayMsMax: number;
   /** The pause between two visits of a partition, while the cluster has so many collections in use. */
   pauseMs(inUse: number): number;
-  /** The other partitions in which a change can turn this one's pages into garbage. */
+  /** The partitions in which a change of a user's key can turn this one's pages into garbage. It may be among them. */
   dependenciesOf?(group: GroupId): Iterable<GroupId>;
   candidatesIn(group: GroupId): AsyncIterable<Candidate>;
 }
@@ -59,7 +61,7 @@ const RESTORE_CHECK_MS = 1000;
 export class PageCollector {
   readonly #source: CandidateSource;
   readonly #dependencies: Dependencies;
-  readonly #seen = new Map<GroupId, Version>();
+  readonly #seen: Record<KeyScope, Map<GroupId, Version>> = { all: new Map(), hidden: new Map() };
   readonly #due = new Set<GroupId>();
   readonly #visits = new Map<GroupId, Visit>();
   readonly #running = new Map<string, Promise<void>>();
@@ -105,18 +107,24 @@ export class PageCollector {
   }
 
   #markDue(): void {
-    const { cluster, revisions } = this.#dependencies;
+    const { cluster } = this.#dependencies;
     if (performance.now() >= this.#fullPassMs) {
       this.#fullPassMs = performance.now() + FULL_PASS_MS;
       for (const group of cluster.groups) this.#due.add(group);
     }
-    const changed = revisions.changedSince(this.#seen);
+    for (const group of this.#takeChanged('hidden').keys()) this.#due.add(group);
+    const changed = this.#takeChanged('all');
     if (changed.size === 0) return;
-    for (const [group, revision] of changed) this.#seen.set(group, revision);
     for (const group of cluster.groups) {
-      const causes = [group, ...(this.#source.dependenciesOf?.(group) ?? [])];
+      const causes = [...(this.#source.dependenciesOf?.(group) ?? [])];
       if (causes.some((cause) => changed.has(cause))) this.#due.add(group);
     }
+  }
+
+  #takeChanged(scope: KeyScope): ReadonlyMap<GroupId, Version> {
+    const changed = this.#dependencies.revisions.changedSince(this.#seen[scope], scope);
+    for (const [group, revision] of changed) this.#seen[scope].set(group, revision);
+    return changed;
   }
 
   async #visit(group: GroupId): Promise<void> {

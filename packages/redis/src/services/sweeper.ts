@@ -43,7 +43,7 @@ export class Sweeper implements CandidateSource {
     return Math.max(PAUSE_MS_MIN, PAUSE_MS_PER_COLLECTION * inUse) / (this.#cluster.hasFullQuota ? HURRY_FACTOR : 1);
   }
 
-  /** A RENAME leaves the pages in the partition of the old name. */
+  /** The partitions of the owners. A RENAME leaves the pages in the partition of the old name. */
   dependenciesOf(group: GroupId): Iterable<GroupId> {
     return this.#swept.get(group)?.owners ?? [];
   }
@@ -52,13 +52,15 @@ export class Sweeper implements CandidateSource {
     const { client } = this.#cluster;
     const parts = transactionPartsOf(client);
     const layout = client.layout ?? (await client.ready());
-    const seenVersion = this.#swept.get(group)?.version ?? 0;
+    const last = this.#swept.get(group);
     const swept = { version: 0, owners: new Set<GroupId>() };
     for await (const { key, version, value = new Uint8Array() } of parts.scanIn(group, RECORDS, 'values')) {
       swept.version = Math.max(swept.version, version);
-      swept.owners.add(groupOfKey(layout, value));
+      const owner = groupOfKey(layout, value);
+      swept.owners.add(owner);
       const id = fromBytes(key).slice(hiddenKinds.owner.length);
-      if (version > seenVersion) yield { id, settle: () => 'later' };
+      // The collector misses the changes of an owner until its partition is a dependency.
+      if (last === undefined || version > last.version || !last.owners.has(owner)) yield { id, settle: () => 'later' };
       else yield { id, settle: (isRestoring) => this.#settle(id, { key, version, value }, isRestoring) };
     }
     this.#swept.set(group, swept);

@@ -108,7 +108,7 @@ export class SimulatedGateways {
       node: {
         layout: () => node.knownLayout,
         quotas: () => node.quotas,
-        revisionOf: (group) => node.revisionOf(group),
+        revisionOf: (group, scope) => node.revisionOf(group, scope),
         earlierMembers: () => node.earlierMembers,
         connect: () => this.clientAt(process),
       },

@@ -7,7 +7,7 @@
  */
 import type { Address, Connection, Credential, GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { checkSettings, defaultSettings, MetricsRegistry } from '@kvorum/common';
-import type { NodeStatus, QuotaStatus } from '@kvorum/common/internal';
+import type { KeyScope, NodeStatus, QuotaStatus } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
 import type { Term } from '@kvorum/consensus';
 import { AccessControl } from './access/access-control.ts';
@@ -252,12 +252,12 @@ export class NodeCore {
     return earlier.filter(({ id }) => this.#local.groups?.suspects(id) !== true);
   }
 
-  /** A revision after which no key of the group has changed; undefined without a replica that is caught up. @internal */
-  revisionOf(group: GroupId): number | undefined {
+  /** A revision after which the scope has not changed; undefined without a replica that is caught up. @internal */
+  revisionOf(group: GroupId, scope: KeyScope): number | undefined {
     const { groups } = this.#local;
     const replica = groups?.replicas.get(group);
     return replica !== undefined && groups?.fitness.isCaughtUp(replica) === true
-      ? replica.logState?.coordination?.keysRevision(replica.logState.revision)
+      ? replica.logState?.coordination?.keysRevision(replica.logState.revision, scope)
       : undefined;
   }
 

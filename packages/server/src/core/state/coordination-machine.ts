@@ -16,7 +16,7 @@ import type {
   Version,
 } from '@kvorum/common';
 import { applyEncodedCommand, CommandCursor, isBasicType } from '@kvorum/common';
-import type { PrepareCommand } from '@kvorum/common/internal';
+import type { KeyScope, PrepareCommand } from '@kvorum/common/internal';
 import { definitionOf, supports } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
 import type { PinnedState, StateRecord } from '../storage/storage-ports.ts';
@@ -197,9 +197,9 @@ export class CoordinationMachine implements StateMachine {
     return this.#tables.keys.table;
   }
 
-  /** Returns a revision after which no key has changed, at most the `current` one. Replicas may differ in it. */
-  keysRevision(current: Version): Version {
-    return this.#tables.keys.unchangedAfter(current);
+  /** Returns a revision after which the scope has not changed, at most `current`. Replicas may differ. @internal */
+  keysRevision(current: Version, scope: KeyScope): Version {
+    return this.#tables.keys.unchangedAfter(current, scope);
   }
 
   /** The version that the writes of the unfinished restore expect, if there is one. */

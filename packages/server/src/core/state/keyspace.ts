@@ -7,7 +7,8 @@
  */
 import type { Counter, GroupId, KeyRange, Metrics, Records, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes, NO_KEY } from '@kvorum/common';
-import { isEvent, visibleParts } from '@kvorum/common/internal';
+import type { KeyScope } from '@kvorum/common/internal';
+import { isEvent, isHidden, visibleParts } from '@kvorum/common/internal';
 import type { ChangeSink } from './change-sink.ts';
 import { TimerIndex } from './expiry/timer-index.ts';
 import type { Timer } from './expiry/timer-records.ts';
@@ -47,8 +48,8 @@ export class Keyspace implements Records {
   readonly #expirations: Counter;
   #removedVersionMax: Version = 0;
   #expiringVersionMax: Version = 0;
-  /** The last result of `unchangedAfter`; undefined if a key has changed since. */
-  #unchangedAfter: Version | undefined;
+  /** The last result of `unchangedAfter`; undefined if a key of the scope has changed since. */
+  readonly #unchangedAfter: Record<KeyScope, Version | undefined> = { all: undefined, hidden: undefined };
 
   constructor(
     place: GroupStorage,
@@ -82,9 +83,9 @@ export class Keyspace implements Records {
     return this.#history.defers;
   }
 
-  /** Returns a revision after which no key has changed: the `current` one of the first call since the last change. */
-  unchangedAfter(current: Version): Version {
-    return (this.#unchangedAfter ??= current);
+  /** Returns a revision after which the scope has not changed: the `current` one of the first call since it did. */
+  unchangedAfter(current: Version, scope: KeyScope): Version {
+    return (this.#unchangedAfter[scope] ??= current);
   }
 
   get(key: Uint8Array): KeyRecord | undefined {
@@ -216,7 +217,8 @@ export class Keyspace implements Records {
       return;
     }
 
-    this.#unchangedAfter = undefined;
+    this.#unchangedAfter.all = undefined;
+    if (isHidden(key, keyStart, keyEnd)) this.#unchangedAfter.hidden = undefined;
     if (value === undefined) {
       this.table.remove(key, defers);
       // The key of a dropped lease has been absent since before the restore.
