@@ -13,6 +13,8 @@ const INTERRUPT_BUDGET = { quiet: 200_000, busy: 24_000 };
 /** A server is busy once it has received this much within `BUSY_WINDOW_MS`. */
 const BUSY_BYTES = 32 * 1024;
 const BUSY_WINDOW_MS = 1000;
+/** The time in which a new server joins its cluster, and meets any load that waits for it. */
+const QUIET_AFTER_MS = 5000;
 
 /**
  * Sets the flags of a running server. Must run after the storage thread has started: once flags change, V8 rejects the code cache of Node.js itself, and a
@@ -30,7 +32,7 @@ export function tuneV8(hasSmallBudget: boolean): void {
 }
 
 /**
- * Makes V8 optimize late in a new server, and early once it has been busy. Returns the function that counts the traffic.
+ * Makes V8 optimize early, except in a server that has only ever had little traffic. Returns the function that counts the traffic.
  *
  * Node.js 20 has no mid-tier compiler, and a request passes hundreds of short functions. A busy server needs them optimized soon. For a
  * nearly idle one, compiling them all at once would take as much CPU time as its work. Later versions have that compiler, and reject the flag.
@@ -40,7 +42,9 @@ export function paceOptimizer(): (trafficBytes: number) => void {
   let hasBeenBusy = false;
   let bytes = 0;
   let sinceMs = performance.now();
-  setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET.quiet}`);
+  // A function keeps its budget until that is spent, so a server that starts under load must never get the large one.
+  setInterruptBudget(INTERRUPT_BUDGET.busy);
+  const quietTimer = setTimeout(() => setInterruptBudget(INTERRUPT_BUDGET.quiet), QUIET_AFTER_MS).unref();
   return (trafficBytes) => {
     if (hasBeenBusy) return;
     bytes += trafficBytes;
@@ -49,8 +53,14 @@ export function paceOptimizer(): (trafficBytes: number) => void {
     hasBeenBusy = nowMs - sinceMs <= BUSY_WINDOW_MS;
     bytes = 0;
     sinceMs = nowMs;
-    if (hasBeenBusy) setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET.busy}`);
+    if (!hasBeenBusy) return;
+    clearTimeout(quietTimer);
+    setInterruptBudget(INTERRUPT_BUDGET.busy);
   };
+}
+
+function setInterruptBudget(bytes: number): void {
+  setFlagsFromString(`--interrupt-budget=${bytes}`);
 }
 
 /** Sets the flags that a thread of the Redis port needs, before it starts. */
