@@ -8,8 +8,8 @@ import { World } from '../src/world/world.ts';
 /** Enough keys to reach all 12 partitions. */
 const KEYS = Array.from({ length: 60 }, (_, place) => encodeUtf8(`key-${place}`));
 
-function start(seed, nodes = 3) {
-  const world = new World({ seed, nodes, partitions: 12, replication: 3 });
+function start(seed, nodes = 3, options = {}) {
+  const world = new World({ seed, nodes, partitions: 12, replication: 3, ...options });
   world.startAll();
   const { core } = world.client();
   const put = (keys, expiry = NO_EXPIRY) => {
@@ -71,4 +71,38 @@ it('starts no wave among nodes that are further apart than a hold lasts', () => 
   put(KEYS);
   expect(types).toContain('forward');
   expect(types).not.toContain('sync-wave');
+});
+
+/** Calls `act` when the next notice is sent. */
+function onNotice(world, act) {
+  world.onPoint = (process, what, frame) => {
+    if (what !== 'frame: sent') return;
+    if (decodePeerFrame(frame).some(({ type, groups }) => type === 'sync-wave' && groups.length === 0)) act(process);
+  };
+}
+
+it.each([1, 2])('a decision does not wait for the slow disk of follower %i', (place) => {
+  const { world, put } = start(1, 3, { commitUs: [1000, 1000], turnUsMax: 0 });
+  let coordinator;
+  let noticeMs;
+  onNotice(world, (process) => {
+    coordinator = process;
+    noticeMs = world.nowMs;
+  });
+  put(KEYS);
+  world.runFor(300);
+  world.disk((coordinator + place) % 3).slowness = 15;
+  put(KEYS);
+  expect(world.nowMs - noticeMs).toBeLessThan(10);
+});
+
+it.each([1, 2])('a decision is committed after one hold if the disk of follower %i hangs at the notice', (place) => {
+  const { world, put } = start(1);
+  let noticeMs;
+  onNotice(world, (coordinator) => {
+    noticeMs = world.nowMs;
+    world.disk((coordinator + place) % 3).slowness = 100_000;
+  });
+  put(KEYS);
+  expect(world.nowMs - noticeMs).toBeLessThan(40);
 });

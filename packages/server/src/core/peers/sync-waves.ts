@@ -48,6 +48,7 @@ export class SyncWaves {
   readonly #waves = new Map<NodeId, Wave>();
   readonly #nearUntilMs = new Map<NodeId, number>();
   #lastNumber: number;
+  #lastNoticed: NodeId = 0;
   #cancelTimer: CancelTimer | undefined;
 
   /** `firstNumber` is above the numbers of this node's earlier incarnations. */
@@ -70,15 +71,26 @@ export class SyncWaves {
     return true;
   }
 
-  /** Sends a notice to the follower of the group that is furthest behind, if the others make a majority (rule 6). */
-  giveNotice({ members, log }: GroupReplica): void {
+  /**
+   * Sends a notice to the group's slowest follower, if the others make a majority (rule 6). Returns a function that
+   * ends its hold, unless a wave has started since.
+   */
+  giveNotice({ group, members }: GroupReplica): (() => void) | undefined {
     const { self } = this.#host;
     const followers = members.filter((member) => member !== self);
-    if (followers.length < 2 || !followers.every((follower) => this.#isNear(follower))) return;
-    const acceptedBy = (follower: NodeId): number => log?.acceptedIndexOf?.(follower) ?? 0;
-    const last = followers.reduce((a, b) => (acceptedBy(a) < acceptedBy(b) ? a : b));
-    this.#lastNumber += 1;
-    this.#host.send(last, { type: 'sync-wave', origin: self, number: this.#lastNumber, groups: [] });
+    if (followers.length < 2 || !followers.every((follower) => this.#isNear(follower))) return undefined;
+    const slowest = followers.reduce((a, b) => (this.#isSlower(a, b) ? a : b));
+    this.#lastNoticed = slowest;
+    const announce = (groups: readonly GroupId[]): void => {
+      this.#lastNumber += 1;
+      this.#host.send(slowest, { type: 'sync-wave', origin: self, number: this.#lastNumber, groups });
+    };
+    announce([]);
+    const number = this.#lastNumber;
+    return () => {
+      // A wave with no other leader is complete on arrival.
+      if (this.#lastNumber === number) announce([group]);
+    };
   }
 
   onAnnouncement(from: NodeId, announcement: Announcement): void {
@@ -106,6 +118,17 @@ export class SyncWaves {
 
   stop(): void {
     this.#release();
+  }
+
+  /** Whether `a` has acknowledged fewer of this node's entries than `b`. A tie keeps the last choice. */
+  #isSlower(a: NodeId, b: NodeId): boolean {
+    let lead = 0;
+    for (const { log } of this.#host.replicas.values()) {
+      const ofA = log?.acceptedIndexOf?.(a);
+      const ofB = log?.acceptedIndexOf?.(b);
+      if (ofA !== undefined && ofB !== undefined) lead += ofA - ofB;
+    }
+    return lead === 0 ? a === this.#lastNoticed : lead < 0;
   }
 
   #isNear(node: NodeId): boolean {

@@ -78,6 +78,7 @@ export class Coordination {
   readonly #home: GroupReplica;
   readonly #done: (reply: GroupReply) => void;
   #attempts = 0;
+  #releaseFollower: (() => void) | undefined;
   #kind: 'netted' | undefined;
   #base: Version = 0;
   readonly #votes = new Map<Share, Vote>();
@@ -125,8 +126,8 @@ export class Coordination {
         left -= 1;
         if (left > 0) return;
         if (worst !== undefined) return this.#abort(worst);
-        // The finishes go to the same groups, so they will be a wave too.
-        if (isWave) host.postponeSync(this.#home);
+        // The finishes go to the same groups, so they are likely to be a wave too.
+        if (isWave) this.#releaseFollower = host.postponeSync(this.#home);
         this.#decide();
       });
     }
@@ -210,6 +211,7 @@ export class Coordination {
       // Rule 4. The verdict may be the stored one of an earlier request.
       const verdict = result.type === 'verdict' ? result : undefined;
       if (!isUnknown) for (const intent of intents) this.#finish(intent, verdict);
+      if (this.#releaseFollower !== undefined) finisher.whenSent(this.#releaseFollower);
       this.#done(reply);
     });
   }

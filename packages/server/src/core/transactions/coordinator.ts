@@ -39,9 +39,7 @@ export class Coordinator {
       ...node,
       sendToLeader: (request, waiter) => (this.#isStopped ? waiter.reply(STOPPED) : node.sendToLeader(request, waiter)),
       shareSync: (groups) => this.#mayShareSyncs && node.shareSync(groups),
-      postponeSync: (home) => {
-        if (this.#mayShareSyncs) node.postponeSync(home);
-      },
+      postponeSync: (home) => (this.#mayShareSyncs ? node.postponeSync(home) : undefined),
       admit: (replica, request, waiter) =>
         this.#isStopped ? waiter.reply(STOPPED) : node.admit(replica, request, waiter),
     };

@@ -33,6 +33,7 @@ const FORGET_ALONG_ROUNDS = 10;
 export class Finisher {
   readonly #host: TransactionHost;
   readonly #fates: Fate[] = [];
+  readonly #onSent: (() => void)[] = [];
   /** The commit records whose intent is applied, by its name. */
   readonly #applied = new Map<string, HomeRecord>();
   #roundsUnforgotten = 0;
@@ -48,6 +49,12 @@ export class Finisher {
 
   abort(intent: IntentId): void {
     this.#queue(intent);
+  }
+
+  /** Calls `done` once the fates that are known now have been sent. */
+  whenSent(done: () => void): void {
+    if (this.#fates.length === 0) done();
+    else this.#onSent.push(done);
   }
 
   /** Drops the intent before whatever this node sends to its group next. */
@@ -89,6 +96,7 @@ export class Finisher {
       const homes = this.#roundsUnforgotten >= FORGET_ALONG_ROUNDS ? this.#forget() : [];
       this.#host.shareSync([...new Set([...batches.map(([{ group }]) => group), ...homes])]);
       for (const batch of batches) this.#finishAll(batch[0].group, batch);
+      for (const done of this.#onSent.splice(0)) done();
     });
   }
 

@@ -12,8 +12,11 @@ export interface TransactionHost {
   sendToLeader(request: GroupRequest, waiter: Waiter): void;
   /** Lets the requests that this node sends to these groups in this turn share one sync on each node. False if they cannot. */
   shareSync(groups: readonly GroupId[]): boolean;
-  /** Lets one follower of home sync the next entry together with those of the next `shareSync`. */
-  postponeSync(home: GroupReplica): void;
+  /**
+   * Lets one follower of home sync the next entry together with those of the next `shareSync`. Returns a function that
+   * releases the follower if none has come.
+   */
+  postponeSync(home: GroupReplica): (() => void) | undefined;
   /** Hands the request to this node's replica, and never forwards it. */
   admit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void;
 }
