@@ -148,7 +148,8 @@ export class ClientContext {
     const submit: Action<Submitted> = (timeoutMs, done) => {
       let seedFailure: KvorumError | undefined;
       const unwatch = this.watchSeeds((error) => stop((seedFailure = error)));
-      const stop = submitting(core, operation, { group, freshness })(timeoutMs, (outcome) => {
+      const hasOwnTimeout = options.timeoutMs !== undefined;
+      const stop = submitting(core, operation, { group, freshness, hasOwnTimeout })(timeoutMs, (outcome) => {
         unwatch();
         const isUnconnected = outcome instanceof KvorumError && core.layout === undefined;
         done(seedFailure ?? (isUnconnected ? connections.explain(outcome) : outcome));

@@ -21,6 +21,7 @@ import {
 import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
 import { expectMark } from '@kvorum/test-support/core/expect-mark';
+import { submitting } from '../../src/core/procedures/requests.ts';
 import { readSnapshotPage } from '../../src/api/reads/range-reads.ts';
 import type { Freshness, Seen } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
@@ -648,10 +649,13 @@ describe('a page that its node has no time for', () => {
     const query = { type: 'scan', end: undefined, reverse: false, detail: 'count', keysMax: 1000 } as const;
     const done = vi.fn();
     core.submit({ ...query, key: encodeUtf8('late') }, 5000, done, undefined, 1);
+    const withOwnTimeout = vi.fn();
+    submitting(core, { ...query, key: encodeUtf8('late') }, { group: 1, hasOwnTimeout: true })(5000, withOwnTimeout);
     for (let second = 0; second < 20; second += 1) {
       core.submit({ ...query, key: encodeUtf8('other') }, 5000, () => undefined, undefined, 1);
       clock.advance(1000);
     }
+    expect(withOwnTimeout.mock.calls).toMatchObject([[{ code: 'unavailable' }]]);
     expect(done).not.toHaveBeenCalled();
     clock.advance(5000);
     expect(done.mock.calls).toMatchObject([[{ code: 'unavailable' }, 1]]);

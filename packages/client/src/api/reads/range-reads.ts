@@ -88,9 +88,8 @@ async function snapshotSource(context: ClientContext, options: CallOptions): Pro
   if (context.core.layout === undefined) await context.ready(options);
   const snapshot = await runReads(context, openSnapshot(context.core), options);
   const ask: AskForPage = async (group, query) => {
-    const page = await readSnapshotPage(context, () =>
-      toPromise(snapshot.page(group, query), options.signal, 'the read', context.timeoutOf(options)),
-    );
+    const read = () => toPromise(snapshot.page(group, query), options.signal, 'the read', context.timeoutOf(options));
+    const page = await (options.timeoutMs === undefined ? readSnapshotPage(context, read) : read());
     return { ...page, served: context.servedBy({ ...page, type: 'page' }, group, options) };
   };
   return { groups: snapshot.groups, ask, snapshot };

@@ -102,6 +102,7 @@ export class ReadPath {
    * page's timeout counts from the last of those.
    */
   #extendBehindOwnPages(task: Task, node: NodeId): void {
+    if (task.calls[0]?.hasOwnTimeout === true) return;
     const stallMsMax = task.calls[0]?.stallMsMax ?? 0;
     const lastPageMs = this.#lastPageMs.get(node);
     if (stallMsMax > 0 && lastPageMs !== undefined)

@@ -134,7 +134,8 @@ export function submitting(
     group,
     freshness,
     stallMsMax,
-  }: { group?: GroupId | undefined; freshness?: Freshness | undefined; stallMsMax?: number },
+    hasOwnTimeout = false,
+  }: { group?: GroupId | undefined; freshness?: Freshness | undefined; stallMsMax?: number; hasOwnTimeout?: boolean },
 ): Action<Submitted> {
   return (timeoutMs, done) => {
     let stopReason: KvorumError | undefined;
@@ -144,6 +145,7 @@ export function submitting(
     };
     const call = core.submit(operation, Math.min(timeoutMs, Number.MAX_SAFE_INTEGER), onOutcome, freshness, group);
     if (stallMsMax !== undefined) call.stallMsMax = stallMsMax;
+    if (hasOwnTimeout && call.stallMsMax !== 0) call.hasOwnTimeout = true;
     return (reason) => {
       stopReason = reason;
       core.cancel(call);

@@ -62,6 +62,8 @@ export interface Call {
    * progress. @internal
    */
   stallMsMax?: number;
+  /** Set for a page whose caller has given a timeout, which the client's other pages must not extend. @internal */
+  hasOwnTimeout?: true;
   /** The operation to send. Admission may replace it, as when a transaction spans several groups. */
   operation: Operation;
   /** The group that the caller has named; 0 if the operation's key routes it. */

@@ -168,7 +168,7 @@ export class ReadScheduler {
 
   /** Whether another holder's queue is longer by more than a read per group. */
   #isBelowShare({ holder }: Parked): boolean {
-    return this.#ready.yielding(holder, this.#groupCount()).size > 0;
+    return [this.#ready, this.#held].some((queue) => queue.yielding(holder, this.#groupCount()).size > 0);
   }
 
   #isSpent(sliceMs: number): boolean {
