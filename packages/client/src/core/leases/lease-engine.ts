@@ -131,7 +131,7 @@ export class LeaseEngine {
   *#grant(draft: Draft, ttlMs: number, renews: boolean, givenHome: GroupId | undefined): Steps<KeptLease> {
     const { random } = this.#requests;
     const groups = dataGroups(yield* this.#requests.layout());
-    const home = givenHome ?? (groups[random.nextUint32() % groups.length] as GroupId);
+    const home = (givenHome ?? groups[random.nextUint32() % groups.length]) as GroupId;
     const lease = drawLeaseId(random, home);
     const sentMs = this.#requests.nowMs();
     const command = { type: 'lease-grant', key: NO_KEY, lease, ttlMs, remainingMs: ttlMs } as const;
