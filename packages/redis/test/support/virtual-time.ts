@@ -1,17 +1,25 @@
 /** Puts the timers and clocks of this process on the time of a simulated world, until the end of the test. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { syncBuiltinESMExports } from 'node:module';
+import timers, { setImmediate as nextTurn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { SystemClock } from '@kvorum/client';
+import { SystemClock, SystemRandom } from '@kvorum/client';
 import { onTestFinished, vi } from 'vitest';
 import type { World } from '../../../../simulations/src/world/world.ts';
 import { prepareRedisThread } from '../../../server/src/adapters/process/v8-flags.ts';
 
 const WAIT_MS_MAX = 300_000;
 
+const SETTLING_TURNS = 8;
+
+/** Lets all deferred work run, of which the wait for a thread has run an unknown part. */
+async function settle(): Promise<void> {
+  for (let turn = 0; turn < SETTLING_TURNS; turn += 1) await nextTurn();
+}
+
 export class VirtualTime {
   readonly #world: World;
   /** The threads that owe an answer. Time stands still for them, so the speed of the machine changes no count. */
-  readonly #answers = new Set<Promise<unknown>>();
+  readonly #answers = new Set<Promise<() => void>>();
 
   constructor(world: World) {
     this.#world = world;
@@ -27,9 +35,18 @@ export class VirtualTime {
       const event = world.schedule.after(Math.max(1, delayMs) * 1000, callback);
       return () => event.cancel();
     };
+    const random = world.random.stream('gateways');
+    const draws = vi.spyOn(SystemRandom.prototype, 'nextUint32').mockImplementation(() => random.nextUint32());
+    const delays = vi
+      .spyOn(timers, 'setTimeout')
+      .mockImplementation((delayMs, value) => new Promise((resolve) => setTimeout(resolve, delayMs, value)));
+    syncBuiltinESMExports();
     onTestFinished(() => {
+      delays.mockRestore();
+      draws.mockRestore();
       Object.assign(prototype, { monotonicMs, wallMs, setTimer });
       vi.useRealTimers();
+      syncBuiltinESMExports();
     });
   }
 
@@ -38,10 +55,17 @@ export class VirtualTime {
     prepareRedisThread();
     const worker = new Worker(program, { eval: true, execArgv: [] });
     const post = worker.postMessage.bind(worker);
-    let onAnswer = (): void => undefined;
-    worker.on('message', () => onAnswer()).on('exit', () => onAnswer());
+    const emit = worker.emit.bind(worker);
+    let onAnswer: ((deliver: () => void) => void) | undefined;
+    worker.on('exit', () => onAnswer?.(() => undefined));
+    // An answer arrives at a moment of real time, so `pass` delivers it.
+    worker.emit = (event, ...values) => {
+      if (event !== 'message') return emit(event, ...values);
+      onAnswer?.(() => emit(event, ...values));
+      return true;
+    };
     worker.postMessage = (message) => {
-      this.#answers.add(new Promise<void>((resolve) => (onAnswer = resolve)));
+      this.#answers.add(new Promise((resolve) => (onAnswer = resolve)));
       post(message);
     };
     return worker;
@@ -54,8 +78,11 @@ export class VirtualTime {
       vi.advanceTimersByTime(stepMs);
       await nextTurn();
       for (const answer of this.#answers) {
-        await answer;
+        const deliver = await answer;
         this.#answers.delete(answer);
+        await settle();
+        deliver();
+        await settle();
       }
     }
   }
