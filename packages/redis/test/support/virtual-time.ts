@@ -18,7 +18,7 @@ async function settle(): Promise<void> {
 
 export class VirtualTime {
   readonly #world: World;
-  /** The threads that owe an answer. Time stands still for them, so the speed of the machine changes no count. */
+  /** The pending replies of worker threads. Virtual time waits for them, so a slow machine changes no count. */
   readonly #answers = new Set<Promise<() => void>>();
 
   constructor(world: World) {

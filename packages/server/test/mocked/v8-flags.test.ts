@@ -22,7 +22,7 @@ describe.runIf(process.versions.node.startsWith('20.'))('the interrupt budget', 
     expect(budgetsFor([2000, 2000, 2000, 60_000])).toEqual([24_000, 200_000]);
   });
 
-  it('falls for good after one busy second', () => {
+  it('drops after one busy second, and does not rise again', () => {
     expect(budgetsFor([60_000, 500, 60_000, 500])).toEqual([24_000, 200_000, 24_000]);
   });
 
