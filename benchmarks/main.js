@@ -33,6 +33,7 @@ const benchmarks = {
   start: 'restart time with much data',
   'catch-up': 'latency while a server receives snapshots',
   move: 'write pauses, bytes and memory while a node is added under load',
+  replace: 'time and latency while a node that lost its data is replaced under load',
   security: 'throughput with TLS and tokens against an open cluster',
   dashboard: 'CPU time of an idle node, with and without a viewer of the dashboard',
   cli: 'run time of the command line',

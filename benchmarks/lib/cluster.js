@@ -71,9 +71,10 @@ export class Cluster {
   }
 
   /** Starts or restarts a server, and resolves once it passes the probe. */
-  launch(index, probe, checkout = this.#options.checkout) {
+  launch(index, probe, checkout = this.#options.checkout, flags = []) {
     const { founderFlags, commonFlags, environmentOf } = this.#options;
     const args = ['-p', this.ports[index], '--data-dir', path.join(this.directory, `${index}`), '--log-level', 'error'];
+    args.push(...flags);
     if (index > 0) args.push('-s', this.addresses[0]);
     if (this.founders.includes(index)) args.push(...founderFlags);
     this.processes[index] = startProcess(process.execPath, [programOf(checkout), 'server', ...args, ...commonFlags], {
