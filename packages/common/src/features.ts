@@ -62,6 +62,10 @@ export const SINCE = {
 
   /** The entries that several leaders propose for one cause share a sync. */
   syncWaves: 6,
+  /** The receiver of a replica snapshot chooses the size of its parts. */
+  sizedParts: 6,
+  /** A transaction or a lease can span every partition. */
+  wideTransactions: 6,
 } as const;
 
 /** @internal */

@@ -202,12 +202,12 @@ export const defaultLimits = {
   threadGarbageBytesMax: 64 * 1024 * 1024,
   /** Threads that read from a slow disk. */
   readerThreadsMax: 8,
-  /** Size of one chunk of a replica snapshot. */
+  /** Size of one chunk of a replica snapshot. A part has as many chunks as the link carries promptly. */
   snapshotChunkBytes: 64 * 1024,
   /** Replica snapshots that one node receives at a time. */
   snapshotFetchesMax: 1,
-  /** Rate at which a node writes received replica snapshots. The cap leaves disk and network capacity for clients. */
-  snapshotBytesPerSecond: 8 * 1024 * 1024,
+  /** Ceiling on the rate at which a node receives replica snapshots (`--transfer-rate`). The default is never reached. */
+  snapshotBytesPerSecond: 16 * 1024 * 1024 * 1024,
   /** Groups that one node streams at a time for backups. Each stream keeps old tables on disk. */
   exportsMax: 16,
   /** Size of one page of such a stream. */

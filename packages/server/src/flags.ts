@@ -64,6 +64,8 @@ export interface ServerFlags {
   readonly connectionsMax: number;
   /** @internal */
   readonly memory: MemoryBudget;
+  /** The ceiling on received replica snapshots, in bytes per second; undefined for none. @internal */
+  readonly transferRate?: number;
   /** How long an idle HTTP connection stays open; undefined for the default. */
   readonly httpIdleMs?: number;
   /** False with --no-http-api. */

@@ -72,7 +72,11 @@ import { describeFailure, describeStorageFailure } from './start-failure.ts';
 
 const { heartbeatRoundMs, electionTimeoutMs, deadAfterMs = defaultTimings.deadAfterMs } = flags;
 const settings = settingsWith({
-  limits: { ...limitsWithin(flags.memory.bytes), clientConnectionsMax: flags.connectionsMax },
+  limits: {
+    ...limitsWithin(flags.memory.bytes),
+    clientConnectionsMax: flags.connectionsMax,
+    ...(flags.transferRate !== undefined && { snapshotBytesPerSecond: flags.transferRate }),
+  },
   timings: {
     ...timingsFor(heartbeatRoundMs, electionTimeoutMs),
     deadAfterMs,

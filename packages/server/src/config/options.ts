@@ -100,6 +100,13 @@ export const serverOptions: readonly ServerOption[] = [
     parse: values.deadAfter,
   },
   {
+    name: 'transfer-rate',
+    kind: 'text',
+    argument: 'size',
+    help: 'most bytes per second at which this node copies replicas from its peers, such as 20MiB (default: what its disk and link can spare)',
+    parse: values.transferRate,
+  },
+  {
     name: 'shutdown-delay',
     kind: 'duration',
     argument: 'duration',

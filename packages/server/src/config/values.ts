@@ -83,6 +83,17 @@ export function memory(text: string): number {
   throw new InvalidArgumentError('It must be a size of at least 256MiB with its unit, for example 512M, 1Gi or 2GiB.');
 }
 
+const TRANSFER_RATE_MIN = 64 * 1024;
+
+/** Returns bytes per second. */
+export function transferRate(text: string): number {
+  const bytes = readSize(text.replace(/\/s$/, '')) ?? 0;
+  if (bytes >= TRANSFER_RATE_MIN && Number.isSafeInteger(bytes)) return bytes;
+  throw new InvalidArgumentError(
+    'It must be bytes per second, at least 64KiB and with a unit, for example 20M or 50MiB/s.',
+  );
+}
+
 /** NaN for text that is not a duration. */
 function durationMs(text: string, bareUnit?: 'ms'): number {
   return Math.round(readDuration(text, bareUnit) ?? NaN);

@@ -199,6 +199,7 @@ function wireReplication(
   const transferHost = {
     ...shared,
     othersOf: (group: GroupId) => replicas.get(group)?.hosts.filter((node) => node !== self) ?? [],
+    canSizeParts: () => supports(layout(), 'sizedParts'),
     onInstalled: (group: GroupId) => replicas.get(group)?.input({ type: 'snapshot-installed' }),
   };
   const firstTransfer = options.incarnation * TRANSFERS_PER_INCARNATION;

@@ -145,6 +145,8 @@ export type PeerMessage =
       readonly atLeast: number;
       /** What the requester kept of an earlier transfer. The sender skips those records if its state has the same log position. */
       readonly resume: SnapshotProgress | undefined;
+      /** The size that the part may have, if that is more than one chunk. It needs cluster version 6. @internal */
+      readonly bytes?: number;
     }
   /** One part of a replica snapshot. An empty part is the last, unless `isChanges` is set. */
   | {
@@ -212,6 +214,8 @@ const kinds = [
   'memory',
   'large-request',
   'sync-wave',
+  // A `snapshot-request` with a size.
+  'snapshot-request-sized',
 ] as const;
 
 /** The most times that a node can be started, far more than any real node is. */
@@ -233,6 +237,8 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
   if (message.type === 'forward' && message.reader !== undefined) {
     writer.u8(kinds.indexOf('forward-for'));
     for (const hash of message.reader) writer.u32(hash);
+  } else if (message.type === 'snapshot-request' && message.bytes !== undefined) {
+    writer.u8(kinds.indexOf('snapshot-request-sized')).uint(message.bytes);
   } else if (principal === undefined) writer.u8(kinds.indexOf(isChanges ? 'snapshot-changes' : message.type));
   else if (author === undefined) writer.u8(kinds.indexOf('forward-as')).uint(principal);
   else writer.u8(kinds.indexOf('forward-by')).uint(principal).text(author);
@@ -422,14 +428,9 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
     case 'layout':
       return { type, layout: readLayout(reader) };
     case 'snapshot-request':
-      return {
-        type,
-        group: reader.uint(PARTITIONS_MAX),
-        transfer: reader.uint(),
-        part: reader.uint(),
-        atLeast: reader.uint(),
-        resume: reader.bool() ? { index: reader.uint(), lastKey: reader.bytes(RECORD_KEY_BYTES_MAX) } : undefined,
-      };
+      return readSnapshotRequest(reader);
+    case 'snapshot-request-sized':
+      return { bytes: reader.uint(FRAME_BYTES_MAX), ...readSnapshotRequest(reader) };
     case 'snapshot-retain':
       return { type, group: reader.uint(PARTITIONS_MAX), index: reader.uint() };
     case 'snapshot-lost':
@@ -443,6 +444,17 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { ...part, records, isChanges: true };
     }
   }
+}
+
+function readSnapshotRequest(reader: Reader): PeerMessageOf<'snapshot-request'> {
+  return {
+    type: 'snapshot-request',
+    group: reader.uint(PARTITIONS_MAX),
+    transfer: reader.uint(),
+    part: reader.uint(),
+    atLeast: reader.uint(),
+    resume: reader.bool() ? { index: reader.uint(), lastKey: reader.bytes(RECORD_KEY_BYTES_MAX) } : undefined,
+  };
 }
 
 function readSnapshotPart(reader: Reader): PeerMessageOf<'snapshot-part'> {

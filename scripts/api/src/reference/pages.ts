@@ -142,7 +142,7 @@ function serverLimits(root: string, describe: (name: string) => string): string[
   return [
     `The defaults are those of a server with the default [memory budget](../operations/memory.md) of ${formatBytes(shares.MEMORY_BYTES_DEFAULT)}. ` +
       'A second value is that at the smallest budget. Some queues shrink further while memory is short. ' +
-      'Only `clientConnectionsMax` has a flag of its own.',
+      'Only `clientConnectionsMax` and `snapshotBytesPerSecond` have flags of their own.',
     table(['Name', 'Default', `At ${formatBytes(shares.MEMORY_BYTES_MIN)}`, 'Bounds'], rows),
   ];
 }

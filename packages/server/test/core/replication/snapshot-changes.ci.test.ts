@@ -78,8 +78,11 @@ class Transfer {
   #packets: PeerMessage[] = [];
   #incarnation = 1;
   #durableIndex = 0;
+  /** The size that every request names; 0 for none. */
+  readonly #partBytes: number;
 
-  constructor(first: Changes, limits: { snapshotChunkBytes: number; flushBytesPerNode: number }) {
+  constructor(first: Changes, limits: { snapshotChunkBytes: number; flushBytesPerNode: number }, partBytes = 0) {
+    this.#partBytes = partBytes;
     this.#settings = settingsWith({ limits });
     this.received.commits.immediate = true;
     const applied = {
@@ -97,7 +100,8 @@ class Transfer {
     const host = {
       send: (_: number, message: PeerMessage) => {
         const writer = new Writer();
-        writePeerMessage(writer, message);
+        const size = message.type === 'snapshot-request' && this.#partBytes > 0 && { bytes: this.#partBytes };
+        writePeerMessage(writer, { ...message, ...size });
         if (message.type !== 'snapshot-retain') this.#packets.push(...decodePeerFrame(writer.finish()));
       },
       applied: () => applied as unknown as LogState,
@@ -154,8 +158,9 @@ it('a transfer installs the state of one position, whatever is flushed or interr
   });
   let followed = 0;
   const events = fc.array(event, { maxLength: 80, size: 'max' });
-  const property = fc.property(changes, limits, events, (first, limits, events) => {
-    const transfer = new Transfer(first, limits);
+  const sizes = fc.constantFrom(0, 0, 600, 1100);
+  const property = fc.property(changes, limits, sizes, events, (first, limits, partBytes, events) => {
+    const transfer = new Transfer(first, limits, partBytes);
     for (const each of [...events, ...Array<'deliver'>(1000).fill('deliver')]) {
       if (transfer.installed !== undefined) break;
       if (each === 'deliver') transfer.deliver();

@@ -9,7 +9,8 @@ it('follows no flush after it has missed a write ahead of one', () => {
   storage.write(1, [{ key: b('z'), value: b('stored') }]);
   const applied = { storedIndex: () => 5, snapshotProof: () => new Uint8Array(), isBeingReplaced: false };
   const source = new SnapshotSource(storage, 1, applied, new Uint8Array(), 1000);
-  source.read();
+  source.readChunk();
+  source.takeRecords(0);
   const follow = (bytes) => source.follow(spansOf([{ key: b('k'), value: new Uint8Array(bytes) }]), 5, 10_000);
   expect([1, 20_000, 1].map(follow)).toEqual([true, false, false]);
 });

@@ -4,8 +4,9 @@
  * next member resumes after the last key if its state has the same log position, and otherwise starts over. Parts with changes raise the
  * position (snapshot-source.ts).
  *
- * State: the fetches in flight, at most one per group, and the token bucket that they share. Invariants: an installed state belongs to one
- * log position; the old state stays in force until the last part has been checked and is durable.
+ * State: the fetches in flight, at most one per group, their pace, and the size of each sender's parts. Invariants: an
+ * installed state belongs to one log position; the old state stays in force until the last part has been checked and
+ * is durable.
  */
 import type { Clock, Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
 import { copyBytes, METADATA_GROUP } from '@kvorum/common';
@@ -18,8 +19,11 @@ import { isReadOnDemand } from '../../state/side-records.ts';
 import { compareKey } from '../../storage/key-order.ts';
 import type { AppliedStateStorage, StateInstall } from '../../storage/storage-ports.ts';
 import { areStorable } from '../inputs/peer-input.ts';
+import { PartSizer } from './part-sizer.ts';
 import type { SenderHost } from './snapshot-sender.ts';
 import { checksumAfter, recordBytes } from './snapshot-sender.ts';
+import { memoryOf } from './snapshot-source.ts';
+import { TransferPace } from './transfer-pace.ts';
 import { TrialRecords } from './trial-records.ts';
 
 type Part = PeerMessageOf<'snapshot-part'>;
@@ -30,6 +34,8 @@ export interface ReceiverHost extends SenderHost {
   /** The peer's latest reported incarnation. */
   incarnationOf(node: NodeId): number;
   isAlive(node: NodeId): boolean;
+  /** Whether senders accept a size in a request. Otherwise each part is one chunk. */
+  canSizeParts?(): boolean;
   /** Called once the fetched state has replaced the group's stored state. */
   onInstalled(group: GroupId): void;
 }
@@ -79,7 +85,12 @@ interface Transfer {
   asked: number;
   /** The parts that have arrived and are not written yet. */
   readonly waiting: Map<number, Part>;
+  /** When each outstanding part was first requested, and in what size. */
+  readonly requests: Map<number, { readonly atMs: number; readonly bytes: number }>;
+  readonly sizer: PartSizer;
   idleRounds: number;
+  /** The rounds that have passed in the current pause. */
+  pausedRounds: number;
 }
 
 /** The heartbeat rounds for which a demand for a snapshot lasts. A replica repeats it once per round trip. */
@@ -95,6 +106,12 @@ function resumePointOf({ progress, isAmidChanges }: Fetch): SnapshotProgress | u
   return progress !== undefined && !isAmidChanges && precedesParts(progress.lastKey) ? progress : undefined;
 }
 
+function requestOf(fetch: Fetch, part: number): PeerMessageOf<'snapshot-request'> {
+  const { group, atLeast, transfer } = fetch;
+  const resume = part === 0 ? resumePointOf(fetch) : undefined;
+  return { type: 'snapshot-request', group, transfer: transfer.number, atLeast, part, resume };
+}
+
 export class SnapshotReceiver {
   readonly #ports: ReceiverPorts;
   readonly #host: ReceiverHost;
@@ -105,15 +122,17 @@ export class SnapshotReceiver {
   readonly #receivedBytes: Counter;
   readonly #installed: Counter;
   readonly #givenUp: Counter;
+  readonly #pace: TransferPace;
+  /** By sender. They last from one group's fetch to the next, until none is awaited. */
+  readonly #sizers = new Map<NodeId, PartSizer>();
   #lastTransfer: number;
-  /** When the token bucket will have recovered from the parts so far. */
-  #refilledMs = -Infinity;
 
   /** Transfers are numbered from `firstTransfer` on: a number that an earlier run of this node did not use. */
   constructor(ports: ReceiverPorts, host: ReceiverHost, firstTransfer: number, settings: Settings, metrics: Metrics) {
     this.#ports = ports;
     this.#host = host;
     this.#settings = settings;
+    this.#pace = new TransferPace(settings.limits);
     this.#lastTransfer = firstTransfer;
     this.#receivedBytes = metrics.counter('snapshot_bytes_total', { direction: 'received' });
     this.#installed = metrics.counter('snapshot_transfers_total', { result: 'installed' });
@@ -171,8 +190,20 @@ export class SnapshotReceiver {
 
   #transferFrom(from: NodeId): Transfer {
     this.#lastTransfer += 1;
-    const sender = { from, incarnation: this.#host.incarnationOf(from) };
-    return { number: this.#lastTransfer, ...sender, part: 0, checksum: 0, asked: 0, waiting: new Map(), idleRounds: 0 };
+    const sizer = this.#sizers.get(from) ?? new PartSizer(this.#settings.limits);
+    this.#sizers.set(from, sizer);
+    const sender = { from, incarnation: this.#host.incarnationOf(from), sizer };
+    return {
+      number: this.#lastTransfer,
+      ...sender,
+      part: 0,
+      checksum: 0,
+      asked: 0,
+      waiting: new Map(),
+      requests: new Map(),
+      idleRounds: 0,
+      pausedRounds: 0,
+    };
   }
 
   #retainLogs({ group, progress, atLeast }: Fetch): void {
@@ -182,12 +213,15 @@ export class SnapshotReceiver {
 
   /** Requests the parts that fit the window. The first part opens the transfer, and is requested alone. */
   #ask(fetch: Fetch): void {
-    const { group, atLeast, transfer } = fetch;
+    const { transfer } = fetch;
     const end = transfer.part === 0 ? 1 : transfer.part + SNAPSHOT_WINDOW;
-    const request = { type: 'snapshot-request', group, transfer: transfer.number, atLeast } as const;
+    const { bytes } = transfer.sizer;
+    const size =
+      this.#host.canSizeParts?.() === true && bytes > this.#settings.limits.snapshotChunkBytes ? { bytes } : {};
     for (let part = transfer.asked; part < end; part += 1) {
-      const resume = part === 0 ? resumePointOf(fetch) : undefined;
-      if (!transfer.waiting.has(part)) this.#host.send(transfer.from, { ...request, part, resume });
+      if (transfer.waiting.has(part)) continue;
+      if (!transfer.requests.has(part)) transfer.requests.set(part, { atMs: this.#ports.clock.monotonicMs(), bytes });
+      this.#host.send(transfer.from, { ...requestOf(fetch, part), ...size });
     }
     transfer.asked = end;
   }
@@ -201,8 +235,16 @@ export class SnapshotReceiver {
     const fetch = this.#fetchOf(from, part);
     if (fetch === undefined || part.part < fetch.transfer.part || part.part >= fetch.transfer.asked) return;
     fetch.transfer.waiting.set(part.part, part);
+    this.#measure(fetch.transfer, part);
     if (isLast(part)) fetch.endPause?.();
     this.#takeNext(fetch);
+  }
+
+  #measure({ requests, sizer }: Transfer, { part, records }: Part): void {
+    const request = requests.get(part);
+    if (request === undefined) return;
+    requests.delete(part);
+    sizer.onPart(request.bytes, memoryOf(records), this.#ports.clock.monotonicMs() - request.atMs);
   }
 
   #takeNext(fetch: Fetch): void {
@@ -222,6 +264,7 @@ export class SnapshotReceiver {
     transfer.part += 1;
     transfer.checksum = part.checksum;
     transfer.idleRounds = 0;
+    transfer.pausedRounds = 0;
     fetch.failed = [];
     fetch.isWriting = true;
     fetch.isAmidChanges = isChanges;
@@ -260,7 +303,7 @@ export class SnapshotReceiver {
     fetch.receivedBytes += bytes;
     for (const record of records)
       if (!isReadOnDemand(record) || fetch.group === METADATA_GROUP) fetch.loaded.write(record);
-    const refillMs = (1000 * bytes) / this.#settings.limits.snapshotBytesPerSecond;
+    const startMs = clock.monotonicMs();
     const goOn = (): void => {
       if (this.#fetches.get(fetch.group) !== fetch) return;
       fetch.isWriting = false;
@@ -269,11 +312,9 @@ export class SnapshotReceiver {
       this.#takeNext(fetch);
     };
     fetch.install.add(records, () => {
-      // The bucket does not refill while a part is written: a node whose disk or CPU is busy fetches more slowly.
-      const nowMs = clock.monotonicMs();
-      this.#refilledMs = Math.max(this.#refilledMs, nowMs) + refillMs;
+      const pauseMs = this.#pace.pauseAfter(bytes, startMs, clock.monotonicMs());
       const isEnding = [...fetch.transfer.waiting.values()].some(isLast);
-      const cancel = clock.setTimer(isEnding ? 0 : this.#refilledMs - nowMs, goOn);
+      const cancel = clock.setTimer(isEnding ? 0 : pauseMs, goOn);
       fetch.endPause = () => {
         cancel();
         goOn();
@@ -323,9 +364,11 @@ export class SnapshotReceiver {
     for (const [group, rounds] of this.#demands)
       if (rounds > 1) this.#demands.set(group, rounds - 1);
       else this.#demands.delete(group);
+    if (this.#sizers.size > 0 && !this.isFetching && this.#demands.size === 0) this.#sizers.clear();
     for (const fetch of this.#fetches.values()) {
       this.#retainLogs(fetch);
       const { transfer } = fetch;
+      if (fetch.endPause !== undefined) this.#keepOpen(fetch);
       if (fetch.isWriting || this.#host.isDelayed(transfer.from)) continue;
       transfer.idleRounds += 1;
       const isForgotten =
@@ -338,6 +381,17 @@ export class SnapshotReceiver {
         this.#ask(fetch);
       }
     }
+  }
+
+  /**
+   * Keeps the sender from timing the transfer out during the long pauses of a low rate limit. A request beyond the
+   * window shows it that the receiver is still there, and gets no reply.
+   */
+  #keepOpen(fetch: Fetch): void {
+    const { transfer } = fetch;
+    transfer.pausedRounds += 1;
+    if (transfer.pausedRounds % this.#settings.timings.snapshotRepeatRounds === 0)
+      this.#host.send(transfer.from, requestOf(fetch, transfer.asked + SNAPSHOT_WINDOW));
   }
 
   /** Whether the sender is suspected and silent. One that is suspected by mistake keeps sending. */

@@ -16,6 +16,7 @@ import { Prefetcher } from '../../storage/prefetcher.ts';
 import type { AppliedStateStorage, StateMutation, StateRecord } from '../../storage/storage-ports.ts';
 import type { LogState } from '../applied-view.ts';
 import type { AppliedState } from '../replication-protocol.ts';
+import { partBytesWithin } from './part-sizer.ts';
 import type { Position } from './snapshot-source.ts';
 import { SnapshotSource } from './snapshot-source.ts';
 
@@ -37,8 +38,8 @@ interface Sending {
   readonly applied: AppliedState;
   readonly source: SnapshotSource;
   readonly prefetcher: Prefetcher;
-  /** The parts that were requested and are not read yet. */
-  readonly wanted: Set<number>;
+  /** The parts that were requested and are not read yet, with their sizes. A size of 0 stands for one chunk. */
+  readonly wanted: Map<number, number>;
   /** The most recent parts, kept in case they are requested again. */
   readonly parts: Part[];
   idleRounds: number;
@@ -96,7 +97,7 @@ export class SnapshotSender {
     }
     sending.idleRounds = 0;
     if (part >= nextPart(sending) + SNAPSHOT_WINDOW) return;
-    sending.wanted.add(part);
+    sending.wanted.set(part, request.bytes ?? 0);
     this.#sendWanted(sending);
   }
 
@@ -118,16 +119,16 @@ export class SnapshotSender {
   #sendWanted(sending: Sending): void {
     const { to, group, wanted, source, prefetcher } = sending;
     if (this.#sending.get(`${to}/${group}`) !== sending) return;
-    for (const part of [...wanted].sort((a, b) => a - b)) {
+    for (const [part, bytes] of [...wanted].sort(([a], [b]) => a - b)) {
+      const bytesMax = Math.min(bytes, partBytesWithin(this.#settings.limits, this.#sending.size));
       while (nextPart(sending) <= part && !isRead(sending)) {
         const changes = source.takeChanges();
         if (changes !== undefined) {
           this.#addPart(sending, { ...changes, isChanges: true });
           continue;
         }
-        const read = prefetcher.read(() => source.read());
-        if (read === undefined) return;
-        this.#addRecords(sending, read);
+        while (source.needsChunk(bytesMax)) if (prefetcher.read(() => source.readChunk()) === undefined) return;
+        this.#addRecords(sending, source.takeRecords(bytesMax));
       }
       wanted.delete(part);
       const answer = sending.parts.find((each) => each.part === part);
@@ -152,7 +153,7 @@ export class SnapshotSender {
     const start = resume?.index === index ? Uint8Array.of(...resume.lastKey, 0) : new Uint8Array();
     const source = new SnapshotSource(this.#storage, group, applied, start, this.#settings.limits.snapshotChunkBytes);
     const prefetcher = new Prefetcher(this.#storage, () => this.#sendWanted(sending), true);
-    const wanted = new Set<number>();
+    const wanted = new Map<number, number>();
     const sending: Sending = { to, group, transfer, applied, source, prefetcher, wanted, parts: [], idleRounds: 0 };
     this.#sending.set(`${to}/${group}`, sending);
     return sending;

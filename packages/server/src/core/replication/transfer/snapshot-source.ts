@@ -3,8 +3,9 @@
  * flushes make to the records already sent. The transfer thus follows the sender's stored state, and no member has to keep the log of the
  * whole copy.
  *
- * State: a view of the records from the next key on, its log position, and the queued changes. Invariants: the records that were read and
- * the queued changes together are the state below the next key at the view's position; after one missed flush, the view never moves again.
+ * State: a view of the records from the next key on, its log position, the chunks that were read from it for the next
+ * part, and the queued changes. Invariants: the records that were taken and the queued changes together are the state
+ * below the next key at the view's position; after one missed flush, the view never moves again.
  */
 import type { GroupId } from '@kvorum/common';
 import { copyBytes } from '@kvorum/common';
@@ -15,7 +16,7 @@ import { SkipBudget } from '../../storage/skip-budget.ts';
 import type { AppliedStateStorage, StateRecord, StateSnapshot } from '../../storage/storage-ports.ts';
 import type { AppliedState } from '../replication-protocol.ts';
 
-/** Changes come in parts of this many times the usual size, so that a receiver writes them faster than a busy group makes them. */
+/** Changes come in parts of this many times a chunk's size, so that a receiver writes them faster than a busy group makes them. */
 const CHANGES_FACTOR = 8;
 /** The approximate memory of a queued record, besides its key and value. */
 const RECORD_OVERHEAD_BYTES = 256;
@@ -32,14 +33,25 @@ interface Changes extends Position {
   bytes: number;
 }
 
+interface Chunk {
+  readonly records: readonly StateRecord[];
+  readonly bytes: number;
+}
+
+/** The approximate memory of these records, by which the size of a part is measured. */
+export function memoryOf(records: readonly StateRecord[]): number {
+  return records.reduce((sum, { key, value }) => sum + RECORD_OVERHEAD_BYTES + key.length + (value?.length ?? 0), 0);
+}
+
 export class SnapshotSource {
   readonly #storage: AppliedStateStorage;
   readonly #group: GroupId;
   readonly #applied: AppliedState;
-  readonly #partBytes: number;
+  readonly #chunkBytes: number;
   #position: Position;
   #nextKey: Uint8Array;
   #view: StateSnapshot;
+  #chunks: Chunk[] = [];
   readonly #changes: Changes[] = [];
   /**
    * Whether the source has missed a change. The position does not show every miss, because the writes ahead of a flush leave it unchanged.
@@ -52,18 +64,18 @@ export class SnapshotSource {
     group: GroupId,
     applied: AppliedState,
     start: Uint8Array,
-    partBytes: number,
+    chunkBytes: number,
   ) {
     this.#storage = storage;
     this.#group = group;
     this.#applied = applied;
-    this.#partBytes = partBytes;
+    this.#chunkBytes = chunkBytes;
     this.#position = this.#storedPosition();
     this.#nextKey = start;
     this.#view = storage.snapshot(group, { start, end: undefined });
   }
 
-  /** The position of the records that `read` returns. */
+  /** The position of the records that `takeRecords` returns. */
   get position(): Position {
     return this.#position;
   }
@@ -77,9 +89,28 @@ export class SnapshotSource {
     return this.#changes.shift();
   }
 
-  /** The next records, tombstones included; none at the end. */
-  read(): readonly StateRecord[] {
-    const records = this.#view.next(this.#partBytes, new SkipBudget());
+  /** Whether a part of up to `bytesMax` needs a further chunk. */
+  needsChunk(bytesMax: number): boolean {
+    const last = this.#chunks.at(-1);
+    return last === undefined || (last.records.length > 0 && this.#readBytes() + last.bytes <= bytesMax);
+  }
+
+  readChunk(): Chunk {
+    const records = this.#view.next(this.#chunkBytes, new SkipBudget());
+    // A chunk that has used up its skip budget is small, but was as much work as a full one.
+    const chunk = { records, bytes: Math.max(this.#chunkBytes, memoryOf(records)) };
+    this.#chunks.push(chunk);
+    return chunk;
+  }
+
+  #readBytes(): number {
+    return this.#chunks.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  /** The next records, tombstones included; none at the end. A last chunk that exceeds `bytesMax` begins the next part. */
+  takeRecords(bytesMax: number): readonly StateRecord[] {
+    const count = this.#readBytes() > bytesMax ? Math.max(1, this.#chunks.length - 1) : this.#chunks.length;
+    const records = this.#chunks.splice(0, count).flatMap((chunk) => chunk.records);
     const last = records.at(-1);
     if (last !== undefined) this.#nextKey = keyAfter(last.key);
     return records;
@@ -105,7 +136,7 @@ export class SnapshotSource {
     for (const span of flushed) {
       if (compareKey(this.#nextKey, span.bytes, span.start, span.valueStart) <= 0) break;
       if (isInstalledRecord(span)) continue;
-      if (part.bytes >= CHANGES_FACTOR * this.#partBytes) parts.push((part = { ...position, records: [], bytes: 0 }));
+      if (part.bytes >= CHANGES_FACTOR * this.#chunkBytes) parts.push((part = { ...position, records: [], bytes: 0 }));
       const bytes = RECORD_OVERHEAD_BYTES + span.end - span.start;
       if ((bytesLeft -= bytes) < 0) return false;
       const { key, value } = span;
@@ -114,6 +145,7 @@ export class SnapshotSource {
     }
     if (bytesLeft < 0) return false;
     for (const each of parts) this.#changes.push(each);
+    this.#chunks = [];
     this.#view.close();
     this.#view = this.#storage.snapshot(this.#group, { start: this.#nextKey, end: undefined });
     this.#position = position;
