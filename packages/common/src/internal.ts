@@ -121,6 +121,8 @@ export type { Computation } from './layout/computation.ts';
 export { intendedMembers, newcomersOf } from './layout/layout.ts';
 export { dataGroups, rangeOf } from './layout/partitions.ts';
 export { computePlacement } from './layout/planner.ts';
+export { canonicalHost } from './layout/canonical-host.ts';
+export { Topology } from './layout/topology.ts';
 export {
   HISTORY_AGE_MS_DEFAULT,
   HISTORY_AGE_MS_MAX,

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { fixed } from '@kvorum/test-support/core/arbitraries';
-import type { ChangeGoal, NodeId, NodeLayout } from '../src/index.ts';
+import type { Address, ChangeGoal, NodeId, NodeLayout } from '../src/index.ts';
 import { planPlacement } from '../src/index.ts';
 
-type Node = Pick<NodeLayout, 'id' | 'zone' | 'leaving'> & { readonly isDown?: boolean };
+type Node = Pick<NodeLayout, 'id' | 'zone' | 'leaving'> & { readonly address?: Address; readonly isDown?: boolean };
 type Groups = readonly (readonly NodeId[])[];
 
 interface Cluster {
@@ -50,10 +50,17 @@ function combinations<T>(options: readonly (readonly T[])[]): T[][] {
 
 function clusters(nodesMax: number, groupsMax: number, zones: readonly (string | undefined)[]): fc.Arbitrary<Cluster> {
   const state = fc.constantFrom<Omit<Node, 'id'>>({}, {}, {}, {}, { leaving: 'drained' }, { isDown: true });
-  const node = fc.tuple(state, fc.constantFrom(...zones));
+  const node = fc.tuple(state, fc.constantFrom(...zones), fc.nat(2));
   return fc.array(node, { minLength: 3, maxLength: nodesMax, size: 'max' }).chain((states) =>
     fc.record({
-      nodes: fc.constant(states.map(([fields, zone], index) => ({ id: index + 1, zone, ...fields }))),
+      nodes: fc.constant(
+        states.map(([fields, zone, host], index) => ({
+          id: index + 1,
+          zone,
+          address: { host: `${zone}-${host}`, port: index },
+          ...fields,
+        })),
+      ),
       groups: fc.array(fc.shuffledSubarray(range(states.length), { minLength: 1, maxLength: 3 }), {
         minLength: 1,
         maxLength: groupsMax,
@@ -79,7 +86,7 @@ function expectCheapest<T>(
 }
 
 describe('compared with every possible placement', () => {
-  it('is best in zone spread, then in balance, then in moves', () => {
+  it('is best in zone spread, then in host spread, then in balance, then in moves', () => {
     const property = fc.property(clusters(5, 3, ['a', 'b', undefined]), ({ nodes, groups, goal: { rebalance } }) => {
       const nodeOf = (id: NodeId): Node => nodes[id - 1] as Node;
       const targets = nodes.filter(isTarget).map(({ id }) => id);
@@ -90,7 +97,8 @@ describe('compared with every possible placement', () => {
       });
       fc.pre(options.every((ofGroup) => ofGroup.length > 0));
       const cost = (placed: Groups, before: Groups): number =>
-        1e6 * sum(placed.map((members) => unevenness(members.map((id) => nodeOf(id).zone)))) +
+        1e9 * sum(placed.map((members) => unevenness(members.map((id) => nodeOf(id).zone)))) +
+        1e6 * sum(placed.map((members) => unevenness(members.map((id) => nodeOf(id).address?.host)))) +
         1e3 * unevenness(placed.flat()) +
         sum(movesPerGroup(before, placed));
       expectCheapest(groups, plan({ nodes, groups, goal: { rebalance } }), options, cost);

@@ -1,6 +1,6 @@
 /**
  * Computes the first layout: a consistent-hash ring proposes the members of each group, and the planner evens them out and spreads them
- * over zones. The same nodes give the same layout, in whatever order they are named.
+ * over zones and hosts. The same nodes give the same layout, in whatever order they are named.
  */
 import ConsistentHash from 'consistent-hash';
 import { encodeUtf8 } from '../codec.ts';

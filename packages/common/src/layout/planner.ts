@@ -10,6 +10,8 @@ import type { Computation } from './computation.ts';
 import { complete } from './computation.ts';
 import type { ChangeGoal, NodeLayout } from './layout.ts';
 import { spreadLeaders } from './spread-leaders.ts';
+import type { LocatedNode } from './topology.ts';
+import { Topology } from './topology.ts';
 
 /** Takes the members of each group and returns the planned ones, in order of preference as leader. @internal */
 export function planPlacement(...input: Parameters<typeof computePlacement>): readonly (readonly NodeId[])[] {
@@ -18,7 +20,7 @@ export function planPlacement(...input: Parameters<typeof computePlacement>): re
 
 /** Like `planPlacement`, but interruptible. @internal */
 export function* computePlacement(
-  nodes: readonly Pick<NodeLayout, 'id' | 'zone' | 'leaving'>[],
+  nodes: readonly (LocatedNode & Pick<NodeLayout, 'leaving'>)[],
   groups: readonly (readonly NodeId[])[],
   goal: ChangeGoal,
   isDown: (node: NodeId) => boolean = () => false,
@@ -31,7 +33,7 @@ export function* computePlacement(
     choices.push(choiceFor(members, goal, pool));
     yield targets.length;
   }
-  const chosen = yield* assign(choices, new Map(nodes.map(({ id, zone }) => [id, zone])));
+  const chosen = yield* assign(choices, new Topology(nodes));
   const placed = choices.map(({ current, fixed }, group) => inPlaceOf(current, [...fixed, ...(chosen[group] ?? [])]));
   // A node that is down keeps its share of the leaders for when it returns, but gains none.
   return yield* spreadLeaders(
