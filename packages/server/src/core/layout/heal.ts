@@ -1,14 +1,16 @@
 /**
  * Decides which dead nodes to evict, and which spares replace them. Stateless.
  *
- * Invariant: a node is marked `dead` only if live nodes can take all its replicas, so healing never lowers a group's size.
+ * Invariants: a node is marked `dead` only if live nodes can take all its replicas, so healing never lowers a group's
+ * size. Without a spare, it has that mark only while its groups can stay spread over their hosts.
  */
 import type { Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { intendedMembers } from '@kvorum/common/internal';
+import { lackingHosts } from './lacking-hosts.ts';
 import type { IsDown } from './moves.ts';
 import { hasQuorum } from './moves.ts';
 import type { Spare } from './roster.ts';
-import { addNode, markNodes, targetNodes, usableSpares } from './roster.ts';
+import { addNode, leavingNodes, markNodes, targetNodes, usableSpares } from './roster.ts';
 import { restoreSpread } from './take-back.ts';
 import { Vacancies } from './vacancies.ts';
 
@@ -28,14 +30,22 @@ export function heal(
     markNodes(layout, undefined, (node) => returned.includes(node)),
     returned,
   );
-  for (const node of layout.nodes) if (dead.has(node.id)) healed = giveUp(healed, node, spares, isDown, isSilent);
+  healed = suspendHealing(healed, isDown);
+  for (const node of healed.nodes) if (dead.has(node.id)) healed = giveUp(healed, node, spares, isDown, isSilent);
   return healed;
+}
+
+/** Unmarks the dead nodes whose targets on a suitable host have failed since. The next plan would use any other. */
+function suspendHealing(layout: Layout, isDown: IsDown): Layout {
+  const lacking = lackingHosts(layout, [...leavingNodes(layout)], isDown);
+  return markNodes(layout, undefined, ({ id }) => lacking.includes(id));
 }
 
 function giveUp(layout: Layout, node: NodeLayout, spares: readonly Spare[], isDown: IsDown, isSilent: IsDown): Layout {
   const groups = layout.groups.filter((group) => intendedMembers(group).includes(node.id));
   const marked = markNodes(layout, 'dead', ({ id, leaving }) => id === node.id && leaving === undefined);
-  if (groups.length === 0) return marked;
+  const mayUseMembers = marked === layout || lackingHosts(marked, [node.id], isDown).length === 0;
+  if (groups.length === 0) return mayUseMembers ? marked : layout;
   // Without a quorum no replica can move, and a spare would be wasted.
   if (!groups.some(({ members }) => hasQuorum(members, isSilent))) return layout;
 
@@ -46,8 +56,11 @@ function giveUp(layout: Layout, node: NodeLayout, spares: readonly Spare[], isDo
   // A node that is already leaving has had its spare. It gets another one only if its targets have failed since.
   if (node.leaving !== undefined && hasTargets(layout)) return layout;
   // A cancellation clears the mark, but the spare stays a member.
-  if (layout.failure !== undefined && hasRoomFor(layout, node.id, isDown) && hasTargets(marked)) return marked;
-  const [spare] = usableSpares(layout, spares, [node.zone]);
+  const hasHadSpare = layout.failure !== undefined && hasRoomFor(layout, node.id, isDown);
+  if (hasHadSpare && mayUseMembers && hasTargets(marked)) return marked;
+  const peers = groups.flatMap(intendedMembers).filter((id) => !isSilent(id));
+  const [spare] = usableSpares(layout, spares, [node.zone], peers);
+  if (spare === undefined && !mayUseMembers) return layout;
   const healed = spare === undefined ? marked : addNode(marked, spare);
   return hasTargets(healed) ? healed : layout;
 }

@@ -5,7 +5,7 @@
  */
 import type { ChangeGoal, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { planPlacement } from '@kvorum/common';
-import { intendedMembers } from '@kvorum/common/internal';
+import { intendedMembers, Topology } from '@kvorum/common/internal';
 
 export type IsDown = (node: NodeId) => boolean;
 
@@ -19,6 +19,11 @@ export const EVACUATE: ChangeGoal = { rebalance: false };
 
 export function hasStarted({ move }: GroupLayout): boolean {
   return move !== undefined && move.state !== 'planned';
+}
+
+/** The members that a plan starts from: a started move counts as done. */
+export function presentMembers(group: GroupLayout): readonly NodeId[] {
+  return hasStarted(group) ? intendedMembers(group) : group.members;
 }
 
 export function hasQuorum(members: readonly NodeId[], isDown: IsDown): boolean {
@@ -35,14 +40,15 @@ export function replicationOf({ goal, groups }: Layout): number {
  * planned when the started one has ended.
  */
 export function replan(layout: Layout, goal: ChangeGoal, isDown: IsDown, plan: Planner = planPlacement): Layout {
-  const present = layout.groups.map((group) => (hasStarted(group) ? intendedMembers(group) : group.members));
+  const present = layout.groups.map(presentMembers);
   const planned = planSparingLiveNodes(layout, present, goal, isDown, plan);
   return { ...layout, goal, groups: layout.groups.map((group) => planMove(group, planned[group.id] ?? group.members)) };
 }
 
 /**
- * The planner leaves the replicas of a node that is down in place. If it takes a group from a live member, a member of the same zone that
- * is down gives way instead, so the same copy adds a live replica. Each round takes a replica from a node that is down, so the loop ends.
+ * The planner leaves the replicas of a node that is down in place. If it takes a group from a live member, a member of
+ * the same zone that is down gives way instead, unless that worsens the spread over hosts. The same copy then adds a
+ * live replica. Each round takes a replica from a node that is down, so the loop ends.
  */
 function planSparingLiveNodes(
   { nodes }: Layout,
@@ -51,11 +57,17 @@ function planSparingLiveNodes(
   isDown: IsDown,
   plan: Planner,
 ): Placement {
-  const zones = new Map(nodes.filter(({ leaving }) => leaving === undefined).map(({ id, zone }) => [id, zone]));
+  const topology = new Topology(nodes);
+  const staying = new Set(nodes.filter(({ leaving }) => leaving === undefined).map(({ id }) => id));
+  const keepsSpread = (members: readonly NodeId[], down: NodeId, live: NodeId): boolean => {
+    const others = members.filter((node) => node !== down);
+    return topology.zoneOf(live) === topology.zoneOf(down) && topology.compare(others, live, down) <= 0;
+  };
   const spareLiveMember = (members: readonly NodeId[], group: number): readonly NodeId[] => {
-    const dropped = present[group]?.filter((node) => zones.has(node) && !isDown(node) && !members.includes(node)) ?? [];
+    const dropped =
+      present[group]?.filter((node) => staying.has(node) && !isDown(node) && !members.includes(node)) ?? [];
     for (const live of dropped) {
-      const down = members.find((node) => zones.has(node) && isDown(node) && zones.get(node) === zones.get(live));
+      const down = members.find((node) => staying.has(node) && isDown(node) && keepsSpread(members, node, live));
       if (down !== undefined) return members.map((node) => (node === down ? live : node));
     }
     return members;

@@ -37,7 +37,11 @@ export function recover(
   const marked = markNodes(undrained, 'lost', ({ id }) => change.lost.includes(id));
   const missing = Math.max(0, replicationOf(layout) - targetNodes(marked, isDown).size);
   const lostZones = layout.nodes.filter(({ id }) => change.lost.includes(id)).map(({ zone }) => zone);
-  const grown = usableSpares(marked, spares, lostZones).slice(0, missing).reduce(addNode, marked);
+  let grown = marked;
+  for (let added = 0; added < missing; added += 1) {
+    const [spare] = usableSpares(grown, spares, lostZones, [...targetNodes(grown, isDown)]);
+    if (spare !== undefined) grown = addNode(grown, spare);
+  }
   const replication = Math.max(1, Math.min(replicationOf(layout), targetNodes(grown, isDown).size));
   const planned = replan(without(grown, 'failure'), { rebalance: false, replication }, isDown, plan);
   return { layout: nextEpoch(layout, planned, JUMP) };

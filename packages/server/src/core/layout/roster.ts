@@ -5,7 +5,7 @@
  */
 import type { Address, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { EPOCH_MAX, NODES_MAX } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import { canonicalHost, supports, Topology } from '@kvorum/common/internal';
 import type { IsDown } from './moves.ts';
 import { without } from './moves.ts';
 
@@ -59,11 +59,24 @@ export function isRetired(layout: Layout, instance: string): boolean {
   return (removalOf(layout, instance) ?? 'dead') !== 'dead';
 }
 
-/** The spares that fit within `NODES_MAX`, those of the given zones first. */
-export function usableSpares(layout: Layout, spares: readonly Spare[], zones: readonly Spare['zone'][] = []): Spare[] {
-  const rank = ({ zone }: Spare): number => Number(!zones.includes(zone));
-  const unused = spares.filter((spare) => !isMember(layout, spare));
-  return unused.sort((a, b) => rank(a) - rank(b)).slice(0, NODES_MAX - layout.nodes.length);
+/** The spares that fit within `NODES_MAX`: those of the `zones` first, then by fewest `peers` on their host. */
+export function usableSpares(
+  layout: Layout,
+  spares: readonly Spare[],
+  zones: readonly Spare['zone'][] = [],
+  peers: readonly NodeId[] = [],
+): Spare[] {
+  const topology = new Topology(layout.nodes);
+  return spares
+    .filter((spare) => !isMember(layout, spare))
+    .map((spare) => ({
+      spare,
+      zoneRank: Number(!zones.includes(spare.zone)),
+      hostRank: topology.nodesOn(canonicalHost(spare.address.host), peers).length,
+    }))
+    .sort((a, b) => a.zoneRank - b.zoneRank || a.hostRank - b.hostRank)
+    .slice(0, NODES_MAX - layout.nodes.length)
+    .map(({ spare }) => spare);
 }
 
 /** Sets or clears the `leaving` mark of the matching nodes. Returns the same layout if none changes. */
