@@ -3,7 +3,7 @@
  * The parts own their state. docs/internals/architecture.md describes the data path.
  */
 import type { Address, CheckInState, GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
-import { clusterVersionOf, METADATA_GROUP, nodeName } from '@kvorum/common';
+import { clusterVersionOf, METADATA_GROUP, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
 import type { ErasureStatus, QuotaStatus } from '@kvorum/common/internal';
 import { supports } from '@kvorum/common/internal';
 import { counted } from './counted.ts';
@@ -21,6 +21,8 @@ import type { ClockWatch } from './peers/clock-watch.ts';
 import type { Heartbeats } from './peers/heartbeats.ts';
 import { answersByGroup } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
+import type { Verdict } from './peers/peer-health.ts';
+import { judge } from './peers/peer-health.ts';
 import { QuietRounds } from './peers/quiet-rounds.ts';
 import type { ReplicaHost } from './replication/group-replica.ts';
 import { GroupReplica } from './replication/group-replica.ts';
@@ -81,7 +83,7 @@ export class HostedGroups implements Member {
       connect: (layout) => this.#connect(layout),
       onLayoutAdopted: (layout, former) => this.#onLayoutAdopted(layout, former),
       onDelayed: () => (this.#hasDelayedRequests = true),
-      isFlushHung: () => this.#hungFlushMs !== undefined,
+      shouldHandOver: () => this.#shouldHandOver,
       leadsReadOnly: (replica) => this.#leadsReadOnly(replica),
     });
     this.router = this.#parts.router;
@@ -160,6 +162,11 @@ export class HostedGroups implements Member {
   /** Whether the node is this one, or has answered a heartbeat and is not suspected. */
   answers(node: NodeId): boolean {
     return node === this.self || (this.#parts.heartbeats.incarnationOf(node) > 0 && !this.suspects(node));
+  }
+
+  /** The verdict on the health of a peer, or of this node. @internal */
+  verdictOf(node: NodeId): Verdict {
+    return this.#parts.liveness.verdictOf(node, this.#ports.clock.monotonicMs());
   }
 
   /** For how long the node has been suspected; 0 while it is not. */
@@ -358,18 +365,14 @@ export class HostedGroups implements Member {
     const stalled = this.#loop.onHeartbeatRound() || hungReadMs !== undefined;
     this.#walWaitsForSpace = stalled && this.#ports.logStorage.isFull && hungReadMs === undefined;
     const hungFlushMs = this.#hungFlushMs;
-    const isDiskSound = !stalled && hungFlushMs === undefined;
-    this.#isDiskStalled = !isDiskSound || this.#ports.logStorage.isFull;
+    this.#isDiskStalled = stalled || hungFlushMs !== undefined || this.#ports.logStorage.isFull;
     this.#parts.diskGuard.onHeartbeatRound();
     this.#parts.rebuildGuard.onHeartbeatRound();
     const nowMs = this.#ports.clock.monotonicMs();
     const isQuiet = this.#quietRounds.onRound(replies, this.#isUntroubled, this.replicas, nowMs);
     this.#parts.budgets.onHeartbeatRound(isQuiet);
     this.#eventLog.onHeartbeatRound(this.#loop.hungCommitMs, hungReadMs, hungFlushMs);
-    this.#parts.liveness.onRound(
-      replies,
-      isDiskSound && !this.#parts.diskGuard.isLow && !this.#parts.balancer.isLeaving && !this.#isCatchingUp(),
-    );
+    this.#parts.liveness.onRound(replies, !stalled && this.#wantsToLead);
     this.#hasDelayedRequests = false;
     if (isQuiet) this.fitness.onQuietRound(nowMs);
     else this.#deliverRound(replies, stalled, nowMs);
@@ -395,31 +398,43 @@ export class HostedGroups implements Member {
     this.#options.access?.onHeartbeatRound();
   }
 
+  /** Whether this node can still serve, but has a fault that makes any other member a better leader. */
+  get #shouldHandOver(): boolean {
+    return this.#hungFlushMs !== undefined;
+  }
+
+  get #wantsToLead(): boolean {
+    const { diskGuard, balancer } = this.#parts;
+    return !this.#shouldHandOver && !diskGuard.isLow && !balancer.isLeaving && !this.#isCatchingUp();
+  }
+
   /** Whether nothing but the peers' answers and their own input could concern the replicas in this round. */
   get #isUntroubled(): boolean {
     const { heartbeats, diskGuard, receiver } = this.#parts;
-    const hasSoundLinks = heartbeats.slowLinks.delayed.size === 0 && heartbeats.erratic.length === 0;
-    const hasSoundDisk = !this.#isDiskStalled && !diskGuard.isLow;
-    return hasSoundLinks && hasSoundDisk && !receiver.isFetching && this.fitness.isLevel;
+    const nowMs = this.#ports.clock.monotonicMs();
+    const troubled = heartbeats.peersWith((peer) => peer.backlog.isDelayed || judge(peer, nowMs).mustStepDown);
+    const hasSoundDisk = !this.#isDiskStalled && !diskGuard.isLow && !this.#shouldHandOver;
+    return troubled.size === 0 && hasSoundDisk && !receiver.isFetching && this.fitness.isLevel;
   }
 
   #deliverRound(replies: HeartbeatReplies, stalled: boolean, nowMs: number): void {
     const roundSeconds = (nowMs - this.#lastRoundMs) / 1000;
     const byGroup = answersByGroup(replies);
-    const { slowLinks } = this.#parts.heartbeats;
-    const { delayed } = slowLinks;
+    const { liveness, balancer } = this.#parts;
+    const { delayed } = liveness;
     this.fitness.onHeartbeatRound(byGroup, nowMs);
     for (const [group, replica] of this.replicas) {
       if (replica.leader === 0) this.#options.measures.leaderless.add(roundSeconds);
       let answers = byGroup.get(group) ?? new Map<NodeId, Uint8Array>();
-      if (delayed.size > 0) {
-        const { members, leader, term } = replica;
-        this.#hasDelayedRequests ||= leader === this.self && !slowLinks.hasPromptMajority(members, answers);
-        answers = slowLinks.withoutFloodedLeader(term.node, members, answers);
-      }
+      if (delayed.size > 0 && replica.leader === this.self)
+        this.#hasDelayedRequests ||= !liveness.hasPromptMajority(replica.members, answers);
+      const unwanted = balancer.unwantedLeaderOf(replica, nowMs);
+      // Only Sequence Paxos can object to a leader. The other protocols replace one that seems silent.
+      if (unwanted !== undefined && replica.protocol.name !== METADATA_PROTOCOL)
+        answers = new Map([...answers].filter(([member]) => member !== unwanted));
       // An elected replica that needs a snapshot would block its group until it has one, so it lets another member start an election.
       const isUnfit = (stalled && !this.#leadsReadOnly(replica)) || this.#parts.receiver.isAwaited(group);
-      replica.onHeartbeatRound(answers, isUnfit, nowMs, delayed, this.#parts.balancer.unwantedLeaderOf(replica, nowMs));
+      replica.onHeartbeatRound(answers, isUnfit, nowMs, delayed, unwanted);
     }
   }
 

@@ -104,7 +104,7 @@ export interface MemberHost {
   readonly onLayoutAdopted: (layout: Layout, former: Layout) => void;
   /** Called when a request has waited for a slow link. */
   readonly onDelayed: () => void;
-  readonly isFlushHung: () => boolean;
+  readonly shouldHandOver: () => boolean;
   readonly leadsReadOnly: (replica: Pick<GroupReplica, 'hosts' | 'leader'>) => boolean;
 }
 
@@ -152,7 +152,8 @@ function wireMembership(host: MemberHost): MembershipParts {
     self,
     replicas,
     liveness,
-    shouldHandOver: (replica) => host.isFlushHung() || parts().diskGuard.shouldHandOver(replica),
+    healthOf: (peer) => heartbeats.healthOf(peer),
+    shouldHandOver: (replica) => host.shouldHandOver() || parts().diskGuard.shouldHandOver(replica),
   });
   const layouts: LayoutManager = new LayoutManager(ports, options, {
     replicas,
@@ -182,7 +183,7 @@ function sharedOf({ ports, options, loop, parts }: MemberHost, membership: Membe
     incarnationOf: (node: NodeId) => heartbeats.incarnationOf(node),
     isAlive: (node: NodeId) => !heartbeats.suspects.has(node),
     isAvailable: (node: NodeId) => liveness.isAvailable(node),
-    isDelayed: (node: NodeId) => heartbeats.slowLinks.isDelayed(node),
+    isDelayed: (node: NodeId) => heartbeats.healthOf(node).backlog.isDelayed,
     isDiskFull: () => ports.logStorage.isFull,
   };
 }

@@ -3,12 +3,11 @@ import { timingsFor } from '@kvorum/common/internal';
 import { countingRandom, ListLogger, ManualClock } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import { Heartbeats } from '../../src/core/peers/heartbeats.ts';
-import { SlowLinks } from '../../src/core/peers/slow-links.ts';
 
 /** The heartbeats of a node whose peer 2 answers after `roundTripMs`. */
 function rig(roundTripMs: number | undefined, timings = defaultTimings) {
   const clock = new ManualClock();
-  const reply = { type: 'heartbeat-reply', incarnation: 1, epoch: 1, reaches: [], groups: [] } as const;
+  const reply = { type: 'heartbeat-reply', incarnation: 1, epoch: 1, reaches: [1, 2], groups: [] } as const;
   const link = { roundTripMs };
   let suspicions = 0;
   const beats: Heartbeats = new Heartbeats(
@@ -40,11 +39,11 @@ function rig(roundTripMs: number | undefined, timings = defaultTimings) {
 it('trusts a peer while its bytes arrive, and suspects it within two rounds after that', () => {
   const { clock, beats, transfer, suspicions } = rig(undefined);
   transfer(200, 50);
-  expect([suspicions(), beats.slowLinks.isDelayed(2)]).toEqual([0, true]);
+  expect([suspicions(), beats.healthOf(2).backlog.isDelayed]).toEqual([0, true]);
   clock.advance(2 * defaultTimings.heartbeatRoundMs);
   expect(suspicions()).toBe(1);
   clock.advance(5 * defaultTimings.heartbeatRoundMs);
-  expect(beats.slowLinks.isDelayed(2)).toBe(false);
+  expect(beats.healthOf(2).backlog.isDelayed).toBe(false);
 });
 
 it('lengthens the round to the gaps of a link that delivers in bursts', () => {
@@ -81,20 +80,11 @@ it('scales the timeouts between nodes with the flags', () => {
     expect(ms).toBeGreaterThanOrEqual(10_000);
 });
 
-it.each([
-  ['outbound', [], [3]],
-  ['outbound', [3], [2, 3]],
-  ['inbound', [], [2, 3]],
-] as const)(
-  'with a long %s queue to leader 2, and %j delayed too, counts the answers of %j',
-  (way, others, counted) => {
-    const clock = new ManualClock();
-    const links = new SlowLinks(clock, 1000);
-    links.startRound(1);
-    links.onProgress(2, way);
-    for (const other of others) links.onProgress(other, 'outbound');
-    clock.advance(1001);
-    const answers = new Map([2, 3].map((node) => [node, node]));
-    expect([...links.withoutFloodedLeader(2, [1, 2, 3], answers).keys()]).toEqual(counted);
-  },
-);
+it('puts a peer on probation while its replies wait behind bulk data, but not if they pass it', () => {
+  const isOnProbation = (roundTripMs: number | undefined): boolean => {
+    const { clock, beats, transfer } = rig(roundTripMs);
+    transfer(20, 50);
+    return beats.healthOf(2).probation.isActive(clock.monotonicMs());
+  };
+  expect([isOnProbation(undefined), isOnProbation(1)]).toEqual([true, false]);
+});

@@ -422,7 +422,7 @@ export const boundBugs = [
     area: 'limits',
     wrong: 'Messages that are still queued on a slow link count as lost.',
     scenario: 'low-bandwidth',
-    edits: [{ at: 'SlowLinks.isDelayed', find: '< this.#round', replace: '< 0' }],
+    edits: [{ at: 'LinkBacklog.isDelayed', find: '< this.#round', replace: '< 0' }],
   },
   {
     name: 'long-session-record-loses-a-byte',

@@ -31,7 +31,7 @@ export const leaderBugs = [
     edits: [
       {
         at: 'PreferredLeaders.successorOf',
-        find: 'this.#isAsWellPlaced(preferred, led, answers) ? preferred : undefined',
+        find: 'this.#isAsWellPlaced(preferred, led, nowMs) ? preferred : undefined',
         replace: 'undefined',
       },
     ],
@@ -63,7 +63,7 @@ export const leaderBugs = [
     edits: [
       {
         at: 'PreferredLeaders.successorOf',
-        find: 'this.#isAsWellPlaced(preferred, led, answers) ? preferred : undefined',
+        find: 'this.#isAsWellPlaced(preferred, led, nowMs) ? preferred : undefined',
         replace: 'preferred',
       },
     ],

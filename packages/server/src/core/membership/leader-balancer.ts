@@ -8,6 +8,7 @@
 import type { Clock, GroupId, Layout, NodeId, Timings } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
 import type { PeerLiveness } from '../peers/liveness.ts';
+import type { PeerHealth } from '../peers/peer-health.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import { PreferredLeaders } from './preferred-leaders.ts';
 
@@ -15,7 +16,8 @@ export interface BalancerHost {
   readonly self: NodeId;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly liveness: PeerLiveness;
-  /** Whether any other member would be a better leader, because this node's disk is low on space or its flush hangs. */
+  readonly healthOf: (peer: NodeId) => PeerHealth;
+  /** Whether any other member would be a better leader, because of this node's disk. */
   shouldHandOver(replica: GroupReplica): boolean;
 }
 
@@ -30,7 +32,7 @@ export class LeaderBalancer {
   constructor(clock: Clock, timings: Timings, host: BalancerHost) {
     this.#clock = clock;
     this.#host = host;
-    this.#preferredLeaders = new PreferredLeaders(host.self, timings);
+    this.#preferredLeaders = new PreferredLeaders(host.self, timings, host.healthOf);
   }
 
   /** Whether a handover has begun. */
@@ -49,26 +51,22 @@ export class LeaderBalancer {
   }
 
   /**
-   * Updates the probations and requests the transfers that are due. The replicas must have seen the round.
+   * Requests the transfers that are due. The replicas must have seen the round.
    * `isQuiet`: no replica has changed since the last round, and the disk is sound.
    */
   onHeartbeatRound(isQuiet = false): void {
-    const { unavailable, delayed } = this.#host.liveness;
-    this.#preferredLeaders.onRound(unavailable, this.#clock.monotonicMs(), delayed);
+    this.#preferredLeaders.onRound();
     if (isQuiet && !this.#leadsForOthers && !this.isLeaving) return;
     if (this.#requestTransfers()) return;
     this.#onHandedOver?.();
     this.#onHandedOver = undefined;
   }
 
-  /**
-   * The group's leader, if it is erratic and the other members can do better. A leader that was replaced is on probation, so a load that
-   * makes every leader erratic does not drive the group from node to node.
-   */
-  unwantedLeaderOf(replica: GroupReplica, nowMs: number): NodeId | undefined {
-    const { erratic, canLead } = this.#host.liveness;
-    if (!canLead || !erratic.includes(replica.leader)) return undefined;
-    return this.#preferredLeaders.hasSoundMajority(replica.members, replica.leader, nowMs) ? replica.leader : undefined;
+  /** The group's leader, if it must step down and this node could succeed it. */
+  unwantedLeaderOf({ term, members }: GroupReplica, nowMs: number): NodeId | undefined {
+    const { self, liveness } = this.#host;
+    if (!this.#preferredLeaders.shouldReplace(term.node, members, nowMs)) return undefined;
+    return liveness.verdictOf(self, nowMs).mayLead ? term.node : undefined;
   }
 
   onOpened(replica: GroupReplica): void {
@@ -98,14 +96,13 @@ export class LeaderBalancer {
 
   /** Returns whether any group is changing its leader. */
   #requestTransfers(): boolean {
-    const { self, replicas, liveness } = this.#host;
+    const { self, replicas } = this.#host;
     const nowMs = this.#clock.monotonicMs();
-    const { steadyReplies } = liveness;
     let isInFlight = false;
     this.#leadsForOthers = false;
     for (const replica of replicas.values()) {
       this.#leadsForOthers ||= replica.serves && replica.members[0] !== self;
-      const to = this.#preferredLeaders.successorOf(replica, steadyReplies, nowMs, this.#host.shouldHandOver(replica));
+      const to = this.#preferredLeaders.successorOf(replica, nowMs, this.#host.shouldHandOver(replica));
       if (to !== undefined) replica.input({ type: 'transfer-leader', to });
       // The successor has not taken over yet, or this node has been elected and does not serve yet.
       const isBetweenLeaders = replica.term.node === self && !replica.serves && replica.leader !== 0;

@@ -3,36 +3,31 @@
  * but an election after a failure moves leadership elsewhere. The leader transfers it back once the preferred member is up, has caught up
  * and reaches the same members, like Kafka's preferred leader election. A node that is stopping transfers to any member that reaches them.
  *
- * State: each node's probation, and when each group may last have been transferred, as far as this node can tell. Invariant:
- * a group is transferred at most once per `leaderTransferPauseMs`, across changes of leader, except by a node that is stopping or unfit. This needs
- * no messages: see `onOpened` and `onLeaderChanged`.
+ * State: when each group may last have been transferred, as far as this node can tell. Invariant: a group is
+ * transferred at most once per `leaderTransferPauseMs`, across changes of leader, except by a node that is stopping or
+ * unfit. This needs no messages: see `onOpened` and `onLeaderChanged`.
  */
 import type { GroupId, NodeId, Timings } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
+import type { PeerHealth } from '../peers/peer-health.ts';
+import { judge } from '../peers/peer-health.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
-import type { ProbationTimings } from './probation.ts';
-import { Probation } from './probation.ts';
-
-type LeaderTimings = Pick<Timings, 'leaderTransferPauseMs'> & ProbationTimings;
 
 export type LedGroup = Pick<GroupReplica, 'group' | 'leader' | 'log' | 'members' | 'protocol' | 'serves' | 'term'>;
 
-/** The peers that answered the last heartbeat round, each with the nodes that it reached in its own last round. */
-type Answers = ReadonlyMap<NodeId, { readonly reaches: readonly NodeId[] }>;
-
 export class PreferredLeaders {
   readonly #self: NodeId;
-  readonly #timings: LeaderTimings;
+  readonly #timings: Timings;
+  readonly #healthOf: (peer: NodeId) => PeerHealth;
   readonly #transferredMs = new Map<GroupId, number>();
-  readonly #probation: Probation;
   #isLeaving = false;
   /** The number of heartbeat rounds so far. */
   #rounds = 0;
 
-  constructor(self: NodeId, timings: LeaderTimings) {
+  constructor(self: NodeId, timings: Timings, healthOf: (peer: NodeId) => PeerHealth) {
     this.#self = self;
     this.#timings = timings;
-    this.#probation = new Probation(timings);
+    this.#healthOf = healthOf;
   }
 
   /** Marks this node as stopping. From now on any suitable member may take over its groups. */
@@ -44,11 +39,8 @@ export class PreferredLeaders {
     return this.#isLeaving;
   }
 
-  /** Ends a heartbeat round. `missed` are the nodes that did not answer or cannot lead; the replies of `delayed` wait behind bulk data. */
-  onRound(missed: Iterable<NodeId>, nowMs: number, delayed: Iterable<NodeId> = []): void {
+  onRound(): void {
     this.#rounds += 1;
-    for (const node of delayed) this.#probation.onDelayed(node, nowMs);
-    for (const node of missed) this.#probation.onUnavailable(node, nowMs);
   }
 
   /**
@@ -56,7 +48,7 @@ export class PreferredLeaders {
    * like a node that was unavailable, and later gets the group back.
    */
   onAsked({ group, members }: Pick<LedGroup, 'group' | 'members'>, from: NodeId, nowMs: number): void {
-    if (from === members[0]) this.#probation.onUnavailable(from, nowMs);
+    if (from === members[0]) this.#healthOf(from).probation.onOutage(nowMs);
     else this.onTransferred(group, nowMs);
   }
 
@@ -80,38 +72,46 @@ export class PreferredLeaders {
    * first leader, and this node directly succeeding the leader that it knew: `onAsked` reports whether that was a transfer.
    */
   onLeaderChanged(group: GroupId, term: Term, former: Term, nowMs: number): void {
-    if (former.number > 0 && former.node !== term.node) this.#probation.onReplaced(former.node, nowMs);
+    if (former.number > 0 && former.node !== term.node) this.#healthOf(former.node).probation.onReplaced(nowMs);
     const succeeds = term.node === this.#self && term.number === former.number + 1;
     if (former.number > 0 && !succeeds) this.onTransferred(group, nowMs);
   }
 
   /** The member to transfer the group to now, if any. With `isUnfit`, any suitable member may take over. */
-  successorOf(led: LedGroup, answers: Answers, nowMs: number, isUnfit = false): NodeId | undefined {
+  successorOf(led: LedGroup, nowMs: number, isUnfit = false): NodeId | undefined {
     const { group, leader, members, protocol, serves } = led;
     if (protocol.traits.leader !== 'one' || !serves || leader !== this.#self) return undefined;
     if (this.#isLeaving || isUnfit) {
       // Rotate through the candidates, because the leader ignores a transfer to one that lacks much of the log.
-      const able = members.filter((member) => member !== this.#self && this.#isAsWellPlaced(member, led, answers));
+      const able = members.filter((member) => member !== this.#self && this.#isAsWellPlaced(member, led, nowMs));
       return able[this.#rounds % able.length];
     }
     const [preferred] = members;
     if (preferred === undefined || preferred === this.#self) return undefined;
     if (nowMs - (this.#transferredMs.get(group) ?? -Infinity) < this.#timings.leaderTransferPauseMs) return undefined;
-    if (this.#probation.has(preferred, nowMs)) return undefined;
-    return this.#isAsWellPlaced(preferred, led, answers) ? preferred : undefined;
+    if (!judge(this.#healthOf(preferred), nowMs).mayLead) return undefined;
+    return this.#isAsWellPlaced(preferred, led, nowMs) ? preferred : undefined;
   }
 
-  /** Whether a majority of the members remains without the leader and those on probation. */
-  hasSoundMajority(members: readonly NodeId[], leader: NodeId, nowMs: number): boolean {
-    const sound = members.filter((member) => member !== leader && !this.#probation.has(member, nowMs));
+  /**
+   * Whether the leader must step down, and this node and the peers that may lead form a majority. A leader that was
+   * replaced is on probation, so a load that overwhelms every leader does not drive the group from node to node.
+   */
+  shouldReplace(leader: NodeId, members: readonly NodeId[], nowMs: number): boolean {
+    if (leader === 0 || leader === this.#self || !judge(this.#healthOf(leader), nowMs).mustStepDown) return false;
+    const sound = members.filter((member) => member === this.#self || judge(this.#healthOf(member), nowMs).mayLead);
     return 2 * sound.length > members.length;
   }
 
-  /** Whether the candidate reaches a majority, and every member in `answers`. Those omit doubtful peers, and so may be no majority. */
-  #isAsWellPlaced(candidate: NodeId, { members }: LedGroup, answers: Answers): boolean {
-    const reaches = answers.get(candidate)?.reaches ?? [];
-    const isReached = (member: NodeId): boolean => member === this.#self || answers.has(member);
+  /** Whether the candidate works, and reaches a majority that includes every working member. */
+  #isAsWellPlaced(candidate: NodeId, { members }: LedGroup, nowMs: number): boolean {
+    const works = (member: NodeId): boolean => {
+      if (member === this.#self) return true;
+      const { isAlive, mustStepDown } = judge(this.#healthOf(member), nowMs);
+      return isAlive && !mustStepDown;
+    };
+    const reaches = this.#healthOf(candidate).reply?.reaches ?? [];
     const missed = members.filter((member) => member !== candidate && !reaches.includes(member));
-    return 2 * missed.length < members.length && !missed.some(isReached);
+    return works(candidate) && 2 * missed.length < members.length && !missed.some(works);
   }
 }

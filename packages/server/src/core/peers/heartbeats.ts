@@ -1,6 +1,6 @@
 /**
- * The heartbeat rounds of a node. Drives the failure detector from the clock, carries each group's election state, and delivers each
- * round's replies to the groups.
+ * The heartbeat rounds of a node. Drives the failure detector from the clock, keeps the record of each peer's health
+ * (peer-health.ts), and delivers each round's replies to the groups.
  */
 import type { Clock, GroupId, Logger, NodeId, Random, Timings } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -10,7 +10,7 @@ import { mark } from '../marks.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import { GracePeriod } from './grace-period.ts';
 import { LateReplies } from './late-replies.ts';
-import { SlowLinks } from './slow-links.ts';
+import { hasOutage, PeerHealth } from './peer-health.ts';
 
 type HeartbeatReply = Extract<PeerMessage, { type: 'heartbeat-reply' }>;
 
@@ -28,24 +28,13 @@ export interface HeartbeatHost {
 
 export class Heartbeats {
   /** @internal */
-  readonly slowLinks: SlowLinks;
-  /** @internal */
   readonly grace: GracePeriod;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #host: HeartbeatHost;
   readonly #detector: FailureDetector;
   readonly #lateReplies: LateReplies;
-  #erratic: readonly NodeId[] = [];
-  #doubtful: readonly NodeId[] = [];
-  /** The latest reply of each peer. */
-  readonly #answers = new Map<NodeId, HeartbeatReply>();
-  readonly #incarnations = new Map<NodeId, number>();
-  /** When each peer last became suspected. */
-  readonly #suspectedMs = new Map<NodeId, number>();
-  readonly #ended = new Set<NodeId>();
-  /** When each peer last answered a request, or its link made progress. */
-  readonly #answeredMs = new Map<NodeId, number>();
+  readonly #peers = new Map<NodeId, PeerHealth>();
   readonly #timings: Timings;
   /** The number of the current round. */
   #round = 0;
@@ -60,7 +49,6 @@ export class Heartbeats {
     this.#host = host;
     this.#timings = timings;
     const { heartbeatRoundMs, electionTimeoutMs, suspicionStepMs, calmRounds } = timings;
-    this.slowLinks = new SlowLinks(clock, roundTripMsMax(timings));
     this.grace = new GracePeriod(clock, timings);
     this.#lateReplies = new LateReplies(timings);
     this.#detector = new FailureDetector(peers, {
@@ -76,46 +64,58 @@ export class Heartbeats {
     return this.#detector.suspects;
   }
 
-  /** The peers that answer late far more often than the others, as of the last round. @internal */
-  get erratic(): readonly NodeId[] {
-    return this.#erratic;
+  /** The peer's record, which is created at its first use. @internal */
+  healthOf(peer: NodeId): PeerHealth {
+    let health = this.#peers.get(peer);
+    if (health === undefined) {
+      health = new PeerHealth(this.#timings);
+      health.backlog.startRound(this.#round);
+      this.#peers.set(peer, health);
+    }
+    return health;
   }
 
-  /** The erratic peers, and those that may turn out to be. @internal */
-  get doubtful(): readonly NodeId[] {
-    return this.#doubtful;
+  /** The peers whose records meet a condition. @internal */
+  peersWith(condition: (health: PeerHealth) => boolean): Set<NodeId> {
+    const peers = new Set<NodeId>();
+    for (const [peer, health] of this.#peers) if (condition(health)) peers.add(peer);
+    return peers;
   }
 
   /** Whether the peer's address has refused a connection, and the peer has not answered since. @internal */
   hasEnded(peer: NodeId): boolean {
-    return this.#ended.has(peer);
+    return this.#peers.get(peer)?.hasEnded === true;
   }
 
   /** The peer's latest reported incarnation; 0 before its first reply. */
   incarnationOf(peer: NodeId): number {
-    return this.#incarnations.get(peer) ?? 0;
+    return this.#peers.get(peer)?.incarnation ?? 0;
   }
 
   /** How long the peer has been suspected; 0 while it is not. */
   missedForMs(peer: NodeId): number {
-    const sinceMs = this.#suspectedMs.get(peer);
-    return sinceMs === undefined || !this.suspects.has(peer) ? 0 : this.#clock.monotonicMs() - sinceMs;
+    const sinceMs = this.#peers.get(peer)?.suspectedMs;
+    return sinceMs === undefined ? 0 : this.#clock.monotonicMs() - sinceMs;
   }
 
   /** The time since the peer last answered a request or its link made progress; Infinity if it never did. */
   silentForMs(peer: NodeId): number {
-    return this.#clock.monotonicMs() - (this.#answeredMs.get(peer) ?? -Infinity);
+    return this.#clock.monotonicMs() - (this.#peers.get(peer)?.heardMs ?? -Infinity);
   }
 
   /** The peer's latest reply. */
   answerOf(peer: NodeId): HeartbeatReply | undefined {
-    return this.#answers.get(peer);
+    return this.#peers.get(peer)?.reply;
   }
 
   /** From the next round on, probes `peers` in every round, and in rotation the `distant` nodes, which share no group with this one. */
   setPeers(peers: readonly NodeId[], distant: readonly NodeId[] = []): void {
     this.#detector.setPeers(peers, distant);
-    for (const peer of this.#answers.keys()) if (!this.#detector.knows(peer)) this.#answers.delete(peer);
+    for (const [peer, health] of this.#peers) {
+      if (this.#detector.knows(peer)) continue;
+      health.reply = undefined;
+      health.suspectedMs = undefined;
+    }
   }
 
   /** Probes the peer in the next round, even if it is distant. */
@@ -145,9 +145,10 @@ export class Heartbeats {
     this.#roundStartedMs = this.#clock.monotonicMs();
     const { round, ask } = this.#detector.startRound(this.#roundStartedMs);
     this.#round = round;
-    this.slowLinks.startRound(round);
+    for (const { backlog } of this.#peers.values()) backlog.startRound(round);
     this.#lateReplies.timeoutMs = this.grace.timeoutMs;
-    this.#lateReplies.startRound(round, ask, this.#roundStartedMs);
+    const asked = ask.map((peer) => this.healthOf(peer));
+    this.#lateReplies.startRound(round, asked, this.#roundStartedMs);
     this.#roundMs = this.#detector.delayMs * length;
     for (const peer of ask) this.#ask(peer);
     // Defer once more, so that replies that arrived while this node was busy are handled before any peer is suspected.
@@ -160,21 +161,25 @@ export class Heartbeats {
 
   /** A link to the peer has opened. It is probed at once, because a majority may depend on it. */
   onLinked(peer: NodeId): void {
-    this.slowLinks.forget(peer);
+    this.#peers.get(peer)?.backlog.clear();
     if (!this.#stopped) this.#ask(peer);
   }
 
   /** Bulk data is moving over the link. The peer counts as alive, with its latest answer, although heartbeats wait behind that data. @internal */
   onProgress(peer: NodeId, direction: 'inbound' | 'outbound'): void {
     if (this.#stopped || !this.#detector.knows(peer)) return;
-    this.slowLinks.onProgress(peer, direction);
-    this.#lateReplies.onProgress(peer, this.#clock.monotonicMs());
-    this.#answeredMs.set(peer, this.#clock.monotonicMs());
-    if (this.#detector.onProgress(peer, this.#clock.monotonicMs())) this.#onBack(peer);
+    const health = this.healthOf(peer);
+    const nowMs = this.#clock.monotonicMs();
+    health.backlog.onProgress(direction, nowMs);
+    this.#lateReplies.onProgress(health, nowMs);
+    health.heardMs = nowMs;
+    if (this.#detector.onProgress(peer, nowMs)) this.#onBack(peer);
   }
 
   #onBack(peer: NodeId): void {
-    this.#ended.delete(peer);
+    const health = this.healthOf(peer);
+    health.suspectedMs = undefined;
+    health.hasEnded = false;
     this.#logger.info(`node ${nodeName(peer)} is back`, { event: 'peer.back', peer: nodeName(peer) });
     this.#endSoon();
   }
@@ -185,27 +190,28 @@ export class Heartbeats {
 
   onReply(from: NodeId, message: HeartbeatReply): void {
     if (!this.#detector.knows(from)) return;
-    this.#incarnations.set(from, Math.max(this.incarnationOf(from), message.incarnation));
-    const answer = this.#answers.get(from);
+    const health = this.healthOf(from);
+    health.incarnation = Math.max(health.incarnation, message.incarnation);
+    const answer = health.reply;
     if (message.round === 0) {
-      if (answer !== undefined && isLater(message, answer)) this.#answers.set(from, withNews(answer, message));
+      if (answer !== undefined && isLater(message, answer)) health.reply = withNews(answer, message);
       return;
     }
     const nowMs = this.#clock.monotonicMs();
-    this.#answeredMs.set(from, nowMs);
     if (message.round === this.#round) this.#host.onRoundTrip?.(nowMs - this.#roundStartedMs, from);
-    this.#lateReplies.onReply(from, message.round, this.slowLinks.isBusy(from), nowMs);
-    this.slowLinks.onReply(from, message.round);
+    this.#lateReplies.onReply(health, message.round, nowMs);
+    health.backlog.onReply(message.round, nowMs);
+    health.heardMs = nowMs;
     if (this.#detector.onReply(from, message.round, nowMs)) this.#onBack(from);
     else if (answer === undefined) this.#endSoon();
     // A duplicate reply may be older than an unsolicited update that followed the first copy.
-    if (answer === undefined || isLater(message, answer)) this.#answers.set(from, message);
+    if (answer === undefined || isLater(message, answer)) health.reply = message;
   }
 
   /** The peer's process has exited, so it is suspected at once, without waiting for missed heartbeats. */
   onEnded(peer: NodeId): void {
-    this.slowLinks.forget(peer);
-    if (this.#detector.knows(peer)) this.#ended.add(peer);
+    this.#peers.get(peer)?.backlog.clear();
+    if (this.#detector.knows(peer)) this.healthOf(peer).hasEnded = true;
     if (this.#stopped || !this.#detector.onEnded(peer)) return;
     mark('ended-peer');
     this.#onSuspected(peer);
@@ -218,7 +224,7 @@ export class Heartbeats {
   }
 
   #onSuspected(peer: NodeId): void {
-    this.#suspectedMs.set(peer, this.#clock.monotonicMs());
+    this.healthOf(peer).suspectedMs = this.#clock.monotonicMs();
     this.#host.onSuspected?.(peer);
   }
 
@@ -233,7 +239,20 @@ export class Heartbeats {
   #tellAnswers(): void {
     this.#endsSoon = false;
     if (this.#stopped) return;
-    this.#host.onHeartbeatRound(new Map([...this.#answers].filter(([peer]) => !this.suspects.has(peer))));
+    this.#report((peer) => !this.suspects.has(peer));
+  }
+
+  /** Updates the probations, and gives the groups the latest replies of the peers that are alive. */
+  #report(isAlive: (peer: NodeId) => boolean): void {
+    const nowMs = this.#clock.monotonicMs();
+    const answers = new Map<NodeId, HeartbeatReply>();
+    for (const [peer, health] of this.#peers) {
+      const { reply, backlog, probation } = health;
+      if (hasOutage(health, nowMs)) probation.onOutage(nowMs);
+      if (backlog.isDelayed && reply?.round !== this.#round) probation.onDoubt(nowMs);
+      if (reply !== undefined && isAlive(peer)) answers.set(peer, reply);
+    }
+    this.#host.onHeartbeatRound(answers);
   }
 
   #end(): void {
@@ -250,20 +269,19 @@ export class Heartbeats {
           event: 'peer.suspected',
           peer: nodeName(peer),
         });
-      const answers = new Map<NodeId, HeartbeatReply>();
-      for (const [peer, answer] of this.#answers) if (alive.has(peer)) answers.set(peer, answer);
-      this.#findErratic(answers);
-      this.#host.onHeartbeatRound(answers);
+      this.#findErratic(alive);
+      this.#report((peer) => alive.has(peer));
     }
     this.#begin();
   }
 
-  #findErratic(answers: ReadonlyMap<NodeId, HeartbeatReply>): void {
-    const known = this.#erratic;
-    this.#erratic = this.#lateReplies.erratic(answers, known);
-    this.#doubtful = this.#lateReplies.doubtful(answers, this.#erratic);
-    for (const peer of this.#erratic) {
-      if (known.includes(peer)) continue;
+  #findErratic(alive: ReadonlySet<NodeId>): void {
+    const nowMs = this.#clock.monotonicMs();
+    const answering = [...alive].map((peer) => this.healthOf(peer));
+    for (const [peer, health] of this.#peers) {
+      const wasErratic = health.isErratic;
+      this.#lateReplies.compare(health, answering, nowMs);
+      if (wasErratic || !health.isErratic) continue;
       const message = `node ${nodeName(peer)} often answers late and should not lead; check for packet loss and CPU load`;
       this.#logger.warn(message, { event: 'peer.erratic', peer: nodeName(peer) });
     }

@@ -13,6 +13,8 @@ import type { PeerMessage } from '../peer-protocol.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import type { GroupHeartbeat } from '../heartbeat-protocol.ts';
 import type { Heartbeats } from './heartbeats.ts';
+import type { Verdict } from './peer-health.ts';
+import { judge } from './peer-health.ts';
 
 type HeartbeatReply = Extract<PeerMessage, { type: 'heartbeat-reply' }>;
 export type HeartbeatReplies = ReadonlyMap<NodeId, HeartbeatReply>;
@@ -53,25 +55,10 @@ export class PeerLiveness {
     this.#host = host;
   }
 
-  /** The replies of the last round, without those of doubtful peers. */
-  get steadyReplies(): HeartbeatReplies {
-    const { doubtful } = this.#host.heartbeats;
-    return doubtful.length === 0 ? this.#replies : new Map([...this.#replies].filter(([id]) => !doubtful.includes(id)));
-  }
-
-  get erratic(): readonly NodeId[] {
-    return this.#host.heartbeats.erratic;
-  }
-
-  /** Whether this node reports that it is able to lead. */
-  get canLead(): boolean {
-    return this.#reachable.length > 0;
-  }
-
-  /** The peers that are suspected or erratic, or that reported in the last round that they cannot lead. */
-  get unavailable(): readonly NodeId[] {
-    const unable = [...this.#replies.keys()].filter((peer) => this.#replies.get(peer)?.reaches.length === 0);
-    return [...this.#host.heartbeats.suspects, ...this.erratic, ...unable];
+  /** The verdict on a peer, or on this node as it reports itself. */
+  verdictOf(node: NodeId, nowMs: number): Verdict {
+    if (node !== this.#options.self) return judge(this.#host.heartbeats.healthOf(node), nowMs);
+    return { isAlive: true, mayLead: this.#reachable.length > 0, mustStepDown: false };
   }
 
   /** The peers whose replies waited behind bulk data in the last round. */
@@ -82,6 +69,12 @@ export class PeerLiveness {
   /** Whether the peer replied in the last round and is able to lead. The reply of a delayed peer may be old. */
   isAvailable(peer: NodeId): boolean {
     return (this.#replies.get(peer)?.reaches.length ?? 0) > 0 && !this.#delayed.has(peer);
+  }
+
+  /** Whether a majority of the members, this node included, have answered and are not delayed. */
+  hasPromptMajority(members: readonly NodeId[], answers: ReadonlyMap<NodeId, unknown>): boolean {
+    const prompt = members.filter((member) => answers.has(member) && !this.#delayed.has(member));
+    return 2 * (prompt.length + 1) > members.length;
   }
 
   /** Group peers are probed in every round, the other nodes in rotation. */
@@ -102,7 +95,7 @@ export class PeerLiveness {
   onRound(replies: HeartbeatReplies, canLead: boolean): void {
     const { self, settings } = this.#options;
     this.#replies = replies;
-    this.#delayed = this.#host.heartbeats.slowLinks.delayed;
+    this.#delayed = this.#host.heartbeats.peersWith(({ backlog }) => backlog.isDelayed);
     this.#reachable = canLead && replies.size > 0 ? [self, ...this.#groupPeers.filter((id) => replies.has(id))] : [];
     this.#roundsAlone = replies.size > 0 || this.#host.layout().nodes.length === 1 ? 0 : this.#roundsAlone + 1;
     if (this.#roundsAlone === settings.timings.aloneRoundsMax) this.#options.onAlone();

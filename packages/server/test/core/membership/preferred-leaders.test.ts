@@ -1,7 +1,9 @@
 import type { NodeId } from '@kvorum/common';
+import { defaultTimings } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import type { LedGroup } from '../../../src/core/membership/preferred-leaders.ts';
 import { PreferredLeaders } from '../../../src/core/membership/preferred-leaders.ts';
+import { PeerHealth } from '../../../src/core/peers/peer-health.ts';
 import type { ReplicationProtocol } from '../../../src/core/index.ts';
 import { protocols } from '../../../src/core/index.ts';
 
@@ -22,66 +24,71 @@ const led = {
 };
 const replica = (change: Partial<LedGroup> = {}): LedGroup => ({ ...led, ...change });
 
-/** Who answered, and whom each of them reaches. */
-const answers = (reached: Readonly<Record<NodeId, readonly NodeId[]>>): Map<NodeId, { reaches: readonly NodeId[] }> =>
-  new Map(Object.entries(reached).map(([node, reaches]) => [Number(node), { reaches }]));
-const everybody = answers({ 1: [2, 3], 3: [1, 2] });
+/** The peers that answer, and whom each of them reaches. */
+type Reached = Readonly<Record<NodeId, readonly NodeId[]>>;
+const everybody: Reached = { 1: [2, 3], 3: [1, 2] };
 
-const create = (): PreferredLeaders =>
-  new PreferredLeaders(2, {
+function create(reached = everybody) {
+  const timings = {
+    ...defaultTimings,
     leaderTransferPauseMs: PAUSE_MS,
     leaderWarmUpMs: WARM_UP_MS,
     leaderFailureMemoryMs: MEMORY_MS,
-  });
+  };
+  const peers = Array.from({ length: 6 }, (_, node) =>
+    Object.assign(new PeerHealth(timings), { reply: reached[node] && { reaches: reached[node] } }),
+  );
+  return Object.assign(new PreferredLeaders(2, timings, (node) => peers[node]), { peers });
+}
 
 describe('a group goes to its first member', () => {
   it('from any other one that leads it', () => {
-    expect(create().successorOf(replica(), everybody, 0)).toBe(1);
-    expect(create().successorOf(replica({ members: [2, 1, 3] }), everybody, 0)).toBeUndefined();
-    expect(create().successorOf(replica({ leader: 3, serves: false }), everybody, 0)).toBeUndefined();
+    expect(create().successorOf(replica(), 0)).toBe(1);
+    expect(create().successorOf(replica({ members: [2, 1, 3] }), 0)).toBeUndefined();
+    expect(create().successorOf(replica({ leader: 3, serves: false }), 0)).toBeUndefined();
   });
 
-  it('only if that one reaches a majority, even if the others of this majority are doubtful', () => {
+  it('only if that one reaches a majority, even if the others of this majority do not answer here', () => {
     const five = replica({ members: [1, 2, 3, 4, 5] });
-    expect(create().successorOf(five, answers({ 1: [2] }), 0)).toBeUndefined();
-    expect(create().successorOf(five, answers({ 1: [2, 4] }), 0)).toBe(1);
+    expect(create({ 1: [2] }).successorOf(five, 0)).toBeUndefined();
+    expect(create({ 1: [2, 4] }).successorOf(five, 0)).toBe(1);
   });
 
   it('unless its protocol has no leader', () => {
     const leaderless = replica({ protocol: protocols.get('abd') as ReplicationProtocol });
-    expect(create().successorOf(leaderless, everybody, 0)).toBeUndefined();
+    expect(create().successorOf(leaderless, 0)).toBeUndefined();
   });
 
   it.each([
-    ['does not answer', answers({ 3: [2] }), undefined],
-    ['does not reach this node', answers({ 1: [3], 3: [1, 2] }), undefined],
-    ['does not reach a member that this node reaches', answers({ 1: [2], 3: [2] }), undefined],
-    ['can write nothing, and so says that it reaches nobody', answers({ 1: [], 3: [1, 2] }), undefined],
-    ['reaches all that this node reaches', answers({ 1: [2] }), 1],
+    ['does not answer', { 3: [2] }, undefined],
+    ['does not reach this node', { 1: [3], 3: [1, 2] }, undefined],
+    ['does not reach a member that this node reaches', { 1: [2], 3: [2] }, undefined],
+    ['can write nothing, and so says that it reaches nobody', { 1: [], 3: [1, 2] }, undefined],
+    ['reaches all that this node reaches', { 1: [2] }, 1],
   ])('where that one %s: %#', (_what, reached, successor) => {
-    expect(create().successorOf(replica(), reached, 0)).toBe(successor);
+    expect(create(reached).successorOf(replica(), 0)).toBe(successor);
   });
 });
 
 describe('a node that is to stop gives its groups', () => {
-  const successorWith = (reached: ReturnType<typeof answers>): NodeId | undefined => {
-    const leaders = create();
+  const successorWith = (reached: Reached): NodeId | undefined => {
+    const leaders = create(reached);
     leaders.onTransferred(1, 0);
     leaders.leave();
-    return leaders.successorOf(replica({ members: [2, 1, 3] }), reached, 0);
+    return leaders.successorOf(replica({ members: [2, 1, 3] }), 0);
   };
 
   it('to whoever is as well placed, however soon after they were moved', () => {
     expect(successorWith(everybody)).toBe(1);
-    expect(successorWith(answers({ 1: [2], 3: [1, 2] }))).toBe(3);
+    expect(successorWith({ 1: [2], 3: [1, 2] })).toBe(3);
   });
 
   it('to one after the other, since it may lack too much of the log', () => {
     const leaders = create();
     leaders.leave();
     const asked = [0, 1, 2].map(() => {
-      leaders.onRound([], 0);
-      return leaders.successorOf(replica(), everybody, 0);
+      leaders.onRound();
+      return leaders.successorOf(replica(), 0);
     });
     expect(new Set(asked)).toEqual(new Set([1, 3]));
   });
@@ -89,21 +96,29 @@ describe('a node that is to stop gives its groups', () => {
   it('and gets them back like any node that was away', () => {
     const leaders = create();
     leaders.onAsked(replica(), 1, 500);
-    expect(leaders.successorOf(replica(), everybody, 500 + WARM_UP_MS - 1)).toBeUndefined();
-    expect(leaders.successorOf(replica(), everybody, 500 + WARM_UP_MS)).toBe(1);
+    expect(leaders.successorOf(replica(), 500 + WARM_UP_MS - 1)).toBeUndefined();
+    expect(leaders.successorOf(replica(), 500 + WARM_UP_MS)).toBe(1);
+  });
+
+  it('to a member on probation, but not to one that must step down', () => {
+    const leaders = create();
+    leaders.leave();
+    leaders.peers[1].isErratic = true;
+    leaders.peers[3].probation.onOutage(0);
+    expect(leaders.successorOf(replica(), 0)).toBe(3);
   });
 
   it('to nobody where the others would leave somebody behind or do not answer', () => {
-    expect(successorWith(answers({ 1: [2], 3: [2] }))).toBeUndefined();
-    expect(successorWith(answers({}))).toBeUndefined();
+    expect(successorWith({ 1: [2], 3: [2] })).toBeUndefined();
+    expect(successorWith({})).toBeUndefined();
   });
 });
 
 it('a node that comes back gets nothing before it has answered for a while', () => {
   const leaders = create();
-  leaders.onRound([1], 500);
-  expect(leaders.successorOf(replica(), everybody, 500 + WARM_UP_MS - 1)).toBeUndefined();
-  expect(leaders.successorOf(replica(), everybody, 500 + WARM_UP_MS)).toBe(1);
+  leaders.peers[1].probation.onOutage(500);
+  expect(leaders.successorOf(replica(), 500 + WARM_UP_MS - 1)).toBeUndefined();
+  expect(leaders.successorOf(replica(), 500 + WARM_UP_MS)).toBe(1);
 });
 
 describe('the wait of a node that comes back', () => {
@@ -112,12 +127,12 @@ describe('the wait of a node that comes back', () => {
     const leaders = create();
     return seconds.map((second) => {
       const backMs = 1000 * (second + 1);
-      if (!replacedFirst) leaders.onRound([1], backMs - 1000);
+      if (!replacedFirst) leaders.peers[1].probation.onOutage(backMs - 1000);
       for (const group of lostGroups)
         leaders.onLeaderChanged(group, { number: 5, node: 2 }, { number: 4, node: 1 }, backMs - 900);
-      leaders.onRound([1], backMs);
+      leaders.peers[1].probation.onOutage(backMs);
       let wait = 0;
-      while (leaders.successorOf(replica(), everybody, backMs + 1000 * wait) === undefined) wait += 1;
+      while (leaders.successorOf(replica(), backMs + 1000 * wait) === undefined) wait += 1;
       return wait;
     });
   }
@@ -138,28 +153,30 @@ describe('the wait of a node that comes back', () => {
 it('replies that wait behind bulk data restart only the shortest wait of a node that failed repeatedly', () => {
   const leaders = create();
   for (const atMs of [0, 10_000, 20_000]) {
-    leaders.onRound([1], atMs);
+    leaders.peers[1].probation.onOutage(atMs);
     leaders.onLeaderChanged(1, { number: 5, node: 2 }, { number: 4, node: 1 }, atMs);
   }
   const endMs = 20_000 + 16 * WARM_UP_MS;
-  expect(leaders.successorOf(replica(), everybody, endMs - 1)).toBeUndefined();
-  leaders.onRound([], endMs, [1]);
-  expect(leaders.successorOf(replica(), everybody, endMs + WARM_UP_MS - 1)).toBeUndefined();
-  expect(leaders.successorOf(replica(), everybody, endMs + WARM_UP_MS)).toBe(1);
+  expect(leaders.successorOf(replica(), endMs - 1)).toBeUndefined();
+  leaders.peers[1].probation.onDoubt(endMs);
+  expect(leaders.successorOf(replica(), endMs + WARM_UP_MS - 1)).toBeUndefined();
+  expect(leaders.successorOf(replica(), endMs + WARM_UP_MS)).toBe(1);
 });
 
 it('a node on probation is no part of a majority that could replace a leader', () => {
   const leaders = create();
-  leaders.onRound([3], 0);
-  expect(leaders.hasSoundMajority([1, 2, 3], 1, WARM_UP_MS - 1)).toBe(false);
-  expect(leaders.hasSoundMajority([1, 2, 3], 1, WARM_UP_MS)).toBe(true);
+  expect(leaders.shouldReplace(1, [1, 2, 3], 0)).toBe(false);
+  leaders.peers[1].isErratic = true;
+  leaders.peers[3].probation.onOutage(0);
+  expect(leaders.shouldReplace(1, [1, 2, 3], WARM_UP_MS - 1)).toBe(false);
+  expect(leaders.shouldReplace(1, [1, 2, 3], WARM_UP_MS)).toBe(true);
 });
 
 describe('a group is not moved again for a while', () => {
   const after = (note: (leaders: PreferredLeaders) => void, ms: number): NodeId | undefined => {
     const leaders = create();
     note(leaders);
-    return leaders.successorOf(replica(), everybody, 1000 + ms);
+    return leaders.successorOf(replica(), 1000 + ms);
   };
 
   it.each<[what: string, note: (leaders: PreferredLeaders) => void]>([

@@ -1,6 +1,7 @@
 import { defaultTimings } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { LateReplies } from '../../../src/core/peers/late-replies.ts';
+import { PeerHealth } from '../../../src/core/peers/peer-health.ts';
 
 /** When a peer's reply arrives to the request that was sent at this time. */
 type Link = (sentMs: number) => number;
@@ -19,20 +20,25 @@ const prompt = after(1);
 /** Runs 30 s of rounds with peers 1, 2 and so on. `hasProgress` says when bulk data moves over the link of peer 1. */
 function verdictOf(links: readonly Link[], hasProgress?: (nowMs: number) => boolean) {
   const late = new LateReplies(defaultTimings);
-  const nextRounds = new Map(links.map((_, place) => [place + 1, 0]));
-  let erratic: readonly number[] = [];
+  const peers = links.map(() => new PeerHealth(defaultTimings));
+  const nextRounds = links.map(() => 0);
   for (let nowMs = 0; nowMs < 30_000; nowMs += 10) {
-    if (nowMs % 100 === 0) late.startRound(nowMs / 100, [...nextRounds.keys()], nowMs);
-    if (hasProgress?.(nowMs) === true) late.onProgress(1, nowMs);
-    for (const [peer, first] of nextRounds) {
-      for (let round = first; (links[peer - 1] as Link)(round * 100) <= nowMs; round += 1) {
-        late.onReply(peer, round, peer === 1 && hasProgress !== undefined, nowMs);
-        nextRounds.set(peer, round + 1);
+    if (nowMs % 100 === 0) late.startRound(nowMs / 100, peers, nowMs);
+    for (const [place, peer] of peers.entries()) {
+      if (place === 0 && hasProgress?.(nowMs) === true) {
+        peer.backlog.onProgress('inbound', nowMs);
+        late.onProgress(peer, nowMs);
+        peer.heardMs = nowMs;
+      }
+      for (; links[place](nextRounds[place] * 100) <= nowMs; nextRounds[place] += 1) {
+        late.onReply(peer, nextRounds[place], nowMs);
+        peer.heardMs = nowMs;
       }
     }
-    erratic = late.erratic(nextRounds, erratic);
+    for (const peer of peers) late.compare(peer, peers, nowMs);
   }
-  return { erratic, doubtful: late.doubtful(nextRounds, erratic) };
+  const idsOf = (has: (peer: PeerHealth) => boolean) => peers.flatMap((peer, place) => (has(peer) ? place + 1 : []));
+  return { erratic: idsOf((peer) => peer.isErratic), onProbation: idsOf((peer) => peer.probation.isActive(30_000)) };
 }
 
 it.each<[string, Link[], number[]]>([
@@ -63,7 +69,7 @@ it.each([
   [2, 800, [1], []],
   [3, 200, [1], []],
   [3, 800, [1], [1]],
-])('after %d stalls of %d ms, doubts %j and finds %j erratic', (stalls, stallMs, doubtful, erratic) => {
+])('after %d stalls of %d ms, puts %j on probation and finds %j erratic', (stalls, stallMs, onProbation, erratic) => {
   const link: Link = (ms) => ms + (ms < 30_000 - 1000 * stalls ? 1 : Math.max(1, stallMs - (ms % 1000)));
-  expect(verdictOf([link, prompt])).toEqual({ doubtful, erratic });
+  expect(verdictOf([link, prompt])).toEqual({ onProbation, erratic });
 });
