@@ -402,6 +402,31 @@ tests:
               runbook_url: docs/operations/monitoring.md#kvorumdiskfull
       - { alertname: KvorumDiskFull, eval_time: 2m, exp_alerts: [] }
 
+  # The alert lasts for an hour after the rebuild.
+  - interval: 1m
+    input_series:
+      - series: kvorum_disk_damaged{job="kvorum-a",instance="a1"}
+        values: 0 1 0x65
+      - series: kvorum_scrub_rebuild_timestamp_seconds{job="kvorum-a",instance="a1"}
+        values: 0 0 100x65
+    alert_rule_test:
+      - { alertname: KvorumDamagedFile, eval_time: 0m, exp_alerts: [] }
+      - alertname: KvorumDamagedFile
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: a1 of kvorum-a has found a damaged file.
+              runbook_url: docs/operations/monitoring.md#kvorumdamagedfile
+      - alertname: KvorumDamagedFile
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: a1 of kvorum-a has found a damaged file.
+              runbook_url: docs/operations/monitoring.md#kvorumdamagedfile
+      - { alertname: KvorumDamagedFile, eval_time: 63m, exp_alerts: [] }
+
   # Reads do not dilute the share of a. b stays below the threshold, and c has less than one write per second.
   - interval: 1m
     input_series:

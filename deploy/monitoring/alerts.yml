@@ -208,6 +208,15 @@ groups:
           summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} is full.'
           runbook_url: docs/operations/monitoring.md#kvorumdiskfull
 
+      # A small node may find its damage and rebuild between two scrapes.
+      - alert: KvorumDamagedFile
+        expr: kvorum_disk_damaged == 1 or time() - (kvorum_scrub_rebuild_timestamp_seconds > 0) < 3600
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} has found a damaged file.'
+          runbook_url: docs/operations/monitoring.md#kvorumdamagedfile
+
   - name: kvorum-clients
     rules:
       - alert: KvorumUnknownOutcomes

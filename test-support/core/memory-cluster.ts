@@ -27,6 +27,7 @@ import {
 import type { NodeOptions } from '../../packages/server/src/core/index.ts';
 import { Node } from '../../packages/server/src/core/index.ts';
 import type { RebuildStorage } from '../../packages/server/src/core/storage/rebuild-storage.ts';
+import type { Scrub } from '../../packages/server/src/core/storage/scrub.ts';
 import { tombstoneWrite } from '../../packages/server/src/core/storage/tombstone.ts';
 
 export const at = (port: number): Address => ({ host: 'h', port });
@@ -51,6 +52,8 @@ export class Server {
   /** The calls of its disposal port. */
   readonly disposed: string[] = [];
   canSetAside = true;
+  /** Its scrub port from the next start on. */
+  scrub: Scrub | undefined;
   /** Its memory budget from the next start on. */
   memory: { isFull: boolean; leaseBytesMax: number } | undefined;
   /** Whether dials get no answer at all while the server is down. */
@@ -61,6 +64,7 @@ export class Server {
     capacityBytes: 0,
     estimateSizes: (done) => done(new Map(this.node.layout?.groups.map(({ id }) => [id, 100]))),
     abandonWrites: () => undefined,
+    discardSetAside: () => undefined,
     erase: (records, done) => {
       const groups = Array.from({ length: PARTITIONS + 1 }, (_, group) => group);
       this.disposed.push('erase');
@@ -166,6 +170,7 @@ export class MemoryCluster {
         },
         memory: server.memory,
         rebuildStorage: server.rebuildStorage,
+        scrub: server.scrub,
         transport: { ...transport, send, isSecure },
         dialer: { dial: (address, handlers) => this.#dial(server, clock, address, handlers) },
       },

@@ -70,6 +70,8 @@ export type NodeStatus = {
   readonly warnings?: readonly string[];
   /** The progress in erasing purged values. Absent until the node has seen a purge, unless it hosts no data group. */
   readonly erasure?: ErasureStatus | undefined;
+  /** Absent before 0.6.0. */
+  readonly scrub?: ScrubStatus | undefined;
   /** The quotas with their use. Absent if the cluster has no quota. */
   readonly quotas?: readonly QuotaStatus[] | undefined;
   readonly vitals?: Vitals;
@@ -90,6 +92,33 @@ export interface ErasureStatus {
   readonly readers: readonly string[];
   /** The folders in the data directory that hold copies of older data. */
   readonly setAside: readonly string[];
+}
+
+/** A node's checks of its own files. Times are milliseconds since the Unix epoch. */
+export interface ScrubStatus {
+  /** The passes that have ended since the process started. */
+  readonly passes: number;
+  /** The passes that are running or requested. */
+  readonly pendingPasses: number;
+  /** The progress of the running pass, or the size of the last one. */
+  readonly readBytes: number;
+  /** Why the last pass could not read everything, other than damage. */
+  readonly failure?: string | undefined;
+  /** When the last pass without damage ended. */
+  readonly cleanAtMs?: number | undefined;
+  /** The known damage: one finding for each affected part. */
+  readonly damage: readonly Damage[];
+  /** Why the damaged node does not rebuild, with the remedy. */
+  readonly obstacle?: string | undefined;
+  /** When damage last made the node rebuild. */
+  readonly lastRebuild?: { readonly atMs: number; readonly damage: readonly Damage[] } | undefined;
+}
+
+export interface Damage {
+  /** The part of the data directory: `records`, `log` or `state`. */
+  readonly part: string;
+  /** A sentence that names the file and its fault. */
+  readonly finding: string;
 }
 
 /** One node's view of a member. */

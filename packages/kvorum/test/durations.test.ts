@@ -82,6 +82,7 @@ const workbench = (flag: string) => parseWorkbenchFlags(['-w', 'echo', '--nemesi
 
 const serverRules: Record<string, [string, Rule]> = {
   'dead-after': ['deadAfterMs', { min: SECOND, max: 365 * DAY }],
+  'scrub-interval': ['scrubIntervalMs', { min: SECOND, max: 365 * DAY }],
   'shutdown-delay': ['shutdownDelayMs', { max: HOUR }],
   'heartbeat-round': ['heartbeatRoundMs', { max: MINUTE, bare: 1 }],
   'election-timeout': ['electionTimeoutMs', { max: 10 * MINUTE, bare: 1 }],

@@ -41,6 +41,8 @@ export interface ServerFlags {
   readonly zone?: string;
   /** How long a node may be down before its replicas are rebuilt elsewhere; 0 for never, undefined for the default. */
   readonly deadAfterMs?: number;
+  /** The time between scrubs; 0 for none, undefined for the default. */
+  readonly scrubIntervalMs?: number;
   /** How long the server keeps serving after a stop signal, while its probes fail. */
   readonly shutdownDelayMs?: number;
   readonly host: string;
@@ -93,6 +95,7 @@ type Derived =
   | 'heartbeatRoundMs'
   | 'electionTimeoutMs'
   | 'deadAfterMs'
+  | 'scrubIntervalMs'
   | 'shutdownDelayMs'
   | 'httpIdleMs'
   | 'redisWaitMs'
@@ -110,6 +113,7 @@ interface RawFlags extends Omit<ServerFlags, Derived>, SecurityOptions {
   readonly heartbeatRound: number;
   readonly electionTimeout?: number;
   readonly deadAfter?: number;
+  readonly scrubInterval?: number;
   readonly shutdownDelay?: number;
   readonly httpKeepAlive?: number;
   readonly redisWait?: number;
@@ -181,6 +185,7 @@ function combine(command: Command): ServerFlags {
     allowedHost: allowedHosts = [],
     peerDelay: peerDelays = [],
     deadAfter: deadAfterMs,
+    scrubInterval: scrubIntervalMs,
     shutdownDelay: shutdownDelayMs,
     httpKeepAlive: httpIdleMs,
     redisWait: redisWaitMs,
@@ -213,6 +218,7 @@ function combine(command: Command): ServerFlags {
     electionTimeoutMs,
     formationGiven,
     ...(deadAfterMs !== undefined && { deadAfterMs }),
+    ...(scrubIntervalMs !== undefined && { scrubIntervalMs }),
     ...(shutdownDelayMs !== undefined && { shutdownDelayMs }),
     ...(httpIdleMs !== undefined && { httpIdleMs }),
     ...(redisWaitMs !== undefined && { redisWaitMs }),

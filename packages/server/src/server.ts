@@ -47,10 +47,11 @@ import { WsClientTransport } from './adapters/websocket/ws-client-transport.ts';
 import { createWsDialer } from './adapters/websocket/ws-dialer.ts';
 import { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
 import { limitsWithin, MEMORY_BYTES_DEFAULT } from './config/memory-shares.ts';
+import { SCRUB_INTERVAL_MS_DEFAULT } from './config/values.ts';
 import { checkMayRunOpen } from './core/access/access-control.ts';
 import { seesQuota, withVisibleQuotas } from './core/access/visible-quotas.ts';
 import { counted } from './core/counted.ts';
-import { Node, protocols } from './core/index.ts';
+import { CorruptRecord, Node, protocols } from './core/index.ts';
 import { warnUnlessLinearizable } from './core/lab/consistency-warning.ts';
 import type { ServerFlags } from './flags.ts';
 import { exposureWarning, packageVersion } from './flags.ts';
@@ -115,11 +116,19 @@ function fail(failure: Failure): void {
   shutdown.fail(failure);
 }
 
+/** Records the damage that stops a running node, so that its next start leads nothing and rebuilds. */
+function rememberDamage(error: unknown): void {
+  if (error instanceof CorruptRecord) running.storages?.scrubber.onDamage(error);
+}
+
 signalActions.reload = () => {
   if (running.security !== undefined) void running.security.certificates.reload();
   else logger.info('SIGHUP: ignored; SIGTERM stops the server', { event: 'signal.ignored' });
 };
-process.on('uncaughtException', (error) => fail(describeFailure(error, flags)));
+process.on('uncaughtException', (error) => {
+  rememberDamage(error);
+  fail(describeFailure(error, flags));
+});
 
 startServer(flags, logger).catch((error: unknown) => fail(describeFailure(error, flags)));
 
@@ -133,6 +142,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   checkDataFormat(directory.path);
   const onStorageFailure = (error: Error): void => {
     running.storageFailure = error.message;
+    rememberDamage(error);
     fail(describeStorageFailure(error, directory.path, flags));
   };
   const onFull = (isFull: boolean): void => {
@@ -143,6 +153,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   let dataFormat = 0;
   const storages = await openStorages(directory.path, events, {
     dataFormat: () => dataFormat,
+    scrubIntervalMs: flags.scrubIntervalMs ?? SCRUB_INTERVAL_MS_DEFAULT,
     clock: systemClock,
     metrics,
     logger,
@@ -200,6 +211,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       disposal: fileDisposal(directory.path, storages, logger, onStorageFailure),
       purgedFiles: purgedFiles(directory.path, storages, onStorageFailure),
       rebuildStorage: storages.rebuild,
+      scrub: storages.scrubber,
       memory,
       metrics,
     },

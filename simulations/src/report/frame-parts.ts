@@ -97,6 +97,9 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
     case 'size-request':
     case 'size-reply':
       return part('layout', NO_GROUP, 'disk full');
+    case 'scrub-request':
+    case 'scrub-refusal':
+      return part('layout', NO_GROUP, 'damaged file');
     case 'sync-wave':
       return part('forward', NO_GROUP, `one sync for groups ${message.groups.join(', ')}`);
     case 'large-request':

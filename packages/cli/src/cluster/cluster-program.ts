@@ -14,6 +14,7 @@ import { runClients } from './clients-command.ts';
 import type { PurgeFlags } from './history-commands.ts';
 import { runPurgeHistory } from './history-commands.ts';
 import type { ClusterCommandContext } from './run-command.ts';
+import { runScrub } from './scrub-command.ts';
 import { defineHistory, defineQuota, REPEAT } from './setting-commands.ts';
 import { runStatus } from './status-command.ts';
 import { collectServers, parseClientName } from '../arguments/flag-values.ts';
@@ -32,8 +33,8 @@ Sizes: 16G, 16Gi and 16GiB are the same binary size, and 16GB is decimal; likewi
 
 Exit status: 0 success; 1 usage error, the change is refused or not confirmed, or the output cannot be written; 2 a node or a
 quorum that the command needs does not answer, or runs an older release; 3 the change was cancelled or rolled back, the node
-cannot be stopped, a node still has purged values, or there is no client to disconnect; 4 the outcome is unknown or could not be
-printed, so repeat the command; 5 access denied; 130 interrupted or detached.
+cannot be stopped, a file is damaged, a node still has purged values, or there is no client to disconnect; 4 the outcome is
+unknown or could not be printed, so repeat the command; 5 access denied; 130 interrupted or detached.
 
 Examples:
   kvorum cluster status -s 10.0.0.1:45678
@@ -79,6 +80,15 @@ function addCommands(program: Command, run: RunAction): void {
     .argument('<NODE>', 'a name such as n3, or an address')
     .option('--wait', 'wait until that is so, without a time limit')
     .action((node: string, { wait = false }: { wait?: boolean }) => run((context) => runCanStop(context, node, wait)));
+  program
+    .command('scrub')
+    .description('make nodes reread their files, and succeed only if none is damaged')
+    .argument('[NODE...]', 'a name such as n3, or an address (default: every member)')
+    .option('--no-wait', 'return once the scrubs have started')
+    .action((lists: string[], { wait }: { wait: boolean }) => {
+      const nodes = lists.flatMap((list) => list.split(','));
+      return run((context) => runScrub(context, nodes, wait));
+    });
   changeCommand('add', 'make members of waiting spares, and move replicas onto them')
     .argument('<HOST:PORT...>', 'the address of a spare: a server that was started with -s MEMBER', collectServers)
     .action((addresses: string[], flags: ChangeFlags) => change({ type: 'add', addresses }, flags));

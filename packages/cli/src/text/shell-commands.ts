@@ -7,6 +7,7 @@ const CLUSTER_COMMANDS = [
   'quotas',
   'clients',
   'can-stop',
+  'scrub',
   'drain',
   'rebalance',
   'purge',

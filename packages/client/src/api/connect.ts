@@ -16,6 +16,7 @@ import {
 } from './options/arguments.ts';
 import { callError } from './calls/call-error.ts';
 import type { CallOptions, Client, ConnectOptions, Servers } from './client.ts';
+import type { NodeScrub, ScrubRequest } from './cluster/scrub.ts';
 import type { ClientsRequest, NodeClients } from './cluster/survey-clients.ts';
 import { ClientContext } from './context.ts';
 import { resolveCredentials } from './credentials.ts';
@@ -104,6 +105,11 @@ export function scanWholeOf(client: Client, options: RangeOptions): AsyncIterabl
 /** Lists or disconnects the clients of the cluster's nodes. */
 export function clientsOf(client: Client, request: ClientsRequest, options: CallOptions): Promise<NodeClients[]> {
   return (client as NetworkClient).surveyClients(request, options);
+}
+
+/** Makes the cluster's nodes verify their files. */
+export function scrubNodesOf(client: Client, request: ScrubRequest, options: CallOptions): Promise<NodeScrub[]> {
+  return (client as NetworkClient).scrubNodes(request, options);
 }
 
 const NAME_VARIABLE = 'KVORUM_CLIENT_NAME';

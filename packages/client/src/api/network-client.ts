@@ -19,6 +19,8 @@ import { withinCall } from './calls/calls.ts';
 import { catchUp } from './reads/catch-up.ts';
 import { ClientBucket } from './client-bucket.ts';
 import type { Client, CloseOptions } from './client.ts';
+import type { NodeScrub, ScrubRequest } from './cluster/scrub.ts';
+import { scrub } from './cluster/scrub.ts';
 import type { ClientsRequest, NodeClients } from './cluster/survey-clients.ts';
 import { surveyClients } from './cluster/survey-clients.ts';
 import type { ClientContext } from './context.ts';
@@ -411,6 +413,10 @@ export class NetworkClient implements Client {
 
   async surveyClients(request: ClientsRequest, options: CallOptions): Promise<NodeClients[]> {
     return surveyClients(await clusterContext(this.#context, options), request);
+  }
+
+  async scrubNodes(request: ScrubRequest, options: CallOptions): Promise<NodeScrub[]> {
+    return scrub(await clusterContext(this.#context, options), request);
   }
 
   accessToken(): string | undefined {

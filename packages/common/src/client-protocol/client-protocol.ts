@@ -111,6 +111,8 @@ export type RequestBody =
   | { readonly type: 'cancel'; readonly of: number }
   /** Asks for the status of the node and its groups, as JSON. */
   | { readonly type: 'status' }
+  /** Makes the node verify its files. The reply is its status, in which the pass is pending. */
+  | { readonly type: 'scrub' }
   /** Asks for the node's client connections that match. With `disconnect`, the node also closes them. */
   | { readonly type: 'clients'; readonly filter: ClientFilter; readonly disconnect: boolean }
   /** With `forward`, a node that does not lead the group forwards the request instead of replying not-leader. */

@@ -17,6 +17,7 @@ const NEWER_REQUESTS: ReadonlySet<RequestBody['type']> = new Set([
   'watch',
   'clients',
   'snapshot',
+  'scrub',
 ]);
 
 export const protocol10 = {

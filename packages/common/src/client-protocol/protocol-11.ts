@@ -15,7 +15,7 @@ export const protocol11 = {
 
   supports: (body: RequestBody): boolean => {
     if (body.type === 'group') return featureAfterProtocol11(body.request) === undefined;
-    if (body.type === 'snapshot' || body.type === 'clients') return false;
+    if (body.type === 'snapshot' || body.type === 'clients' || body.type === 'scrub') return false;
     return body.type !== 'access' || !['backup', 'restore'].includes(body.request.type);
   },
 

@@ -5,7 +5,7 @@ import { protocol13 } from './protocol-13.ts';
 export const protocol12 = {
   omitsHiddenKeys: true,
 
-  supports: (body: RequestBody): boolean => body.type !== 'clients',
+  supports: (body: RequestBody): boolean => body.type !== 'clients' && protocol13.supports(body),
 
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 3 } : request,

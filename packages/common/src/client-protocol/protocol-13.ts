@@ -4,7 +4,7 @@ import type { ReplyBody, RequestBody } from './client-protocol.ts';
 export const protocol13 = {
   importsOwnersLast: true,
 
-  supports: (): boolean => true,
+  supports: (body: RequestBody): boolean => body.type !== 'scrub',
 
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 4 } : request,

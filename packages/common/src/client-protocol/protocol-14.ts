@@ -2,7 +2,7 @@
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 
 export const protocol14 = {
-  supports: (): boolean => true,
+  supports: (body: RequestBody): boolean => body.type !== 'scrub',
 
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 5 } : request,

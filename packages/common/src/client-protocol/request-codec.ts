@@ -33,6 +33,7 @@ const requestKinds = [
   'watch',
   'snapshot',
   'clients',
+  'scrub',
 ] as const;
 const groupRequestKinds = [
   'open-session',
@@ -79,6 +80,7 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
   switch (body.type) {
     case 'layout':
     case 'status':
+    case 'scrub':
     case 'finalize':
     case 'snapshot':
       return;
@@ -118,6 +120,7 @@ function readRequestBody(reader: Reader): RequestBody {
   switch (type) {
     case 'layout':
     case 'status':
+    case 'scrub':
     case 'finalize':
     case 'snapshot':
       return { type };

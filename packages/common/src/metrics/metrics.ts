@@ -640,6 +640,24 @@ export const metricFamilies = {
     help: 'Reads of the state that were handed to a thread, because recent reads had missed the page cache.',
     labels: {},
   },
+  disk_damaged: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Whether a file of this node is known to be damaged: 1 or 0.',
+    labels: {},
+  },
+  scrub_clean_timestamp_seconds: {
+    kind: 'gauge',
+    unit: 'seconds',
+    help: 'When the last scrub that found no damage ended, as Unix time; 0 before the first.',
+    labels: {},
+  },
+  scrub_rebuild_timestamp_seconds: {
+    kind: 'gauge',
+    unit: 'seconds',
+    help: 'When damage last made this node rebuild its replicas, as Unix time; 0 if it never has.',
+    labels: {},
+  },
   disk_full: {
     kind: 'gauge',
     unit: 'none',

@@ -97,7 +97,7 @@ export const serverOptions: readonly ServerOption[] = [
     kind: 'duration',
     argument: 'duration',
     help: `how long a node may be down before its replicas are rebuilt on a spare or on the other nodes, such as 90s or 1h, or off; use the same value on every node (default: ${defaultTimings.deadAfterMs / 60_000}m)`,
-    parse: values.deadAfter,
+    parse: values.offOrUpToAYear,
   },
   {
     name: 'transfer-rate',
@@ -105,6 +105,13 @@ export const serverOptions: readonly ServerOption[] = [
     argument: 'size',
     help: 'most bytes per second at which this node copies replicas from its peers, such as 20MiB (default: what its disk and link can spare)',
     parse: values.transferRate,
+  },
+  {
+    name: 'scrub-interval',
+    kind: 'duration',
+    argument: 'duration',
+    help: `how often the node rereads its files to find damage, such as 24h, or off (default: ${values.SCRUB_INTERVAL_MS_DEFAULT / 86_400_000}d)`,
+    parse: values.offOrUpToAYear,
   },
   {
     name: 'shutdown-delay',

@@ -25,8 +25,8 @@ export interface Advertised {
 }
 
 const TIME_MS_MIN = 10;
-const DEAD_AFTER_MS_MIN = 1000;
-const DEAD_AFTER_MS_MAX = 365 * 24 * 3_600_000;
+const SECOND_MS = 1000;
+const YEAR_MS = 365 * 24 * 3_600_000;
 const HOUR_MS = 3_600_000;
 const KEEP_ALIVE_MS_MIN = 1000;
 const KEEP_ALIVE_MS_MAX = 24 * 3_600_000;
@@ -53,14 +53,16 @@ export function zone(text: string): string {
 }
 
 /** Returns milliseconds, or 0 for `off`. */
-export function deadAfter(text: string): number {
+export function offOrUpToAYear(text: string): number {
   if (text === 'off') return 0;
   const ms = durationMs(text);
-  if (ms >= DEAD_AFTER_MS_MIN && ms <= DEAD_AFTER_MS_MAX) return ms;
+  if (ms >= SECOND_MS && ms <= YEAR_MS) return ms;
   throw new InvalidArgumentError(
     'It must be off, or a duration from 1s to 365d with its unit, for example 90s, 5m or 1h.',
   );
 }
+
+export const SCRUB_INTERVAL_MS_DEFAULT = 7 * 24 * HOUR_MS;
 
 /** Returns milliseconds. */
 export function upToAnHour(text: string): number {

@@ -21,6 +21,7 @@ import type { ProcessMemory } from './admission/member-budgets.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
 import type { Disposal, PurgedFiles } from './storage/disposal.ts';
 import type { RebuildStorage } from './storage/rebuild-storage.ts';
+import type { Scrub } from './storage/scrub.ts';
 import type { AppliedStateStorage, NodeRecords, ReplicatedLogStorage } from './storage/storage-ports.ts';
 
 export interface HostPorts {
@@ -38,6 +39,8 @@ export interface HostPorts {
   readonly nodeRecords?: NodeRecords;
   /** Without it, a node with a full disk waits for space. @internal */
   readonly rebuildStorage?: RebuildStorage;
+  /** Without it, the node knows of no damage. @internal */
+  readonly scrub?: Scrub | undefined;
   /** The memory budget of the process, if it has one. @internal */
   readonly memory?: ProcessMemory;
 }
@@ -85,6 +88,6 @@ export interface HostOptions {
   readonly onOtherLog: (group: GroupId, leader: NodeId) => void;
   /** A peer has seen `count` WAL writes of this node, more than its disk holds: the data directory is stale. */
   readonly onForgotten: (witness: NodeId, count: number) => void;
-  /** The disk is full, and the replicas may be erased and fetched again. @internal */
+  /** The disk is full or damaged, and the replicas may be erased and fetched again. @internal */
   readonly onRebuild?: () => void;
 }

@@ -113,6 +113,11 @@ export class HostedGroups implements Member {
   }
 
   /** @internal */
+  get rebuildObstacle(): string | undefined {
+    return this.#parts.rebuildGuard.obstacle;
+  }
+
+  /** @internal */
   get quotas(): QuotaStatus[] {
     return this.#parts.quotaGuard.status;
   }
@@ -400,7 +405,7 @@ export class HostedGroups implements Member {
 
   /** Whether this node can still serve, but has a fault that makes any other member a better leader. */
   get #shouldHandOver(): boolean {
-    return this.#hungFlushMs !== undefined;
+    return this.#hungFlushMs !== undefined || this.#ports.scrub?.isDamaged === true;
   }
 
   get #wantsToLead(): boolean {

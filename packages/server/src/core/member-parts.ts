@@ -199,6 +199,7 @@ function wireReplication(
   const { metrics, checkpointDuration } = options.measures;
   const transferHost = {
     ...shared,
+    scrub: ports.scrub,
     othersOf: (group: GroupId) => replicas.get(group)?.hosts.filter((node) => node !== self) ?? [],
     canSizeParts: () => supports(layout(), 'sizedParts'),
     onInstalled: (group: GroupId) => replicas.get(group)?.input({ type: 'snapshot-installed' }),
@@ -217,7 +218,13 @@ function wireReplication(
   const flusher = new Flusher(clock, ports.stateStorage, flusherHost, settings, checkpointDuration);
   const workBudget = new WorkBudget(clock, settings.limits, (group) => loop.wake(group));
   const readScheduler = new ReadScheduler(clock, ports.stateStorage, settings, () => layout().groups.length);
-  const rebuildHost = { ...shared, flusher, isLearner: () => !learning.isEmpty, rebuild: () => options.onRebuild?.() };
+  const rebuildHost = {
+    ...shared,
+    flusher,
+    protocols: options.protocols,
+    isLearner: () => !learning.isEmpty,
+    rebuild: () => options.onRebuild?.(),
+  };
   const rebuildGuard = new RebuildGuard(ports, rebuildHost, firstTransfer);
   const eraser = new Eraser(ports, {
     ...shared,

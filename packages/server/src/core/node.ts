@@ -8,6 +8,7 @@
 import type { Address, Connection, Credential, GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { checkSettings, defaultSettings, MetricsRegistry } from '@kvorum/common';
 import type { KeyScope, NodeStatus, QuotaStatus } from '@kvorum/common/internal';
+import { describeDamage } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
 import type { Term } from '@kvorum/consensus';
 import { AccessControl } from './access/access-control.ts';
@@ -149,6 +150,7 @@ export class NodeCore {
       control: this.#control,
       status: () => this.report(),
       clients: options.clients,
+      scrub: ports.scrub,
     });
     this.#endpoint = new ClientEndpoint(
       (body, responder, link) => this.#requests.dispatch(body, responder, link),
@@ -283,9 +285,13 @@ export class NodeCore {
     };
     const status = nodeStatus(this.#local, this.#options, this.#endpoint, transport, resources);
     const warnings = [...(this.#options.warnings?.() ?? []), ...this.#access.warnings];
+    const scrub = this.#ports.scrub && { ...this.#ports.scrub.status, obstacle: this.#local.groups?.rebuildObstacle };
+    const damage = scrub && describeDamage(scrub);
+    if (damage !== undefined) warnings.push(`a file is damaged: ${damage}`);
     return {
       ...status,
       warnings,
+      scrub,
       ...this.#seedName?.status,
       ...this.#control.status,
       ...this.#options.observer?.status(),

@@ -161,6 +161,12 @@ export class PeerDispatcher {
       case 'size-request':
         this.#handlers.rebuildGuard.onRequest(from, message);
         return;
+      case 'scrub-request':
+        this.#handlers.rebuildGuard.onScrubRequest(from, message);
+        return;
+      case 'scrub-refusal':
+        this.#handlers.rebuildGuard.onScrubRefusal(from, message);
+        return;
       case 'size-reply':
         this.#handlers.rebuildGuard.onReply(from, message);
         return;

@@ -73,6 +73,10 @@ export type PeerMessage =
       readonly epoch: number;
       readonly groups: readonly { readonly group: GroupId; readonly bytes: number }[];
     }
+  /** The `size-request` of a damaged node, which only a clean scrub answers. It needs cluster version 6. */
+  | { readonly type: 'scrub-request'; readonly shortage: number }
+  /** The answer of a node whose scrub is not clean. */
+  | { readonly type: 'scrub-refusal'; readonly shortage: number }
   /** Asks for the receiver's wall clock; the reply repeats `probe`. Both need cluster version 4. See clock-watch.ts. */
   | { readonly type: 'clock-request'; readonly probe: number }
   | { readonly type: 'clock-reply'; readonly probe: number; readonly wallMs: number }
@@ -214,6 +218,8 @@ const kinds = [
   'memory',
   'large-request',
   'sync-wave',
+  'scrub-request',
+  'scrub-refusal',
   // A `snapshot-request` with a size.
   'snapshot-request-sized',
 ] as const;
@@ -288,6 +294,8 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
     case 'clock-reply':
       writer.uint(message.probe).uint(message.wallMs);
       return;
+    case 'scrub-request':
+    case 'scrub-refusal':
     case 'size-request':
       writer.uint(message.shortage);
       return;
@@ -410,6 +418,8 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { type, probe: reader.uint() };
     case 'clock-reply':
       return { type, probe: reader.uint(), wallMs: reader.uint() };
+    case 'scrub-request':
+    case 'scrub-refusal':
     case 'size-request':
       return { type, shortage: reader.uint() };
     case 'size-reply':

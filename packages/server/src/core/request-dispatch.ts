@@ -2,7 +2,7 @@
  * Authorizes each decoded client request and hands it to the part that serves it.
  *
  * State: the status report of the current turn. Invariants: no request is served or forwarded before it is authorized; the report is
- * built at most once per turn, however many requests ask for it.
+ * built once per turn, however many requests ask for it, and again only if a scrub is added.
  */
 import type { GroupReply, GroupRequest, Layout, PeerTransport, ReplyBody, RequestBody } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
@@ -18,12 +18,14 @@ import type { ClientDirectory } from './node-options.ts';
 import type { Waiter } from './replication/group-replica.ts';
 import { refusal, wrongGroup } from './replies.ts';
 import type { ClientLink, Responder } from './requests/client-endpoint.ts';
+import type { Scrub } from './storage/scrub.ts';
 import { finalize } from './versions/finalize.ts';
 
 export interface RequestHandlers extends JoinRequestHost {
   readonly access: AccessControl;
   readonly transport: PeerTransport;
   readonly clients: ClientDirectory | undefined;
+  readonly scrub: Scrub | undefined;
   status(): NodeStatus;
 }
 
@@ -58,6 +60,9 @@ export class RequestDispatcher {
         return;
       case 'status':
         responder.reply({ type: 'status', json: this.#statusFor(link) });
+        return;
+      case 'scrub':
+        responder.reply(this.#startScrub(link));
         return;
       case 'clients':
         responder.reply(this.#serveClients(body, link));
@@ -152,6 +157,17 @@ export class RequestDispatcher {
     const { importsOwnersLast = false } = link.dialect;
     const isExempt = importsOwnersLast && local.knownLayout?.quotas === undefined;
     return isExempt || keepsPagesOwned(prefixes, request.commands, importsOwnersLast) ? undefined : UNOWNED;
+  }
+
+  #startScrub(link: ClientLink): ReplyBody {
+    const { scrub } = this.#handlers;
+    if (scrub === undefined) return refusal('unsupported', 'this node has no files to scrub');
+    scrub.request();
+    // The reply must show the requested pass.
+    const { passes, pendingPasses } = scrub.status;
+    const reported = this.#status?.report.scrub;
+    if (reported?.passes !== passes || reported.pendingPasses !== pendingPasses) this.#status = undefined;
+    return { type: 'status', json: this.#statusFor(link) };
   }
 
   #serveClients({ filter, disconnect }: Extract<RequestBody, { type: 'clients' }>, link: ClientLink): ReplyBody {

@@ -67,6 +67,8 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
   fc.record({ type: type('clock-request'), probe: uint }),
   fc.record({ type: type('memory'), sessionBytes: uint, leaseBytes: uint, partBytes: uint, isFull: fc.boolean() }),
   fc.record({ type: type('clock-reply'), probe: uint, wallMs: uint }),
+  fc.record({ type: type('scrub-request'), shortage: uint }),
+  fc.record({ type: type('scrub-refusal'), shortage: uint }),
   fc.record({ type: type('size-request'), shortage: uint }),
   fc.record({
     type: type('size-reply'),

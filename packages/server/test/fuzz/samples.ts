@@ -426,6 +426,8 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
     'clock-request': () => ({ probe: 1 }),
     memory: () => ({ sessionBytes: 2 ** 20, leaseBytes: 2 ** 20, partBytes: 2 ** 20, isFull: false }),
     'clock-reply': () => ({ probe: 1, wallMs: 1 }),
+    'scrub-request': () => ({ shortage: 1 }),
+    'scrub-refusal': () => ({ shortage: 1 }),
     'size-request': () => ({ shortage: 1 }),
     'size-reply': () => ({ shortage: 1, epoch: 1, groups: [{ group: 1, bytes: 0 }] }),
     pin: () => ({

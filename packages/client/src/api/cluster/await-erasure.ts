@@ -3,6 +3,7 @@ import { performance } from 'node:perf_hooks';
 import type { GroupId, Layout, NodeLayout, Version } from '@kvorum/common';
 import { formatAddress, hostsOf, KvorumError } from '@kvorum/common';
 import type { ErasureStatus } from '@kvorum/common/internal';
+import { scrubStatusOf } from '@kvorum/common';
 import { fieldsOf } from '@kvorum/common/internal';
 import { withOutcome } from '../../core/steps/errors.ts';
 import { AGAIN } from '../../core/steps/retry.ts';
@@ -77,6 +78,8 @@ function holdersOn(
   ];
   const isBehind = hosted.some((group) => (erased.get(group.id) ?? 0) < (revisions.get(group.id) ?? 0));
   if (erasure.isBlocked === true || (!isBehind && erasure.hasFormerReplicas !== true)) return holders;
+  if (erasure.lacksSpace === true && scrubStatusOf(status.raw['scrub']).damage.length > 0)
+    return [holder('unreachable', 'it cannot read a damaged file, and erases its files when it rebuilds'), ...holders];
   if (erasure.lacksSpace === true || status.diskFull === true)
     return [holder('disk-full', 'it has too little disk space to erase its files, and retries; free some'), ...holders];
   if (status.diskStalled || status.raw['reachesQuorum'] === false)

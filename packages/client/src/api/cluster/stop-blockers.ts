@@ -6,6 +6,7 @@
  */
 import type { GroupId, GroupLayout, NodeId } from '@kvorum/common';
 import { hasLeader, nodeName } from '@kvorum/common';
+import { scrubStatusOf } from '@kvorum/common';
 import type { GroupStatus, NodeStatus } from './node-status.ts';
 import type { StopBlocker } from './cluster.ts';
 import type { Survey } from './survey.ts';
@@ -74,6 +75,7 @@ function nodeTrouble(status: NodeStatus | undefined): string | undefined {
   if (status === undefined) return 'does not answer';
   if (status.raw['stopping'] === true || status.state === 'stopping') return 'is shutting down';
   if (status.state !== 'member') return 'does not run as a member';
+  if (scrubStatusOf(status.raw['scrub']).damage.length > 0) return 'has a damaged file';
   return status.diskStalled || status.diskFull === true ? 'has a full or unresponsive disk' : undefined;
 }
 

@@ -41,11 +41,11 @@ export async function surveyClients(context: ClusterContext, request: ClientsReq
     if (reply.code === 'unsupported-version') return { ...empty, state: 'older-release' };
     throw new KvorumError(reply.code, `${empty.node}: ${reply.message}`);
   };
-  const answers = selected(layout.nodes, request.node).map(askNode);
+  const answers = selectMembers(layout.nodes, request.node).map(askNode);
   return disconnect ? allWrites('nodes', answers) : Promise.all(answers);
 }
 
-function selected(members: readonly NodeLayout[], wanted: string | undefined): readonly NodeLayout[] {
+export function selectMembers(members: readonly NodeLayout[], wanted: string | undefined): readonly NodeLayout[] {
   if (wanted === undefined) return members;
   const namesOf = ({ id, address }: NodeLayout): string[] => [nodeName(id), formatAddress(address)];
   const nodes = members.filter((node) => namesOf(node).includes(wanted) || wanted === String(node.id));

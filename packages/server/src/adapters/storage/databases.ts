@@ -29,6 +29,8 @@ import { LsmTree } from './lsm-tree/lsm-tree.ts';
 import type { ReclaimerHost } from './lsm-tree/reclaimer.ts';
 import { RECLAIM_INTERVAL_MS, Reclaimer } from './lsm-tree/reclaimer.ts';
 import { allKeys } from './lsm-tree/sorted-table.ts';
+import type { ScrubSteps } from './scrub/scrub-parts.ts';
+import { scrubTree } from './scrub/scrub-parts.ts';
 import { openFiles, viewFiles } from './storage-files.ts';
 import type { Tree } from './tree-thread/threaded-tree.ts';
 import { ThreadedTree } from './tree-thread/threaded-tree.ts';
@@ -64,6 +66,7 @@ const SEPARATED_BYTES_MIN = 2 * 1024;
 export interface OwnRecords {
   readonly records: NodeRecords;
   readonly registers: RegisterStorage;
+  scrub(): ScrubSteps;
   close(): Promise<void>;
 }
 
@@ -73,6 +76,7 @@ export async function openRecords(directory: string, options: DatabaseOptions): 
   return {
     records: new TreeNodeRecords(tree, commits),
     registers: new TreeRegisterStorage(tree, commits),
+    scrub: () => scrubTree(tree),
     close,
   };
 }
@@ -82,6 +86,7 @@ export interface OwnState extends AppliedStateStorage {
   readonly id: number | undefined;
   setId(id: number, done: () => void): void;
   dropCaches(): void;
+  scrub(): ScrubSteps;
   /** Removes all garbage from the files, however little it is. May reject with NoRoom. */
   purge(): Promise<void>;
   close(): Promise<void>;
@@ -127,6 +132,7 @@ function openTree(directory: string, options: DatabaseOptions, generations?: Gen
     cacheBytesMax: limits.blockCacheBytes,
     isObsolete: (record: RecordSpan) => generations !== undefined && isOfFormerGeneration(record, generations),
     onFailure,
+    onDamage: host?.onDamage,
     space: host?.space,
     separatedBytesMin: () => (hasValueFiles?.() === true ? SEPARATED_BYTES_MIN : Infinity),
   };
@@ -311,6 +317,10 @@ class TreeStateStorage implements OwnState, StateUpkeep {
   dropCaches(): void {
     const { tree } = this.#database;
     if (tree instanceof ThreadedTree) tree.dropCaches();
+  }
+
+  scrub(): ScrubSteps {
+    return scrubTree(this.#database.tree);
   }
 
   relieve(): Promise<void> {

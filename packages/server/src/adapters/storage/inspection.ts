@@ -13,6 +13,8 @@ import { readDataFormat } from './format-file.ts';
 import type { DatabaseOptions } from './databases.ts';
 import { openRecords, openState } from './databases.ts';
 import { ERASED_LOG } from './erasure.ts';
+import { readScrubRecord } from './scrub/scrub-file.ts';
+import { readAll } from './scrub/scrub-parts.ts';
 import { checkState, readLogRecord } from './storages.ts';
 import { viewFiles } from './storage-files.ts';
 import { recoverLog } from './write-ahead-log/recovery.ts';
@@ -123,6 +125,12 @@ export async function inspect(directory: string): Promise<Inspection> {
           state && state.bytes + registers.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0),
       };
     });
+  // A scrub also reads what no group needs any more. Beside a server, its files could vanish.
+  if (damage.length === 0 && known !== undefined && states !== undefined) {
+    const recorded = readScrubRecord(directory, known.id).damage;
+    if (usedBy !== undefined) damage.push(...recorded.map(({ finding }) => finding));
+    else if (recorded.length > 0) await readAll(states.scrub()).catch(note);
+  }
   await Promise.all([own?.close(), states?.close()]);
   return {
     directory,

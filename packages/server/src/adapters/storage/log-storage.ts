@@ -16,6 +16,7 @@ import type { DiskRoom } from './disk-room.ts';
 import { NoRoom } from './disk-room.ts';
 import type { DiskWatch } from './disk-watch.ts';
 import type { RegisterStorage } from './databases.ts';
+import type { ScrubSteps } from './scrub/scrub-parts.ts';
 import type { WriteAheadLog } from './write-ahead-log/write-ahead-log.ts';
 
 export interface StorageOptions {
@@ -27,6 +28,8 @@ export interface StorageOptions {
   readonly logger?: Logger;
   /** Returns the format that the directory has on disk. Default: the storages write only what the oldest release reads. @internal */
   readonly dataFormat?: () => number;
+  /** The time between scrubs. Default: they run only on request. @internal */
+  readonly scrubIntervalMs?: number;
 }
 
 interface Commit {
@@ -114,6 +117,15 @@ export class LogStorage implements ReplicatedLogStorage {
   async purge(): Promise<void> {
     await this.#upkeep(() => this.#log.beginPurge());
     while ((await this.#upkeep(() => this.#log.continuePurge())) === false);
+  }
+
+  /** Verifies the segments beside the commits. A failed check is repeated between two commits, when no file changes. */
+  async *scrub(): ScrubSteps {
+    for (const check of this.#log.segmentChecks()) {
+      const outcome = await check().catch(() => this.#upkeep(() => check().catch((error: Error) => error)));
+      if (outcome instanceof Error) throw outcome;
+      yield outcome ?? 0;
+    }
   }
 
   /** Runs a step between two commits, unless the WAL is abandoned or closed. A step that finds no space holds up no commit. */

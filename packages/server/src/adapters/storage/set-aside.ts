@@ -1,8 +1,9 @@
 /**
- * Moves the log and the state of a data directory out of the way, without copying and without deleting anything. A part that is a
+ * Moves the log and the state of a data directory out of the way, without copying anything. A part that is a
  * mount point or a symbolic link stays where it is, so that the node keeps using that disk: its files move into a folder inside it.
  */
 import { existsSync, readdirSync, renameSync, rmdirSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { isLink, namesIn } from './data-parts.ts';
 import { makeDirectory, syncDirectory } from './sync-directory.ts';
@@ -12,6 +13,9 @@ const PARTS = ['log', 'state'];
 
 /** The files of a log or an LSM tree. A volume may hold others. */
 export const STORAGE_FILE = /^(?:(?:segment|journal|table|values)-\d+|fresh)$/;
+
+/** The folder in each part that keeps a damaged node's files while it rebuilds. */
+const REBUILD_FOLDER = 'damaged-rebuild';
 
 /** Returns the folders that now hold the files. */
 export function setPartsAside(directory: string): string[] {
@@ -26,6 +30,20 @@ export function setPartsAside(directory: string): string[] {
   else rmdirSync(common);
   syncDirectory(directory);
   return isUsed ? [common, ...inside] : inside;
+}
+
+/** Sets the files of a running server aside. The parts stay in place, because the server watches them. */
+export function setAsideForRebuild(directory: string): void {
+  for (const part of PARTS) moveFiles(path.join(directory, part), REBUILD_FOLDER);
+}
+
+export async function discardRebuildFolders(directory: string): Promise<void> {
+  for (const part of PARTS.map((name) => path.join(directory, name))) {
+    const folder = path.join(part, REBUILD_FOLDER);
+    if (!existsSync(folder)) continue;
+    await rm(folder, { recursive: true, force: true });
+    syncDirectory(part);
+  }
 }
 
 /** The folders with the data that a repair or a removal has set aside, relative to the data directory. */

@@ -3,6 +3,7 @@ import { constants, existsSync, openSync, readSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { CorruptRecord } from '../../core/index.ts';
+import { directView } from './direct-view.ts';
 import { asNoRoom } from './disk-room.ts';
 import type { FileCalls, OpenFile } from './file-calls.ts';
 import { pooledCalls } from './file-calls.ts';
@@ -21,7 +22,7 @@ export interface StorageFiles {
   /** Creates an empty file, whose writes are durable only after `sync`. */
   make(name: string): Promise<FreshFile>;
   /** Opens immutable bytes for synchronous reads. The view stays readable after the file is removed. */
-  view(name: string): StorageView;
+  view(name: string, options?: { readonly isDirect: boolean }): StorageView;
   /** Replaces any file that has the new name. */
   rename(from: string, to: string): Promise<void>;
   remove(name: string): Promise<void>;
@@ -122,7 +123,10 @@ function filesOf(directory: string, calls: FileCalls): StorageFiles {
       const handle = await calls.open(pathOf(name), 'w', 0o600).catch(orNoRoom);
       return { ...fileOf(handle, calls), sync: () => handle.datasync().catch(orNoRoom) };
     },
-    view: (name) => viewOf(pathOf(name), calls),
+    view: (name, options) => {
+      const view = viewOf(pathOf(name), calls);
+      return options?.isDirect === true ? directView(pathOf(name), view) : view;
+    },
     rename: async (from, to) => {
       await calls.rename(pathOf(from), pathOf(to));
       // Where directories cannot be synced, the file is synced instead. Windows flushes only a file that is open for writing.

@@ -20,6 +20,9 @@ import type { StorageOptions } from './log-storage.ts';
 import { LogStorage } from './log-storage.ts';
 import { ReaderThreads } from './reader-threads.ts';
 import { reclaimReports } from './reclaim-reports.ts';
+import { readScrubRecord, writeScrubRecord } from './scrub/scrub-file.ts';
+import { Scrubber } from './scrub/scrubber.ts';
+import { discardRebuildFolders, setAsideForRebuild } from './set-aside.ts';
 import { openFiles } from './storage-files.ts';
 import type { KnownLog } from './write-ahead-log/recovery.ts';
 import { WriteAheadLog } from './write-ahead-log/write-ahead-log.ts';
@@ -30,6 +33,8 @@ export interface Storages {
   readonly records: NodeRecords;
   /** @internal */
   readonly rebuild: RebuildStorage;
+  /** @internal */
+  readonly scrubber: Scrubber;
   /** Whether a rebuild is replacing the files of the WAL and the state. @internal */
   readonly isErasing: boolean;
   /** A warning while the free disk space is near the reserve. @internal */
@@ -80,7 +85,22 @@ export async function openStorages(
   let writeAheadLog = await openLog(known);
   const own = await openRecords(directory, databaseOptions);
   const { records, registers } = own;
-  const host = { space: disk.state, makeRoom: () => disk.releaseBallast(), ...reclaimReports(directory, options) };
+  const scrubber: Scrubber = new Scrubber(
+    {
+      ...options,
+      intervalMs: options.scrubIntervalMs ?? 0,
+      parts: { records: () => own.scrub(), log: () => log.scrub(), state: () => state.scrub() },
+      save: (record) => writeScrubRecord(directory, writeAheadLog.known.id, record),
+    },
+    readScrubRecord(directory, writeAheadLog.known.id),
+  );
+  const onDamage = (error: Error): void => scrubber.onDamage(error);
+  const host = {
+    onDamage,
+    space: disk.state,
+    makeRoom: () => disk.releaseBallast(),
+    ...reclaimReports(directory, options),
+  };
   const readers = new ReaderThreads(
     (message) => options.logger?.warn(message),
     descriptorLimit(),
@@ -96,6 +116,7 @@ export async function openStorages(
   };
   if (known === undefined) await new Promise<void>(note);
   const log = new LogStorage(writeAheadLog, registers, room, note, onFailure, options, disk);
+  scrubber.start();
   disk.state.dataBytes = () => state.bytes;
   disk.tree = state;
   /** Defined from `abandonWrites` until the new files are open. Resolves when no write is in flight. */
@@ -106,17 +127,19 @@ export async function openStorages(
     if (disk.isLogTight) log.shrink();
   });
   let purging = Promise.resolve();
-  const purgeSteps = [() => state.purge(), () => log.purge()];
+  const purgeSteps = [() => discardRebuildFolders(directory), () => state.purge(), () => log.purge()];
   const purge = async (): Promise<void> => {
     for (const step of purgeSteps) await room.write(step);
   };
   let erasing = Promise.resolve();
-  const erase = async (written: readonly NodeRecord[]): Promise<void> => {
+  const erase = async (written: readonly NodeRecord[], setsAside: boolean): Promise<void> => {
     await abandoning;
     await writeAheadLog.close();
     await disk.releaseBallast(0);
+    await discardRebuildFolders(directory);
     await new Promise<void>((done) => records.write([...written, logRecord(ERASED_LOG)], done));
-    removeReplicaFiles(directory);
+    if (setsAside) setAsideForRebuild(directory);
+    else removeReplicaFiles(directory);
     await disk.restoreBallast();
     writeAheadLog = await room.write(() => openLog(undefined));
     await room.write(() => state.reopen());
@@ -124,18 +147,30 @@ export async function openStorages(
     await new Promise<void>(note);
     log.resume(writeAheadLog);
     abandoning = undefined;
+    scrubber.onRebuilt();
+    scrubber.start();
   };
   return {
     log,
     state,
     records,
+    scrubber,
     rebuild: {
       get capacityBytes() {
         return disk.capacityBytes(writeAheadLog.retainedBytes);
       },
-      estimateSizes: (done) => void state.estimateSizes().then(done, onFailure),
-      abandonWrites: () => void (abandoning = Promise.all([log.abandon(), state.abandon()])),
-      erase: (written, done) => void (erasing = erase(written)).then(done, onFailure),
+      estimateSizes: (done) =>
+        void state.estimateSizes().then(done, (error: Error) => {
+          if (!(error instanceof CorruptRecord)) return onFailure(error);
+          onDamage(error);
+          done(new Map());
+        }),
+      abandonWrites: () => {
+        scrubber.stop();
+        abandoning = Promise.all([log.abandon(), state.abandon()]);
+      },
+      erase: (written, done, setsAside = false) => void (erasing = erase(written, setsAside)).then(done, onFailure),
+      discardSetAside: () => void discardRebuildFolders(directory).catch(onFailure),
     },
     get isErasing() {
       return abandoning !== undefined;
@@ -146,6 +181,7 @@ export async function openStorages(
     collect: () => {
       log.collect();
       disk.collect();
+      scrubber.collect();
     },
     dropCaches: () => state.dropCaches(),
     suspendReaders: () => readers.suspend(),
@@ -155,6 +191,7 @@ export async function openStorages(
     close: async () => {
       // An operator stops a removed node at once, and may never start it again.
       await Promise.allSettled([purging, erasing]);
+      scrubber.stop();
       await disk.stop();
       await log.close();
       await Promise.all([own.close(), reads.close(), abandoning ?? state.close()]);

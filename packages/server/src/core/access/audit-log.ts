@@ -87,6 +87,8 @@ export function adminAction(body: RequestBody): string | undefined {
       return body.dryRun ? undefined : `cluster ${describeChange(body.change)}`;
     case 'finalize':
       return 'cluster finalize';
+    case 'scrub':
+      return 'cluster scrub';
     case 'clients':
       return body.disconnect ? `disconnect the clients with ${describeFilter(body.filter)}` : undefined;
     case 'export':

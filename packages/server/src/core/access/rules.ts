@@ -91,6 +91,7 @@ const requestRules: Rules<RequestBody> = {
     },
   },
   finalize: keyless('admin'),
+  scrub: keyless('admin'),
   change: keyless('admin'),
   access: { rank: ({ request }) => accessRanks[request.type], isWithin: () => false },
   'check-in': keyless('node'),

@@ -1,6 +1,7 @@
 /**
- * Recovers a member that has lost durable state, because its data directory is stale, its disk was full, or it replaces another node. The
- * member restarts as a learner, and votes again in each group once it has caught up. A removed node that is added again restarts too.
+ * Recovers a member that has lost durable state, because its data directory is stale, its disk was full or damaged,
+ * or it replaces another node. The member restarts as a learner, and votes again in each group once it has caught up.
+ * A removed node that is added again restarts too.
  *
  * State: the groups in which the node is a learner, the number of WAL writes that it lost, and its last rebuild. Invariants: a loss is
  * persisted before the replicas reopen; a node that cannot recover safely stops.
@@ -110,7 +111,7 @@ export class Recovery {
     });
   }
 
-  /** Erases the replicas of a node whose disk is full, and reopens them as learners. rebuild-guard.ts decides when. */
+  /** Erases the replicas of a node whose disk is full or damaged, and reopens them as learners. See rebuild-guard.ts. */
   rebuild(groups: HostedGroups): void {
     const { local, loop, peerCommits } = this.#host;
     const { logStorage, rebuildStorage, logger, clock } = this.#ports;
@@ -122,8 +123,11 @@ export class Recovery {
     if (nowMs < atMs + pauseMs) return;
     const { min, max } = REBUILD_PAUSE_MS;
     this.#lastRebuild = { atMs: nowMs, pauseMs: nowMs - atMs > 2 * max ? min : Math.min(2 * pauseMs, max) };
+    const setsAside = !logStorage.isFull;
     logger.warn(
-      'the disk is full of outdated data, and the current data fits: this node erases its replicas and fetches them from the other members',
+      setsAside
+        ? 'a file is damaged, and the peers have intact files: this node sets its replicas aside and fetches them from the other members'
+        : 'the disk is full of outdated data, and the current data fits: this node erases its replicas and fetches them from the other members',
       { event: 'disk.rebuild' },
     );
     groups.close();
@@ -131,12 +135,11 @@ export class Recovery {
     local.beginRestart(identity);
     this.#lost = lost;
     rebuildStorage.abandonWrites();
-    loop.whenCommitted(() => {
-      rebuildStorage.erase(recordsAfterLoss(identity, lost), () => {
-        peerCommits.lost = lost.commits;
-        this.#host.startMember(layout);
-      });
-    });
+    const restart = (): void => {
+      peerCommits.lost = lost.commits;
+      this.#host.startMember(layout);
+    };
+    loop.whenCommitted(() => rebuildStorage.erase(recordsAfterLoss(identity, lost), restart, setsAside));
   }
 
   /**

@@ -1,55 +1,73 @@
 /**
- * Decides when a member with a full disk erases its replicas and fetches them again. Such a member cannot take the deletes that would
- * free its space, and has no space for a snapshot beside its outdated state.
+ * Decides when a member with a full disk or a damaged file discards its replicas and fetches them again. A full member
+ * cannot take the deletes that would free its space, and has no space for a snapshot beside its outdated state.
  *
  * 1. A node whose writes have waited for space for some seconds asks the other members for the size of their groups.
- * 2. A node answers only for groups in which it votes and sees a leader, and only while it has disk space itself.
+ * 2. A node answers only for groups in which it votes and sees a leader, and only while it has disk space and no damage.
  * 3. A node rebuilds once a majority of each of its groups has answered, all members are up, no replica is moving, and the data fits.
+ * 4. A damaged node asks likewise, unless rebuild-obstacle.ts objects. Its peers answer only after a fresh, clean scrub.
+ *    It keeps its old files until it votes again, so the data must fit beside them.
  *
- * State: the current shortage with its answers, and the peers that wait for an estimate. Invariant: a majority of every group keeps its
- * data. A node stops answering before it asks, so of the nodes that rebuild together, the last one to ask has no answer from the others.
+ * State: the current shortage with its answers, and the peers that wait for a scrub or an estimate.
+ * Invariant: a majority of every group keeps its data. A node stops answering before it asks, so of the nodes that
+ * rebuild together, the last one to ask has no answer from the others.
  */
-import type { Clock, GroupId, Layout, Logger, NodeId } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import type { Clock, GroupId, Logger, NodeId } from '@kvorum/common';
+import { nodeNames, supports } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../peer-protocol.ts';
 import type { Flusher } from '../replication/flush/flusher.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import { describeBytes } from '../storage/describe-bytes.ts';
 import type { RebuildStorage } from '../storage/rebuild-storage.ts';
+import type { Scrub } from '../storage/scrub.ts';
 import type { ReplicatedLogStorage } from '../storage/storage-ports.ts';
+import type { DamagedMember } from './rebuild-obstacle.ts';
+import { rebuildObstacle } from './rebuild-obstacle.ts';
 
-type SizeRequest = PeerMessageOf<'size-request'>;
+type SizeRequest = PeerMessageOf<'size-request' | 'scrub-request'>;
+type ScrubRefusal = PeerMessageOf<'scrub-refusal'>;
 type SizeReply = PeerMessageOf<'size-reply'>;
 
 interface RebuildPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly logStorage: Pick<ReplicatedLogStorage, 'isFull' | 'space'>;
-  readonly rebuildStorage?: Pick<RebuildStorage, 'capacityBytes' | 'estimateSizes'>;
+  readonly rebuildStorage?: Pick<RebuildStorage, 'capacityBytes' | 'estimateSizes' | 'discardSetAside'>;
+  readonly scrub?: Scrub | undefined;
 }
 
-export interface RebuildHost {
-  readonly self: NodeId;
+export interface RebuildHost extends DamagedMember {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly flusher: Pick<Flusher, 'flushAll' | 'trimLogs'>;
-  layout(): Layout;
-  isAlive(peer: NodeId): boolean;
   /** Whether the peer has disk space and is caught up, as of the last heartbeat round. */
   isAvailable(peer: NodeId): boolean;
   isLearner(): boolean;
-  send(to: NodeId, message: SizeRequest | SizeReply): void;
+  send(to: NodeId, message: SizeRequest | SizeReply | ScrubRefusal): void;
   rebuild(): void;
 }
 
+/** A time in which this node lacks disk space or intact files. */
 interface Shortage {
+  readonly request: SizeRequest['type'];
+  /** The peers whose scrub was not clean. */
+  readonly refusers: Set<NodeId>;
   readonly number: number;
   readonly replies: Map<NodeId, SizeReply>;
   askAtMs: number;
   hasWarned: boolean;
 }
 
+/** The scrub that a damaged peer has asked for. */
+interface PeerScrub {
+  readonly shortage: number;
+  hasEnded: boolean;
+  expiresAtMs: number;
+}
+
 /** The time before the first request, in which a compaction may still free space, and between the later ones. */
 const ASK_INTERVAL_MS = 3000;
+/** How long a scrub counts as fresh. */
+const FRESH_SCRUB_MS = 24 * 3_600_000;
 /** The sizes are estimates. */
 const MARGIN = 1.1;
 /** A learner may have filled its disk with a rebuild already, and must not repeat that on the same estimate. */
@@ -61,6 +79,9 @@ export class RebuildGuard {
   readonly #requests = new Map<NodeId, SizeRequest>();
   #shortage: Shortage | undefined;
   #lastShortage: number;
+  readonly #scrubs = new Map<NodeId, PeerScrub>();
+  #obstacle: string | undefined;
+  #mayHaveSetAside = true;
   #stopped = false;
 
   /** Shortages are numbered from `firstShortage` on: a number that no earlier run of this node has used. */
@@ -70,29 +91,73 @@ export class RebuildGuard {
     this.#lastShortage = firstShortage;
   }
 
+  /** Why this node does not rebuild although it is damaged, with the remedy. */
+  get obstacle(): string | undefined {
+    return this.#isDamaged ? this.#obstacle : undefined;
+  }
+
   stop(): void {
     this.#stopped = true;
   }
 
   onHeartbeatRound(): void {
-    const { clock, logStorage, rebuildStorage } = this.#ports;
-    if (!logStorage.isFull || rebuildStorage === undefined || !supports(this.#host.layout(), 'diskReports')) {
-      this.#shortage = undefined;
-      return;
+    const { clock, rebuildStorage } = this.#ports;
+    if (rebuildStorage === undefined) return;
+    if (this.#mayHaveSetAside && !this.#host.isLearner()) {
+      this.#mayHaveSetAside = false;
+      rebuildStorage.discardSetAside();
     }
+    const request = this.#chooseRequest();
+    if (request !== this.#shortage?.request) this.#shortage = undefined;
+    if (request === undefined) return;
+    if (this.#shortage === undefined)
+      this.#setObstacle(request === 'size-request' ? 'its disk is full; free some space' : undefined);
     const nowMs = clock.monotonicMs();
     const shortage = (this.#shortage ??= {
       number: (this.#lastShortage += 1),
+      request,
+      refusers: new Set(),
       replies: new Map(),
       askAtMs: nowMs + ASK_INTERVAL_MS,
       hasWarned: false,
     });
     if (nowMs < shortage.askAtMs) return;
     shortage.askAtMs = nowMs + ASK_INTERVAL_MS;
+    if (request === 'scrub-request') this.#explainWait(shortage);
     shortage.replies.clear();
     const peers = new Set([...this.#host.replicas.values()].flatMap(({ members }) => members));
     peers.delete(this.#host.self);
-    for (const peer of peers) this.#host.send(peer, { type: 'size-request', shortage: shortage.number });
+    for (const peer of peers) this.#host.send(peer, { type: request, shortage: shortage.number });
+  }
+
+  /** Rule 4. The peer repeats its request, and one scrub serves all repetitions. */
+  onScrubRequest(from: NodeId, request: SizeRequest): void {
+    const { clock, scrub } = this.#ports;
+    const { shortage } = request;
+    if (scrub === undefined || this.#stopped) return;
+    const refuse = (): void => this.#host.send(from, { type: 'scrub-refusal', shortage });
+    if (scrub.isDamaged) return refuse();
+    const known = this.#scrubs.get(from);
+    if (known?.shortage === shortage && clock.monotonicMs() < known.expiresAtMs) {
+      if (!known.hasEnded) return;
+      return scrub.status.failure === undefined ? this.onRequest(from, request) : refuse();
+    }
+    const begun: PeerScrub = { shortage, hasEnded: false, expiresAtMs: Infinity };
+    this.#scrubs.set(from, begun);
+    scrub.request(() => {
+      if (this.#stopped || this.#scrubs.get(from) !== begun) return;
+      begun.hasEnded = true;
+      begun.expiresAtMs = clock.monotonicMs() + FRESH_SCRUB_MS;
+      this.onScrubRequest(from, request);
+    });
+  }
+
+  onScrubRefusal(from: NodeId, refusal: ScrubRefusal): void {
+    const shortage = this.#shortage;
+    if (shortage?.number !== refusal.shortage) return;
+    shortage.replies.delete(from);
+    shortage.refusers.add(from);
+    this.#explainWait(shortage);
   }
 
   onRequest(from: NodeId, request: SizeRequest): void {
@@ -114,11 +179,14 @@ export class RebuildGuard {
   onReply(from: NodeId, reply: SizeReply): void {
     const shortage = this.#shortage;
     const { logger, logStorage, rebuildStorage } = this.#ports;
-    if (shortage?.number !== reply.shortage || rebuildStorage === undefined || !logStorage.isFull) return;
+    if (shortage?.number !== reply.shortage || rebuildStorage === undefined) return;
+    if (shortage.request !== this.#chooseRequest()) return;
     shortage.replies.set(from, reply);
+    if (shortage.refusers.delete(from)) this.#setObstacle(undefined);
     const sizes = [...this.#host.replicas.values()].map((replica) => this.#confirmedSize(replica, shortage));
     if (sizes.length === 0 || !sizes.every((size) => size !== undefined)) return;
     const neededBytes = (this.#host.isLearner() ? LEARNER_MARGIN : MARGIN) * sum(sizes);
+    if (!logStorage.isFull) return this.#rebuildBesideOldFiles(neededBytes);
     const { capacityBytes } = rebuildStorage;
     if (neededBytes <= capacityBytes) return this.#host.rebuild();
     if (shortage.hasWarned) return;
@@ -130,10 +198,54 @@ export class RebuildGuard {
     );
   }
 
+  get #isDamaged(): boolean {
+    return this.#ports.scrub?.isDamaged === true;
+  }
+
+  /** Returns what this node has to ask its peers, if anything. Notes an obstacle that keeps it from asking. */
+  #chooseRequest(): Shortage['request'] | undefined {
+    const { clock, logStorage, scrub } = this.#ports;
+    if (logStorage.isFull) return supports(this.#host.layout(), 'diskReports') ? 'size-request' : undefined;
+    if (scrub?.isDamaged !== true) return undefined;
+    const obstacle = rebuildObstacle(this.#host, scrub.status, clock.wallMs());
+    if (obstacle === undefined) return 'scrub-request';
+    this.#setObstacle(obstacle);
+    return undefined;
+  }
+
+  /** Names the peers that keep a group from having a majority that could answer. */
+  #explainWait({ refusers, replies }: Shortage): void {
+    const host = this.#host;
+    for (const { members } of host.replicas.values()) {
+      const others = members.filter((node) => node !== host.self).sort((a, b) => a - b);
+      const unfit = others.filter((node) => refusers.has(node) || !host.isAvailable(node));
+      if (2 * (others.length - unfit.length) > members.length) continue;
+      const damaged = unfit.filter((node) => refusers.has(node));
+      if (damaged.length > 0)
+        return this.#setObstacle(
+          `the scrub of ${nodeNames(damaged)} is not clean either; take a backup, then run "kvorum server repair" on one stopped node at a time`,
+        );
+      return this.#setObstacle(`it waits for ${nodeNames(unfit)} to be caught up, with a sound disk and free space`);
+    }
+    if (replies.size === 0) this.#setObstacle(undefined);
+  }
+
+  #rebuildBesideOldFiles(neededBytes: number): void {
+    const { space } = this.#ports.logStorage;
+    if (space === undefined || neededBytes <= space.freeBytes - space.reserveBytes) return this.#host.rebuild();
+    this.#setObstacle('its disk has no space for a second copy of its data; free some, and it goes on');
+  }
+
+  #setObstacle(obstacle: string | undefined): void {
+    if (obstacle !== undefined && obstacle !== this.#obstacle && this.#isDamaged)
+      this.#ports.logger.warn(`this damaged node does not rebuild, because ${obstacle}`, { event: 'scrub.blocked' });
+    this.#obstacle = obstacle;
+  }
+
   /** Rule 2. */
   #answer(to: NodeId, shortage: number, sizes: ReadonlyMap<GroupId, number>): void {
     const { isFull, space } = this.#ports.logStorage;
-    if (this.#stopped || this.#shortage !== undefined || isFull || space?.isLow === true) return;
+    if (this.#stopped || this.#shortage !== undefined || this.#isDamaged || isFull || space?.isLow === true) return;
     const groups = [...this.#host.replicas.values()]
       .filter(({ healthy, isVoter }) => healthy && isVoter)
       .map(({ group }) => ({ group, bytes: Math.ceil(sizes.get(group) ?? 0) }));

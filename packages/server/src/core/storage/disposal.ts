@@ -1,6 +1,9 @@
 /** The port by which a node erases purged values from its files. @internal */
 export interface PurgedFiles {
-  /** Removes every record and log entry that is dropped so far. Reports false if the disk has too little space. A retry skips the finished steps. */
+  /**
+   * Removes every record and log entry that is dropped so far. Reports false if the disk has too little space or a file
+   * is damaged. A retry skips the finished steps.
+   */
   erase(done: (isErased: boolean) => void, isRetry: boolean): void;
   /** Whether the erasure is blocked until a reader closes a file. */
   awaitsReaders(): boolean;

@@ -1,7 +1,7 @@
 import type { GroupId } from '@kvorum/common';
 import type { NodeRecord } from './storage-ports.ts';
 
-/** The port by which a node with a full disk discards its replicas, so that it can fetch them again. @internal */
+/** The port by which a node with a full disk or a damaged file discards its replicas, to fetch them again. @internal */
 export interface RebuildStorage {
   /** How much state the disk could hold above its reserve if the replicas were erased. */
   readonly capacityBytes: number;
@@ -10,5 +10,7 @@ export interface RebuildStorage {
   /** Until `erase` is done, all writes to the logs and states complete without effect, also those that wait for space. */
   abandonWrites(): void;
   /** Empties the logs and states and persists the records. After a crash, both have happened or neither has. */
-  erase(records: readonly NodeRecord[], done: () => void): void;
+  erase(records: readonly NodeRecord[], done: () => void, setsAside?: boolean): void;
+  /** Deletes the files that `erase` has set aside, if there are any. */
+  discardSetAside(): void;
 }

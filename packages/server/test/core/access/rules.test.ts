@@ -331,6 +331,7 @@ const table: Record<Exclude<RequestBody['type'], 'credit' | 'cancel'>, readonly 
       INSIDE.includes(name) || (target.type === 'lock' && name === '') ? READERS : ALL_READERS,
     ]);
   }),
+  scrub: [['scrub', { type: 'scrub' }, ADMINS]],
   finalize: [['finalize', { type: 'finalize' }, ADMINS]],
   change: Object.values(changes).map((change) => [change.type, { type: 'change', change, dryRun: true }, ADMINS]),
   access: Object.values(management),

@@ -40,6 +40,8 @@ interface NamedFiles {
 export interface StoredJournal extends NamedFiles {
   /** The records, in the order in which they were written. */
   readonly records: readonly StateRecord[];
+  /** The offset after the last intact commit. */
+  readonly end: number;
 }
 
 export class Journal {
@@ -104,6 +106,12 @@ export class Journal {
     return hasRoom;
   }
 
+  /** Rejects with CorruptRecord unless a start would read every commit. No write may be in flight. */
+  async verify(files: StorageFiles): Promise<void> {
+    const { end } = await readJournalFile(files, this.name);
+    if (end < this.#end) throw new CorruptRecord(`${files.pathOf(this.name)} is corrupt at offset ${end}`);
+  }
+
   /** Removes this journal, after a newer one has replaced it. */
   async remove(files: StorageFiles): Promise<void> {
     await this.close();
@@ -128,8 +136,11 @@ export async function secureJournal(files: StorageFiles, number: number): Promis
 }
 
 /** Throws CorruptRecord unless the journal is intact. A last commit that was torn by a crash or a power failure is ignored. */
-export async function readJournal(files: StorageFiles, number: number): Promise<StoredJournal> {
-  const name = journalName(number);
+export function readJournal(files: StorageFiles, number: number): Promise<StoredJournal> {
+  return readJournalFile(files, journalName(number));
+}
+
+async function readJournalFile(files: StorageFiles, name: string): Promise<StoredJournal> {
   const bytes = Buffer.allocUnsafeSlow(await files.size(name));
   await files.read(name, bytes);
   const log = bytes.length < 4 ? 0 : bytes.readUInt32BE(0);
@@ -145,7 +156,7 @@ export async function readJournal(files: StorageFiles, number: number): Promise<
       const frame = frameAt(bytes, end, log);
       if (frame?.sequence !== sequence) {
         if (findFrame(bytes, end, log, sequence) !== undefined || !isCutShort(bytes, end, log)) throw damagedAt(end);
-        return { tables, values, records };
+        return { tables, values, records, end };
       }
       records.push(...decodeAll(frame.content, readRecords));
       ({ end } = frame);

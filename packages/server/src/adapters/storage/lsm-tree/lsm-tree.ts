@@ -27,6 +27,8 @@ import type { StoredJournal } from './journal.ts';
 import { Journal, journalsIn, readJournal, secureJournal } from './journal.ts';
 import { PageCache } from './page-cache.ts';
 import { RunningMerges } from './running-merges.ts';
+import type { ScrubStep } from './scrub-version.ts';
+import { scrubVersion } from './scrub-version.ts';
 import { Serial } from './serial.ts';
 import type { SortedTable } from './sorted-table.ts';
 import { allKeys, merged } from './sorted-table.ts';
@@ -52,6 +54,8 @@ export interface TreeOptions {
   readonly isObsolete: (record: RecordSpan) => boolean;
   /** Called when a merge has failed for another reason than disk space. Nothing more may be written then. */
   readonly onFailure: (error: Error) => void;
+  /** Called instead of `onFailure` when a merge has met a damaged file. The tree goes on without that merge. */
+  readonly onDamage?: ((error: Error) => void) | undefined;
   /** Bounds the compactions. Default: there is space for any. */
   readonly space?: TreeSpace | undefined;
   /** The size from which a flush writes a value to a value file. Default: it never does. */
@@ -93,6 +97,8 @@ export class LsmTree {
   #journalFailure: Error | undefined;
   #committedBytes = 0;
   readonly #merges = new RunningMerges<DiskTable>();
+  /** The tables of the merges that have met damage. Merges by size take only newer ones. */
+  readonly #unmergeable = new WeakSet<DiskTable>();
   readonly #compactions = new Serial();
   readonly #host: CompactionHost;
   /** While tables are compacted in parts or values are collected: the number of a table. Merges take only newer ones. */
@@ -232,6 +238,19 @@ export class LsmTree {
       if ((await this.#journal?.append(block)) === true) await this.#hold(recent, this.#tables);
       else await this.#beginJournal(recent, this.#tables);
     });
+  }
+
+  /** Verifies the files for some keys from `from` on. A pass begins with the empty key. Rejects with CorruptRecord. */
+  async scrub(from: Uint8Array): Promise<ScrubStep> {
+    const files = this.#files;
+    if (from.length === 0) {
+      await this.#journalWrites.run(async () => {
+        await this.#journal?.verify(files);
+        await checkLengths(files, this.#version.values.summaries);
+      });
+    }
+    const view: StorageFiles['view'] = (name) => files.view(name, { isDirect: true });
+    return scrubVersion({ ...files, view }, this.#version, from, this.#options.isObsolete);
   }
 
   /** Rejects with CorruptRecord. */
@@ -379,8 +398,10 @@ export class LsmTree {
 
   #mergeTables(): void {
     if (this.#merges.isFull || this.#isClosed) return;
+    const free = this.#merges.freeOf(this.#tables);
+    const end = free.findIndex((table) => this.#unmergeable.has(table));
     const count = tablesToMerge(
-      this.#mergeable(this.#merges.freeOf(this.#tables)).map(({ recordBytes }) => recordBytes),
+      this.#mergeable(end < 0 ? free : free.slice(0, end)).map(({ recordBytes }) => recordBytes),
     );
     if (count > 0) this.#inBackground(this.#startMerge(this.#tables.slice(0, count)));
   }
@@ -388,7 +409,10 @@ export class LsmTree {
   #inBackground(work: Promise<void>): void {
     work.catch((error: unknown) => {
       // If the disk is full, the next flush makes another attempt.
-      if (!(error instanceof NoRoom)) this.#options.onFailure(error as Error);
+      if (error instanceof NoRoom) return;
+      const { onFailure, onDamage = onFailure } = this.#options;
+      if (error instanceof CorruptRecord) onDamage(error);
+      else onFailure(error as Error);
     });
   }
 
@@ -397,6 +421,7 @@ export class LsmTree {
     const merge = this.#merge(tables);
     this.#merges.add(tables, merge, () => this.#mergeTables());
     await merge.catch((error: unknown) => {
+      if (error instanceof CorruptRecord) for (const table of tables) this.#unmergeable.add(table);
       if (!(error instanceof Closed)) throw error;
     });
   }

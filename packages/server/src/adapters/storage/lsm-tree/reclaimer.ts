@@ -4,6 +4,7 @@
  * On a volume that is filling up, garbage is dropped as soon as it exceeds the space that is left above the reserve.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { CorruptRecord } from '../../../core/index.ts';
 import { NoRoom } from '../disk-room.ts';
 import type { TreeSpace } from '../volume.ts';
 import type { Garbage } from './garbage.ts';
@@ -34,6 +35,8 @@ const TOMBSTONES_MIN = 256;
 const BYTES_PER_TOMBSTONE = 4096;
 /** The intervals to wait after an attempt that filled the disk, because such an attempt delays commits. */
 const INTERVALS_AFTER_NO_ROOM = 12;
+/** The intervals to wait after an attempt that met damage, which the next one is likely to meet too. */
+const INTERVALS_AFTER_DAMAGE = 720;
 /** The share of the space above the reserve that the garbage of an idle tree may equal. */
 const IDLE_HEADROOM_SHARE = 1 / 4;
 /** Below the reserve, garbage of this share of the reserve is worth a compaction. */
@@ -53,6 +56,8 @@ export interface ReclaimerHost {
   onStarted(garbageBytes: number): void;
   onReclaimed(bytes: number): void;
   onNoRoom(garbageBytes: number): void;
+  /** Without it, damage that a compaction meets is a failure. */
+  readonly onDamage?: (error: Error) => void;
 }
 
 export class Reclaimer {
@@ -155,12 +160,18 @@ export class Reclaimer {
   async #reclaim(isIdle: boolean): Promise<void> {
     this.#isWorking = true;
     const tombstoneBytes = this.#tombstoneBytes;
-    const garbage = await this.#tree.estimateGarbage();
-    if (garbage.bytes >= this.#scarceBytes(isIdle)) await this.#compact(garbage.bytes, GARBAGE_SHARE_MIN);
-    else if (this.#isWorthCompacting(garbage, isIdle))
-      await this.#compact(garbage.bytes, TOLERATED_OF_THRESHOLD * (isIdle ? WHEN_IDLE : WHEN_BUSY).share);
-    else if (this.#isWorthSweeping(garbage)) await this.#compact(garbage.bytes, SWEEP.toleratedShare);
-    this.#failures = this.#intervalsToWait > 0 ? this.#failures + 1 : 0;
+    try {
+      const garbage = await this.#tree.estimateGarbage();
+      if (garbage.bytes >= this.#scarceBytes(isIdle)) await this.#compact(garbage.bytes, GARBAGE_SHARE_MIN);
+      else if (this.#isWorthCompacting(garbage, isIdle))
+        await this.#compact(garbage.bytes, TOLERATED_OF_THRESHOLD * (isIdle ? WHEN_IDLE : WHEN_BUSY).share);
+      else if (this.#isWorthSweeping(garbage)) await this.#compact(garbage.bytes, SWEEP.toleratedShare);
+      this.#failures = this.#intervalsToWait > 0 ? this.#failures + 1 : 0;
+    } catch (error) {
+      if (!(error instanceof CorruptRecord) || this.#host?.onDamage === undefined) throw error;
+      this.#host.onDamage(error);
+      this.#intervalsToWait = INTERVALS_AFTER_DAMAGE;
+    }
     this.#tombstoneBytes -= tombstoneBytes;
     this.#mayHaveOldBacklog = false;
     this.#isWorking = false;

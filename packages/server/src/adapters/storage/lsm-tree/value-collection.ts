@@ -8,6 +8,7 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import type { RecordSpan } from '../../../core/index.ts';
+import { CorruptRecord } from '../../../core/index.ts';
 import { NoRoom } from '../disk-room.ts';
 import type { CompactionHost } from './compaction-host.ts';
 import type { DiskTable } from './disk-table.ts';
@@ -86,7 +87,8 @@ export class ValueCollection {
     try {
       for (let left = chosen.slice(dead.length); left.length > 0;) left = await this.#step(left);
     } catch (error) {
-      if (error instanceof NoRoom) await this.#output.giveUp(this.#tree.version().values.summaries);
+      if (error instanceof NoRoom || error instanceof CorruptRecord)
+        await this.#output.giveUp(this.#tree.version().values.summaries);
       throw error;
     } finally {
       await this.#output.close();

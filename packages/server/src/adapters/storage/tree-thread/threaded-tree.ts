@@ -12,6 +12,7 @@ import { takeStorageThread } from '../../process/storage-thread.ts';
 import type { Generations } from '../generations.ts';
 import type { Garbage } from '../lsm-tree/garbage.ts';
 import type { LsmTree, TreeOptions } from '../lsm-tree/lsm-tree.ts';
+import type { ScrubStep } from '../lsm-tree/scrub-version.ts';
 import { Serial } from '../lsm-tree/serial.ts';
 import type { PinnedVersion } from '../lsm-tree/tree-version.ts';
 import type { StorageFiles } from '../storage-files.ts';
@@ -59,7 +60,7 @@ export class ThreadedTree implements Tree {
 
   private constructor(
     files: StorageFiles,
-    { cacheBytesMax, generations, space, separatedBytesMin, onFailure }: ThreadedTreeOptions,
+    { cacheBytesMax, generations, space, separatedBytesMin, onFailure, onDamage = onFailure }: ThreadedTreeOptions,
   ) {
     this.#mirror = new TreeMirror(files, cacheBytesMax, (id) => this.#channel.notify('release', id));
     const calls: HostCalls = {
@@ -71,6 +72,7 @@ export class ThreadedTree implements Tree {
         this.#startPolling();
         await space?.measure();
       },
+      reportDamage: (error) => onDamage(receivedError(error)),
       fail: (error) => onFailure(receivedError(error)),
     };
     const state = (): HostState => ({
@@ -173,6 +175,11 @@ export class ThreadedTree implements Tree {
 
   async compact(liveBytes = this.bytes, garbageShareMax?: number, isThorough?: boolean): Promise<void> {
     if (this.#closing === undefined) await this.#call('compact', liveBytes, garbageShareMax, isThorough);
+  }
+
+  /** A closed tree counts as empty. */
+  async scrub(from: Uint8Array): Promise<ScrubStep> {
+    return this.#closing === undefined ? this.#call('scrub', from) : { bytes: 0, next: undefined };
   }
 
   close(): Promise<void> {

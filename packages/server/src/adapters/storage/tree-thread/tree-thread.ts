@@ -35,13 +35,14 @@ const KEYS_PER_CLOCK_READ = 8;
 const publisher = new VersionPublisher();
 const receiver = new RecordReceiver();
 const lookupMemory = new Writer();
+let limitGarbage: (() => void) | undefined;
 let opened: LsmTree | undefined;
 const tree = (): LsmTree => opened as LsmTree;
 
 const calls: TreeCalls = {
   open: async (directory, options, garbageBytesMax) => {
-    // Flushes and compactions allocate in proportion to what they write.
-    const limitGarbage = garbageLimit(garbageBytesMax);
+    // Flushes and compactions allocate in proportion to what they write, and scrubs to what they read.
+    limitGarbage = garbageLimit(garbageBytesMax);
     const write: FileCalls['write'] = (...args) => blockingCalls.write(...args).finally(limitGarbage);
     opened = await LsmTree.open(openFiles(directory, { ...blockingCalls, write }), {
       ...options,
@@ -51,6 +52,7 @@ const calls: TreeCalls = {
       space: host.remoteState.space && spaceOfHost(),
       separatedBytesMin: () => host.remoteState.separatedBytesMin,
       onVersion: (version) => host.call('publish', publisher.describe(version)),
+      onDamage: (error) => host.notify('reportDamage', errorToSend(error)),
       onFailure: (error) => host.notify('fail', errorToSend(error)),
     });
   },
@@ -73,6 +75,7 @@ const calls: TreeCalls = {
     return { garbage, live };
   },
   compact: (...args) => tree().compact(...args),
+  scrub: (from) => tree().scrub(from).finally(limitGarbage),
   release: (id) => publisher.release(id),
   poll: () => undefined,
   close: () => tree().close(),

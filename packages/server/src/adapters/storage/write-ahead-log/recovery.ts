@@ -2,6 +2,7 @@
  * Replays the WAL, starting at the oldest needed segment. The log ends at the last complete commit: a commit that was torn by a power
  * failure is ignored, as if it had never been submitted. Any other failed check is corruption.
  */
+import { setImmediate } from 'node:timers/promises';
 import type { GroupId } from '@kvorum/common';
 import { CorruptRecord, GroupLog } from '../../../core/index.ts';
 import { decodeStored } from '../../../core/storage/storage-ports.ts';
@@ -12,6 +13,9 @@ import type { SegmentHeader } from './segment-format.ts';
 import { decodeHeader, HEADER_BYTES, recordsOf } from './segment-format.ts';
 
 const SEGMENT_NAME = /^segment-(\d{12})$/;
+
+/** The number of commits that a scrub verifies before it yields to the event loop. */
+const COMMITS_PER_TURN = 1000;
 
 export function segmentName(segment: number): string {
   return numberedName('segment', segment);
@@ -80,7 +84,7 @@ interface Segment {
 }
 
 /** Reads one segment after another into the same buffer. */
-class SegmentReader {
+export class SegmentReader {
   readonly #files: StorageFiles;
   #memory = Buffer.alloc(0);
 
@@ -95,6 +99,26 @@ class SegmentReader {
     const bytes = this.#memory.subarray(0, header.bytes);
     await this.#files.read(segmentName(segment), bytes);
     return { header, bytes };
+  }
+
+  /**
+   * Rejects with CorruptRecord unless the segment has all its commits before `endSequence`, which defaults to the first
+   * commit of the next segment. Returns the size of those commits.
+   */
+  async verify(segment: number, log: number, endSequence?: number): Promise<number> {
+    const files = this.#files;
+    endSequence ??= (await readHeader(files, segment + 1)).sequence;
+    const { header, bytes } = await this.read(segment);
+    checkFollows(files, header, { log, sequence: undefined });
+    let end = HEADER_BYTES;
+    for (let { sequence } = header; sequence < endSequence; sequence += 1) {
+      const commit = frameAt(bytes, end, log);
+      if (commit?.sequence !== sequence)
+        throw new CorruptRecord(`${files.pathOf(segmentName(segment))} is corrupt at offset ${end}`);
+      end = commit.end;
+      if (sequence % COMMITS_PER_TURN === 0) await setImmediate();
+    }
+    return end;
   }
 }
 

@@ -12,7 +12,7 @@ import { bytesOf } from '../../../core/index.ts';
 import type { StorageFile, StorageFiles } from '../storage-files.ts';
 import { writeAll } from '../storage-files.ts';
 import type { KnownLog, RecoveredLog } from './recovery.ts';
-import { groupLog, recoverLog, segmentName } from './recovery.ts';
+import { groupLog, recoverLog, segmentName, SegmentReader } from './recovery.ts';
 import type { Retention } from './retention.ts';
 import { retention } from './retention.ts';
 import { encodeHeader, HEADER_BYTES, writeCommit } from './segment-format.ts';
@@ -111,6 +111,19 @@ export class WriteAheadLog {
     let bytes = 0;
     for (const group of this.#groups.values()) bytes += group.bytes;
     return bytes;
+  }
+
+  /**
+   * Returns a check for each segment in use, which resolves to the bytes that it has verified. A check that runs beside a
+   * commit may fail without cause, because the commit may recycle its file.
+   */
+  segmentChecks(): (() => Promise<number>)[] {
+    const reader = new SegmentReader(this.#files);
+    const segments = Array.from({ length: this.segments }, (_, place) => this.#oldest + place);
+    return segments.map((segment) => async () => {
+      if (segment < this.#oldest) return 0;
+      return reader.verify(segment, this.#id, segment === this.#segment ? this.#sequence : undefined);
+    });
   }
 
   read(group: GroupId): StoredLog | undefined {

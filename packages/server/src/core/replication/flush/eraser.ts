@@ -18,6 +18,7 @@ import { METADATA_GROUP, PARTITIONS_MAX } from '@kvorum/common';
 import type { ErasureStatus } from '@kvorum/common/internal';
 import { supports } from '@kvorum/common/internal';
 import type { PurgedFiles } from '../../storage/disposal.ts';
+import type { Scrub } from '../../storage/scrub.ts';
 import { readSealed, seal } from '../../storage/sealed-record.ts';
 import type { NodeRecords } from '../../storage/storage-ports.ts';
 import type { Flusher } from './flusher.ts';
@@ -26,6 +27,7 @@ import type { GroupReplica } from '../group-replica.ts';
 interface EraserPorts {
   readonly logger: Logger;
   readonly purgedFiles?: PurgedFiles;
+  readonly scrub?: Scrub | undefined;
   readonly nodeRecords?: NodeRecords;
 }
 
@@ -252,7 +254,10 @@ export class Eraser {
     if (!isErased) {
       this.#waitedRounds = 0;
       this.#retryRounds = Math.min(2 * this.#retryRounds || RETRY_ROUNDS_MIN, PAUSE_ROUNDS_MAX);
-      const message = 'too little disk space to erase purged values; retrying. If this repeats, free some disk space';
+      const message =
+        this.#ports.scrub?.isDamaged === true
+          ? 'a damaged file holds up the erasure of purged values; retrying'
+          : 'too little disk space to erase purged values; retrying. If this repeats, free some disk space';
       return logger.warn(message, { event: 'purge.delayed' });
     }
     this.#reset();

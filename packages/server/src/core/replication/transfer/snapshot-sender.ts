@@ -13,7 +13,9 @@ import type { PeerMessage, PeerMessageOf } from '../../peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../../peer-protocol.ts';
 import { installedRecord, isInstalledRecord } from '../../state/group-state.ts';
 import { Prefetcher } from '../../storage/prefetcher.ts';
+import type { Scrub } from '../../storage/scrub.ts';
 import type { AppliedStateStorage, StateMutation, StateRecord } from '../../storage/storage-ports.ts';
+import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { LogState } from '../applied-view.ts';
 import type { AppliedState } from '../replication-protocol.ts';
 import { partBytesWithin } from './part-sizer.ts';
@@ -23,6 +25,8 @@ import { SnapshotSource } from './snapshot-source.ts';
 type Part = PeerMessageOf<'snapshot-part'>;
 
 export interface SenderHost {
+  /** Without it, damage that a transfer meets stops the node. */
+  readonly scrub?: Pick<Scrub, 'onDamage'> | undefined;
   send(to: NodeId, message: PeerMessage): void;
   /** Whether messages to or from the peer may still be queued on a slow link. Such a round is not idle. */
   isDelayed(node: NodeId): boolean;
@@ -115,8 +119,19 @@ export class SnapshotSender {
     }
   }
 
-  /** Sends the requested parts in order, up to the first that must wait for the disk. */
+  /** Damage ends only the transfer. Its receiver cannot vote, so stopping this node could cost the group its majority. */
   #sendWanted(sending: Sending): void {
+    try {
+      this.#sendParts(sending);
+    } catch (error) {
+      if (!(error instanceof CorruptRecord) || this.#host.scrub === undefined) throw error;
+      this.#host.scrub.onDamage(error);
+      this.#end((each) => each === sending);
+    }
+  }
+
+  /** Sends the requested parts in order, up to the first that must wait for the disk. */
+  #sendParts(sending: Sending): void {
     const { to, group, wanted, source, prefetcher } = sending;
     if (this.#sending.get(`${to}/${group}`) !== sending) return;
     for (const [part, bytes] of [...wanted].sort(([a], [b]) => a - b)) {

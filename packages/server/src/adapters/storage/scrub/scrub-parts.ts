@@ -1,0 +1,32 @@
+/** The steps in which a scrub reads each part of a data directory. Stateless. */
+import { CorruptRecord } from '../../../core/index.ts';
+import { isOutOfDescriptors } from '../descriptors.ts';
+import type { LsmTree } from '../lsm-tree/lsm-tree.ts';
+
+/** Yields the bytes that each step has read. Throws at the first damage, once a second read has confirmed it. */
+export type ScrubSteps = AsyncGenerator<number, void, void>;
+
+/** Whether an error of a read shows a fault of the file, rather than a shortage in the process. */
+export function isDamage(error: unknown): error is Error {
+  if (error instanceof CorruptRecord) return true;
+  if (!(error instanceof Error) || isOutOfDescriptors(error)) return false;
+  const { syscall, code } = error as NodeJS.ErrnoException;
+  return syscall !== undefined && code !== 'ENOMEM';
+}
+
+export async function* scrubTree(tree: Pick<LsmTree, 'scrub'>): ScrubSteps {
+  let next: Uint8Array | undefined = new Uint8Array();
+  while (next !== undefined) {
+    const from: Uint8Array = next;
+    const step = await tree.scrub(from).catch(() => tree.scrub(from));
+    yield step.bytes;
+    next = step.next;
+  }
+}
+
+/** Takes all steps without a pause, and returns the bytes read. */
+export async function readAll(steps: ScrubSteps): Promise<number> {
+  let total = 0;
+  for await (const bytes of steps) total += bytes;
+  return total;
+}

@@ -1,0 +1,206 @@
+/**
+ * Rereads a node's files in passes, on a schedule and on request, and keeps what is known about damage in them.
+ *
+ * State: the stored record, the running pass, the requested one, and one timer, for the next step or the next pass.
+ * Invariants: a request is answered by a pass that began after it; damage in a part is forgotten only when a later pass
+ * has read that whole part, or when its files are replaced.
+ */
+import type { CancelTimer, Clock, Logger, Metrics } from '@kvorum/common';
+import type { Damage, ScrubStatus } from '@kvorum/common';
+import { describeBytes } from '../../../core/storage/describe-bytes.ts';
+import type { Scrub } from '../../../core/storage/scrub.ts';
+import type { ScrubRecord } from './scrub-file.ts';
+import type { ScrubSteps } from './scrub-parts.ts';
+import { isDamage } from './scrub-parts.ts';
+
+export interface ScrubberHost {
+  readonly clock: Clock;
+  readonly metrics: Metrics;
+  readonly logger?: Logger;
+  /** The time from the end of a pass to the next one; 0 for no schedule. */
+  readonly intervalMs: number;
+  /** The parts of the data directory, by name. */
+  readonly parts: Readonly<Record<string, () => ScrubSteps>>;
+  save(record: ScrubRecord): void;
+}
+
+interface Pass {
+  readonly isRequested: boolean;
+  readonly waiters: (() => void)[];
+  bytes: number;
+}
+
+/** The pause after a step, as a multiple of its duration. A busy disk or processor thus slows the scrub down. */
+const PAUSE_FACTOR = { scheduled: 9, requested: 1 };
+const PAUSE_MS_MAX = 5000;
+/** An overdue pass leaves a restarted node this long to catch up. */
+const DELAY_MS_MIN = 60_000;
+/** The interval after a pass that failed or found damage. A damaged file may become obsolete. */
+const RETRY_MS = 3_600_000;
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+export class Scrubber implements Scrub {
+  readonly #host: ScrubberHost;
+  #record: ScrubRecord;
+  #running: Pass | undefined;
+  #requested: Pass | undefined;
+  #passes = 0;
+  #readBytes = 0;
+  #failure: string | undefined;
+  #cancelTimer: CancelTimer | undefined;
+  /** Whether another reader has met damage since the pass began its current part. */
+  #hasMetDamage = false;
+  #isStopped = true;
+
+  constructor(host: ScrubberHost, record: ScrubRecord) {
+    this.#host = host;
+    // A time in the future stems from a wrong clock, and must not postpone the next pass.
+    this.#record = record.endedAtMs > host.clock.wallMs() + RETRY_MS ? { ...record, endedAtMs: 0 } : record;
+  }
+
+  get isDamaged(): boolean {
+    return this.#record.damage.length > 0;
+  }
+
+  get status(): ScrubStatus {
+    const { cleanAtMs, damage, lastRebuild } = this.#record;
+    return {
+      passes: this.#passes,
+      pendingPasses: [this.#running, this.#requested].filter((pass) => pass !== undefined).length,
+      readBytes: this.#readBytes,
+      failure: this.#failure,
+      cleanAtMs,
+      damage,
+      lastRebuild,
+    };
+  }
+
+  start(): void {
+    this.#isStopped = false;
+    this.#schedule();
+  }
+
+  /** Abandons the running pass, which `start` begins anew. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelTimer?.();
+    if (this.#running !== undefined) this.#running = { ...this.#running, bytes: 0 };
+  }
+
+  request(done?: () => void): void {
+    this.#requested ??= { isRequested: true, waiters: [], bytes: 0 };
+    if (done !== undefined) this.#requested.waiters.push(done);
+    if (this.#running === undefined) this.#schedule();
+  }
+
+  onDamage({ message }: Error): void {
+    this.#hasMetDamage = true;
+    if (this.#damageIn('state') !== undefined) return;
+    this.#setFinding('state', message);
+    if (this.#running === undefined) this.#schedule();
+  }
+
+  /** Called when a rebuild has replaced the files of the WAL and the state. */
+  onRebuilt(): void {
+    if (!this.isDamaged) return;
+    const { damage } = this.#record;
+    const lastRebuild = { atMs: this.#host.clock.wallMs(), damage };
+    this.#update({ lastRebuild, damage: damage.filter(({ part }) => part === 'records') });
+  }
+
+  collect(): void {
+    const { metrics } = this.#host;
+    const { cleanAtMs = 0, lastRebuild } = this.#record;
+    metrics.gauge('disk_damaged').set(this.isDamaged ? 1 : 0);
+    metrics.gauge('scrub_clean_timestamp_seconds').set(cleanAtMs / 1000);
+    metrics.gauge('scrub_rebuild_timestamp_seconds').set((lastRebuild?.atMs ?? 0) / 1000);
+  }
+
+  #schedule(): void {
+    if (this.#isStopped) return;
+    const { clock, intervalMs } = this.#host;
+    this.#cancelTimer?.();
+    if (this.#running !== undefined || this.#requested !== undefined) return this.#beginAfter(0);
+    if (intervalMs === 0) return;
+    const isTroubled = this.isDamaged || this.#failure !== undefined;
+    const dueMs = this.#record.endedAtMs + (isTroubled ? Math.min(intervalMs, RETRY_MS) : intervalMs);
+    this.#beginAfter(Math.max(dueMs - clock.wallMs(), Math.min(intervalMs, DELAY_MS_MIN)));
+  }
+
+  #beginAfter(delayMs: number): void {
+    this.#cancelTimer = this.#host.clock.setTimer(Math.min(delayMs, TIMER_MS_MAX), () => {
+      if (delayMs > TIMER_MS_MAX) return this.#beginAfter(delayMs - TIMER_MS_MAX);
+      if (this.#running === undefined) {
+        this.#running = this.#requested ?? { isRequested: false, waiters: [], bytes: 0 };
+        this.#requested = undefined;
+      }
+      void this.#run(this.#running);
+    });
+  }
+
+  async #run(pass: Pass): Promise<void> {
+    let failure: string | undefined;
+    for (const [part, steps] of Object.entries(this.#host.parts)) {
+      this.#hasMetDamage = false;
+      const error = await this.#read(pass, steps()).catch((thrown: unknown) => thrown);
+      if (this.#running !== pass) return;
+      if (isDamage(error)) this.#setFinding(part, error.message);
+      else if (error !== undefined) failure = (error as Error).message;
+      else if (!this.#hasMetDamage) this.#setFinding(part, undefined);
+    }
+    this.#end(pass, failure);
+  }
+
+  async #read(pass: Pass, steps: ScrubSteps): Promise<void> {
+    const { clock } = this.#host;
+    let startMs = clock.monotonicMs();
+    for await (const bytes of steps) {
+      if (this.#running !== pass) return;
+      pass.bytes += bytes;
+      this.#readBytes = pass.bytes;
+      const factor = PAUSE_FACTOR[pass.isRequested || this.#requested !== undefined ? 'requested' : 'scheduled'];
+      const pauseMs = Math.min(factor * (clock.monotonicMs() - startMs), PAUSE_MS_MAX);
+      await new Promise<void>((resume) => (this.#cancelTimer = clock.setTimer(pauseMs, resume)));
+      startMs = clock.monotonicMs();
+    }
+  }
+
+  #end({ waiters, bytes }: Pass, failure: string | undefined): void {
+    const { clock, logger } = this.#host;
+    const isClean = failure === undefined && !this.isDamaged;
+    const endedAtMs = clock.wallMs();
+    this.#running = undefined;
+    this.#passes += 1;
+    this.#failure = failure;
+    if (failure === undefined) this.#update(isClean ? { endedAtMs, cleanAtMs: endedAtMs } : { endedAtMs });
+    else {
+      // This is not saved, so the pass is still due after a restart.
+      this.#record = { ...this.#record, endedAtMs };
+      logger?.warn(`the scrub could not read all files: ${failure}`, { event: 'scrub.failed' });
+    }
+    if (isClean) logger?.info(`the scrub read ${describeBytes(bytes)} and found no damage`, { event: 'scrub.clean' });
+    this.#schedule();
+    for (const done of waiters) done();
+  }
+
+  #damageIn(part: string): Damage | undefined {
+    return this.#record.damage.find((each) => each.part === part);
+  }
+
+  #setFinding(part: string, finding: string | undefined): void {
+    if (this.#damageIn(part)?.finding === finding) return;
+    const others = this.#record.damage.filter((each) => each.part !== part);
+    this.#update({ damage: finding === undefined ? others : [...others, { part, finding }] });
+    if (finding !== undefined) this.#host.logger?.error(`a file is damaged: ${finding}`, { event: 'scrub.damage' });
+  }
+
+  #update(changes: Partial<ScrubRecord>): void {
+    this.#record = { ...this.#record, ...changes };
+    try {
+      this.#host.save(this.#record);
+    } catch (error) {
+      const message = `cannot save the result of the scrub, so a restart would forget it: ${(error as Error).message}`;
+      this.#host.logger?.warn(message, { event: 'scrub.unsaved' });
+    }
+  }
+}
