@@ -1,10 +1,11 @@
 /**
- * `kvorum cluster can-stop`: prints whether a node can be stopped, and answers by its exit status too.
+ * `kvorum cluster can-stop`: prints whether a node or a host can be stopped, and answers by its exit status too.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { StopVerdict } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
 import { nodeName } from '@kvorum/common';
+import { canonicalHost, Topology } from '@kvorum/common/internal';
 import { exitStatus } from '../process/exit-status.ts';
 import type { Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
@@ -16,6 +17,9 @@ export async function runCanStop(context: ClusterCommandContext, node: string, w
   const { client, output, signal } = context;
   const verdict = wait ? await awaitVerdict(context, node) : await client.cluster.canStop(node, { signal });
   const name = verdict.nodes.map(nodeName).join(' and ') || `the spare ${node}`;
+  const onHost = new Topology(client.layout?.nodes ?? []).nodesOn(canonicalHost(node));
+  if (onHost.some((id) => !verdict.nodes.includes(id)))
+    output.notice(`"${node}" was taken as a node's name; to check the host of that name, write "${node}."`);
   const json = { command: 'can-stop', ...verdict };
   if (verdict.canStop) return { json, lines: [ok(output, `every group keeps a caught-up majority without ${name}`)] };
   const refusal = `${output.paintData('red', 'NO')} some groups have no caught-up majority without ${name}`;

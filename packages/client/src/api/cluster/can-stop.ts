@@ -4,8 +4,9 @@
  * Invariant: a positive verdict rests on a survey that waited for no silent node and showed no newer layout. Any other survey holds
  * answers that may be as old as a timeout.
  */
-import type { Layout, NodeId } from '@kvorum/common';
-import { formatAddress, isSameAddress, KvorumError, nodeName } from '@kvorum/common';
+import type { NodeId } from '@kvorum/common';
+import { formatAddress, isSameAddress, KvorumError, nodeName, parseAddress } from '@kvorum/common';
+import { canonicalHost, Topology } from '@kvorum/common/internal';
 import { delay } from '../../adapters/system-clock.ts';
 import { badRequest, parseSeed } from '../options/arguments.ts';
 import type { StopBlocker, StopVerdict } from './cluster.ts';
@@ -19,7 +20,7 @@ const POLL_MS = 100;
 
 export async function canStop(context: ClusterContext, node: NodeId | string): Promise<StopVerdict> {
   let latest = await survey(context, context.timeoutMs);
-  const nodes = await resolveNodes(context, latest.layout, String(node));
+  const nodes = await resolveNodes(context, latest, String(node));
   let earlier: Survey | undefined;
   let blockers: readonly StopBlocker[] = [
     { groups: latest.layout.groups.map(({ id }) => id), reason: 'the cluster changes too fast to be checked' },
@@ -58,10 +59,11 @@ async function askAgain(context: ClusterContext, { layout, statuses }: Survey): 
 }
 
 /**
- * Resolves a name or address to node ids: none for a spare, and two if a lost node and its successor share the address. Throws for an
- * unknown name, because a typo must never look safe to stop.
+ * Resolves a name, address or host to node ids: none for a spare, and two if a lost node and its successor share the
+ * address. Throws for an unknown name, because a typo must never look safe to stop.
  */
-async function resolveNodes(context: ClusterContext, { nodes, nodeIds }: Layout, text: string): Promise<NodeId[]> {
+async function resolveNodes(context: ClusterContext, { layout, statuses }: Survey, text: string): Promise<NodeId[]> {
+  const { nodes, nodeIds } = layout;
   const id = Number(/^n?([1-9]\d{0,8})$/i.exec(text)?.[1]);
   if (id <= (nodeIds?.last ?? 0) || nodes.some((node) => node.id === id)) return [id];
   const address = Number.isNaN(id) ? parseSeed(text)?.address : undefined;
@@ -72,6 +74,17 @@ async function resolveNodes(context: ClusterContext, { nodes, nodeIds }: Layout,
     const status = await statusAt(context, address, context.timeoutMs);
     if (status !== undefined) return status.node === 0 ? [] : [status.node];
   }
+  const host = canonicalHost(text);
+  const onHost = new Topology(nodes).nodesOn(host);
+  if (onHost.length > 0 || hasOutsiderOn(host, statuses)) return onHost;
   const members = nodes.map((node) => `${nodeName(node.id)} ${formatAddress(node.address)}`).join(', ');
   throw badRequest(`"${text}" names no node of this cluster; the members are ${members}`);
+}
+
+/** Whether a spare or a removed node runs on the host. */
+function hasOutsiderOn(host: string, statuses: Survey['statuses']): boolean {
+  return [...statuses.values()]
+    .flatMap(({ spares = [], removed = [] }) => [...spares, ...removed])
+    .flatMap(({ address }) => parseAddress(address) ?? [])
+    .some((address) => canonicalHost(address.host) === host);
 }
