@@ -18,7 +18,7 @@ import { alignColumns } from '../text/table.ts';
 /** A longer list of moves is cut off; --json has all of them. */
 const MOVES_SHOWN_MAX = 40;
 
-export function planLines(request: ChangeRequest, { nodes, moves }: ChangePlan): string[] {
+export function planLines(request: ChangeRequest, { nodes, moves, majorityHosts }: ChangePlan): string[] {
   const copies = moves.reduce((sum, { from, to }) => sum + without(to, from).length, 0);
   const shift = ({ before, after }: NodePlan['replicas']): string =>
     before === after ? String(before) : `${before} -> ${after}`;
@@ -39,6 +39,7 @@ export function planLines(request: ChangeRequest, { nodes, moves }: ChangePlan):
     ...movesTable(['GROUP', 'MEMBERS', 'MOVE'], moves.map(moveCells)),
     '',
     ...warnings(nodes, moves).flatMap((warning) => [`Warning: ${warning}`, '']),
+    ...hostWarningLines(majorityHosts),
   ];
 }
 
@@ -56,7 +57,16 @@ function warnings(nodes: readonly NodePlan[], moves: readonly GroupMove[]): stri
   return found;
 }
 
-export function recoveryLines({ clusterId, lost, groups, spares = [] }: RecoveryPlan): string[] {
+function hostWarningLines(majorityHosts: readonly string[] | undefined): string[] {
+  if (majorityHosts === undefined) return [];
+  return [
+    `Warning: this plan leaves the majority of some groups on one host, so the loss of host ${majorityHosts.join(' or ')} ` +
+      'would cost a quorum. Add nodes on other hosts with "kvorum cluster add".',
+    '',
+  ];
+}
+
+export function recoveryLines({ clusterId, lost, groups, spares = [], majorityHosts }: RecoveryPlan): string[] {
   const rows = groups.map(({ group, from, to, revision }) => {
     const ofKeys = revision === undefined ? 'ALL KEYS: no replica survives' : `writes after revision ${revision}`;
     return [String(group), names(from), names(to), group === METADATA_GROUP ? 'recent changes of the layout' : ofKeys];
@@ -69,6 +79,7 @@ export function recoveryLines({ clusterId, lost, groups, spares = [] }: Recovery
     '',
     ...alignColumns([['GROUP', 'MEMBERS', 'RESTARTS ON', 'MAY BE LOST'], ...rows]),
     '',
+    ...hostWarningLines(majorityHosts),
     'All leases and locks end, and all watches are reset.',
     ...(groups.some(({ group }) => group !== METADATA_GROUP)
       ? ['Recent transactions across partitions may be torn: applied in some groups and lost in others.']

@@ -5,7 +5,7 @@
 import type { GroupView, NodeAnswer } from '@kvorum/client';
 import type { Layout, NodeId } from '@kvorum/common';
 import { METADATA_PROTOCOL, nodeName } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import { nodeNames, supports, Topology } from '@kvorum/common/internal';
 import { counted } from '../text/counted.ts';
 
 interface Voting {
@@ -35,11 +35,14 @@ export function viewRisks(layout: Layout, answers: readonly NodeAnswer[], groups
       return votingOf(members.length, voters, isCut);
     })
     .filter((voting) => voting.survives(() => false));
+  const topology = new Topology(layout.nodes);
   return [
+    ...downHosts(topology, answers),
     linkRisk(layout, isCut),
     nodeRisk(votings),
     zoneRisk(layout, votings),
-    healingRisk(layout, answers, working),
+    hostRisk(topology, votings),
+    healingRisk(layout, topology, answers, working),
   ].filter((risk) => risk !== undefined);
 }
 
@@ -92,7 +95,48 @@ function zoneRisk({ nodes }: Layout, votings: readonly Voting[]): string | undef
   );
 }
 
-function healingRisk(layout: Layout, answers: readonly NodeAnswer[], working: ReadonlySet<NodeId>): string | undefined {
+/** A host with one node needs no warning: the table of nodes shows it. */
+function downHosts(topology: Topology, answers: readonly NodeAnswer[]): string[] {
+  if (!topology.hasSharedHosts) return [];
+  const down = new Set(answers.filter(({ status }) => status === undefined).map(({ id }) => id));
+  return topology.hosts.flatMap((host) => {
+    const nodes = topology.nodesOn(host);
+    if (nodes.length === 1 || !nodes.every((node) => down.has(node))) return [];
+    return `all nodes of host ${host} are down (${nodeNames(nodes)}); check that machine and its network`;
+  });
+}
+
+/** Leaves a host with one voter of a group to `nodeRisk`. */
+function hostRisk(topology: Topology, votings: readonly Voting[]): string | undefined {
+  if (!topology.hasSharedHosts) return undefined;
+  const costs = (host: string, voting: Voting): boolean =>
+    topology.nodesOn(host, voting.voters).length > 1 && !voting.survives((node) => topology.hostOf(node) === host);
+  const critical = topology.hosts.filter((host) => votings.some((voting) => costs(host, voting)));
+  if (critical.length === 0) return undefined;
+  const atRisk = votings.filter((voting) => critical.some((host) => costs(host, voting)));
+  return `the loss of host ${critical.join(' or ')} would cost a quorum (${counted(atRisk.length, 'group')} at risk); ${hostRemedy(topology, atRisk)}`;
+}
+
+function hostRemedy(topology: Topology, atRisk: readonly Voting[]): string {
+  const rebalance = '"kvorum cluster rebalance"';
+  const hosts = topology.hosts.map((host) => topology.nodesOn(host));
+  if (hosts.length < 3) return 'run members on three hosts, with "kvorum cluster add"';
+  if (atRisk.some(({ size, voters }) => voters.length < size || size < 3)) return nodeRemedy(atRisk);
+  const size = Math.max(...atRisk.map((voting) => voting.size));
+  const minority = Math.floor((size - 1) / 2);
+  const safePlaces = hosts.reduce((sum, nodes) => sum + Math.min(nodes.length, minority), 0);
+  if (safePlaces < size) return 'add nodes on the other hosts, with "kvorum cluster add"';
+  if (hosts.some((nodes) => new Set(nodes.map((node) => topology.zoneOf(node))).size > 1))
+    return `give all nodes of a host the same --zone, then run ${rebalance}`;
+  return `once all members are up and upgraded, run ${rebalance}`;
+}
+
+function healingRisk(
+  layout: Layout,
+  topology: Topology,
+  answers: readonly NodeAnswer[],
+  working: ReadonlySet<NodeId>,
+): string | undefined {
   if (!supports(layout, 'changes') || layout.groups.some(({ protocol }) => protocol !== METADATA_PROTOCOL))
     return undefined;
   const down = answers.filter(({ status }) => status === undefined).map(({ id }) => id);
@@ -101,13 +145,19 @@ function healingRisk(layout: Layout, answers: readonly NodeAnswer[], working: Re
   const targets = layout.nodes
     .filter(({ id, leaving }) => leaving === undefined && working.has(id) && !low.includes(id))
     .map(({ id }) => id);
+  const staying = new Set(layout.nodes.filter(({ leaving }) => leaving === undefined).map(({ id }) => id));
   const stranded = layout.groups.flatMap(({ members }) => {
     const missing = members.filter((node) => down.includes(node));
     // Without a quorum no target helps, and `status` says so already.
     if (2 * missing.length >= members.length) return [];
-    return missing.length > spares.size + targets.filter((node) => !members.includes(node)).length ? missing : [];
+    if (missing.length > spares.size + targets.filter((node) => !members.includes(node)).length) return missing;
+    // Only a spare or an operator may concentrate a group on fewer hosts.
+    const waiting = spares.size > 0 ? [] : missing.filter((node) => staying.has(node));
+    const healed = topology.refill(members, (node) => waiting.includes(node), targets);
+    return topology.concentrates(members, healed) ? waiting : [];
   });
   if (stranded.length === 0) return undefined;
   const names = down.filter((node) => stranded.includes(node)).map(nodeName);
-  return `self-healing has no target for the replicas of ${names.join(', ')}; start a spare, unless ${names.length === 1 ? 'that node' : 'those nodes'} will return`;
+  const where = topology.hasSharedHosts ? ' on a host that holds no other replica of those groups' : '';
+  return `self-healing has no target for the replicas of ${names.join(', ')}; start a spare${where}, unless ${names.length === 1 ? 'that node' : 'those nodes'} will return`;
 }

@@ -3,7 +3,7 @@
  */
 import type { Layout, NodeId } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
-import { intendedMembers } from '@kvorum/common/internal';
+import { intendedMembers, Topology } from '@kvorum/common/internal';
 import type { ChangePlan, NodePlan } from './cluster.ts';
 import type { Survey } from './survey.ts';
 
@@ -34,7 +34,13 @@ export function describePlan({ layout: before, statuses }: Survey, after: Layout
   const hasNewMark = after.nodes.some(
     ({ id, leaving }) => leaving !== before.nodes.find((node) => node.id === id)?.leaving,
   );
-  return { changed: hasNewMark || intentOf(before) !== intentOf(after), nodes, moves };
+  return { changed: hasNewMark || intentOf(before) !== intentOf(after), nodes, moves, ...majorityHostsOf(after) };
+}
+
+/** The hosts that hold a majority once the layout's moves are complete, as a field to spread into a plan. */
+export function majorityHostsOf({ nodes, groups }: Layout): Pick<ChangePlan, 'majorityHosts'> {
+  const majorityHosts = new Topology(nodes).majorityHosts(groups.map(intendedMembers));
+  return majorityHosts.length === 0 ? {} : { majorityHosts };
 }
 
 export function hasNode({ nodes }: Layout, node: NodeId): boolean {

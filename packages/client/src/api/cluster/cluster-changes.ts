@@ -9,7 +9,7 @@ import { badRequest } from '../options/arguments.ts';
 import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../options/unknown-options.ts';
 import { awaitChange } from './await-change.ts';
 import { canStop } from './can-stop.ts';
-import { describePlan, hasNode } from './change-plan.ts';
+import { describePlan, hasNode, majorityHostsOf } from './change-plan.ts';
 import { describeProgress, quorumBlocker } from './change-progress.ts';
 import type { ClusterChanges, ClusterOptions, RecoveryPlan } from './cluster.ts';
 import { fencingIntactGroups } from './recovery-fence.ts';
@@ -62,7 +62,8 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
       const plan = requireLoss(survivors);
       const planned = await submitChange(context, survivors, recoveryChange(survivors, plan), true);
       const added = planned.nodes.filter(({ id }) => !hasNode(survivors.layout, id));
-      return added.length === 0 ? plan : { ...plan, spares: added.map(({ address }) => formatAddress(address)) };
+      const spares = added.map(({ address }) => formatAddress(address));
+      return { ...plan, ...(spares.length > 0 && { spares }), ...majorityHostsOf(planned) };
     },
 
     async recover(confirmed, options = {}) {

@@ -56,6 +56,8 @@ export interface ChangePlan {
   readonly changed: boolean;
   readonly nodes: readonly NodePlan[];
   readonly moves: readonly GroupMove[];
+  /** The hosts that will hold a group's majority on several nodes. Absent if there are none, or no other hosts. */
+  readonly majorityHosts?: readonly string[];
 }
 
 export interface MoveProgress extends GroupMove {
@@ -98,6 +100,8 @@ export interface RecoveryPlan {
   readonly groups: readonly GroupRecoveryPlan[];
   /** The addresses of the waiting spares that become members, so that the replication factor stays. Absent if there are none. */
   readonly spares?: readonly string[];
+  /** The hosts that will hold a group's majority on several nodes. Absent if there are none, or no other hosts. */
+  readonly majorityHosts?: readonly string[];
 }
 
 /** Why some groups have no caught-up majority without a node. */
@@ -110,7 +114,10 @@ export interface StopBlocker {
 export interface StopVerdict {
   /** True if there are no blockers. */
   readonly canStop: boolean;
-  /** The nodes that the name or address stands for: none for a spare, and two if a lost node and its successor share the address. */
+  /**
+   * The members that the name, address or host stands for: none for a spare, and two if a lost node and its successor
+   * share the address.
+   */
   readonly nodes: readonly NodeId[];
   readonly blockers: readonly StopBlocker[];
 }
@@ -139,10 +146,10 @@ export interface ClusterChanges {
   progress(options?: ClusterOptions): Promise<ChangeProgress>;
   /**
    * Checks whether every group keeps a caught-up majority without the node, which may be down already. It reserves nothing: stop
-   * one node at a time.
+   * one node or host at a time.
    *
-   * @param node - An id, a name ("n3") or an address.
-   * @throws `bad-request` if the cluster has no such node.
+   * @param node - An id, a name ("n3"), an address, or a host without a port, which stands for all its nodes.
+   * @throws `bad-request` if the cluster has no such node or host.
    */
   canStop(node: NodeId | string, options?: ClusterOptions): Promise<StopVerdict>;
   /**

@@ -2,11 +2,12 @@
  * Reports the progress of changes in the log and in the metrics, by comparing each adopted layout with the one before. Every member
  * reports nodes and whole changes; a move is logged by the nodes that it involves.
  *
- * State: none but the metrics. A member that skips layouts reports only their net effect.
+ * State: the metrics, and the hosts that were warned of.
+ * A member that skips layouts reports only their net effect.
  */
 import type { Counter, Gauge, GroupLayout, Layout, Logger, Metrics, Move, NodeId, NodeLayout } from '@kvorum/common';
 import { formatAddress, hostsOf, nodeName } from '@kvorum/common';
-import { nodeNames } from '@kvorum/common/internal';
+import { intendedMembers, nodeNames, Topology } from '@kvorum/common/internal';
 import { removalOf } from '../layout/roster.ts';
 
 const whyLeaving: Readonly<Record<NonNullable<NodeLayout['leaving']>, string>> = {
@@ -21,6 +22,7 @@ export class ChangeLog {
   readonly #spares: Gauge;
   readonly #completed: Counter;
   readonly #healed: Counter;
+  #majorityHosts: readonly string[] = [];
 
   constructor(logger: Logger, metrics: Metrics) {
     this.#logger = logger;
@@ -36,7 +38,20 @@ export class ChangeLog {
     this.#spares.set(spares);
   }
 
+  /** Warns once of each host that holds the majority of a group, or will after the change in progress. */
+  warnOfMajorityHosts({ nodes, groups, epoch }: Layout): void {
+    const hosts = new Topology(nodes).majorityHosts(groups.map(intendedMembers));
+    for (const host of hosts.filter((each) => !this.#majorityHosts.includes(each))) {
+      this.#logger.warn(
+        `the majority of some groups is placed on host ${host}, so its loss would cost a quorum; see "kvorum cluster status"`,
+        { event: 'host.majority', epoch },
+      );
+    }
+    this.#majorityHosts = hosts;
+  }
+
   onLayout(before: Layout, layout: Layout, self: NodeId): void {
+    this.warnOfMajorityHosts(layout);
     // Only the old `--replace` changes the nodes of a layout without `nodeIds`, and it has its own messages.
     if (layout.nodeIds === undefined) return;
     const { epoch } = layout;

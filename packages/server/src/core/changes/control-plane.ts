@@ -98,6 +98,7 @@ export class ControlPlane {
     const observations = { spares: this.#spares, arrivals: this.#arrivals, witnesses };
     const coordinator = new Coordinator(this.#ports, settings, groups, observations, this.#planning);
     this.#current = { isProposingZone: false, coordinator, witnesses };
+    this.#log.warnOfMajorityHosts(groups.layout);
   }
 
   stop(): void {

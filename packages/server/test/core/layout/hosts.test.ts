@@ -1,8 +1,10 @@
 import type { Layout, NodeId } from '@kvorum/common';
-import { computeLayout } from '@kvorum/common';
+import { computeLayout, MetricsRegistry } from '@kvorum/common';
+import { ListLogger } from '@kvorum/testing';
 import { fixed } from '@kvorum/test-support/core/arbitraries';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { ChangeLog } from '../../../src/core/changes/change-log.ts';
 import { hasStarted } from '../../../src/core/layout/moves.ts';
 import type { Spare } from '../../../src/core/layout/roster.ts';
 import { changed, establish, idsOf, settle, step, withMembers } from '../changes/layouts.ts';
@@ -78,6 +80,15 @@ describe('healing', () => {
     const healed = settle(cluster('abc'), { dead: [3], spares: [spareOn('a', 9)] });
     expect(spreadOf(healed)).toEqual(['aab']);
     expect(spreadOf(settle(healed, { spares: [spareOn('c', 3)] }))).toEqual(['abc']);
+  });
+
+  it('logs one warning when a spare gives a host a majority', () => {
+    const logger = new ListLogger();
+    const log = new ChangeLog(logger, new MetricsRegistry());
+    const healing = step(cluster('abc'), { dead: [3], spares: [spareOn('a', 9)] });
+    log.onLayout(cluster('abc'), healing, 1);
+    log.onLayout(healing, settle(healing, { dead: [3] }), 1);
+    expect(logger.lines.filter((line) => line.includes('placed on host a'))).toHaveLength(1);
   });
 
   it('never lowers the number of hosts of a group, and ends, in any sequence of failures', () => {
