@@ -78,7 +78,9 @@ async function deploy(deployment: Deployment) {
   return { nodes, dns, credentials, run, status, start };
 }
 
-test.each(Object.entries({ docker, compose, systemd, kubernetes }))(
+const systemdTemplate = () => systemd('kvorum@.service');
+
+test.each(Object.entries({ docker, compose, systemd, systemdTemplate, kubernetes }))(
   '%s: nodes form a secured cluster, answer probes and their names, stop on SIGTERM and keep their data',
   async (_name, read) => {
     const { nodes, dns, credentials, run, status, start } = await deploy(read());

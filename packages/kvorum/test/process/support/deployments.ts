@@ -78,9 +78,11 @@ export function compose(): Deployment {
   return { init: initCommand('compose.yaml'), nodes };
 }
 
-export function systemd(): Deployment {
+export function systemd(unit = 'kvorum.service'): Deployment {
   const settings = parseEnv(read('systemd/kvorum.env')) as { SEEDS: string; KVORUM_SECURITY_DIR: string };
-  const start = find('systemd/kvorum.service', /^ExecStart=(.*)/m).replace('%S', '/var/lib');
+  const start = find(`systemd/${unit}`, /^ExecStart=(.*)/m)
+    .replace('%S', '/var/lib')
+    .replaceAll('%i', '45678');
   const nodes = settings.SEEDS.split(',').map((seed) => {
     const name = seed.replace(/:\d+$/, '');
     const variables = { ...settings, ADVERTISE: name };
