@@ -131,6 +131,14 @@ export class Nemesis {
     this.#do('crash', [process], 'power off', this.#crashesOf([process]), () => this.#world.crash(process));
   }
 
+  /** All nodes of the host lose power at the same moment. */
+  crashHost(host: string): void {
+    const processes = this.#world.processesOn(host);
+    this.#do('crash', processes, `power off at ${host}`, this.#crashesOf(processes), () => {
+      for (const process of processes) this.#world.crash(process);
+    });
+  }
+
   /** Its machine goes on, and refuses connections. */
   kill(process: ProcessId): void {
     this.#do('crash', [process], 'killed', this.#crashesOf([process]), () => this.#world.kill(process));

@@ -102,6 +102,8 @@ export interface Scenario {
   /** Further processes, which wait as spares. */
   readonly spares?: number;
   readonly zones?: number;
+  /** The host of each process. */
+  readonly hosts?: readonly string[];
   readonly partitions?: number;
   readonly replication?: number;
   /** All nodes are started alike, with `--seeds`. Default: the others with `-s` of the first. */
@@ -146,6 +148,7 @@ export interface Shape {
   readonly nodes: number;
   readonly spares?: number;
   readonly zones?: number | undefined;
+  readonly hosts?: readonly string[];
   readonly replication: number;
   readonly partitions: number;
 }
@@ -230,6 +233,7 @@ export class Run {
       nodes,
       spares: shape.spares,
       zones: shape.zones,
+      hosts: shape.hosts,
       settings,
       protocol: this.protocol,
       protocols,

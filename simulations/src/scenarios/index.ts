@@ -22,6 +22,7 @@ import {
 } from './crashes.ts';
 import { elasticity } from './elasticity.ts';
 import { flappingNode, halfDeadNode, lossyClientLinks } from './half-dead.ts';
+import { hostLoss } from './host-loss.ts';
 import { identity } from './identity.ts';
 import { leadersComeHome, shutdown, standstills } from './leaders.ts';
 import { readLevels } from './levels.ts';
@@ -99,6 +100,7 @@ export const scenarios: readonly Scenario[] = [
   slowBarriers,
   massExpiry,
   ...elasticity,
+  hostLoss,
   removedLeader,
   ...recoveries,
   limits,

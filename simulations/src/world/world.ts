@@ -30,6 +30,8 @@ export interface WorldOptions {
   readonly spares?: number | undefined;
   /** The number of zones, which are assigned to the processes in turn. Default: no zone labels. */
   readonly zones?: number | undefined;
+  /** The host of each process. Default: each process has a host of its own. */
+  readonly hosts?: readonly string[] | undefined;
   readonly partitions: number;
   readonly replication: number;
   /** So many of the nodes are named by `--seeds`, with which all are started alike. Default: the others are started with `-s` of the first. */
@@ -86,10 +88,10 @@ class Machine extends SimulatedProcess {
   /** What its node measures since its last start. */
   metrics = new MetricsRegistry();
 
-  constructor(schedule: Schedule, process: ProcessId, disk: Disk, join: Address | undefined) {
+  constructor(schedule: Schedule, process: ProcessId, address: Address, disk: Disk, join: Address | undefined) {
     super(schedule);
     this.process = process;
-    this.address = addressOf(process, 0);
+    this.address = address;
     this.disk = disk;
     this.join = join;
   }
@@ -99,8 +101,10 @@ class Machine extends SimulatedProcess {
   }
 }
 
-function addressOf(process: ProcessId, moves: number): Address {
-  return { host: processName(process), port: PORT + moves };
+function addressOf({ hosts = [] }: WorldOptions, process: ProcessId, moves = 0): Address {
+  const host = hosts[process];
+  if (host === undefined) return { host: processName(process), port: PORT + moves };
+  return { host, port: PORT + process + moves * hosts.length };
 }
 
 /** Thrown at a point where the power goes: nothing of the process runs after it. */
@@ -157,8 +161,8 @@ export class World {
       note: (line) => this.note(line),
     });
     for (let process = 0; process < options.nodes + (options.spares ?? 0); process += 1) {
-      const join = process === 0 || options.seeds !== undefined ? undefined : addressOf(0, 0);
-      const machine = new Machine(this.schedule, process, this.#newDisk(process, 0), join);
+      const join = process === 0 || options.seeds !== undefined ? undefined : addressOf(options, 0);
+      const machine = new Machine(this.schedule, process, addressOf(options, process), this.#newDisk(process, 0), join);
       machine.onThrow = (error) => this.#onThrow(machine, error);
       this.#machines.push(machine);
     }
@@ -222,6 +226,10 @@ export class World {
 
   address(process: ProcessId): Address {
     return this.#machine(process).address;
+  }
+
+  processesOn(host: string): ProcessId[] {
+    return this.processes.filter((process) => this.address(process).host === host);
   }
 
   zoneOf(process: ProcessId): string | undefined {
@@ -328,7 +336,13 @@ export class World {
 
   #startOutsider(prepare: (machine: Machine) => void): ProcessId {
     const process = FIRST_OUTSIDER + this.#outsiders.length;
-    const machine = new Machine(this.schedule, process, this.#newDisk(process, 0), undefined);
+    const machine = new Machine(
+      this.schedule,
+      process,
+      addressOf(this.options, process),
+      this.#newDisk(process, 0),
+      undefined,
+    );
     machine.onThrow = (error) => this.#onThrow(machine, error);
     prepare(machine);
     this.#outsiders.push(machine);
@@ -421,7 +435,7 @@ export class World {
     const machine = this.#machine(process);
     if (machine.node !== undefined) this.#stop(machine);
     machine.moves += 1;
-    machine.address = address ?? addressOf(process, machine.moves);
+    machine.address = address ?? addressOf(this.options, process, machine.moves);
     this.note(`${processName(process)} moves to ${formatAddress(machine.address)}`);
   }
 
@@ -529,7 +543,10 @@ export class World {
   #seeds(): Pick<NodeOptions, 'clusterSize' | 'seeds'> {
     const { nodes, seeds } = this.options;
     if (seeds === undefined) return { clusterSize: nodes };
-    return { clusterSize: seeds, seeds: this.processes.slice(0, seeds).map((process) => addressOf(process, 0)) };
+    return {
+      clusterSize: seeds,
+      seeds: this.processes.slice(0, seeds).map((process) => addressOf(this.options, process)),
+    };
   }
 
   /** The process ends itself, as it does in production. */

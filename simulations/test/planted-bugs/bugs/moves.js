@@ -38,4 +38,12 @@ export const moveBugs = [
     scenario: 'grow-and-shrink',
     edits: [{ at: 'ReplicaSet.#delete', find: 'groups.map(tombstoneWrite)', replace: '[]' }],
   },
+  {
+    name: 'healing-ignores-hosts',
+    breaks: 'liveness',
+    area: 'moves',
+    wrong: 'Healing rebuilds the replicas of a lost host on hosts that hold the same groups.',
+    scenario: 'host-loss',
+    edits: [{ at: 'lackingHosts', find: 'topology.concentrates(unhealed, healed)', replace: 'false' }],
+  },
 ];
