@@ -76,8 +76,8 @@ function addCommands(program: Command, run: RunAction): void {
     .action((flags: ClientsFlags) => run((context) => runClients(context, flags)));
   program
     .command('can-stop')
-    .description('succeed only if every group keeps a caught-up majority without the node')
-    .argument('<NODE>', 'a name such as n3, or an address')
+    .description('succeed only if every group keeps a caught-up majority without the node or host')
+    .argument('<NODE>', 'a name such as n3, an address, or a host without a port for all its nodes')
     .option('--wait', 'wait until that is so, without a time limit')
     .action((node: string, { wait = false }: { wait?: boolean }) => run((context) => runCanStop(context, node, wait)));
   program
@@ -97,7 +97,7 @@ function addCommands(program: Command, run: RunAction): void {
     .action((nodes: string[], flags: ChangeFlags) =>
       change({ type: 'drain', nodes: nodes.flatMap((list) => list.split(',')) }, flags),
     );
-  changeCommand('rebalance', 'even out replicas and leaders, and spread each group over the zones').action(
+  changeCommand('rebalance', 'even out replicas and leaders, and spread each group over zones and hosts').action(
     (flags: ChangeFlags) => change({ type: 'rebalance' }, flags),
   );
   const set = changeCommand('set', 'change a setting: "set replication N", "set history" or "set quota"');
