@@ -476,6 +476,13 @@ const requestBody: fc.Arbitrary<RequestBody> = fc.oneof(
   fc.constant({ type: 'status' as const }),
   fc.constant({ type: 'snapshot' as const }),
   fc.record({
+    type: fc.constant('snapshot' as const),
+    resumable: fc.record({
+      mayPauseLong: fc.boolean(),
+      resumes: fc.option(fc.record({ coordinator: uint, id: uint }), { nil: undefined }),
+    }),
+  }),
+  fc.record({
     type: fc.constant('clients' as const),
     disconnect: fc.boolean(),
     filter: fc.record({ token: text, address: text, name: text }, { requiredKeys: [] }),

@@ -90,6 +90,7 @@ const phrases = {
   'over-read-share': /^this client's reads exceed its share of the node's time/,
   'open-snapshots':
     /^no snapshot was taken: n\d+ (?:has reached its limit of \d+|keeps too much memory for) open snapshots/,
+  'silent-pin': /^the snapshot has expired because (n\d+ does not answer)/,
   'too-many-redis-keys': /^the request touches more than /,
   'earliest-moment': /^the history does not reach back to \S+; the earliest moment is (\S+)$/,
 
@@ -122,7 +123,10 @@ export function hasPhrase(text: string, phrase: keyof typeof phrases): boolean {
 }
 
 /** Returns the datum of the named text, or undefined for any other text. @internal */
-export function readPhrase(text: string, phrase: 'earliest-moment' | 'spoken-protocols'): string | undefined {
+export function readPhrase(
+  text: string,
+  phrase: 'earliest-moment' | 'silent-pin' | 'spoken-protocols',
+): string | undefined {
   return phrases[phrase].exec(text)?.[1];
 }
 

@@ -43,6 +43,7 @@ export {
   reasonRules,
   withoutCursorAdvice,
 } from './error-texts.ts';
+export { LEASE_HELD_SHARE } from './key-value/leases.ts';
 export { isSpaceRefusal } from './errors.ts';
 export { nodeNames } from './ids.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';

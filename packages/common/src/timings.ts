@@ -69,7 +69,7 @@ export const defaultTimings = {
   exportIdleRoundsMax: 600,
   /** A leader waits at least this long for the coordinator of a cluster snapshot before it resumes its writes; longer on slow links or under load. */
   snapshotPauseMsMin: 80,
-  /** A cluster snapshot pauses a leader's writes for at most this long, also if its coordinator fails. */
+  /** A cluster snapshot pauses a leader's writes for at most this long, also if its coordinator fails. A backup's retry may take two round trips. */
   snapshotPauseMsMax: 500,
   /** A cluster snapshot expires after this time, even if it is still being read. */
   snapshotLifetimeMsMax: 6 * 60 * 60 * 1000,

@@ -240,6 +240,14 @@ export interface ReplicatedLog<T extends LogTypes> {
   readonly isSettled?: boolean;
   /** How much of a leader's log the follower is known to have on disk. Undefined on other replicas. @internal */
   acceptedIndexOf?(node: NodeId): number | undefined;
+  /** On a leader, the position up to which it or an earlier leader may have decided the log. @internal */
+  readonly readIndex?: number | undefined;
+  /**
+   * Tells a leader which of the entries that a quorum has accepted it may decide: all, those on its own disk, or none.
+   * The limit ends with its term, and never applies below `readIndex`.
+   * @internal
+   */
+  limitDecisions?(limit: 'all' | 'durable' | 'none'): void;
   /** Undefined if the members are fixed. @internal */
   readonly reconfiguration?: Reconfigurable;
 }

@@ -46,7 +46,8 @@ const backup = defineCommand({
   details: [
     'The backup is a snapshot: one instant of the whole cluster, with every write acknowledged before it began. Writers pause briefly.',
     'If no snapshot can be taken, it fails. Only a cluster without snapshots, such as one of release 0.2, is saved partition by partition.',
-    '--timeout is how long a server may be unresponsive. FILE appears when the backup is complete, and only its owner can read it.',
+    '--timeout is the wait for one answer: the backup outlasts a lost connection or node, and says what it waits for.',
+    'FILE appears when the backup is complete, and only its owner can read it.',
     'An admin’s backup of a secured cluster also holds the hashes of the tokens, and the revocations.',
     'With "-" as FILE the backup goes to standard output: kvorum client backup - | gzip > friday.kvorum.gz',
   ],
@@ -128,8 +129,13 @@ async function saveBackup({ file, tokens, snapshot }: BackupCommand, context: Co
     keys = saved;
     context.onProgress(`backup: ${counted(keys, 'key')}`);
   };
+  const onWait = (message: string): void => {
+    // With the backup on standard output, programs read the JSON result from standard error.
+    if (!context.isJson || !STANDARD_OUTPUT.has(file)) output.notice(escapeControls(message));
+  };
+  const options = { timeoutMs, signal, onProgress, tokens, onTokens, snapshot, onKind, onWait };
   async function* chunks(): AsyncGenerator<Uint8Array, void, undefined> {
-    for await (const chunk of client.backup({ timeoutMs, signal, onProgress, tokens, onTokens, snapshot, onKind })) {
+    for await (const chunk of client.backup(options)) {
       bytes += chunk.length;
       yield chunk;
     }

@@ -9,7 +9,7 @@ import { asking } from '../core/procedures/requests.ts';
 import type { TokenReport } from './access/access.ts';
 import { prepareTokenRestore, saveTokens } from './access/token-backup.ts';
 import { enforceSecurity } from './access/token-management.ts';
-import { checkFlag, checkSignal } from './options/arguments.ts';
+import { badArgument, checkFlag, checkSignal } from './options/arguments.ts';
 import type { BackupKind, BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup/backup.ts';
 import { backupOf, warningOf } from './backup/backup.ts';
 import { retryAsync, toPromise } from './calls/bridge.ts';
@@ -36,6 +36,7 @@ import { isMeantAsBackup, verifyBackup } from './backup/verify-backup.ts';
 import { known, refuseRiskyOptions, warnOfUnknownOptions } from './options/unknown-options.ts';
 import type { Verification } from './backup/verify.ts';
 import { verifyGroups } from './backup/verify.ts';
+import { WaitNotices } from './backup/wait-notices.ts';
 import { layoutWithQuotas, prepareQuotaRestore, quotaAdministration } from './usage/quotas.ts';
 
 const RESTORE_OPTIONS = { ...known.progress, tokens: true, onTokens: true, onKind: true } as const;
@@ -70,7 +71,9 @@ export async function* backUp(
   client: Pick<Client, 'get'>,
   options: TakeBackupOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  warnOfUnknownOptions('backup', options, { ...RESTORE_OPTIONS, snapshot: true });
+  warnOfUnknownOptions('backup', options, { ...RESTORE_OPTIONS, snapshot: true, onWait: true });
+  const onWait = options.onWait ?? warnOfWait;
+  if (typeof onWait !== 'function') throw badArgument('onWait must be a function', onWait);
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
   const needsSnapshot = checkFlag('snapshot', options.snapshot);
   // A stale layout would leave out quotas, or even the hidden keys.
@@ -81,11 +84,11 @@ export async function* backUp(
     ...backupSettings(context, options),
     needsSnapshot,
     readValue,
+    notices: new WaitNotices(context.clock, onWait),
     onKind: options.onKind ?? warnOfKind,
   };
   yield* backupOf(context.core, layout, settings, async () => {
-    const save = async () => saveTokens(await clusterContext(context, options), wantsTokens);
-    const { set, report } = await retryAsync(exportRetries(settings), save, settings.signal);
+    const { set, report } = await saveTokens(await clusterContext(context, options), wantsTokens);
     reportTokens(report, options);
     return set;
   });
@@ -133,6 +136,10 @@ export async function restore(
 
 function warnOfKind(_kind: BackupKind, warning?: string): void {
   if (warning !== undefined) process.emitWarning(warning, { type: 'KvorumWarning', code: 'KVORUM_BACKUP_NO_SNAPSHOT' });
+}
+
+function warnOfWait(message: string): void {
+  process.emitWarning(message, { type: 'KvorumWarning', code: 'KVORUM_BACKUP_WAITING' });
 }
 
 function reportTokens(report: TokenReport | undefined, { onTokens }: BackupTokenOptions): void {

@@ -74,8 +74,6 @@ export class ClientContext {
   readonly keyQueue = new KeyQueue();
   /** How many more transactions reserve instead of only queueing. It is reset when another writer causes a conflict for a queued one. */
   reservingTransactions = 0;
-  /** How many pages this client has read from cluster snapshots. */
-  snapshotPages = 0;
   readonly #giveUpRefusedMs: number;
   readonly #closeHooks = new Set<CloseHook>();
   /** Runs from the first layout until `close`, and never keeps the process alive. */

@@ -23,6 +23,7 @@ import { Retries } from './data-path/retries.ts';
 import type { ClientPorts, ConnectionEvent } from './routing/routes.ts';
 import { Routes } from './routing/routes.ts';
 import { Stopwatch } from './state/stopwatch.ts';
+import { PageBacklog } from './routing/page-backlog.ts';
 import { Streams } from './routing/streams.ts';
 import type { Block, Call, Done, Operation, Task } from './state/task.ts';
 import { groupOf, groupsOf, isUnderWay, mayBeApplied, openOf, operationOf, reservationOf } from './state/task.ts';
@@ -97,9 +98,10 @@ export class ClientCore {
     this.#routes = routes;
     this.#channels = channels;
     this.#tokenCheck = new TokenCheck(ports, routes, after, () => tasks.size > 0);
-    this.#reads = new ReadPath(context, hedges);
+    const pages = new PageBacklog(ports.clock);
+    this.#reads = new ReadPath(context, hedges, pages);
     this.#writes = new WritePath(context);
-    this.streams = new Streams(ports, routes, channels);
+    this.streams = new Streams(ports, routes, channels, pages);
     this.watches = new Watches(routedHost(ports, routes, channels, this), () => routes.denial);
     this.#deadlines = new Deadlines(context, hedges);
   }

@@ -22,7 +22,6 @@ import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
 import { expectMark } from '@kvorum/test-support/core/expect-mark';
 import { submitting } from '../../src/core/procedures/requests.ts';
-import { readSnapshotPage } from '../../src/api/reads/range-reads.ts';
 import type { Freshness, Seen } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
 
@@ -659,14 +658,6 @@ describe('a page that its node has no time for', () => {
     expect(done).not.toHaveBeenCalled();
     clock.advance(5000);
     expect(done.mock.calls).toMatchObject([[{ code: 'unavailable' }, 1]]);
-  });
-
-  it('is read from its snapshot again only if another page has arrived meanwhile', async () => {
-    const context = { snapshotPages: 0 };
-    const refused = vi.fn(() => Promise.reject(new KvorumError('busy', message)));
-    void readSnapshotPage(context, () => Promise.resolve());
-    await expect(readSnapshotPage(context, refused)).rejects.toThrow(message);
-    expect(refused).toHaveBeenCalledTimes(2);
   });
 });
 

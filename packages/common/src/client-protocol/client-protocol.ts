@@ -120,7 +120,16 @@ export type RequestBody =
   /** Streams one group's keys and values, as of one revision, in pages. The last reply has the type `revision`. */
   | { readonly type: 'export'; readonly group: GroupId }
   /** Opens a cluster snapshot. The node pushes its id, and the snapshot stays open on this connection until the stream ends. */
-  | { readonly type: 'snapshot' }
+  | {
+      readonly type: 'snapshot';
+      /** Present if the snapshot is to outlive its connection. It needs cluster version 6. @internal */
+      readonly resumable?: {
+        /** Set by a backup for which the usual write pause was too short. */
+        readonly mayPauseLong: boolean;
+        /** The open snapshot to move to this connection, instead of taking a new one. */
+        readonly resumes: { readonly coordinator: NodeId; readonly id: number } | undefined;
+      };
+    }
   /** Raises the cluster version to the highest that the node supports. The reply is the layout once that is done, and a refusal until then. */
   | { readonly type: 'finalize' }
   /** Starts a change of the cluster. The reply is the layout with the change's moves; with `dryRun`, that layout is not proposed. */

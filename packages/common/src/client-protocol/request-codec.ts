@@ -34,6 +34,7 @@ const requestKinds = [
   'snapshot',
   'clients',
   'scrub',
+  'resumable-snapshot',
 ] as const;
 const groupRequestKinds = [
   'open-session',
@@ -76,6 +77,13 @@ export function decodeRequests(frame: Uint8Array): Request[] {
 }
 
 function writeRequestBody(writer: Writer, body: RequestBody): void {
+  if (body.type === 'snapshot' && body.resumable !== undefined) {
+    const { mayPauseLong, resumes } = body.resumable;
+    writer.u8(requestKinds.indexOf('resumable-snapshot')).bool(mayPauseLong);
+    writer.bool(resumes !== undefined);
+    if (resumes !== undefined) writer.uint(resumes.coordinator).uint(resumes.id);
+    return;
+  }
   writer.u8(requestKinds.indexOf(isExtendedJoin(body) ? 'extended-check-in' : body.type));
   switch (body.type) {
     case 'layout':
@@ -124,6 +132,11 @@ function readRequestBody(reader: Reader): RequestBody {
     case 'finalize':
     case 'snapshot':
       return { type };
+    case 'resumable-snapshot': {
+      const mayPauseLong = reader.bool();
+      const resumes = reader.bool() ? { coordinator: reader.uint(), id: reader.uint() } : undefined;
+      return { type: 'snapshot', resumable: { mayPauseLong, resumes } };
+    }
     case 'group':
       return { type, forward: reader.bool(), request: readGroupRequest(reader) };
     case 'export':

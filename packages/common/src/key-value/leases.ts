@@ -244,3 +244,10 @@ function writeRenewed(writer: Writer, renewed: RenewedLease | undefined): void {
 function readRenewed(reader: Reader): RenewedLease | undefined {
   return reader.bool() ? { grantedAt: reader.uint(), parts: readParts(reader) } : undefined;
 }
+
+/**
+ * The share of a lease's TTL that its holder relies on. The rest covers clocks whose rates differ by 5 % in either
+ * direction.
+ * @internal
+ */
+export const LEASE_HELD_SHARE = 0.9;

@@ -24,6 +24,7 @@ import type {
 import type { Ballot } from '../sequence-paxos/ballot.ts';
 import type { Message } from '../sequence-paxos/messages.ts';
 import { ReplicaState } from '../sequence-paxos/replica-state.ts';
+import type { DecisionLimit } from '../sequence-paxos/leader.ts';
 import { SequencePaxos } from '../sequence-paxos/sequence-paxos.ts';
 import type { Recovered, SequencePaxosEffects, SequencePaxosInput } from '../sequence-paxos/types.ts';
 import { CatchUp } from './catch-up.ts';
@@ -200,6 +201,16 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
 
   get isSettled(): boolean {
     return !this.#isChanging && this.#instance.isSettled;
+  }
+
+  /** @internal */
+  get readIndex(): number | undefined {
+    return this.#instance.readIndex;
+  }
+
+  /** @internal */
+  limitDecisions(limit: DecisionLimit): void {
+    this.#instance.limitDecisions(limit);
   }
 
   /** @internal */

@@ -24,6 +24,9 @@ import type { PersistReceipt, SequencePaxosTypes } from './types.ts';
 
 type MessageOf<T extends Message['type']> = Extract<Message, { type: T }>;
 
+/** See `ReplicatedLog.limitDecisions`. */
+export type DecisionLimit = 'all' | 'durable' | 'none';
+
 /** The size above which a sync is large: sending it twice costs a slow link more time than waiting to detect a stall. */
 const LARGE_SYNC_BYTES = 64 * 1024;
 
@@ -81,6 +84,9 @@ export class Leader {
   /** The member to transfer leadership to at the end of this step. */
   #successor: NodeId | undefined;
   #phase: Phase = { type: 'preparing', promises: new Map() };
+  #decisionLimit: DecisionLimit = 'all';
+  /** Whether the limit has changed since the last step. */
+  #hasNewLimit = false;
 
   constructor({ state, outbox, others, limits }: RoleParts, ballot: Ballot) {
     this.#state = state;
@@ -94,6 +100,10 @@ export class Leader {
 
   get accepting(): boolean {
     return this.#phase.type === 'accepting';
+  }
+
+  get readIndex(): number | undefined {
+    return this.#phase.type === 'accepting' ? Math.max(this.#state.decidedIndex, this.#phase.adoptedLength) : undefined;
   }
 
   /** Whether every member is synchronized and was making progress at the last round, and no read is waiting. */
@@ -297,6 +307,11 @@ export class Leader {
     this.#reads.add(ticket);
   }
 
+  limitDecisions(limit: DecisionLimit): void {
+    this.#decisionLimit = limit;
+    this.#hasNewLimit = true;
+  }
+
   transferTo(member: NodeId): void {
     this.#successor = member;
   }
@@ -348,7 +363,12 @@ export class Leader {
       accepted.push(member?.stage === 'accepting' ? member.acceptedIndex : 0);
     }
     accepted.sort((a, b) => b - a);
-    this.#state.decide(accepted[this.#majority - 1] as number);
+    this.#state.decide(Math.min(accepted[this.#majority - 1] as number, this.#decidableIndex(this.#phase)));
+  }
+
+  #decidableIndex({ adoptedLength, durableLength }: Extract<Phase, { type: 'accepting' }>): number {
+    if (this.#decisionLimit === 'all') return this.#state.log.length;
+    return this.#decisionLimit === 'durable' ? Math.max(adoptedLength, durableLength) : adoptedLength;
   }
 
   onPrepareRequest(from: NodeId): void {
@@ -399,6 +419,8 @@ export class Leader {
   /** Ends the step: sends each member the entries that it lacks, and starts a read round. */
   flush(): void {
     if (this.#phase.type !== 'accepting') return;
+    if (this.#hasNewLimit) this.#decideAccepted();
+    this.#hasNewLimit = false;
     for (const [member, progress] of this.#phase.progress) {
       if (progress.stage === 'accepting') this.#replicate(member, progress);
     }

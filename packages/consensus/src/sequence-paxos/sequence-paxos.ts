@@ -16,6 +16,7 @@ import type { Refusal, ReplicatedLog, Term } from '../replicated-log.ts';
 import type { Ballot } from './ballot.ts';
 import { compareBallots, isPlausible, maxBallot, sameBallot, ZERO_BALLOT } from './ballot.ts';
 import { Follower } from './follower.ts';
+import type { DecisionLimit } from './leader.ts';
 import { Leader } from './leader.ts';
 import { LeaderElection } from './leader-election.ts';
 import { Learner } from './learner.ts';
@@ -175,6 +176,16 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   /** Names the nodes that may follow the leader without a vote. @internal */
   setNewcomers(newcomers: readonly NodeId[]): void {
     this.#newcomers = newcomers;
+  }
+
+  /** @internal */
+  get readIndex(): number | undefined {
+    return this.#role.kind === 'leader' ? this.#role.readIndex : undefined;
+  }
+
+  /** @internal */
+  limitDecisions(limit: DecisionLimit): void {
+    if (this.#role.kind === 'leader') this.#role.limitDecisions(limit);
   }
 
   /** @internal */

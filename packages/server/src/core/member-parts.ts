@@ -337,6 +337,12 @@ function wireStreams(
     ...shared,
     readScheduler,
     roundTripMs: () => heartbeats.roundTripMs,
+    reaches: (node) => {
+      if (node === self) return true;
+      heartbeats.need(node);
+      return shared.isAlive(node);
+    },
+    hasStopped: (node) => heartbeats.hasEnded(node),
     nextId: () => (lastSnapshotId += 1),
     hasRestarted: (node, id) => id < heartbeats.incarnationOf(node) * IDS_PER_INCARNATION,
     send: (to, body) =>

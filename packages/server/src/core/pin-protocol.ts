@@ -16,7 +16,9 @@ export interface PinnedCommit extends IntentId {
  * a second pin, which nobody reads.
  */
 export type PinRequest =
-  | { readonly step: 'pause'; readonly barrier: number; readonly groups: readonly GroupId[] }
+  /** A pause is about to follow. This step and `long-pause` need cluster version 6. */
+  | { readonly step: 'announce' }
+  | { readonly step: 'pause' | 'long-pause'; readonly barrier: number; readonly groups: readonly GroupId[] }
   /** All groups are pinned. `commits` are those that name an intent of this pin. */
   | { readonly step: 'confirm'; readonly pin: number; readonly commits: readonly PinnedCommit[] }
   | { readonly step: 'renew' | 'drop'; readonly pin: number };
@@ -29,7 +31,17 @@ export type PinReply = { readonly barrier: number } & (
 
 export type PinMessage = PinRequest | PinReply;
 
-const steps = ['pause', 'confirm', 'renew', 'drop', 'pinned', 'confirmed', 'refused'] as const;
+const steps = [
+  'pause',
+  'confirm',
+  'renew',
+  'drop',
+  'pinned',
+  'confirmed',
+  'refused',
+  'announce',
+  'long-pause',
+] as const;
 
 export function writePinMessage(writer: Writer, message: PinMessage): void {
   writer.u8(steps.indexOf(message.step));
@@ -44,7 +56,10 @@ export function writePinMessage(writer: Writer, message: PinMessage): void {
 export function readPinMessage(reader: Reader): PinMessage {
   const step = readKind(reader, steps);
   switch (step) {
+    case 'announce':
+      return { step };
     case 'pause':
+    case 'long-pause':
       return { step, barrier: reader.uint(), groups: reader.list(PARTITIONS_MAX, readGroup) };
     case 'confirm':
       return { step, pin: reader.uint(), commits: readCommits(reader) };

@@ -86,7 +86,8 @@ export class RequestDispatcher {
       case 'snapshot':
         if (groups === undefined) responder.reply(NOT_A_MEMBER);
         else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
-        else if (body.type === 'snapshot') groups.snapshots.open(responder, link);
+        else if (body.type === 'snapshot')
+          groups.snapshots.open(responder, link, body.resumable, this.#prefixesOf(link).length > 0);
         else groups.exports.start(body.group, responder, link.usage);
         return;
       case 'watch':

@@ -75,7 +75,7 @@ export const coordinationBugs = [
     name: 'lease-held-without-margin',
     wrong: 'A holder relies on the whole TTL, although its clock may be slow.',
     bound: 'was held until',
-    edits: [{ at: 'KeptLease.extend', find: 'HELD_SHARE * this.ttlMs', replace: 'this.ttlMs' }],
+    edits: [{ at: 'KeptLease.extend', find: 'LEASE_HELD_SHARE * this.ttlMs', replace: 'this.ttlMs' }],
   },
   {
     ...common,

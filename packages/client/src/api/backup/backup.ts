@@ -4,26 +4,25 @@
  * revocation during the backup is included.
  */
 import type { GroupId, Layout, Version } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
+import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import type { Quota, TokenSet } from '@kvorum/common/internal';
 import { dataGroups, isHidden, supports } from '@kvorum/common/internal';
 import { hasDistributed } from '../../core/data-path/admission.ts';
 import type { ClientCore } from '../../core/index.ts';
 import type { RetryPolicy } from '../../core/steps/retry.ts';
 import { backOff } from '../../core/steps/retry.ts';
-import type { ClusterSnapshot } from '../../core/procedures/snapshot.ts';
-import { hasNoInstant, openSnapshot } from '../../core/procedures/snapshot.ts';
-import type { Action } from '../../core/steps/steps.ts';
-import { run } from '../../core/steps/steps.ts';
+import { hasNoInstant } from '../../core/procedures/snapshot.ts';
 import { badRequest } from '../options/arguments.ts';
 import type { TokenReport } from '../access/access.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
 import { ALL_ATTACHMENTS_SAVED, ALL_GROUPS, encodeBlock, readBlocks } from './backup-file.ts';
-import { retryAsync, runProcedure, systemHost, toPromise } from '../calls/bridge.ts';
+import { retryAsync, runProcedure, systemHost } from '../calls/bridge.ts';
 import type { ExportSettings, Part } from './export-group.ts';
-import { exportGroup, exportRetries, exportSnapshotGroup } from './export-group.ts';
+import { exportGroup, exportRetries } from './export-group.ts';
+import { exportSnapshot } from './export-snapshot.ts';
 import type { ReadValue } from './missing-pages.ts';
 import { MissingPages } from './missing-pages.ts';
+import type { WaitNotices } from './wait-notices.ts';
 
 /**
  * A `snapshot` is one instant of the whole cluster, and never holds part of a transaction. A `per-partition` backup holds each partition
@@ -64,6 +63,11 @@ export interface TakeBackupOptions extends BackupTokenOptions {
    * default it fails, unless the cluster does not support cluster snapshots at all, as before cluster version 3.
    */
   readonly snapshot?: boolean | undefined;
+  /**
+   * Called with the cause when the backup has been retrying for a few seconds, as without a quorum, and then every 30
+   * seconds while that lasts. Default: emits a process warning.
+   */
+  readonly onWait?: ((message: string) => void) | undefined;
 }
 
 /** The options, with their defaults filled in. */
@@ -72,14 +76,15 @@ interface Settings extends ExportSettings {
   readonly onProgress: (keys: number) => void;
   readonly onKind: (kind: BackupKind, warning?: string) => void;
   readonly readValue: ReadValue;
+  readonly notices: WaitNotices;
 }
 
 /** Yields encoded blocks. */
 type Blocks<Result> = AsyncGenerator<Uint8Array, Result, undefined>;
 
 /**
- * The limit on a backup's attempts that end in `conflict`, each of which has paused the writers for nothing. A lost cluster snapshot
- * gets the usual number of attempts, because a rolling restart may lose one with each node.
+ * The limit on a backup's attempts that end in `conflict` below cluster version 6, where a retry gets no longer pause.
+ * Each has paused the writers for nothing.
  */
 const CONFLICTS_MAX = 3;
 
@@ -97,44 +102,64 @@ export async function* backupOf(
   let totals: { readonly groups: number; readonly keys: number } | undefined;
   let obstacle: KvorumError | undefined;
   try {
-    // With a single data group, its export is already consistent, whatever the server's release.
-    if (groups.length > 1)
-      totals = {
-        groups: 1,
-        keys: yield* snapshotSection(core, settings, supports(layout, 'hiddenKeys')),
-      };
+    if (usesSnapshot(layout)) totals = { groups: 1, keys: yield* snapshotSection(core, layout, settings) };
   } catch (error) {
     if (!isObstacle(error)) throw error;
-    if (settings.needsSnapshot ?? !hasNoSnapshots(error, core.layout ?? layout)) throw noSnapshot(error);
-    obstacle = error;
+    if (groups.length === 1) {
+      // The export is as good a backup, but needs a quorum too.
+      if (error.code === 'unavailable') throw error;
+    } else if (settings.needsSnapshot ?? !hasNoSnapshots(error, core.layout ?? layout)) throw noSnapshot(error);
+    else obstacle = error;
   }
   const pages = new MissingPages();
   totals ??= { groups: groups.length, keys: yield* groupSections(core, groups, settings, pages) };
   // In a per-partition backup, a renamed collection's link and pages can be of different moments.
   const checkLinks = () => pages.areVoidInCluster(settings.readValue);
-  const isWhole = obstacle === undefined || (await retryAsync(exportRetries(settings), checkLinks, settings.signal));
+  const isWhole = obstacle === undefined || (await retryAsync(retries(settings), checkLinks, settings.signal));
   if (isWhole && supports(layout, 'hiddenKeys')) yield encodeBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
-  yield encodeBlock({ type: 'end', ...totals, tokens: await readTokens(), quotas: layout.quotas });
+  const tokens = await retryAsync(retries(settings), readTokens, settings.signal);
+  yield encodeBlock({ type: 'end', ...totals, tokens, quotas: layout.quotas });
   if (obstacle === undefined) settings.onKind('snapshot');
   else settings.onKind('per-partition', fallbackWarning(obstacle, core.layout ?? layout));
 }
 
-/** Returns the number of keys. */
-function snapshotSection(core: ClientCore, settings: Settings, hasHiddenKeys: boolean): Blocks<number> {
-  async function* read(): AsyncGenerator<Part, void, undefined> {
-    const { clock, signal, timeoutMs } = settings;
-    const opening: Action<ClusterSnapshot> = (ms, done) => run(openSnapshot(core), () => clock.monotonicMs(), ms, done);
-    const snapshot = await toPromise(opening, signal, undefined, timeoutMs);
-    try {
-      for (const group of snapshot.groups) yield* exportSnapshotGroup(snapshot, group, settings, hasHiddenKeys);
-    } finally {
-      snapshot.release();
-    }
-  }
+/** The export of a single data group is consistent too, whatever the server's release, but it cannot be resumed. */
+function usesSnapshot(layout: Layout): boolean {
+  if (dataGroups(layout).length > 1) return true;
+  return (
+    supports(layout, 'resumableSnapshots') && layout.groups.every(({ protocol }) => protocol === METADATA_PROTOCOL)
+  );
+}
+
+/** The retries of an export, of which the user is told. */
+function retries(settings: Settings): RetryPolicy {
   const usual = exportRetries(settings);
+  const mayRetry: RetryPolicy['mayRetry'] = (error, ...rest) => {
+    const isRetried = usual.mayRetry?.(error, ...rest) === true;
+    if (isRetried) settings.notices.onSetback(error);
+    return isRetried;
+  };
+  return { ...usual, mayRetry };
+}
+
+/** Returns the number of keys. */
+function snapshotSection(core: ClientCore, layout: Layout, settings: Settings): Blocks<number> {
+  const { timeoutMs, notices, timings } = settings;
+  let wasPauseTooShort = false;
+  const mayPauseLong = (): boolean => wasPauseTooShort;
+  const onSetback = (error: KvorumError): void => {
+    wasPauseTooShort ||= error.code === 'conflict';
+    notices.onSetback(error);
+  };
+  const read = (attempt: number) =>
+    exportSnapshot(core, settings, { attempt, timeoutMs, mayPauseLong, onSetback }, supports(layout, 'hiddenKeys'));
+  const usual = retries(settings);
   let conflicts = 0;
-  const mayRetry: RetryPolicy['mayRetry'] = (error, ...rest) =>
-    error.code === 'conflict' ? (conflicts += 1) < CONFLICTS_MAX : usual.mayRetry?.(error, ...rest) === true;
+  const mayRetry: RetryPolicy['mayRetry'] = (error, attempt, pauseMs) => {
+    if (error.code !== 'conflict') return usual.mayRetry?.(error, attempt, pauseMs) === true;
+    conflicts += 1;
+    return supports(layout, 'resumableSnapshots') ? attempt < timings.backupAttemptsMax : conflicts < CONFLICTS_MAX;
+  };
   return section(ALL_GROUPS, read, { ...usual, mayRetry }, settings);
 }
 
@@ -157,7 +182,7 @@ async function* groupSections(
       }
       pages.addAll(ofAttempt);
     };
-    keys += yield* section(group, read, exportRetries(settings), { ...settings, onProgress });
+    keys += yield* section(group, read, retries(settings), { ...settings, onProgress });
   }
   return keys;
 }
@@ -165,9 +190,9 @@ async function* groupSections(
 /** Starts a new section for each attempt. Returns the number of keys in the complete one. */
 async function* section(
   group: GroupId,
-  read: () => AsyncIterable<Part>,
+  read: (attempt: number) => AsyncIterable<Part>,
   policy: RetryPolicy,
-  { signal, onProgress }: Settings,
+  { signal, onProgress, notices }: Settings,
 ): Blocks<number> {
   // `retry` cannot run an attempt that yields blocks, so this loop calls its `backOff`.
   for (let attempt = 1; ; attempt += 1) {
@@ -175,7 +200,8 @@ async function* section(
     let revision = 0;
     try {
       yield encodeBlock({ type: 'group', group });
-      for await (const part of read()) {
+      for await (const part of read(attempt)) {
+        notices.onProgress();
         revision = Math.max(revision, part.revision);
         if (part.type === 'entries') {
           const entries = part.entries.filter(isWorthSaving);

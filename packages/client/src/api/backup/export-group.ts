@@ -1,14 +1,12 @@
 /** Streams the keys of a group as of one revision, at the pace of the consumer. Backup and verify share this code and its retry policy. */
-import type { Clock, GroupId, KeyRange, NodeId, ScanQuery, Version } from '@kvorum/common';
-import { KvorumError, NO_KEY, PAGE_KEYS_MAX } from '@kvorum/common';
-import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import type { Clock, GroupId, NodeId, Version } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
 import type { ClientCore, ClientTimings } from '../../core/index.ts';
 import type { RetryPolicy } from '../../core/steps/retry.ts';
-import type { ClusterSnapshot } from '../../core/procedures/snapshot.ts';
-import { errorOf } from '../../core/procedures/snapshot.ts';
+import { errorOf } from '../../core/procedures/snapshot-attachment.ts';
 import { setStallDeadline } from '../../core/steps/steps.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
-import { cancelled, onAbort, toPromise } from '../calls/bridge.ts';
+import { cancelled, onAbort } from '../calls/bridge.ts';
 import { timeSlice } from '../calls/time-slices.ts';
 
 export interface ExportSettings {
@@ -26,45 +24,6 @@ export type Part =
 export function exportRetries({ timings }: ExportSettings): RetryPolicy {
   const { backupPauseMsMin: pauseMsMin, backupPauseMsMax: pauseMsMax, backupAttemptsMax } = timings;
   return { pauseMsMin, pauseMsMax, mayRetry: ({ retryable }, attempt) => retryable && attempt < backupAttemptsMax };
-}
-
-/** Yields the group's entries in a cluster snapshot, the hidden ones last. The next page is read while the consumer takes this one. */
-export async function* exportSnapshotGroup(
-  snapshot: ClusterSnapshot,
-  group: GroupId,
-  { timeoutMs, signal }: Pick<ExportSettings, 'timeoutMs' | 'signal'>,
-  hasHiddenKeys: boolean,
-): AsyncGenerator<Part, void, undefined> {
-  const pageFrom = ({ start: key, end }: KeyRange) => {
-    const query: ScanQuery = {
-      type: 'scan',
-      key,
-      end,
-      reverse: false,
-      detail: 'values',
-      keysMax: PAGE_KEYS_MAX,
-    };
-    const page = toPromise(snapshot.page(group, query), signal, undefined, timeoutMs);
-    // The consumer may never await this page, so its rejection must not be unhandled.
-    page.catch(() => undefined);
-    return page;
-  };
-  let keys = 0;
-  let range: KeyRange | undefined = { start: NO_KEY, end: undefined };
-  const later = hasHiddenKeys ? [SAVED_HIDDEN_KEYS] : [];
-  for (let reading = pageFrom(range); ;) {
-    const {
-      entries,
-      next,
-      served: { revision },
-    } = await reading;
-    range = next === undefined ? later.shift() : { start: next, end: range.end };
-    if (range !== undefined) reading = pageFrom(range);
-    keys += entries.length;
-    await timeSlice();
-    yield { type: 'entries', entries: entries as readonly BackupEntry[], revision };
-    if (range === undefined) return yield { type: 'group-end', revision, keys };
-  }
 }
 
 /** Yields the group's entries in key order, from `member` or else from any member. Throws a retryable error if that member is lost. */

@@ -1,7 +1,5 @@
 /** `scan`, `keys` and `count`: validates their options and reads pages from every group, or from a cluster snapshot. */
 import type { GroupId, ScanDetail } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
-import { isReadBacklog } from '../../core/data-path/read-path.ts';
 import type { ClusterSnapshot } from '../../core/procedures/snapshot.ts';
 import { openSnapshot } from '../../core/procedures/snapshot.ts';
 import { checkLevel, checkLimit, keyRange, scanRange } from '../options/arguments.ts';
@@ -86,29 +84,14 @@ export async function sourceOf(context: ClientContext, options: RangeOptions): P
 
 async function snapshotSource(context: ClientContext, options: CallOptions): Promise<Source> {
   if (context.core.layout === undefined) await context.ready(options);
-  const snapshot = await runReads(context, openSnapshot(context.core), options);
+  const opening = openSnapshot(context.core, {
+    isResumable: true,
+    waitsBehindOwnPages: options.timeoutMs === undefined,
+  });
+  const snapshot = await runReads(context, opening, options);
   const ask: AskForPage = async (group, query) => {
-    const read = () => toPromise(snapshot.page(group, query), options.signal, 'the read', context.timeoutOf(options));
-    const page = await (options.timeoutMs === undefined ? readSnapshotPage(context, read) : read());
+    const page = await toPromise(snapshot.page(group, query), options.signal, 'the read', context.timeoutOf(options));
     return { ...page, served: context.servedBy({ ...page, type: 'page' }, group, options) };
   };
   return { groups: snapshot.groups, ask, snapshot };
-}
-
-/** Repeats a read that timed out behind the client's other pages. read-path.ts covers those without a snapshot. */
-export async function readSnapshotPage<Page>(
-  context: Pick<ClientContext, 'snapshotPages'>,
-  read: () => Promise<Page>,
-): Promise<Page> {
-  for (;;) {
-    const pagesBefore = context.snapshotPages;
-    try {
-      const page = await read();
-      context.snapshotPages += 1;
-      return page;
-    } catch (error) {
-      const isBacklog = error instanceof KvorumError && isReadBacklog(error);
-      if (!isBacklog || context.snapshotPages === pagesBefore) throw error;
-    }
-  }
 }

@@ -7,7 +7,6 @@
  */
 import type { GroupRequest, NodeId, RequestBody } from '@kvorum/common';
 import { isReadReply } from '@kvorum/common';
-import { hasPhrase } from '@kvorum/common/internal';
 import { queryOf } from './block-request.ts';
 import type { Channels } from '../routing/channels.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
@@ -15,17 +14,13 @@ import type { Hedges } from './hedges.ts';
 import type { Answer } from '../links/node-link.ts';
 import type { PathContext } from './path-context.ts';
 import { PER_OPERATION_CODES } from './path-context.ts';
-import type { Retries, RetriesHost } from './retries.ts';
+import type { PageBacklog } from '../routing/page-backlog.ts';
+import type { Refused, Retries, RetriesHost } from './retries.ts';
 import type { ClientPorts, Routes } from '../routing/routes.ts';
 import type { Call, Task } from '../state/task.ts';
 import { isUnderWay, openOf } from '../state/task.ts';
 import type { Tasks } from './tasks.ts';
 import { OLDER_STATE } from '../routing/token-check.ts';
-
-/** Whether a read was refused because other reads take the node's time, or its memory for replies. */
-export function isReadBacklog({ message }: { readonly message: string }): boolean {
-  return hasPhrase(message, 'over-read-share') || hasPhrase(message, 'over-read-budget');
-}
 
 export class ReadPath {
   readonly #ports: ClientPorts;
@@ -35,9 +30,10 @@ export class ReadPath {
   readonly #retries: Retries;
   readonly #host: RetriesHost;
   readonly #hedges: Hedges;
-  readonly #lastPageMs = new Map<NodeId, number>();
+  readonly #pages: PageBacklog;
 
-  constructor({ ports, routes, channels, tasks, retries, host }: PathContext, hedges: Hedges) {
+  constructor({ ports, routes, channels, tasks, retries, host }: PathContext, hedges: Hedges, pages: PageBacklog) {
+    this.#pages = pages;
     this.#ports = ports;
     this.#routes = routes;
     this.#channels = channels;
@@ -97,16 +93,10 @@ export class ReadPath {
     else this.#routes.latencies.noteRefusal(node, nowMs);
   }
 
-  /**
-   * A node that has no time for a page, but serves the client's other pages, is slow rather than unavailable. So the
-   * page's timeout counts from the last of those.
-   */
-  #extendBehindOwnPages(task: Task, node: NodeId): void {
+  #extendBehindOwnPages(task: Task, node: NodeId, refused: Refused): void {
     if (task.calls[0]?.hasOwnTimeout === true) return;
     const stallMsMax = task.calls[0]?.stallMsMax ?? 0;
-    const lastPageMs = this.#lastPageMs.get(node);
-    if (stallMsMax > 0 && lastPageMs !== undefined)
-      task.deadlineMs = Math.max(task.deadlineMs, lastPageMs + stallMsMax);
+    if (stallMsMax > 0) task.deadlineMs = this.#pages.extend(task.deadlineMs, stallMsMax, node, refused);
   }
 
   /** `calls` are those of the request, in its order; some may have been cancelled since. */
@@ -119,7 +109,7 @@ export class ReadPath {
     const { body } = answer;
     const isBatch = calls.length > 1;
     if (body.type === 'refused') {
-      if (isReadBacklog(body)) this.#extendBehindOwnPages(task, node);
+      this.#extendBehindOwnPages(task, node, body);
       if (isBatch && PER_OPERATION_CODES.has(body.code)) this.#tasks.split(task);
       else this.#retries.onRefused(task, channel, node, body);
       return;
@@ -138,7 +128,7 @@ export class ReadPath {
     }
     // A follower may have forwarded the request.
     if (task.freshness === undefined) channel.leader = body.served.node;
-    if (body.type === 'page' || body.type === 'usage') this.#lastPageMs.set(node, this.#ports.clock.monotonicMs());
+    if (body.type === 'page' || body.type === 'usage') this.#pages.onPage(node);
     const { fellBack } = task;
     if (body.type !== 'values') {
       this.#channels.observe(channel, body);

@@ -6,10 +6,8 @@
  */
 import type { CancelTimer, Clock, GroupId, LeaseId, Version } from '@kvorum/common';
 import { formatLeaseId, KvorumError } from '@kvorum/common';
+import { LEASE_HELD_SHARE } from '@kvorum/common/internal';
 import { setDeadline } from '../steps/steps.ts';
-
-/** The share of the TTL that the holder relies on. The rest covers clocks whose rates differ by 5 % in either direction. */
-const HELD_SHARE = 0.9;
 
 /** @internal */
 export class KeptLease {
@@ -31,7 +29,7 @@ export class KeptLease {
     this.id = id;
     this.ttlMs = ttlMs;
     this.#clock = clock;
-    this.#heldUntilMs = sentMs + HELD_SHARE * ttlMs;
+    this.#heldUntilMs = sentMs + LEASE_HELD_SHARE * ttlMs;
     const leftMs = (): number => this.#heldUntilMs - clock.monotonicMs();
     this.#cancelTimer = setDeadline(clock, leftMs, () => this.end(this.#lapsed()));
   }
@@ -60,7 +58,7 @@ export class KeptLease {
   /** Records that every part has acknowledged a renewal that was sent at `sentMs`. */
   extend(sentMs: number): void {
     if (!this.isHeld) return;
-    this.#heldUntilMs = Math.max(this.#heldUntilMs, sentMs + HELD_SHARE * this.ttlMs);
+    this.#heldUntilMs = Math.max(this.#heldUntilMs, sentMs + LEASE_HELD_SHARE * this.ttlMs);
     this.lastError = undefined;
   }
 

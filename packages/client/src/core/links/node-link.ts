@@ -302,8 +302,18 @@ export class NodeLink {
   }
 
   close(): void {
+    this.#releaseSnapshots();
     this.#takeOverdueDial()?.close('the client is closed');
     this.#fail('the client is closed');
+  }
+
+  /** Sends the cancellations at once, because a node keeps a resumable snapshot whose connection merely ends. */
+  #releaseSnapshots(): void {
+    if (!this.#open) return;
+    for (const { id } of this.#outstanding.values(({ body, sent }) => sent && body.type === 'snapshot'))
+      this.#ask({ type: 'cancel', of: id }, () => undefined);
+    this.#queue = this.#queue.filter((id) => this.#outstanding.get(id)?.body.type === 'cancel');
+    this.#flush();
   }
 
   #connect(): void {

@@ -1,20 +1,22 @@
 /**
- * A consistent snapshot of the whole cluster. One node coordinates it and serves all its reads, for as long as the stream to that node is
- * open. docs/internals/cluster-snapshots.md describes the protocol.
+ * A consistent snapshot of the whole cluster. One node coordinates it and serves all its reads.
+ * docs/internals/cluster-snapshots.md describes the protocol.
  *
- * Invariants: the snapshot's instant lies between the call of `openSnapshot` and its return; once the stream has ended, every read fails.
+ * Invariants: the snapshot's instant lies between the call of `openSnapshot` and its return; once it has ended, every read fails.
  */
 import type { GroupId, Layout, Page, Query, ScanQuery, Served, Versioned } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
-import { dataGroups } from '@kvorum/common/internal';
+import { dataGroups, hasPhrase, supports } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
 import type { Answer } from '../links/node-link.ts';
-import type { SnapshotStream, Streams } from '../routing/streams.ts';
+import type { SnapshotRequest, SnapshotStream, Streams } from '../routing/streams.ts';
 import { deadlinePassed } from '../steps/errors.ts';
-import type { RetryPolicy } from '../steps/retry.ts';
+import type { RetryHost } from '../steps/retry.ts';
 import { retry } from '../steps/retry.ts';
 import type { Action, Steps, Stop } from '../steps/steps.ts';
 import { pause, perform, run, setStallDeadline, waiting } from '../steps/steps.ts';
+import { BackupPatience } from './backup-patience.ts';
+import { connectionLost, errorOf, SnapshotAttachment } from './snapshot-attachment.ts';
 
 export interface ClusterSnapshot {
   /** The data groups. */
@@ -27,11 +29,27 @@ export interface ClusterSnapshot {
   release(): void;
 }
 
+export interface SnapshotOptions {
+  /** Whether the snapshot outlives its connection, if the cluster supports that. */
+  readonly isResumable?: boolean;
+  /** Whether a page's timeout counts from the client's last page; see page-backlog.ts. */
+  readonly waitsBehindOwnPages?: boolean;
+  /** Present for a backup, whose timeout applies to each answer, and which can start over. */
+  readonly backup?: {
+    /** The number of this attempt at the backup, from 1. */
+    readonly attempt: number;
+    readonly timeoutMs: number;
+    mayPauseLong(): boolean;
+    /** Gets each failure that may be retried. */
+    onSetback(error: KvorumError): void;
+  };
+}
+
 const PAUSES = { pauseMsMin: 5, pauseMsMax: 250 };
 /** The limit on attempts that end in `conflict`. Each of them has paused the writers for nothing. */
 const CONFLICTS_MAX = 8;
 const KEEP_ALIVE_MS = 500;
-/** Closing the connection loses the snapshot, so a read waits out a brief pause of the coordinator. */
+/** Closing the connection may lose the snapshot, so a read waits out a brief pause of the coordinator. */
 const READ_GRACE_MS = 2000;
 
 /** Whether the error of `openSnapshot` says that this cluster cannot offer one instant, rather than that it is unavailable. */
@@ -40,72 +58,95 @@ export function hasNoInstant(error: unknown): boolean {
 }
 
 /** The caller must release the snapshot. */
-export function* openSnapshot(core: Pick<ClientCore, 'whenReady' | 'streams'>): Steps<ClusterSnapshot> {
+export function* openSnapshot(
+  core: Pick<ClientCore, 'whenReady' | 'streams'>,
+  options: SnapshotOptions = {},
+): Steps<ClusterSnapshot> {
+  const { streams } = core;
+  const { backup } = options;
   const layout = yield* perform(waiting<Layout>((finish, timeoutMs) => [core.whenReady(timeoutMs, finish)]));
+  const isResumable = options.isResumable === true && supports(layout, 'resumableSnapshots');
+  const attempt: Action<SnapshotAttachment> = (leftMs, done) => {
+    const resumable = { mayPauseLong: backup?.mayPauseLong() === true, resumes: undefined };
+    return opening(streams, { type: 'snapshot', ...(isResumable && { resumable }) })(backup?.timeoutMs ?? leftMs, done);
+  };
   let conflicts = 0;
-  const mayRetry = ({ code, retryable }: KvorumError): boolean =>
-    code === 'conflict' ? (conflicts += 1) < CONFLICTS_MAX : retryable;
-  return yield* persist(core.streams, mayRetry, (timeoutMs, done) =>
-    new OpenSnapshot(core.streams, layout).open(timeoutMs, done),
+  const attachment = yield* persist(
+    streams,
+    () => perform(attempt),
+    (error) => {
+      if (error.code === 'timeout') return false;
+      if (error.code === 'conflict') conflicts += 1;
+      else if (!error.retryable) return false;
+      backup?.onSetback(error);
+      return conflicts < CONFLICTS_MAX;
+    },
   );
+  return new OpenSnapshot(streams, layout, attachment, options);
 }
 
-/** Retries the action. At the deadline, it throws the last refusal, which says more than a timeout. */
+/** One attempt, at one coordinator. */
+function opening(streams: Streams, request: SnapshotRequest): Action<SnapshotAttachment> {
+  const attachment = new SnapshotAttachment(streams, request);
+  return (timeoutMs, done) =>
+    attaching(streams, attachment)(timeoutMs, (outcome) => {
+      if (!(outcome instanceof KvorumError)) return done(attachment);
+      attachment.release();
+      // Routing already avoids a node whose connection was lost.
+      if (attachment.contact === 'answered' && ['unavailable', 'conflict', 'timeout'].includes(outcome.code))
+        streams.onCoordinatorFailed(attachment.coordinator);
+      done(outcome);
+    });
+}
+
+function attaching(streams: Streams, attachment: SnapshotAttachment): Action<SnapshotStream> {
+  return waiting((finish, timeoutMs) => [attachment.attach(finish), failAfter(streams, attachment, timeoutMs, finish)]);
+}
+
+/** Progress on a slow link extends the time. */
+function failAfter({ ports }: Streams, attachment: SnapshotAttachment, timeoutMs: number, fail: Stop): () => void {
+  const advancedMs = () => attachment.advancedMs;
+  return setStallDeadline(ports.clock, timeoutMs, advancedMs, () => fail(deadlinePassed()));
+}
+
+/** Retries the attempt. In place of a timeout it throws the last refusal, which says more. */
 function* persist<Result>(
   { ports: { clock, random } }: Streams,
-  mayRetry: (error: KvorumError) => boolean,
-  action: Action<Result>,
+  attempt: () => Steps<Result>,
+  isRetried: (error: KvorumError, pauseMs: number) => boolean,
 ): Steps<Result> {
-  let last = new KvorumError('unavailable', 'the snapshot request timed out');
-  const policy: RetryPolicy = {
-    ...PAUSES,
-    mayRetry: (error) => {
-      if (error.code === 'timeout') return false;
-      last = error;
-      return mayRetry(error);
-    },
+  let last: KvorumError | undefined;
+  const host: RetryHost = { random, pause: (delayMs) => perform(pause(clock, delayMs)) };
+  const mayRetry = (error: KvorumError, _attempt: number, pauseMs: number): boolean => {
+    if (error.code !== 'timeout') last = error;
+    return isRetried(error, pauseMs);
   };
   try {
-    return yield* retry({ random, pause: (delayMs) => perform(pause(clock, delayMs)) }, policy, () => perform(action));
+    return yield* retry(host, { ...PAUSES, mayRetry }, attempt);
   } catch (error) {
-    throw error instanceof KvorumError && error.code === 'timeout' ? last : error;
+    if (!(error instanceof KvorumError) || error.code !== 'timeout') throw error;
+    throw last ?? new KvorumError('unavailable', 'the snapshot request timed out');
   }
 }
+
+type Reply<Type> = Extract<Extract<Answer, { type: 'reply' }>['body'], { type: Type }>;
 
 class OpenSnapshot implements ClusterSnapshot {
   readonly groups: readonly GroupId[];
   readonly #streams: Streams;
   readonly #layout: Layout;
-  #stream: SnapshotStream | undefined;
-  #id = 0;
-  /** Why the stream has ended. */
-  #ended: KvorumError | undefined;
+  readonly #attachment: SnapshotAttachment;
+  readonly #options: SnapshotOptions;
+  readonly #patience: BackupPatience | undefined;
   #keptAliveMs = 0;
 
-  constructor(streams: Streams, layout: Layout) {
+  constructor(streams: Streams, layout: Layout, attachment: SnapshotAttachment, options: SnapshotOptions) {
     this.groups = dataGroups(layout);
     this.#streams = streams;
     this.#layout = layout;
-  }
-
-  open(timeoutMs: number, done: (outcome: ClusterSnapshot | KvorumError) => void): Stop {
-    const opening = waiting<ClusterSnapshot>((finish) => {
-      this.#stream = this.#streams.snapshot(
-        (id) => {
-          this.#id = id;
-          finish(this);
-        },
-        (answer) => {
-          this.#ended = this.#errorAtEnd(answer);
-          finish(errorOf(answer));
-        },
-      );
-      return [this.#stream?.watchConnection(this.#streams.ports.timings.sweepMs), this.#failAfter(timeoutMs, finish)];
-    });
-    return opening(timeoutMs, (outcome) => {
-      if (outcome instanceof KvorumError) this.release();
-      done(outcome);
-    });
+    this.#attachment = attachment;
+    this.#options = options;
+    this.#patience = options.backup && new BackupPatience(this.#nowMs, options.backup.attempt);
   }
 
   page(group: GroupId, query: ScanQuery): ReturnType<ClusterSnapshot['page']> {
@@ -117,55 +158,75 @@ class OpenSnapshot implements ClusterSnapshot {
   }
 
   keepAlive(): void {
-    const nowMs = this.#streams.ports.clock.monotonicMs();
+    const nowMs = this.#nowMs;
     if (nowMs - this.#keptAliveMs < KEEP_ALIVE_MS) return;
     this.#keptAliveMs = nowMs;
-    this.#stream?.grant(1);
+    this.#attachment.attach((stream) => {
+      if (!(stream instanceof KvorumError)) stream.grant(1);
+    });
   }
 
   release(): void {
-    this.#ended ??= new KvorumError('snapshot-expired', 'the snapshot was released');
-    this.#stream?.cancel();
+    this.#attachment.release();
   }
 
-  #read<Type extends 'page' | 'value'>(group: GroupId, query: Query, type: Type) {
-    type Reply = Extract<Extract<Answer, { type: 'reply' }>['body'], { type: Type }>;
-    const attempt = waiting<Reply>((finish, timeoutMs) => {
-      const stream = this.#stream;
-      if (this.#ended !== undefined || stream === undefined) return [void finish(this.#ended as KvorumError)];
-      const cancel = stream.read({ type: 'read', group, query, snapshot: this.#id }, (answer) =>
-        finish(
-          answer.type === 'reply' && answer.body.type === type
-            ? (answer.body as Reply)
-            : (this.#ended ?? errorOf(answer)),
-        ),
-      );
-      return [cancel, stream.watchConnection(READ_GRACE_MS), this.#failAfter(timeoutMs, finish)];
-    });
-    const { clock } = this.#streams.ports;
-    const mayRetry = ({ code }: KvorumError): boolean => code === 'busy' || code === 'unavailable';
-    const action: Action<Reply> = (timeoutMs, done) =>
-      run(persist(this.#streams, mayRetry, attempt), () => clock.monotonicMs(), timeoutMs, done);
-    return action;
+  get #nowMs(): number {
+    return this.#streams.ports.clock.monotonicMs();
   }
 
-  /** Progress on a slow link extends the time. */
-  #failAfter(timeoutMs: number, fail: Stop): () => void {
-    const advancedMs = () => this.#stream?.advancedMs?.();
-    return setStallDeadline(this.#streams.ports.clock, timeoutMs, advancedMs, () => fail(deadlinePassed()));
+  /** The run has no deadline, because the read moves its own. */
+  #read<Type extends 'page' | 'value'>(group: GroupId, query: Query, type: Type): Action<Reply<Type>> {
+    const ask = (stream: SnapshotStream) => this.#asking(stream, group, query, type);
+    return (timeoutMs, done) => run(this.#readWithRetries(ask, timeoutMs), () => this.#nowMs, Infinity, done);
   }
 
-  #errorAtEnd(answer: Answer): KvorumError {
-    if (answer.type === 'reply') return errorOf(answer);
-    const message = `the snapshot has expired because its connection was lost (${answer.reason}); start the read again`;
-    return new KvorumError('snapshot-expired', message);
+  *#readWithRetries<Result>(ask: (stream: SnapshotStream) => Action<Result>, timeoutMs: number): Steps<Result> {
+    const streams = this.#streams;
+    const attachment = this.#attachment;
+    const startMs = this.#nowMs;
+    let deadlineMs = startMs + timeoutMs;
+    const inTime = <Value>(action: Action<Value>) =>
+      perform<Value>((_, done) => action(deadlineMs - this.#nowMs, done));
+    function* attempt(): Steps<Result> {
+      const stream = yield* inTime(attaching(streams, attachment));
+      return yield* inTime(ask(stream));
+    }
+    const isRetried = (error: KvorumError, pauseMs: number): boolean => {
+      if (error.code === 'busy') {
+        if (this.#options.waitsBehindOwnPages === true)
+          deadlineMs = streams.pages.extend(deadlineMs, timeoutMs, attachment.coordinator, error);
+      } else if (!this.#isOutage(error)) return false;
+      else if (this.#patience !== undefined) {
+        this.#options.backup?.onSetback(error);
+        deadlineMs = this.#nowMs + pauseMs + timeoutMs;
+        return this.#patience.allowsRetry(startMs, this.#nowMs, attachment.contact);
+      }
+      return this.#nowMs + pauseMs < deadlineMs;
+    };
+    try {
+      return yield* persist(streams, attempt, isRetried);
+    } catch (error) {
+      if (!(error instanceof KvorumError) || error.code !== 'unavailable' || attachment.isAttached) throw error;
+      streams.onCoordinatorFailed(attachment.coordinator);
+      throw connectionLost(error);
+    }
   }
-}
 
-/** The error for an answer that is not the expected reply. */
-export function errorOf(answer: Answer): KvorumError {
-  if (answer.type === 'lost') return new KvorumError('unavailable', answer.reason);
-  const { body } = answer;
-  if (body.type === 'refused') return new KvorumError(body.code, body.message);
-  return new KvorumError('bad-request', `unexpected reply type from the server: ${body.type}`);
+  /** Whether the snapshot may become readable again. A silent node keeps its pins, although the coordinator calls them expired. */
+  #isOutage({ code, message }: KvorumError): boolean {
+    if (code === 'unavailable' || code === 'timeout') return true;
+    return this.#options.isResumable === true && hasPhrase(message, 'silent-pin');
+  }
+
+  #asking<Type>(stream: SnapshotStream, group: GroupId, query: Query, type: Type): Action<Reply<Type>> {
+    const attachment = this.#attachment;
+    return waiting((finish, timeoutMs) => [
+      stream.read({ type: 'read', group, query, snapshot: attachment.id }, (answer) => {
+        if (answer.type === 'reply' && answer.body.type === type) finish(answer.body as Reply<Type>);
+        else finish(attachment.ended ?? errorOf(answer));
+      }),
+      stream.watchConnection(READ_GRACE_MS),
+      failAfter(this.#streams, attachment, timeoutMs, finish),
+    ]);
+  }
 }

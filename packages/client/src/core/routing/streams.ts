@@ -4,16 +4,20 @@
  * State: for each group, the link of its last unfinished export. Invariants: a stream reads from one member; after an export has failed,
  * the next one prefers another member; a completed export, and each read of a cluster snapshot, counts as a read of its revision.
  */
-import type { CancelTimer, ErrorCode, GroupId, GroupRequest, NodeId, Version } from '@kvorum/common';
+import type { CancelTimer, ErrorCode, GroupId, GroupRequest, NodeId, RequestBody, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { Channels } from './channels.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
 import type { Answer, NodeLink, OnPushed, ReplyStream } from '../links/node-link.ts';
+import type { PageBacklog } from './page-backlog.ts';
 import type { ClientPorts, Routes, Target } from './routes.ts';
 
 const ENDED_STREAM: ReplyStream = { grant: () => undefined, cancel: () => undefined };
 
+export type SnapshotRequest = Extract<RequestBody, { type: 'snapshot' }>;
+
 export interface SnapshotStream extends ReplyStream {
+  readonly node: NodeId;
   /** Sends a read over the stream's connection. Returns the function that cancels it. */
   read(request: GroupRequest, done: (answer: Answer) => void): () => void;
   /** Until it is cancelled, closes the connection if the node falls silent. The first check is after `graceMs`. */
@@ -22,18 +26,22 @@ export interface SnapshotStream extends ReplyStream {
 
 /** Covers the one reply that is pushed. */
 const SNAPSHOT_CREDIT_BYTES = 64;
-/** Clients prefer one coordinator, the first member of this group, so that their snapshots share barriers. */
-const COORDINATING_GROUP = 1;
+/** Clients prefer one coordinator, the leader of this group: their snapshots share barriers, and a sick node does not lead. */
+export const COORDINATING_GROUP = 1;
 
 export class Streams {
   readonly ports: ClientPorts;
+  readonly pages: PageBacklog;
   readonly #routes: Routes;
   readonly #channels: Channels;
   readonly #unfinishedExports = new Map<GroupId, NodeLink>();
+  /** Selects the coordinator while the leader of `COORDINATING_GROUP` is unknown, or has failed as one. */
   #failedCoordinators = 0;
+  #failedLeader: NodeId = 0;
   #closed = false;
 
-  constructor(ports: ClientPorts, routes: Routes, channels: Channels) {
+  constructor(ports: ClientPorts, routes: Routes, channels: Channels, pages: PageBacklog) {
+    this.pages = pages;
     this.ports = ports;
     this.#routes = routes;
     this.#channels = channels;
@@ -68,25 +76,34 @@ export class Streams {
   }
 
   /** Asks one node for a cluster snapshot. `done` gets the end of the stream. Returns undefined if `done` has already been called. */
-  snapshot(onOpen: (id: number) => void, done: (answer: Answer) => void): SnapshotStream | undefined {
+  snapshot(
+    request: SnapshotRequest,
+    onOpen: (id: number) => void,
+    done: (answer: Answer) => void,
+  ): SnapshotStream | undefined {
     const refused = this.#refusal();
     if (refused !== undefined) return void done(refused);
-    const target = this.#routes.target({ group: COORDINATING_GROUP, leader: 0, rotation: this.#failedCoordinators });
+    const { leader } = this.#channels.of(COORDINATING_GROUP);
+    const preferred = request.resumable?.resumes?.coordinator ?? (leader === this.#failedLeader ? 0 : leader);
+    const target = this.#routes.target({
+      group: COORDINATING_GROUP,
+      leader: preferred,
+      rotation: this.#failedCoordinators,
+    });
     if (target instanceof KvorumError) return void done({ type: 'lost', sent: false, reason: target.message });
     const { link, node } = target;
     const onPushed: OnPushed = (body) => body.type === 'snapshot' && onOpen(body.id);
-    const stream = link.openStream({ type: 'snapshot' }, SNAPSHOT_CREDIT_BYTES, onPushed, (answer) => {
-      // The node may be cut off from the others.
-      if (answer.type === 'reply' && answer.body.type === 'refused' && answer.body.code === 'unavailable')
-        this.#failedCoordinators += 1;
+    const stream = link.openStream(request, SNAPSHOT_CREDIT_BYTES, onPushed, (answer) => {
       done(this.#closed ? refusal('closed', 'the client is closed') : withoutDenial(answer));
     });
     return {
       ...stream,
+      node,
       read: (request, onAnswer) => {
         const pending = link.request({ type: 'group', forward: true, request }, (answer) => {
           if (answer.type === 'reply' && 'served' in answer.body)
             this.#noteRead(this.#channels.of(request.group), answer.body.served.revision);
+          if (answer.type === 'reply' && answer.body.type === 'page') this.pages.onPage(node);
           onAnswer(answer);
         });
         return () => pending.cancel();
@@ -101,6 +118,12 @@ export class Streams {
         return () => cancel();
       },
     };
+  }
+
+  /** Moves on to another coordinator, because this one may have bad links. */
+  onCoordinatorFailed(node: NodeId): void {
+    this.#failedCoordinators += 1;
+    if (node === this.#channels.of(COORDINATING_GROUP).leader) this.#failedLeader = node;
   }
 
   /** Refuses new streams. Open streams end with their links. */

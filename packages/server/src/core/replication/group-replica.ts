@@ -16,6 +16,7 @@ import { noAnswer } from '../replies.ts';
 import type { LogState } from './applied-view.ts';
 import { AppliedView } from './applied-view.ts';
 import { DeprecatedGroupView } from './deprecated-group-view.ts';
+import type { DecisionGate } from './decision-gate.ts';
 import { LogReplica } from './log-replica.ts';
 import { noServices } from './node-services.ts';
 import type {
@@ -180,10 +181,9 @@ export class GroupReplica extends DeprecatedGroupView {
     this.#host.wake(this.group);
   }
 
-  /** Pauses or resumes this replica's proposals. @internal */
-  pauseProposals(isPaused: boolean): void {
-    if (this.#logReplica !== undefined) this.#logReplica.isPaused = isPaused;
-    if (!isPaused) this.#host.wake(this.group);
+  /** Undefined unless the replica has a log. @internal */
+  get decisions(): DecisionGate | undefined {
+    return this.#logReplica?.decisions;
   }
 
   /** Whether the group ticks every second. @internal */

@@ -21,6 +21,7 @@ import { AppliedView } from './applied-view.ts';
 import { Applier } from './applier.ts';
 import { assign } from './assignment.ts';
 import { ColdWrites } from '../admission/cold-writes.ts';
+import { DecisionGate } from './decision-gate.ts';
 import { Deferral } from './inputs/deferral.ts';
 import { HeldMessages } from './inputs/held-messages.ts';
 import type { LogProtocol } from './log-protocol.ts';
@@ -46,8 +47,7 @@ const none: readonly never[] = [];
 export class LogReplica<T extends LogTypes> implements Replica {
   readonly applied: AppliedView<T>;
   readonly log: LogView;
-  /** Whether the replica queues writes and proposes no entry, not even a tick. Reads continue. */
-  isPaused = false;
+  readonly decisions: DecisionGate<T>;
   /** Whether the next step ticks along with other groups, if this one has use for a tick. */
   mayTickEarly = false;
   readonly #seat: LogSeat;
@@ -91,6 +91,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#isLearner = seat.isLearner;
     this.#log = openLog(protocol, seat, this.#state);
     this.#time = new TickSchedule(seat, this.#log, this.#state);
+    this.decisions = new DecisionGate(seat, this.#log, this.#state, this.#time);
     this.#proposals = new Proposals(settings.limits, metrics, this.#arena, this.#time.expiryPacer);
     this.deferral = new Deferral(this.#log, this.#codec, () => this.#isAwaited);
     this.#heartbeats = new PeerHeartbeats(this.#codec);
@@ -274,7 +275,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
         type: 'read',
         ticket: this.#reads.closeBatch(this.#time.readHorizon(nowMs)),
       });
-    const hasQueued = this.#hasProposals;
+    const { hasQueued } = this.#proposals;
     if (!hasQueued && !this.#shouldTick(nowMs)) return;
     const passed = this.#time.passed(nowMs);
     const header = this.#seat.header();
@@ -284,10 +285,6 @@ export class LogReplica<T extends LogTypes> implements Replica {
     for (const { ticket, payload } of proposals) {
       this.#inputs.push({ type: 'propose', ticket, entry: { kind: 'command', payload } });
     }
-  }
-
-  get #hasProposals(): boolean {
-    return this.#proposals.hasQueued && !this.isPaused;
   }
 
   get hasNearDeadline(): boolean {
@@ -307,7 +304,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   #tickInMs(nowMs: number): number {
     const { applied, isBeingReplaced } = this.#state;
     const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking && !isBeingReplaced;
-    if (!mayTick || this.isPaused || applied.index < this.#log.logLength) return Infinity;
+    if (!mayTick || applied.index < this.#log.logLength) return Infinity;
     return this.#reads.needsTick ? 0 : this.#time.tickInMs(nowMs);
   }
 
@@ -508,7 +505,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     // Most steps have neither, and a new list in this long-lived object is work for the garbage collector.
     const outcomes = this.#outcomes.length === 0 ? none : this.#outcomes.splice(0);
     const events = this.#events.length === 0 ? none : this.#events.splice(0);
-    const canPropose = !this.#isParking && (this.#hasProposals || this.#reads.hasQueued);
+    const canPropose = !this.#isParking && (this.#proposals.hasQueued || this.#reads.hasQueued);
     const isAtSeal = this.#log.reconfiguration?.onApplied(this.#state.applied.index) === true;
     const canRelease = !this.#heldMessages.isEmpty && !this.#isLagging(nowMs);
     const again = canPropose || canRelease || isAtSeal || this.#applier.isBehind || this.#reads.isBehind;

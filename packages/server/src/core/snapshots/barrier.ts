@@ -1,7 +1,8 @@
 /**
  * The coordinator's side of one attempt at a cluster snapshot. pins.ts has the leaders' side.
  *
- * 1. Find the leader of every group, so that a group without one pauses nobody.
+ * 1. Announce the pause, and find the leader of every group. If one is missing or out of reach, nobody is paused, and the
+ *    refusal is `unavailable`, which sends clients to another coordinator.
  * 2. Ask the leaders to pause and pin.
  * 3. Once all have pinned, ask them to confirm, and tell each which of its intents have a commit record.
  *
@@ -9,17 +10,19 @@
  */
 import type { GroupId, GroupReply, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
-import { dataGroups } from '@kvorum/common/internal';
+import { dataGroups, supports } from '@kvorum/common/internal';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
 import type { PinnedCommit, PinReply } from '../pin-protocol.ts';
 import type { SnapshotHost } from './snapshot-host.ts';
+import { pauseMsMax } from './snapshot-host.ts';
 
 export class Barrier {
   readonly id: number;
   readonly leaders = new Map<GroupId, NodeId>();
   readonly pins = new Map<NodeId, number>();
   readonly #host: SnapshotHost;
+  readonly #isLong: boolean;
   readonly #done: (refused?: Refused) => void;
   readonly #commits: (readonly PinnedCommit[])[] = [];
   #phase: 'locating' | 'pinning' | 'confirming' | 'ended' = 'locating';
@@ -29,24 +32,27 @@ export class Barrier {
   #pausedAtMs = 0;
   #pauseMs = 0;
 
-  constructor(host: SnapshotHost, done: (refused?: Refused) => void) {
+  constructor(host: SnapshotHost, isLong: boolean, done: (refused?: Refused) => void) {
     this.id = host.nextId();
     this.#host = host;
+    this.#isLong = isLong;
     this.#done = done;
   }
 
   /** The approximate time for which the attempt has paused writers. */
   get pauseMs(): number {
-    return Math.min(this.#pauseMs, this.#host.settings.timings.snapshotPauseMsMax);
+    return Math.min(this.#pauseMs, pauseMsMax(this.#host, this.#isLong));
   }
 
   start(): void {
-    const groups = dataGroups(this.#host.layout());
+    const layout = this.#host.layout();
+    const groups = dataGroups(layout);
+    if (supports(layout, 'resumableSnapshots'))
+      for (const { id } of layout.nodes) this.#host.send(id, { step: 'announce' });
     for (const group of groups) {
       const reply = (answer: GroupReply): void => {
         if (this.#phase !== 'locating') return;
-        if (answer.type === 'refused')
-          return this.#end(refusal('unavailable', `no snapshot was taken: ${answer.message}`));
+        if (answer.type === 'refused') return this.#endAsUnavailable(this.#missingQuorum(group) ?? answer.message);
         this.leaders.set(group, answer.served.node);
         if (this.leaders.size === groups.length) this.#pause();
       };
@@ -70,7 +76,10 @@ export class Barrier {
   onHeartbeatRound(): void {
     this.#rounds += 1;
     if (this.#rounds <= this.#host.settings.timings.forwardRoundsMax) return;
-    const late = this.#phase === 'locating' ? 'a leader' : [...this.#awaited].map(nodeName).join(', ');
+    if (this.#phase === 'locating') return this.#endAsUnavailable('a leader did not answer in time');
+    const unreachable = this.#unreachable([...this.#awaited]);
+    if (unreachable !== undefined) return this.#endAsUnavailable(unreachable);
+    const late = [...this.#awaited].map(nodeName).join(', ');
     this.#end(refusal('conflict', `no snapshot was taken: ${late} did not answer in time`));
   }
 
@@ -83,12 +92,26 @@ export class Barrier {
     this.#phase = 'ended';
   }
 
+  /** Says which of the nodes this one cannot reach; undefined if it reaches all. */
+  #unreachable(nodes: readonly NodeId[]): string | undefined {
+    const names = nodes.filter((node) => !this.#host.reaches(node)).map(nodeName);
+    return names.length === 0 ? undefined : `${nodeName(this.#host.self)} cannot reach ${names.sort().join(', ')}`;
+  }
+
+  #missingQuorum(group: GroupId): string | undefined {
+    const members = this.#host.layout().groups[group]?.members ?? [];
+    if (members.filter((node) => this.#host.reaches(node)).length > members.length / 2) return undefined;
+    return `group ${group} has no quorum: it needs a majority of its members, and ${this.#unreachable(members)}`;
+  }
+
   #pause(): void {
+    const unreachable = this.#unreachable([...new Set(this.leaders.values())]);
+    if (unreachable !== undefined) return this.#endAsUnavailable(unreachable);
     this.#enter('pinning');
     this.#pausedAtMs = this.#host.clock.monotonicMs();
     for (const node of this.#awaited) {
       const groups = [...this.leaders].flatMap(([group, leader]) => (leader === node ? [group] : []));
-      this.#host.send(node, { step: 'pause', barrier: this.id, groups });
+      this.#host.send(node, { step: this.#isLong ? 'long-pause' : 'pause', barrier: this.id, groups });
     }
   }
 
@@ -99,6 +122,10 @@ export class Barrier {
       const commits = all.filter(({ group }) => this.leaders.get(group) === node);
       this.#host.send(node, { step: 'confirm', pin, commits });
     }
+  }
+
+  #endAsUnavailable(cause: string): void {
+    this.#end(refusal('unavailable', `no snapshot was taken: ${cause}`));
   }
 
   #end(refused?: Refused): void {

@@ -2,12 +2,15 @@
  * The cluster snapshots of this node's clients. A snapshot is a stream that stays open while the client reads, and this node forwards
  * each read to the pin of its group. At a limit, the largest holder yields its newest snapshot, which has the least work to lose.
  *
+ * A resumable snapshot whose connection is lost is _detached_: it stays open until it expires as idle, and the same
+ * principal may resume it on another connection. It counts against the limits, and is the first to yield.
+ *
  * State: the requests that wait, the barrier in flight, and the open snapshots. Invariants: a request gets a barrier that began after
  * it arrived, and shares it with all that waited; the pins of a barrier are dropped when its last client has gone, is idle, or has read for too long.
  */
-import type { CancelTimer, Metrics, NodeId } from '@kvorum/common';
+import type { CancelTimer, Metrics, NodeId, RequestBody } from '@kvorum/common';
 import { clusterVersionOf, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
-import { hasPhrase, Holdings } from '@kvorum/common/internal';
+import { hasPhrase, Holdings, supports } from '@kvorum/common/internal';
 import type { Waiter } from '../replication/group-replica.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
@@ -21,9 +24,13 @@ import { Pins } from './pins.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
 import { expired, RENEWAL_ROUNDS, REST_FACTOR } from './snapshot-host.ts';
 
+type Resumable = Extract<RequestBody, { type: 'snapshot' }>['resumable'];
+
 interface Client {
-  readonly link: ClientLink;
-  readonly responder: Responder;
+  link: ClientLink;
+  responder: Responder;
+  readonly isResumable: boolean;
+  readonly mayPauseLong: boolean;
 }
 
 interface Snapshot extends Client {
@@ -57,11 +64,13 @@ export class ClusterSnapshots {
   }
 
   /** Pushes the snapshot's id, or replies with the reason why there is none. */
-  open(responder: Responder, link: ClientLink): void {
+  open(responder: Responder, link: ClientLink, resumable?: Resumable, hasPrefixes = false): void {
     const layout = this.#host.layout();
     const other = layout.groups.find(({ protocol }) => protocol !== METADATA_PROTOCOL);
     if (responder.credit === 0)
       return responder.reply(refusal('bad-request', 'a snapshot is a stream and needs initial credit'));
+    if (resumable?.resumes !== undefined)
+      return this.#resume(resumable.resumes.coordinator, resumable.resumes.id, responder, link);
     if (other !== undefined) {
       const message = `a snapshot of the cluster needs ${METADATA_PROTOCOL}, but group ${other.id} runs ${other.protocol}`;
       return responder.reply(refusal('unsupported', message));
@@ -71,9 +80,15 @@ export class ClusterSnapshots {
     // Any number of snapshots can share the pins of one barrier, but each is a stream like a watch.
     const { watchesPerNodeMax } = this.#host.settings.limits;
     const streams = this.#open.size + this.#waiting.length + (this.#running?.clients.length ?? 0);
-    if (streams >= watchesPerNodeMax && !this.#evict([...this.#streams.yielding(link.usage.holder)].slice(-1)))
+    if (
+      streams >= watchesPerNodeMax &&
+      !this.#evictDetached() &&
+      !this.#evict([...this.#streams.yielding(link.usage.holder)].slice(-1))
+    )
       return responder.reply(refusal('busy', `this node has ${streams} open snapshots; close some, or retry later`));
-    this.#waiting.push({ responder, link });
+    // A token with prefixes cannot take a backup, and must not hold up other tenants for longer.
+    const mayPauseLong = resumable?.mayPauseLong === true && !hasPrefixes && supports(layout, 'resumableSnapshots');
+    this.#waiting.push({ responder, link, isResumable: resumable !== undefined, mayPauseLong });
     this.#startBarrier();
   }
 
@@ -134,7 +149,10 @@ export class ClusterSnapshots {
     const clients = this.#waiting.filter(({ responder }) => !responder.isAbandoned());
     this.#waiting = [];
     if (clients.length === 0) return;
-    const barrier: Barrier = new Barrier(this.#host, (refused) => this.#onBarrierEnd(barrier, clients, refused));
+    const isLong = clients.some(({ mayPauseLong }) => mayPauseLong);
+    const barrier: Barrier = new Barrier(this.#host, isLong, (refused) =>
+      this.#onBarrierEnd(barrier, clients, refused),
+    );
     this.#running = { barrier, clients };
     barrier.start();
   }
@@ -146,23 +164,58 @@ export class ClusterSnapshots {
       this.#startBarrier();
     });
     const lacksRoom = refused !== undefined && hasPhrase(refused.message, 'open-snapshots');
-    if (lacksRoom && this.#evict(this.#yieldingPinsTo(clients)))
+    if (lacksRoom && (this.#evictDetached() || this.#evict(this.#yieldingPinsTo(clients))))
       return void (this.#waiting = [...clients, ...this.#waiting]);
     if (refused !== undefined) return clients.forEach(({ responder }) => responder.reply(refused));
     this.#readers.set(barrier, clients.length);
     const endsAtMs = this.#host.clock.monotonicMs() + this.#host.settings.timings.snapshotLifetimeMsMax;
     for (const client of clients) {
-      const { responder } = client;
       const snapshot = { ...client, id: this.#host.nextId(), barrier, endsAtMs, credit: 0, idleRounds: 0 };
-      const closeIfAbandoned = (): void => {
-        if (responder.isAbandoned()) this.#close(snapshot, 'the client has released it');
-      };
       this.#open.set(snapshot.id, snapshot);
-      this.#streams.set(snapshot, client.link.usage.holder);
-      responder.push({ type: 'snapshot', id: snapshot.id });
-      responder.onCredit(closeIfAbandoned);
-      closeIfAbandoned();
+      if (client.responder.isAbandoned()) this.#close(snapshot, 'the client has released it');
+      else this.#attach(snapshot);
     }
+  }
+
+  #attach(snapshot: Snapshot): void {
+    const { id, link, responder } = snapshot;
+    this.#streams.set(snapshot, link.usage.holder);
+    responder.onCredit(() => {
+      if (snapshot.responder !== responder || !responder.isAbandoned()) return;
+      if (!snapshot.isResumable || !link.isClosed) this.#close(snapshot, 'the client has released it');
+    });
+    responder.push({ type: 'snapshot', id });
+  }
+
+  /** The old connection may still look open, if only the client has noticed its loss. */
+  #resume(coordinator: NodeId, id: number, responder: Responder, link: ClientLink): void {
+    if (coordinator !== this.#host.self) return responder.reply(this.#fateAt(coordinator, id));
+    const snapshot = this.#open.get(id);
+    if (snapshot?.isResumable !== true || snapshot.link.principal !== link.principal)
+      return responder.reply(expired(`its connection was lost, and ${nodeName(coordinator)} no longer has it`));
+    snapshot.responder.reply(expired('it was resumed on another connection'));
+    this.#streams.delete(snapshot);
+    snapshot.link = link;
+    snapshot.responder = responder;
+    snapshot.idleRounds = 0;
+    this.#attach(snapshot);
+  }
+
+  /** Tells a client that cannot reach its coordinator whether waiting for it can help. */
+  #fateAt(coordinator: NodeId, id: number): Refused {
+    const name = nodeName(coordinator);
+    if (!this.#host.layout().nodes.some((node) => node.id === coordinator))
+      return expired(`${name} has left the cluster`);
+    if (this.#host.hasStopped(coordinator) || this.#host.hasRestarted(coordinator, id))
+      return expired(`${name} has stopped`);
+    return refusal('unavailable', `the client cannot reach ${name}, which holds the snapshot`);
+  }
+
+  /** Closes the newest detached snapshot. Returns whether there was any. */
+  #evictDetached(): boolean {
+    const snapshot = [...this.#open.values()].findLast(({ link }) => link.isClosed);
+    if (snapshot !== undefined) this.#close(snapshot, 'its connection was lost');
+    return snapshot !== undefined;
   }
 
   /** Returns the snapshots of one barrier whose readers all hold more barriers than one of the clients. */

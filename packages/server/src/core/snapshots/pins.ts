@@ -1,12 +1,12 @@
 /**
  * The leaders' side of a cluster snapshot. A pin holds the state of the groups that this node led during one barrier.
  *
- * 1. On `pause`, each leader stops proposing. Once it has applied its whole log, its state is pinned.
- * 2. `confirm` is sent after all groups of the cluster were pinned. The pin is void if a log has grown by then.
+ * 1. On `pause`, each leader stops deciding. Once it has applied what is decided, its state is pinned.
+ * 2. `confirm` is sent after all groups of the cluster were pinned. The pin is void if a leader has decided more by then.
  * 3. The leaders then resume, and each confirms with a quorum that its ballot still holds. So no other leader had decided anything
  *    when `confirm` was sent.
  *
- * No rule depends on a clock: a pause that times out only lets a log grow. Invariants: only a confirmed pin is read; a pin that is not
+ * No rule depends on a clock: a pause that times out only lets a leader decide more. Invariants: only a confirmed pin is read; a pin that is not
  * renewed, or whose coordinator has restarted, is dropped.
  */
 import type { ErrorCode, GroupId, GroupReply, Metrics, NodeId } from '@kvorum/common';
@@ -24,7 +24,7 @@ import { WritePause } from './write-pause.ts';
 
 interface Part {
   readonly replica: GroupReplica;
-  readonly logLength: number | undefined;
+  readonly readIndex: number | undefined;
   readonly ballot: number;
   /** Identifies the group's configuration, because each configuration has ballots of its own. */
   readonly startIndex: number | undefined;
@@ -37,10 +37,12 @@ interface Pin {
   readonly barrier: number;
   readonly parts: ReadonlyMap<GroupId, Part>;
   phase: 'draining' | 'pinned' | 'confirming' | 'confirmed';
+  ageRounds: number;
   idleRounds: number;
 }
 
-const IDLE_ROUNDS_MAX = 10 * RENEWAL_ROUNDS;
+/** A pin without renewals is kept for as long as it was in use, but at least for this long. */
+const IDLE_ROUNDS_MIN = 10 * RENEWAL_ROUNDS;
 /** The size up to which a pin is never refused for memory, so that a retry can succeed once the groups have flushed. */
 const SMALL_PIN_BYTES = 128 * 1024;
 
@@ -59,7 +61,7 @@ export class Pins {
     this.#reads = new PinReads(host);
     this.#lost = expired(`${nodeName(host.self)} has restarted, or has lost contact with the coordinator`);
     this.#pause = new WritePause(host, metrics.histogram('snapshot_pause_seconds'), () => {
-      for (const pin of this.#draining) this.#refuse(pin, 'conflict', 'did not commit its pending writes in time');
+      for (const pin of this.#draining) this.#refuse(pin, 'conflict', 'did not apply its committed writes in time');
     });
   }
 
@@ -68,7 +70,8 @@ export class Pins {
   }
 
   onRequest(from: NodeId, request: PinRequest): void {
-    if (request.step === 'pause') return this.#begin(from, request.barrier, request.groups);
+    if (request.step === 'announce') return this.#pause.expect();
+    if ('groups' in request) return this.#begin(from, request.barrier, request.groups, request.step === 'long-pause');
     const pin = this.#pins.get(request.pin);
     if (pin?.coordinator !== from) return;
     pin.idleRounds = 0;
@@ -94,9 +97,13 @@ export class Pins {
   }
 
   onHeartbeatRound(): void {
+    const { exportIdleRoundsMax } = this.#host.settings.timings;
+    this.#pause.onHeartbeatRound();
     for (const pin of this.#pins.values()) {
       pin.idleRounds += 1;
-      if (pin.idleRounds > IDLE_ROUNDS_MAX || this.#host.hasRestarted(pin.coordinator, pin.barrier)) this.#drop(pin);
+      pin.ageRounds += 1;
+      const idleRoundsMax = Math.max(IDLE_ROUNDS_MIN, Math.min(pin.ageRounds - pin.idleRounds, exportIdleRoundsMax));
+      if (pin.idleRounds > idleRoundsMax || this.#host.hasRestarted(pin.coordinator, pin.barrier)) this.#drop(pin);
     }
   }
 
@@ -107,9 +114,17 @@ export class Pins {
   }
 
   /** Rule 1. */
-  #begin(coordinator: NodeId, barrier: number, groups: readonly GroupId[]): void {
+  #begin(coordinator: NodeId, barrier: number, groups: readonly GroupId[], isLong: boolean): void {
     const parts = new Map<GroupId, Part>();
-    const pin: Pin = { id: this.#host.nextId(), coordinator, barrier, parts, phase: 'draining', idleRounds: 0 };
+    const pin: Pin = {
+      id: this.#host.nextId(),
+      coordinator,
+      barrier,
+      parts,
+      phase: 'draining',
+      ageRounds: 0,
+      idleRounds: 0,
+    };
     const { clusterSnapshotsMax } = this.#host.settings.limits;
     if (this.#storage.pin === undefined) return this.#refuse(pin, 'unsupported', 'has a storage without snapshots');
     if (this.#pins.size >= clusterSnapshotsMax)
@@ -121,11 +136,16 @@ export class Pins {
     for (const group of groups) {
       const replica = this.#host.replicas.get(group);
       if (replica?.serves !== true) return this.#refuse(pin, 'unavailable', `no longer leads group ${group}`);
-      const { log, term } = replica;
-      parts.set(group, { replica, logLength: log?.logLength, ballot: term.number, startIndex: startIndexOf(replica) });
+      const { decisions, term } = replica;
+      parts.set(group, {
+        replica,
+        readIndex: decisions?.readIndex,
+        ballot: term.number,
+        startIndex: startIndexOf(replica),
+      });
     }
     const replicas = [...parts.values()].map(({ replica }) => replica);
-    if (!this.#pause.enter(pin.id, replicas))
+    if (!this.#pause.enter(pin.id, replicas, isLong))
       return this.#refuse(pin, 'busy', 'has just paused its writers for another snapshot; retry later');
     this.#pins.set(pin.id, pin);
     this.#draining.add(pin);
@@ -153,9 +173,9 @@ export class Pins {
     this.#host.send(pin.coordinator, { step: 'pinned', barrier: pin.barrier, pin: pin.id, commits });
   }
 
-  /** Undefined until the replica has applied exactly the log that it had when it paused. */
-  #viewOf({ replica: { group, logState }, logLength, ballot }: Part): PinnedGroup | undefined {
-    if (logState?.coordination === undefined || logState.isBeingReplaced || logState.index !== logLength)
+  /** Undefined until the replica has applied exactly what was decided when it paused. */
+  #viewOf({ replica: { group, logState }, readIndex, ballot }: Part): PinnedGroup | undefined {
+    if (logState?.coordination === undefined || logState.isBeingReplaced || logState.index !== readIndex)
       return undefined;
     const stored = this.#storage.pin?.(group);
     const served = { node: this.#host.self, ballot, revision: logState.revision };
@@ -169,8 +189,10 @@ export class Pins {
     const parts = [...pin.parts.values()];
     if (parts.some(({ replica }) => this.#host.replicas.get(replica.group) !== replica))
       return this.#refuse(pin, 'unavailable', 'no longer hosts one of its groups');
-    if (parts.some(({ replica, logLength }) => replica.log?.logLength !== logLength))
-      return this.#refuse(pin, 'conflict', 'had to resume its writes before all leaders had paused');
+    if (parts.some(({ replica, readIndex }) => replica.decisions?.readIndex !== readIndex)) {
+      const why = this.#pause.hasYieldedToLease ? ', to renew a lease or lock with a short TTL' : '';
+      return this.#refuse(pin, 'conflict', `had to resume its writes before all leaders had paused${why}`);
+    }
     pin.phase = 'confirming';
     this.#pause.leave(pin.id);
     let unconfirmed = parts.length;

@@ -18,6 +18,10 @@ export interface SnapshotHost {
   layout(): Layout;
   /** The round-trip time to the slowest peer. */
   roundTripMs(): number;
+  /** Whether the node answers this one. A distant node is probed from now on. */
+  reaches(node: NodeId): boolean;
+  /** Whether the node's process is known to have ended. */
+  hasStopped(node: NodeId): boolean;
   /** Returns a number that this node has never used, not even before a restart. */
   nextId(): number;
   /** Whether the node is known to have restarted since its `nextId` returned `id`. */
@@ -31,6 +35,14 @@ export interface SnapshotHost {
 
 /** A pause is followed by a rest of this many times its length, so writers have four fifths of the time at least. */
 export const REST_FACTOR = 4;
+
+const LONG_PAUSE_MS_MAX = 4000;
+
+/** The limit on a pause. A barrier needs one round trip, so a long pause gets more only where nodes are far apart. */
+export function pauseMsMax(host: Pick<SnapshotHost, 'settings' | 'roundTripMs'>, isLong: boolean): number {
+  const longMs = isLong ? Math.min(Math.ceil(2 * host.roundTripMs()), LONG_PAUSE_MS_MAX) : 0;
+  return Math.max(host.settings.timings.snapshotPauseMsMax, longMs);
+}
 
 /** A coordinator renews its pins at this interval, and a pin lasts for several intervals. */
 export const RENEWAL_ROUNDS = 10;

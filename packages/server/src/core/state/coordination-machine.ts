@@ -212,7 +212,7 @@ export class CoordinationMachine implements StateMachine {
     return this.#tables.keys.timers.size + this.#tables.leases.size > 0;
   }
 
-  get leases(): Pick<LeaseTable, 'hasFewerThan' | 'size'> {
+  get leases(): Pick<LeaseTable, 'get' | 'hasFewerThan' | 'size'> {
     return this.#tables.leases;
   }
 

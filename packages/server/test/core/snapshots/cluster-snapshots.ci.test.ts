@@ -1,8 +1,8 @@
 /** The rules of docs/internals/cluster-snapshots.md. */
 import { hasNoInstant } from '@kvorum/client/core/internal';
 import type { Expiry, GroupId, TransactionOperation } from '@kvorum/common';
-import { decodeCommands, defaultSettings, defaultTimings, settingsWith } from '@kvorum/common';
-import { ManualClock } from '@kvorum/testing';
+import { decodeCommands, defaultSettings, defaultTimings, encodeRequests, settingsWith } from '@kvorum/common';
+import { FakeConnection, ManualClock } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
 import {
   ANONYMOUS,
@@ -140,7 +140,7 @@ describe('a snapshot', () => {
 });
 
 describe('the barrier', () => {
-  it('pins a leader only after it has applied what it has proposed', () => {
+  it('does not wait for a pending write, and acknowledges it after the instant', () => {
     const rig = filled();
     const leader = rig.leaderOf(2);
     rig.hold = (message) => isStep(message, 'pause');
@@ -148,12 +148,36 @@ describe('the barrier', () => {
     rig.cluster.until(() => rig.held.length === 1);
     const pause = rig.held.splice(0);
     rig.hold = (message, _from, to) => message.type === 'replica' && to === leader;
-    rig.put(2, 'proposed');
+    const write = rig.put(2, 'proposed');
     rig.cluster.run(10);
     rig.deliver(pause);
     rig.cluster.run(20);
     rig.deliverHeld();
-    expect(rig.values(opening.wait())).toBe('old proposed');
+    expect(rig.values(opening.wait())).toBe('old old');
+    write.wait();
+  });
+
+  it('pins a leader only after it has applied what it has decided', () => {
+    const rig = filled();
+    const { node, logStorage } = rig.cluster.server(rig.leaderOf(2));
+    rig.hold = (message) => isStep(message, 'pause') || isStep(message, 'announce');
+    const opening = rig.open();
+    rig.cluster.until(() => rig.held.some(({ message }) => isStep(message, 'pause')));
+    logStorage.commits.later = (finish) => void rig.cluster.clock.setTimer(60, finish);
+    rig.put(2, 'decided');
+    rig.cluster.until(() => node.group(2)!.log!.decidedIndex > node.group(2)!.logState!.index);
+    rig.deliverHeld();
+    expect(rig.values(opening.wait())).toBe('old decided');
+  });
+
+  it('pauses nobody if its coordinator cannot reach a leader, and the client asks another node', () => {
+    const rig = filled();
+    const coordinator = rig.leaderOf(1);
+    rig.cluster.cut(coordinator, rig.leaderOf(2));
+    rig.cluster.run(1000);
+    expect(attempt(rig, coordinator)()).toMatch(/^unavailable: .*cannot reach/);
+    expect(rig.cluster.server(coordinator).metrics.quantile('snapshot_pause_seconds', 1)).toBe(0);
+    expect(rig.values(rig.open().wait())).toBe('old old');
   });
 
   it('holds writes back until all leaders have pinned', () => {
@@ -167,7 +191,7 @@ describe('the barrier', () => {
     write.wait();
   });
 
-  it('discards a pin whose log has grown before the others were pinned', () => {
+  it('discards a pin whose leader has decided more before the others were pinned', () => {
     const rig = filled();
     rig.hold = (message) => isStep(message, 'pause');
     const opening = rig.open();
@@ -228,7 +252,8 @@ describe('the barrier', () => {
     rig.cluster.until(() => rig.held.length === 2);
     rig.cluster.kill(rig.bystander);
     const write = rig.put(2, 'new');
-    rig.cluster.run(snapshotPauseMsMin - 10);
+    // The pause began one step ago, and the write needs no commit after it.
+    rig.cluster.run(snapshotPauseMsMin - 20);
     expect(write.isDone).toBe(false);
     rig.cluster.run(40);
     expect(write.isDone).toBe(true);
@@ -444,6 +469,44 @@ describe('the end of a snapshot', () => {
     expect(errorOf(rig.open(rig.core, 700))).toMatchObject({ code: 'busy', outcome: 'not-applied' });
     first.release();
     expect(errorOf(rig.open())).toBeUndefined();
+  });
+});
+
+describe('a resumable snapshot', () => {
+  const resumable = (id?: number) =>
+    ({ type: 'snapshot', resumable: { mayPauseLong: false, resumes: id && { coordinator: 1, id } } }) as const;
+
+  function openAndDisconnect(rig: SnapshotRig): void {
+    const { cluster } = rig;
+    const { node } = cluster.server(rig.leaderOf(1));
+    const link = node.openClient(new FakeConnection());
+    node.onClientFrame(link, encodeRequests([{ id: 1, body: resumable(), credit: 64 }]));
+    cluster.run(500);
+    node.onClientClose(link);
+  }
+
+  it('is resumed only with the token that opened it', () => {
+    const cluster = formSecured();
+    manage(cluster, 1, create('owner', 'reader'), create('other', 'reader'));
+    const ask = (name: string, id?: number) => new Caller(cluster, 1, token(name)).send(resumable(id), 64)();
+    const { id } = ask('owner');
+    expect(ask('other', id)).toMatchObject({ code: 'snapshot-expired' });
+    expect(ask('owner', id)).toEqual({ type: 'snapshot', id });
+  });
+
+  it('expires a minute after its connection was lost', () => {
+    const rig = filled();
+    openAndDisconnect(rig);
+    rig.cluster.run(55_000);
+    expect(rig.openViews).toBe(2);
+    rig.cluster.run(10_000);
+    expect(rig.openViews).toBe(0);
+  });
+
+  it('without a connection yields to a new snapshot at the limit', () => {
+    const rig = filled(3, { settings: settingsWith({ limits: { clusterSnapshotsMax: 1 } }) });
+    openAndDisconnect(rig);
+    expect([rig.values(rig.open().wait()), rig.openViews]).toEqual(['old old', 2]);
   });
 });
 

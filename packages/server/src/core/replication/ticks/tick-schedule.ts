@@ -83,6 +83,12 @@ export class TickSchedule<T extends LogTypes> {
     return coordination.mayBeOverdueAt(horizon) ? horizon : undefined;
   }
 
+  /** The present lease time, on a leader. */
+  leaseMs(nowMs: number): number {
+    const { elapsedMs, outageMs } = this.#sinceApplied(nowMs);
+    return this.#state.applied.leaseMs + elapsedMs - outageMs;
+  }
+
   /** Restarts the clock if the log got an entry that carries elapsed time. A refused proposal leaves its time to the next one. */
   onEffects({ proposals, persist }: Effects<T>, nowMs: number): void {
     if (proposals.some((outcome) => 'index' in outcome)) this.clock.take(nowMs);
