@@ -2,6 +2,8 @@
  * How long the replacement of a node takes, and what clients notice. Three servers are filled. One is then killed,
  * loses its data, and is started with `--replace`, under an open loop of puts and gets. The replacement is over when
  * the new node is healthy and votes in every group. Each checkout gets a fresh cluster, one after the other.
+ *
+ * The history is off and the load has small keys of its own, so every checkout copies the same amount.
  */
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
@@ -9,25 +11,32 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Cluster, THIS_CHECKOUT } from './lib/cluster.js';
 import { benchmark, builtCheckouts, positiveInteger } from './lib/flags.js';
-import { during, fill, millisecondsOf, openLoop, randomKey, summarize } from './lib/load.js';
+import { during, fill, openLoop, randomKey, summarize } from './lib/load.js';
 import { MIB, watchMemory } from './lib/processes.js';
 import { showFailures, table } from './lib/table.js';
 
 const REPLACED = 2;
 const POLL_MS = 250;
 const FILL_BYTES_IN_FLIGHT = 4 * MIB;
-const REPLACE_MS_MAX = 60 * 60_000;
+const LOAD_KEYS = 1000;
 
 const flags = benchmark('replace', 'Replaces a node that has lost its data, under load.')
   .option('--megabytes <n>', 'size of all values', positiveInteger, 2000)
-  .option('--value-bytes <n>', 'size of each value', positiveInteger, 10_000)
+  .option('--value-bytes <n>', 'size of each value', positiveInteger, 32_000)
   .option('--rate <n>', 'operations/s, half puts and half gets', positiveInteger, 200)
-  .option('--seconds <n>', 'of load before the node is lost', positiveInteger, 5)
+  .option('--seconds <n>', 'of the warm-up, and of the load before the node is lost', positiveInteger, 5)
+  .option(
+    '--seconds-max <n>',
+    'stop a longer replacement, and project its time from the bytes so far',
+    positiveInteger,
+    3600,
+  )
   .option('--beside <checkout>', 'also measure this built checkout; may be repeated', builtCheckouts)
   .parse()
   .opts();
 
 const value = randomBytes(flags.valueBytes);
+const loadValue = randomBytes(100);
 const keys = Math.ceil((flags.megabytes * 1e6) / flags.valueBytes);
 const latencies = ['p99 before (ms)', 'p50, p99, longest meanwhile (ms)'];
 const row = table(['Checkout', 'Time (s)', 'Received (MB)', ...latencies, 'Failed', 'Peak RSS (MiB)']);
@@ -36,8 +45,17 @@ for (const checkout of [THIS_CHECKOUT, ...(flags.beside ?? [])]) await measure(c
 async function measure(checkout) {
   const cluster = await Cluster.start({ checkout });
   const client = await cluster.connect({ timeoutMs: 30_000 });
-  await fill(client, { keys, value, outstanding: Math.min(1000, Math.ceil(FILL_BYTES_IN_FLIGHT / value.length)) });
-  const operate = (number) => (number % 2 === 0 ? client.put(randomKey(keys), value) : client.get(randomKey(keys)));
+  await client.cluster.setHistory({ enabled: false });
+  await fill(client, {
+    from: LOAD_KEYS,
+    keys: LOAD_KEYS + keys,
+    value,
+    outstanding: Math.min(1000, Math.ceil(FILL_BYTES_IN_FLIGHT / value.length)),
+  });
+  const operate = (number) =>
+    number % 2 === 0 ? client.put(randomKey(LOAD_KEYS), loadValue) : client.get(randomKey(LOAD_KEYS));
+  // The servers flush and compact what they were filled with.
+  await openLoop(flags.rate, during(flags.seconds * 1000), operate);
   const before = await openLoop(flags.rate, during(flags.seconds * 1000), operate);
 
   const { node, groups } = await cluster.status(REPLACED);
@@ -49,16 +67,19 @@ async function measure(checkout) {
   let isRunning = true;
   const launch = cluster.launch(REPLACED, '/livez', checkout, ['--replace', `n${node}`]);
   const peakBytes = watchMemory(cluster.pids);
-  const [tookMs, meanwhile] = await Promise.all([
-    millisecondsOf(() => launch.then(() => untilRebuilt(cluster, groups.length))).finally(() => (isRunning = false)),
+  const startMs = performance.now();
+  const [isComplete, meanwhile] = await Promise.all([
+    launch.then(() => untilRebuilt(cluster, groups.length)).finally(() => (isRunning = false)),
     openLoop(flags.rate, () => isRunning, operate),
   ]);
+  const seconds = (performance.now() - startMs) / 1000;
   const metric = await cluster.metrics([REPLACED]);
+  const receivedMb = metric('snapshot_bytes_total{direction="received"}') / 1e6;
   const { medianMs, p99Ms, longestMs } = summarize(meanwhile);
   row(
     checkout === THIS_CHECKOUT ? 'this' : path.basename(checkout),
-    tookMs / 1000,
-    metric('snapshot_bytes_total{direction="received"}') / 1e6,
+    isComplete ? seconds : `${Math.round((seconds * flags.megabytes) / receivedMb)} (projected)`,
+    receivedMb,
     summarize(before).p99Ms,
     [medianMs, p99Ms, longestMs],
     showFailures(meanwhile.failures),
@@ -67,13 +88,14 @@ async function measure(checkout) {
   await cluster.stop();
 }
 
+/** Returns false if `--seconds-max` pass first. */
 async function untilRebuilt(cluster, groupCount) {
   const isRebuilt = async () => {
     await cluster.get(REPLACED, '/healthz');
     const { groups } = await cluster.status(REPLACED);
     return groups.filter(({ voting }) => voting).length === groupCount;
   };
-  for (const hasTime = during(REPLACE_MS_MAX); hasTime(); await delay(POLL_MS))
-    if (await isRebuilt().catch(() => false)) return;
-  throw new Error('timed out waiting for the replacement');
+  for (const hasTime = during(flags.secondsMax * 1000); hasTime(); await delay(POLL_MS))
+    if (await isRebuilt().catch(() => false)) return true;
+  return false;
 }
