@@ -14,6 +14,7 @@ import { SNAPSHOT_WINDOW } from '../../peer-protocol.ts';
 /** The delay that is tolerated however short the round trip is. */
 const TOLERATED_MS_MIN = 15;
 const GROWTH_FACTOR = 1.5;
+const SHRINK_FACTOR = 0.8;
 /** The largest part of several chunks. It fits into a message. */
 const PART_BYTES_MAX = 2 * 1024 * 1024;
 /** The share of `peerBacklogBytesMax` that the windows of a node's transfers take together. */
@@ -49,7 +50,7 @@ export class PartSizer {
     // The first parts of a window find any link idle, and a part that is mostly empty says nothing about larger ones.
     const hasRoom = this.#promptParts >= SNAPSHOT_WINDOW && bytes >= askedBytes / 2;
     let wanted = this.#bytes;
-    if (isLate) wanted = Math.min(wanted, askedBytes / GROWTH_FACTOR);
+    if (isLate) wanted = Math.min(wanted, askedBytes * SHRINK_FACTOR);
     else if (hasRoom) wanted = Math.max(wanted, askedBytes * GROWTH_FACTOR);
     // Under a ceiling on the rate, larger parts would only make the transfer burstier.
     const withinRate = (snapshotBytesPerSecond * (this.#roundTripMs + toleratedMs)) / 1000;

@@ -106,6 +106,12 @@ function resumePointOf({ progress, isAmidChanges }: Fetch): SnapshotProgress | u
   return progress !== undefined && !isAmidChanges && precedesParts(progress.lastKey) ? progress : undefined;
 }
 
+/** Whether the records begin after the earlier ones. The last part and a placeholder for deleted keys do not. */
+function follows([first]: Part['records'], earlier: Part['records']): boolean {
+  const last = earlier.at(-1);
+  return first !== undefined && last !== undefined && compareKey(first.key, last.key) > 0;
+}
+
 function requestOf(fetch: Fetch, part: number): PeerMessageOf<'snapshot-request'> {
   const { group, atLeast, transfer } = fetch;
   const resume = part === 0 ? resumePointOf(fetch) : undefined;
@@ -256,8 +262,7 @@ export class SnapshotReceiver {
     const isChanges = part.isChanges === true;
     const { index = part.index, lastKey = new Uint8Array() } = fetch.progress ?? {};
     const isOfPosition = part.index >= fetch.atLeast && (isChanges ? part.index >= index : part.index === index);
-    const isIntact = part.checksum === checksumAfter(transfer.checksum, part.records) && this.#isStorable(part);
-    if (!isOfPosition || !isIntact) {
+    if (!isOfPosition || !this.#isIntact(transfer, part)) {
       this.#askAnother(fetch);
       return;
     }
@@ -268,15 +273,37 @@ export class SnapshotReceiver {
     fetch.failed = [];
     fetch.isWriting = true;
     fetch.isAmidChanges = isChanges;
-    const last = part.records.at(-1)?.key;
     if (isLast(part)) {
       this.#finish(fetch, part);
       return;
     }
+    const records = isChanges ? part.records : this.#withFollowing(transfer, part);
+    const last = records.at(-1)?.key;
     // A sender that resumes sends the changes up to this key only, so it must be the highest one that was written.
     const isHighest = last !== undefined && compareKey(last, lastKey) > 0;
     fetch.progress = { index: part.index, lastKey: isHighest ? copyBytes(last) : lastKey };
-    this.#write(fetch, part);
+    // The next parts travel during the write. The first part's pause may make up for an earlier fetch, so it comes first.
+    if (part.part > 0) this.#ask(fetch);
+    this.#write(fetch, { ...part, records });
+  }
+
+  /** Also takes the parts that wait behind a small one and continue its records, so that one sync serves them all. */
+  #withFollowing(transfer: Transfer, first: Part): Part['records'] {
+    let { records } = first;
+    while (recordBytes(records) < SNAPSHOT_WINDOW * this.#settings.limits.snapshotChunkBytes) {
+      const next = transfer.waiting.get(transfer.part);
+      if (next?.index !== first.index || next.isChanges === true || !follows(next.records, records)) break;
+      if (!this.#isIntact(transfer, next)) break;
+      transfer.waiting.delete(next.part);
+      transfer.part += 1;
+      transfer.checksum = next.checksum;
+      records = records.concat(next.records);
+    }
+    return records;
+  }
+
+  #isIntact(transfer: Transfer, part: Part): boolean {
+    return part.checksum === checksumAfter(transfer.checksum, part.records) && this.#isStorable(part);
   }
 
   #isStorable({ group, records }: Part): boolean {
