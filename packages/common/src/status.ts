@@ -18,6 +18,8 @@ export type NodeStatus = {
   readonly zone?: string | undefined;
   /** The node's Redis port, if it has one. Before 0.6.0, only the HTTP status has it. */
   readonly redisPort?: number | undefined;
+  /** The Redis port to which this member sends Sentinel clients, as "HOST:PORT". */
+  readonly redisPrimary?: string | undefined;
   readonly state: 'forming' | 'spare' | 'member' | 'removed' | 'stopping';
   /** Why the node cannot join its cluster. */
   readonly joinProblem?: string | undefined;

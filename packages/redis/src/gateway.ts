@@ -34,6 +34,23 @@ export class RedisGateway {
     }
   }
 
+  /** Announces a change of the node's directory to Sentinel clients. */
+  onDirectoryUpdate(): void {
+    this.#shared.services.sentinel.update();
+  }
+
+  /** Ends all connections as in the second half of `close`: no command starts, and one that fails gets no TRYAGAIN. */
+  disconnectAll(graceMs: number): void {
+    const connections = [...this.#shared.connections.keys()];
+    for (const connection of connections) {
+      connection.dropWaiting();
+      void connection.drain();
+    }
+    setTimeout(() => {
+      for (const connection of connections) connection.destroy();
+    }, graceMs).unref();
+  }
+
   /** Gives the commands that have arrived `graceMs` to finish, and starts none in its second half. The host must pass no further socket. */
   async close(graceMs: number): Promise<void> {
     const connections = [...this.#shared.connections.keys()];

@@ -31,6 +31,8 @@ export interface RedisGatewayOptions {
   readonly metrics: Metrics;
   /** Kvorum's version. */
   readonly release: string;
+  /** The master name for which the gateway answers as a Sentinel. */
+  readonly sentinelName?: string | undefined;
   /** Starts a thread that runs this CommonJS text. */
   readonly startThread: (program: string) => Worker;
   /** A command threw an unexpected error. */
@@ -87,13 +89,14 @@ export class Shared {
   }, TICK_MS).unref();
   #bufferedBytes = 0;
 
-  constructor({ node, settings, metrics, release, startThread, onError }: RedisGatewayOptions, threadProgram: string) {
+  constructor(options: RedisGatewayOptions, threadProgram: string) {
+    const { node, settings, metrics, release, sentinelName, startThread, onError } = options;
     this.metrics = new RedisMetrics(metrics);
     this.release = release;
     this.limits = settings.limits;
     this.waitMs = settings.timings.redisWaitMs;
     const { redisResultBytesMax } = settings.limits;
-    this.services = new Services(node, settings, onError);
+    this.services = new Services(node, settings, onError, sentinelName);
     this.#budget = new ReadBudget(redisResultBytesMax);
     this.#residents = new Residents(redisResultBytesMax);
     this.inputGate = new Gate(Math.max(1, Math.floor(this.crowdedBytes / REQUEST_BYTES_MAX)), 'large commands');

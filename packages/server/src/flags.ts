@@ -76,6 +76,12 @@ export interface ServerFlags {
   readonly redisPort?: number;
   /** How long a Redis command waits through an outage; undefined for the default. @internal */
   readonly redisWaitMs?: number;
+  /** The address of the Redis port that Sentinel clients are given; undefined for the default. @internal */
+  readonly redisAdvertise?: Advertised;
+  /** The master name of Sentinel clients; undefined for the default. @internal */
+  readonly redisSentinelName?: string;
+  /** Whether the Redis port closes while the node reaches no quorum. @internal */
+  readonly redisFailover?: boolean;
   /** Whether `/metrics` also reports the coverage marks. */
   readonly metricsDebug?: boolean;
   readonly logLevel: LogLevel;
@@ -176,6 +182,8 @@ function combine(command: Command): ServerFlags {
   }
   if (raw.redisPort === raw.port && raw.port !== 0)
     throw new ConfigError(`--redis-port and -p are both ${raw.port}; the Redis protocol needs a port of its own`);
+  if (raw.redisPort === undefined && (raw.redisAdvertise ?? raw.redisSentinelName ?? raw.redisFailover))
+    warn('--redis-failover, --redis-advertise and --redis-sentinel-name have no effect without --redis-port');
   if (raw.replace !== undefined && raw.server === undefined && raw.seeds === undefined) {
     throw new ConfigError('--replace needs -s or --seeds to find the cluster of the lost node');
   }

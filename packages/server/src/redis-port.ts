@@ -30,12 +30,18 @@ import { tokenCredential } from './adapters/http/request-guard.ts';
 import type { SocketBudget } from './adapters/http/socket-budget.ts';
 import { startThread } from './adapters/process/start-thread.ts';
 import { prepareRedisThread } from './adapters/process/v8-flags.ts';
+import { isValidFor } from './adapters/tls/certificate-names.ts';
 import { TlsAcceptor } from './adapters/tls/tls-acceptor.ts';
 import { callerOf, ownClientOf } from './callers.ts';
+import type { Node } from './core/index.ts';
+import type { RedisDirectory } from './core/peers/redis-directory.ts';
+import type { ServerFlags } from './flags.ts';
 import { packageVersion } from './flags.ts';
+import { RedisFailover } from './redis-failover.ts';
 import { RedisPortUnusable } from './start-failure.ts';
 
 export interface RedisPortParts {
+  readonly flags: Pick<ServerFlags, 'redisAdvertise' | 'redisFailover' | 'redisSentinelName'>;
   readonly settings: Settings;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -49,13 +55,17 @@ export interface RedisPortParts {
   readonly earlierMembers: () => readonly NodeLayout[];
   readonly announceLargeRequest: () => void;
   readonly status: () => NodeStatus | undefined;
-  readonly tokenOf: (credential: Credential) => { readonly prefixes: readonly Uint8Array[] } | undefined;
+  readonly tokenOf: Node['tokenOf'];
   /** Undefined while the node is starting. */
   readonly dialingNode: () => DialingNode | undefined;
 }
 
 export interface RedisPort {
   readonly address: Address;
+  /** Why Sentinel clients would fail to connect, with the remedy. */
+  readonly warning: string | undefined;
+  /** Makes the port known to the cluster of the node, which advertises `nodeAddress`. */
+  attach(node: Node, nodeAddress: Address): void;
   /** Stops listening, and gives the commands that have arrived `graceMs` to finish. */
   drain(graceMs: number): Promise<void>;
 }
@@ -67,9 +77,13 @@ const YOUNG_GENERATION_MIB = 8;
  */
 const STACK_MIB = 16;
 const BACKLOG = 4096;
+/** The time that the clients of a cut-off node get to read their last replies. */
+const DISCONNECT_MS = 500;
 
 export async function openRedisPort(at: Address, parts: RedisPortParts): Promise<RedisPort> {
-  const { settings, logger, metrics, budget, guard } = parts;
+  const { flags, settings, logger, metrics, budget, guard } = parts;
+  let directory: RedisDirectory | undefined;
+  let failover: RedisFailover | undefined;
   let hasCaughtUp = false;
   const isRejoining = (): boolean => {
     const status = hasCaughtUp ? undefined : parts.status();
@@ -83,12 +97,14 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
       revisionOf: parts.revisionOf,
       earlierMembers: parts.earlierMembers,
       isRejoining,
+      directory: () => directory,
       announceLargeRequest: parts.announceLargeRequest,
       connect: () => ownClientOf(parts.dialingNode() as DialingNode),
     },
     settings,
     metrics,
     release: packageVersion(),
+    sentinelName: flags.redisSentinelName,
     startThread: (program) => {
       prepareRedisThread();
       return startThread('redis', program, YOUNG_GENERATION_MIB, STACK_MIB);
@@ -115,16 +131,50 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
     if (acceptor === undefined) serve(accepted);
     else acceptor.accept(accepted, serve);
   });
-  await once(server.listen(at.port, at.host, BACKLOG), 'listening').catch((cause: NodeJS.ErrnoException) => {
+  const listen = async (host: string, port: number): Promise<void> => {
+    await once(server.listen(port, host, BACKLOG), 'listening');
+  };
+  await listen(at.host, at.port).catch((cause: NodeJS.ErrnoException) => {
     throw new RedisPortUnusable(at, cause);
   });
+  const { address: boundHost, port } = server.address() as AddressInfo;
+  const close = (): void => {
+    server.close();
+    gateway.disconnectAll(DISCONNECT_MS);
+  };
   return {
-    address: { host: at.host, port: (server.address() as AddressInfo).port },
+    address: { host: at.host, port },
+    get warning() {
+      return certificateWarning(parts);
+    },
+    attach: (node, nodeAddress) => {
+      const closable = { reachesQuorum: () => node.reachesCluster, close, reopen: () => listen(boundHost, port) };
+      if (flags.redisFailover === true) failover = new RedisFailover(closable, logger);
+      directory = node.openRedisDirectory({
+        address: () => ({ host: (flags.redisAdvertise ?? nodeAddress).host, port: flags.redisAdvertise?.port ?? port }),
+        isListening: () => server.listening,
+        onUpdate: () => {
+          failover?.update();
+          gateway.onDirectoryUpdate();
+        },
+      });
+    },
     drain: (graceMs) => {
+      failover?.stop();
       server.close();
       return gateway.close(graceMs);
     },
   };
+}
+
+function certificateWarning({ flags, guard }: RedisPortParts): string | undefined {
+  const host = flags.redisAdvertise?.host;
+  if (host === undefined || guard === undefined) return undefined;
+  if (isValidFor(guard.tls.certificates.current.certificate, host)) return undefined;
+  return (
+    `the certificate does not cover ${host}, to which --redis-advertise sends Sentinel clients; ` +
+    `issue one with --alt-names ${host}`
+  );
 }
 
 /** A connection counts as a client's from its first login on. Until then it has the deadline of a handshake. */
@@ -137,6 +187,13 @@ function peerOf(node: DialingNode, { registry, tokenOf }: RedisPortParts, socket
     takesTokens: node.tls !== undefined,
     seesAllKeys: (token) =>
       node.tls === undefined || token === undefined || tokenOf(tokenCredential(token))?.prefixes.length === 0,
+    mayRead: (password, scope) => {
+      if (node.tls === undefined || password === undefined) return true;
+      const token = tokenOf(tokenCredential(password));
+      if (token === undefined || token.role === 'monitor') return false;
+      const covers = (prefix: Uint8Array): boolean => scope.startsWith(Buffer.from(prefix).toString('latin1'));
+      return token.prefixes.length === 0 || token.prefixes.some(covers);
+    },
     authenticate: (password) => {
       const credential = identify(node, sockets.stream, password);
       if (credential === undefined) return undefined;

@@ -191,6 +191,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   const address = advertisedAddress(flags, web.address);
   logger.info(`listens on ${formatAddress(web.address)}, data in ${directory.path}`);
   if (redis !== undefined) logger.info(`serves the Redis protocol on ${formatAddress(redis.address)}`);
+  if (redis?.warning !== undefined) logger.warn(redis.warning);
   const exposed = security === undefined ? exposureWarning(flags.host) : undefined;
   if (exposed !== undefined) logger.warn(exposed);
   const seedName = openSeedName(flags, address, storages.records, security);
@@ -231,9 +232,13 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       clients: registry,
       observer: new NodeActivity(systemClock, metrics, processMetrics.disk, flags.memory.bytes, redis?.address.port),
       warnings: () =>
-        [storages.warning, memory.warning, budget.warning, ...(security?.certificates.warnings ?? [])].filter(
-          (each) => each !== undefined,
-        ),
+        [
+          storages.warning,
+          memory.warning,
+          budget.warning,
+          redis?.warning,
+          ...(security?.certificates.warnings ?? []),
+        ].filter((each) => each !== undefined),
       onClusterVersion: (version) => {
         raiseDataFormat(directory.path, version.dataFormat);
         ({ dataFormat } = version);
@@ -255,6 +260,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   running.transport = transport;
   running.node = node;
   running.address = address;
+  redis?.attach(node, address);
   node.start();
   warnOfIgnoredFlags(flags, node);
   if (security !== undefined) logSecurity(security);
@@ -286,11 +292,12 @@ function acceptedHostNames(flags: ServerFlags, security: NodeSecurity | undefine
 }
 
 async function startRedis(
-  { host, redisPort: port }: ServerFlags,
+  flags: ServerFlags,
   budget: SocketBudget,
   registry: ClientRegistry,
   guard: RequestGuard | undefined,
 ): Promise<RedisPort | undefined> {
+  const { host, redisPort: port } = flags;
   if (port === undefined) return undefined;
   const { openRedisPort } = await import('./redis-port.ts');
   const dialingNode = () => {
@@ -300,6 +307,7 @@ async function startRedis(
   return (running.redis = await openRedisPort(
     { host, port },
     {
+      flags,
       settings,
       logger,
       metrics,

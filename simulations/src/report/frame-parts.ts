@@ -100,6 +100,8 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
     case 'scrub-request':
     case 'scrub-refusal':
       return part('layout', NO_GROUP, 'damaged file');
+    case 'redis-report':
+      return part('heartbeat', NO_GROUP, 'Redis port report');
     case 'sync-wave':
       return part('forward', NO_GROUP, `one sync for groups ${message.groups.join(', ')}`);
     case 'large-request':

@@ -3,7 +3,8 @@
  *
  * State: each member's last report, or its failure, and when it was asked.
  */
-import type { GroupId, NodeId, NodeLayout, Version } from '@kvorum/common';
+import type { Address, GroupId, NodeId, NodeLayout, Version } from '@kvorum/common';
+import { parseAddress } from '@kvorum/common';
 import type { GroupStatus, KeyScope, NodeStatus } from '@kvorum/common/internal';
 import { fieldsOf } from '@kvorum/common/internal';
 import type { OwnCluster } from './own-cluster.ts';
@@ -15,6 +16,8 @@ export type ScopeRevisions = Readonly<Record<KeyScope, Version>>;
 export interface MemberReport {
   /** Whether the member has a Redis port and reaches a quorum. */
   readonly canCollect: boolean;
+  /** The Redis port that the member sends Sentinel clients to. */
+  readonly redisPrimary?: Address | undefined;
   /** The revisions of each replica that is caught up. */
   readonly revisions: ReadonlyMap<GroupId, ScopeRevisions>;
 }
@@ -43,7 +46,7 @@ export class MemberReports {
   async #ask({ id, address }: NodeLayout): Promise<MemberReport> {
     const status = await this.#cluster.client.inspect(address, { timeoutMs: TIMEOUT_MS }).catch(ignoreOutage);
     if (status?.node !== id || status.clusterId !== this.#cluster.layout?.clusterId) return NO_ANSWER;
-    const { redisPort, reachesQuorum, groups } = fieldsOf<NodeStatus>(status.raw);
+    const { redisPort, redisPrimary, reachesQuorum, groups } = fieldsOf<NodeStatus>(status.raw);
     const replicas = Array.isArray(groups) ? groups.map(fieldsOf<GroupStatus>) : [];
     const revisions = new Map<GroupId, ScopeRevisions>();
     for (const {
@@ -55,6 +58,10 @@ export class MemberReports {
     } of replicas)
       if (caughtUp === true && typeof group === 'number' && typeof all === 'number' && typeof hidden === 'number')
         revisions.set(group, { all, hidden });
-    return { canCollect: redisPort !== undefined && reachesQuorum === true, revisions };
+    return {
+      canCollect: redisPort !== undefined && reachesQuorum === true,
+      redisPrimary: typeof redisPrimary === 'string' ? parseAddress(redisPrimary) : undefined,
+      revisions,
+    };
   }
 }

@@ -19,7 +19,9 @@ import { encodeReply } from '../resp/encode-reply.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
-import type { SubscriberCounts, SubscriptionKind } from './subscriber-counts.ts';
+import type { SubscriptionKind } from './sentinel-channels.ts';
+import { isSentinelSubscription, resemblesEvent } from './sentinel-channels.ts';
+import type { SubscriberCounts } from './subscriber-counts.ts';
 
 export interface Subscriber {
   readonly protocol: Protocol;
@@ -43,17 +45,21 @@ const NAME_START = hiddenKinds.event.length + EVENT_NONCE_BYTES;
 /** The time that a subscriber that is behind gets to read half of its backlog. */
 const RELIEF_MS = 250;
 const RELIEF_CHECK_MS = 5;
+const LISTEN_MS_MAX = 1000;
 export const SMALL_BACKLOG_BYTES = 256 * 1024;
 
 export class MessageHub {
   readonly #cluster: OwnCluster;
   readonly #counts: SubscriberCounts;
   readonly #waitMs: number;
+  readonly #sentinelName: string;
   readonly #onError: (error: unknown) => void;
   readonly #subscribed = { channel: new Map<string, Set<Subscriber>>(), pattern: new Map<string, Set<Subscriber>>() };
   readonly #globs = new Map<string, Glob>();
   /** The subscribers that have not left. */
   readonly #subscribers = new Set<Subscriber>();
+  /** The subscribers that need the watch, but no barrier and no stored count. */
+  readonly #listeners = new Set<Subscriber>();
   #barriers: Barrier[] = [];
   #lastBarrier = 0;
   #writtenBarrier = 0;
@@ -62,10 +68,17 @@ export class MessageHub {
   #staleSinceMs = Infinity;
   #isWriting = false;
 
-  constructor(cluster: OwnCluster, counts: SubscriberCounts, waitMs: number, onError: (error: unknown) => void) {
+  constructor(
+    cluster: OwnCluster,
+    counts: SubscriberCounts,
+    waitMs: number,
+    sentinelName: string,
+    onError: (error: unknown) => void,
+  ) {
     this.#cluster = cluster;
     this.#counts = counts;
     this.#waitMs = waitMs;
+    this.#sentinelName = sentinelName;
     this.#onError = onError;
   }
 
@@ -75,6 +88,16 @@ export class MessageHub {
     this.#subscribers.add(subscriber);
     this.#barriers.push({ number: (this.#lastBarrier += 1), subscriber, deadlineMs, onReached });
     this.#write();
+  }
+
+  /**
+   * Keeps the watch open for a Sentinel client, and writes nothing. Resolves when the watch runs, or after a moment: the
+   * client must hear of a failover also while the partition of the messages is down.
+   */
+  async listen(subscriber: Subscriber): Promise<void> {
+    this.#listeners.add(subscriber);
+    this.#watch ??= this.#follow();
+    await Promise.race([this.#watch.ready.catch(ignoreOutage), delay(LISTEN_MS_MAX, undefined, { ref: false })]);
   }
 
   add(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
@@ -92,6 +115,7 @@ export class MessageHub {
 
   /** Forgets a subscriber, which must have removed all its subscriptions and counts. */
   leave(subscriber: Subscriber): void {
+    this.#listeners.delete(subscriber);
     if (!this.#subscribers.delete(subscriber)) return;
     this.#barriers = this.#barriers.filter((barrier) => barrier.subscriber !== subscriber);
     this.#write();
@@ -102,9 +126,10 @@ export class MessageHub {
     if (this.#watch !== undefined && nowMs - this.#staleSinceMs > Math.max(CUT_OFF_MS_MAX, this.#waitMs))
       this.#evictAll();
     if (this.#subscribers.size > 0 || this.#isWriting) return this.#write();
+    this.#counts.release();
+    if (this.#listeners.size > 0) return;
     void this.#watch?.close();
     this.#watch = undefined;
-    this.#counts.release();
   }
 
   /** Stores the counts with a barrier, if either is due. After a failure, the next tick tries again. */
@@ -149,8 +174,12 @@ export class MessageHub {
     return watch;
   }
 
+  get #all(): Set<Subscriber> {
+    return new Set([...this.#subscribers, ...this.#listeners]);
+  }
+
   #evictAll(): void {
-    for (const subscriber of [...this.#subscribers]) subscriber.evict('missed');
+    for (const subscriber of this.#all) subscriber.evict('missed');
   }
 
   async #onEvent(key: string, value: string): Promise<void> {
@@ -161,13 +190,20 @@ export class MessageHub {
       return;
     }
     const channel = key.slice(NAME_START);
-    await this.#deliver(this.#subscribed.channel.get(channel), ['message', channel, value]);
+    if (!this.#isForged('channel', channel, value))
+      await this.#deliver(this.#subscribed.channel.get(channel), ['message', channel, value]);
     for (const [pattern, glob] of this.#globs) {
       const isMatch = matches(glob, channel);
+      if (isMatch === true && this.#isForged('pattern', pattern, value)) continue;
       const subscribers = isMatch === false ? undefined : this.#subscribed.pattern.get(pattern);
       if (isMatch === true) await this.#deliver(subscribers, ['pmessage', pattern, channel, value]);
       else for (const subscriber of subscribers ?? []) subscriber.evict('missed');
     }
+  }
+
+  /** Whether the subscribers would take a client's message for an event of Sentinel. */
+  #isForged(kind: SubscriptionKind, name: string, message: string): boolean {
+    return isSentinelSubscription(kind, name) && resemblesEvent(message, this.#sentinelName);
   }
 
   async #deliver(subscribers: Iterable<Subscriber> = [], items: string[]): Promise<void> {
@@ -180,7 +216,7 @@ export class MessageHub {
 
   /** Gives the subscribers that are behind a moment to read, and evicts those that read nothing. `full` must read half of its backlog. */
   async #relieve(full: Subscriber): Promise<void> {
-    let behind = Array.from(this.#subscribers, (subscriber) => ({ subscriber, bytes: subscriber.backlogBytes }));
+    let behind = Array.from(this.#all, (subscriber) => ({ subscriber, bytes: subscriber.backlogBytes }));
     for (let waitedMs = 0; ; waitedMs += RELIEF_CHECK_MS) {
       behind = behind.filter(
         ({ subscriber, bytes }) => subscriber.backlogBytes > Math.max(SMALL_BACKLOG_BYTES, bytes / 2),

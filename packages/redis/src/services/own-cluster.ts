@@ -5,12 +5,35 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
-import type { GroupId, Layout, NodeLayout, Version } from '@kvorum/common';
+import type { Address, GroupId, Layout, NodeId, NodeLayout, Version } from '@kvorum/common';
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
 import type { KeyScope, QuotaStatus } from '@kvorum/common/internal';
 import { dataGroups, filledShareOf, QUOTA_WARNING_SHARE, supports } from '@kvorum/common/internal';
 import type { Shape } from '../data/draft-host.ts';
 import { UNANNOUNCED_STEPS_MAX } from '../limits.ts';
+
+/** The Redis port of a member. */
+export interface KnownPort {
+  readonly node: NodeId;
+  readonly address: Address;
+  /** Whether the node answers heartbeats right now, and can serve. */
+  readonly isUp: boolean;
+  readonly silentForMs: number;
+  /** What the node last passed to `setSubscribers`. */
+  readonly subscribers: readonly number[];
+}
+
+/** What the members tell each other about their Redis ports. */
+export interface PortDirectory {
+  /** The port that Sentinel clients are sent to. */
+  readonly primary: KnownPort | undefined;
+  readonly others: readonly KnownPort[];
+  readonly isMember: boolean;
+  /** Whether this node takes part in the exchange: it is a member, and the upgrade is finalized. */
+  readonly isShared: boolean;
+  /** Tells the members the number of subscribers for each of `sentinelSubscriptions`. */
+  setSubscribers(counts: readonly number[]): void;
+}
 
 /** @internal */
 export interface GatewayNode {
@@ -21,6 +44,7 @@ export interface GatewayNode {
   /** The members before this node in the layout, without the suspected ones. All members come before a spare. */
   earlierMembers?(): readonly NodeLayout[];
   quotas?(): readonly QuotaStatus[];
+  directory?(): PortDirectory | undefined;
   /** Whether the node is a member that has not reached its cluster since its start. */
   isRejoining?(): boolean;
   /** Warns the cluster of pauses. Called about every second while the gateway receives or runs a large request. */
@@ -45,6 +69,10 @@ export class OwnCluster {
 
   get layout(): Layout | undefined {
     return this.#node.layout();
+  }
+
+  get directory(): PortDirectory | undefined {
+    return this.#node.directory?.();
   }
 
   get shape(): Shape | undefined {

@@ -14,6 +14,7 @@ import { OwnerlessPages } from './ownerless-pages.ts';
 import { PageCollector } from './page-collector.ts';
 import { Revisions } from './revisions.ts';
 import { Scripts } from './scripts.ts';
+import { Sentinel } from './sentinel.ts';
 import { SubscriberCounts } from './subscriber-counts.ts';
 import { Sweeper } from './sweeper.ts';
 import { UnlinkedPages } from './unlinked-pages.ts';
@@ -22,6 +23,7 @@ import { UnlinkedPages } from './unlinked-pages.ts';
 const CURSOR_SHARE = 1 / 5;
 /** How long closing may take: enough to revoke the lease of the subscriber counts. */
 const CLOSE_MS = 200;
+const SENTINEL_NAME_DEFAULT = 'kvorum';
 
 export class Services {
   readonly cluster: OwnCluster;
@@ -31,12 +33,18 @@ export class Services {
   readonly orphans: OrphanedJobs;
   readonly scripts: Scripts;
   readonly subscribers: SubscriberCounts;
+  readonly sentinel: Sentinel;
   readonly hub: MessageHub;
   readonly blocked: BlockedClients;
   readonly #collectors: readonly PageCollector[];
   readonly #onError: (error: unknown) => void;
 
-  constructor(node: GatewayNode, { limits, timings }: Settings, onError: (error: unknown) => void) {
+  constructor(
+    node: GatewayNode,
+    { limits, timings }: Settings,
+    onError: (error: unknown) => void,
+    sentinelName = SENTINEL_NAME_DEFAULT,
+  ) {
     const { redisCacheBytes } = limits;
     const cursorBytes = Math.ceil(redisCacheBytes * CURSOR_SHARE);
     this.cluster = new OwnCluster(node);
@@ -48,7 +56,8 @@ export class Services {
     this.orphans = new OrphanedJobs(this.cluster);
     this.scripts = new Scripts(this.cluster, redisCacheBytes - cursorBytes);
     this.subscribers = new SubscriberCounts(this.cluster);
-    this.hub = new MessageHub(this.cluster, this.subscribers, timings.redisWaitMs, onError);
+    this.sentinel = new Sentinel(sentinelName, this.cluster, reports);
+    this.hub = new MessageHub(this.cluster, this.subscribers, timings.redisWaitMs, sentinelName, onError);
     this.blocked = new BlockedClients(this.cluster, timings.redisWaitMs);
     this.#onError = onError;
     const choice = new CollectorChoice(this.cluster, reports);

@@ -4,6 +4,9 @@
  *
  * A full table is shared out like any resource of a node: the largest holder loses subscribers to a claimant that holds less.
  *
+ * Sentinel clients stay subscribed while the cluster is idle, and renewing a lease is a write. So their counts travel in
+ * the node's directory instead.
+ *
  * State: this node's tables, those that have changed since they were written, and the lease.
  */
 import type { Lease } from '@kvorum/client';
@@ -20,8 +23,9 @@ import { inPairs } from '../resp/encode-reply.ts';
 import { fail, fromBytes, toBytes } from '../resp/reply.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
+import type { SubscriptionKind } from './sentinel-channels.ts';
+import { sentinelSubscriptions } from './sentinel-channels.ts';
 
-export type SubscriptionKind = 'channel' | 'pattern';
 /** The tables of all nodes added up, as one request has read them. */
 export type Tables = Map<string, Promise<ReadonlyMap<string, number>>>;
 
@@ -54,6 +58,7 @@ export class SubscriberCounts {
     memoMethod: (pattern) => new Glob(pattern),
   });
   #lease: Lease | undefined;
+  #unstored: readonly number[] = sentinelSubscriptions.map(() => 0);
 
   constructor(cluster: OwnCluster) {
     this.#cluster = cluster;
@@ -75,6 +80,13 @@ export class SubscriberCounts {
 
   remove(claimant: Claimant, kind: SubscriptionKind, names: Iterable<string>): void {
     for (const name of names) this.#change(claimant, kind, name, -1);
+  }
+
+  /** Changes the count of one of Sentinel's subscriptions, without a write. */
+  changeUnstored(kind: SubscriptionKind, name: string, delta: number): void {
+    const at = sentinelSubscriptions.findIndex((each) => each.kind === kind && each.name === name);
+    this.#unstored = this.#unstored.with(at, (this.#unstored[at] as number) + delta);
+    this.#cluster.directory?.setSubscribers(this.#unstored);
   }
 
   /** Writes the changed tables, the last of them in one transaction with the event. Only one call may be in flight. */
@@ -147,9 +159,19 @@ export class SubscriberCounts {
     this.#changed.add(tableName);
   }
 
+  #unstoredIn(table: string): Map<string, number> {
+    const sums = new Map<string, number>();
+    const others = this.#cluster.directory?.others ?? [];
+    sentinelSubscriptions.forEach(({ kind, name }, at) => {
+      const count = others.reduce((sum, { subscribers }) => sum + (subscribers[at] ?? 0), this.#unstored[at] ?? 0);
+      if (count > 0 && tableOf(kind, name) === table) sums.set(name, count);
+    });
+    return sums;
+  }
+
   #read(name: string, tables: Tables): Promise<ReadonlyMap<string, number>> {
     const read = async (): Promise<Map<string, number>> => {
-      const sums = new Map<string, number>();
+      const sums = this.#unstoredIn(name);
       const prefix = toBytes(`${ownKeys.subscribers}${name}/`);
       for await (const { value } of transactionPartsOf(this.#cluster.client).scanGroup(prefix))
         for (const [each, count] of inPairs((value && parseItems(fromBytes(value))) ?? []))

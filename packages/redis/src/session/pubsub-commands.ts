@@ -7,7 +7,9 @@ import { ARGUMENT_BYTES, BATCH_KEYS_MAX } from '../limits.ts';
 import { checkResultBytes } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { arityError, toBytes } from '../resp/reply.ts';
-import type { SubscriptionKind, Tables } from '../services/subscriber-counts.ts';
+import type { SubscriptionKind } from '../services/sentinel-channels.ts';
+import { isSentinelSubscription } from '../services/sentinel-channels.ts';
+import type { Tables } from '../services/subscriber-counts.ts';
 import type { SessionCommand, SessionCommands } from './session-command.ts';
 import { withSubcommands } from './session-command.ts';
 import type { SessionContext } from './session-context.ts';
@@ -38,8 +40,24 @@ async function authorize(session: SessionContext, kind: SubscriptionKind, names:
     await Promise.all(keys.slice(at, at + BATCH_KEYS_MAX).map((key) => client.get(key)));
 }
 
+/** Subscribes a Sentinel client, which may have any token. Returns false if the subscription must be an ordinary one. */
+async function listenForEvents(
+  session: SessionContext,
+  kind: SubscriptionKind,
+  names: readonly string[],
+): Promise<boolean> {
+  if (!names.every((name) => isSentinelSubscription(kind, name))) return false;
+  const { cluster } = session.shared.services;
+  const readable = [...new Set(names)].filter((name) => cluster.hasHiddenKeys && session.mayRead(scopeOf(kind, name)));
+  // Without the directory, other nodes can count a subscriber only if it is stored.
+  if (cluster.directory?.isShared !== true && names.every((name) => readable.includes(name))) return false;
+  await session.subscriptions.listen(kind, names, new Set(readable));
+  return true;
+}
+
 function subscribing(kind: SubscriptionKind): SessionCommand {
   const run: SessionCommand['run'] = async (session, names) => {
+    if (await listenForEvents(session, kind, names)) return undefined;
     const attempt = (): Promise<boolean> =>
       authorize(session, kind, names).then(
         () => true,

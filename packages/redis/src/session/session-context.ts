@@ -21,6 +21,8 @@ export interface Peer {
   authenticate(password: string | undefined): Caller | undefined;
   /** Whether the caller with this password has no prefixes. */
   seesAllKeys(password: string | undefined): boolean;
+  /** Whether the caller with this password may read all channels that begin with `scope`. It needs no quorum. */
+  mayRead?(password: string | undefined, scope: string): boolean;
   /** Called when the client has set its name, or cleared it. */
   onNamed?(name: string): void;
 }
@@ -46,6 +48,7 @@ export interface SessionContext {
   name: string;
   protocol: Protocol;
   hasEnded: boolean;
+  mayRead(scope: string): boolean;
   logIn(password: string | undefined): void;
   reset(): void;
   execute(steps: readonly Step[]): Promise<Replies>;

@@ -131,6 +131,10 @@ export class Session implements SessionContext {
     return this.store.client;
   }
 
+  mayRead(scope: string): boolean {
+    return this.peer.mayRead?.(this.#password, scope) ?? !this.peer.takesTokens;
+  }
+
   logIn(password: string | undefined): void {
     const caller = this.peer.authenticate(password);
     if (caller === undefined && password !== undefined)

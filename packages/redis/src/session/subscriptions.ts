@@ -1,7 +1,8 @@
 /**
  * A connection's channels and patterns.
  *
- * State: the names that are counted for it, and those that the hub delivers to it. They differ only while a command waits for its barrier.
+ * State: the names that are counted for it, and those that are delivered to it. They differ while a command waits for
+ * its barrier, and for a Sentinel client.
  */
 import type { ClientAccount } from '@kvorum/common/internal';
 import { checkPattern, Glob } from '../data/glob.ts';
@@ -9,8 +10,9 @@ import { checkChannel } from '../data/names.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import type { Subscriber } from '../services/message-hub.ts';
+import type { SubscriptionKind } from '../services/sentinel-channels.ts';
 import type { Services } from '../services/services.ts';
-import type { Claimant, SubscriptionKind } from '../services/subscriber-counts.ts';
+import type { Claimant } from '../services/subscriber-counts.ts';
 
 /** The connection, as its session pushes to it. */
 export type Outlet = Omit<Subscriber, 'protocol'> & Pick<Claimant, 'account'>;
@@ -25,6 +27,8 @@ export class Subscriptions implements Subscriber, Claimant {
   readonly #session: { readonly protocol: Protocol; readonly outlet: Outlet };
   readonly #counted = { channel: new Set<string>(), pattern: new Set<string>() };
   readonly #active = { channel: new Set<string>(), pattern: new Set<string>() };
+  /** The names of a Sentinel client that are counted without a write. */
+  readonly #unstored = { channel: new Set<string>(), pattern: new Set<string>() };
   /** Ends the command that waits for its barrier. */
   #onDone: (() => void) | undefined;
 
@@ -63,36 +67,66 @@ export class Subscriptions implements Subscriber, Claimant {
 
   /** Subscribes to the names, and pushes one reply for each. */
   subscribe(kind: SubscriptionKind, names: readonly string[]): Promise<void> {
-    const added = [...new Set(names)].filter((name) => !this.#counted[kind].has(name));
+    const added = [...new Set(names)].filter(
+      (name) => !this.#counted[kind].has(name) && !this.#unstored[kind].has(name),
+    );
     this.#services.subscribers.add(this, kind, added);
     for (const name of added) this.#counted[kind].add(name);
     this.heldBytes += bytesOf(added);
     return this.#atBarrier(kind, 'subscribe', names, (name) => {
       this.#active[kind].add(name);
       this.#services.hub.add(this, kind, name);
+      this.#services.sentinel.add(this, kind, name);
     });
+  }
+
+  /** Subscribes to Sentinel's events, without a write. The `readable` names also get the messages of clients. */
+  async listen(kind: SubscriptionKind, names: readonly string[], readable: ReadonlySet<string>): Promise<void> {
+    const { hub, sentinel, subscribers } = this.#services;
+    let isOver = false;
+    this.#onDone = () => (isOver = true);
+    for (const name of readable) {
+      if (this.#counted[kind].has(name) || this.#unstored[kind].has(name)) continue;
+      this.#unstored[kind].add(name);
+      subscribers.changeUnstored(kind, name, 1);
+    }
+    if (readable.size > 0) await hub.listen(this);
+    for (const name of names) {
+      if (isOver) return;
+      this.#active[kind].add(name);
+      sentinel.add(this, kind, name);
+      if (readable.has(name)) hub.add(this, kind, name);
+      this.#confirm(kind, 'subscribe', name);
+    }
   }
 
   /** Ends these subscriptions, or all of the kind if none is given. */
   async unsubscribe(kind: SubscriptionKind, given: readonly string[]): Promise<void> {
     const names = given.length > 0 ? given : [...this.#active[kind]];
-    if (!this.#uncount(kind, names))
-      for (const name of names.length > 0 ? names : [null]) this.#confirm(kind, 'unsubscribe', name);
-    else await this.#atBarrier(kind, 'unsubscribe', names, (name) => this.#deactivate(kind, name));
+    if (names.length === 0) this.#confirm(kind, 'unsubscribe', null);
+    else if (this.#uncount(kind, names))
+      await this.#atBarrier(kind, 'unsubscribe', names, (name) => this.#deactivate(kind, name));
+    else
+      for (const name of names) {
+        this.#deactivate(kind, name);
+        this.#confirm(kind, 'unsubscribe', name);
+      }
     if (this.size === 0) this.clear();
   }
 
   clear(): void {
     for (const kind of KINDS) {
-      this.#uncount(kind, [...this.#counted[kind]]);
+      this.#uncount(kind, [...this.#counted[kind], ...this.#unstored[kind]]);
       for (const name of this.#active[kind]) this.#deactivate(kind, name);
     }
     this.#services.hub.leave(this);
     this.#onDone?.();
   }
 
-  /** Removes the names from the subscriber counts. Returns whether one of them was counted. */
+  /** Removes the names from the subscriber counts. Returns whether a stored count has changed. */
   #uncount(kind: SubscriptionKind, names: readonly string[]): boolean {
+    for (const name of names)
+      if (this.#unstored[kind].delete(name)) this.#services.subscribers.changeUnstored(kind, name, -1);
     const removed = names.filter((name) => this.#counted[kind].delete(name));
     this.#services.subscribers.remove(this, kind, removed);
     this.heldBytes -= bytesOf(removed);
@@ -102,6 +136,7 @@ export class Subscriptions implements Subscriber, Claimant {
   #deactivate(kind: SubscriptionKind, name: string): void {
     this.#active[kind].delete(name);
     this.#services.hub.remove(this, kind, name);
+    this.#services.sentinel.remove(this, kind, name);
   }
 
   #atBarrier(

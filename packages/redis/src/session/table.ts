@@ -7,6 +7,7 @@ import { connectionCommands } from './connection-commands.ts';
 import { keyspaceCommands } from './keyspace-commands.ts';
 import { pubsubCommands } from './pubsub-commands.ts';
 import { scriptCacheCommands } from './script-commands.ts';
+import { sentinelCommands } from './sentinel-commands.ts';
 import { serverCommands } from './server-commands.ts';
 import type { SessionCommand, SessionCommands } from './session-command.ts';
 import { withSubcommands } from './session-command.ts';
@@ -33,6 +34,7 @@ const command = withSubcommands(
 const others: SessionCommands = {
   ...connectionCommands,
   ...serverCommands,
+  ...sentinelCommands,
   ...keyspaceCommands,
   ...scriptCacheCommands,
   ...pubsubCommands,
@@ -57,6 +59,7 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, List
   Connection: { ...dataCommandGroups.Connection, ...connectionCommands },
   Transactions: { ...multiCommands, watch },
   Server: { ...serverCommands, command },
+  Sentinel: sentinelCommands,
 };
 
 export const allCommands: ReadonlyMap<string, Listed> = new Map(

@@ -260,6 +260,25 @@ export const serverOptions: readonly ServerOption[] = [
     help: `how long a Redis command waits through an outage before it fails with TRYAGAIN or UNKNOWN; with 0s it fails after one attempt of about 5s (default: ${defaultTimings.redisWaitMs / 60_000}m)`,
     parse: values.upToAnHour,
   },
+  {
+    name: 'redis-failover',
+    kind: 'switch',
+    help: 'close the Redis port and its connections after about 10s without a quorum, so that clients move to another node; it reopens with the quorum',
+  },
+  {
+    name: 'redis-advertise',
+    kind: 'text',
+    argument: 'host[:port]',
+    help: 'address at which Sentinel clients reach this Redis port, such as behind NAT (default: the advertised host, and --redis-port)',
+    parse: values.advertised,
+  },
+  {
+    name: 'redis-sentinel-name',
+    kind: 'text',
+    argument: 'name',
+    help: 'master name for which the Redis port answers as a Sentinel; use the same on all nodes (default: kvorum)',
+    parse: values.sentinelName,
+  },
   { name: 'metrics-debug', kind: 'switch', help: 'for Kvorum developers: also count rare code branches in /metrics' },
   {
     name: 'log-level',

@@ -115,6 +115,11 @@ export function advertised(text: string): Advertised {
   return parsed;
 }
 
+export function sentinelName(text: string): string {
+  if (/^[\w.:-]{1,128}$/.test(text)) return text;
+  throw new InvalidArgumentError('It must be 1 to 128 letters, digits or the characters . : _ -, such as mymaster.');
+}
+
 function isHostAlone(text: string): boolean {
   return isIPv6(text) || (isHost(text) && !text.includes(':'));
 }

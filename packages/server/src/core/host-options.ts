@@ -16,6 +16,7 @@ import type {
 import type { NodeMeasures } from './node-measures.ts';
 import type { ControlMessage } from './peer-protocol.ts';
 import type { PeerCommits } from './peers/peer-commits.ts';
+import type { RedisDirectory } from './peers/redis-directory.ts';
 import type { ProtocolTable } from './replication/replication-protocol.ts';
 import type { ProcessMemory } from './admission/member-budgets.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
@@ -67,6 +68,8 @@ export interface HostOptions {
     onHeartbeatRound(): void;
     onMessage(from: NodeId, message: ControlMessage): void;
   };
+  /** Returns the directory of Redis ports, if this node has one. @internal */
+  readonly redis?: () => RedisDirectory | undefined;
   readonly access?: {
     onHeartbeatRound(): void;
     /** Whether the request reads or changes the token table, and the peer may forward it. */

@@ -122,7 +122,7 @@ export class HostedGroups implements Member {
     return this.#parts.quotaGuard.status;
   }
 
-  get heartbeats(): Pick<Heartbeats, 'need' | 'silentForMs' | 'answerOf'> {
+  get heartbeats(): Pick<Heartbeats, 'need' | 'silentForMs' | 'answerOf' | 'incarnationOf'> {
     return this.#parts.heartbeats;
   }
 
@@ -172,6 +172,16 @@ export class HostedGroups implements Member {
   /** The verdict on the health of a peer, or of this node. @internal */
   verdictOf(node: NodeId): Verdict {
     return this.#parts.liveness.verdictOf(node, this.#ports.clock.monotonicMs());
+  }
+
+  /** Whether a fault of this node makes any other member a better one for clients. @internal */
+  get isImpaired(): boolean {
+    return this.#isDiskStalled || this.#shouldHandOver;
+  }
+
+  /** Whether the node's address refuses connections. @internal */
+  hasEnded(node: NodeId): boolean {
+    return this.#parts.heartbeats.hasEnded(node);
   }
 
   /** For how long the node has been suspected; 0 while it is not. */
@@ -401,6 +411,7 @@ export class HostedGroups implements Member {
     this.#establish();
     this.#options.control?.onHeartbeatRound();
     this.#options.access?.onHeartbeatRound();
+    this.#options.redis?.()?.update();
   }
 
   /** Whether this node can still serve, but has a fault that makes any other member a better leader. */

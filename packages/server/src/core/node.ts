@@ -6,7 +6,7 @@
  * Invariants: the node serves a layout only after persisting it; after `stop` it calls no port.
  */
 import type { Address, Connection, Credential, GroupId, Layout, NodeId, Settings } from '@kvorum/common';
-import { checkSettings, defaultSettings, MetricsRegistry } from '@kvorum/common';
+import { checkSettings, defaultSettings, formatAddress, MetricsRegistry } from '@kvorum/common';
 import type { KeyScope, NodeStatus, QuotaStatus } from '@kvorum/common/internal';
 import { describeDamage } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
@@ -27,6 +27,8 @@ import { NodeLoop } from './node-loop.ts';
 import { NodeMeasures } from './node-measures.ts';
 import type { NodeCoreOptions, NodePorts } from './node-options.ts';
 import { PeerCommits } from './peers/peer-commits.ts';
+import type { DirectoryHost, OwnRedisPort } from './peers/redis-directory.ts';
+import { RedisDirectory } from './peers/redis-directory.ts';
 import type { DeprecatedGroupView } from './replication/deprecated-group-view.ts';
 import type { AppliedState, LogView } from './replication/replication-protocol.ts';
 import { UnknownProtocol, withBasicOperations } from './replication/replication-protocol.ts';
@@ -68,6 +70,7 @@ export class NodeCore {
   readonly #access: AccessControl;
   readonly #requests: RequestDispatcher;
   readonly #endpoint: ClientEndpoint;
+  #redis: RedisDirectory | undefined;
   #isStopAnnounced = false;
 
   /**
@@ -203,6 +206,25 @@ export class NodeCore {
     this.#local.groups?.announceLargeRequest();
   }
 
+  /** Makes this process's Redis port known to the other members. @internal */
+  openRedisDirectory(port: OwnRedisPort): RedisDirectory {
+    const host: DirectoryHost = {
+      clock: this.#ports.clock,
+      member: () => this.#local.groups,
+      incarnation: () => this.#local.identity.incarnation,
+      isStopping: () => this.#isStopAnnounced,
+      send: (to, message) => this.#loop.send(to, message),
+    };
+    this.#redis = new RedisDirectory(host, port);
+    return this.#redis;
+  }
+
+  /** Whether this member reaches a quorum, or this spare or removed node reaches a member. @internal */
+  get reachesCluster(): boolean {
+    const { groups } = this.#local;
+    return groups?.isNamed === true ? groups.fitness.reachesQuorum : this.#joiner.isAnswered;
+  }
+
   /** The current length of a heartbeat round, which spans the round trip to every peer; 0 unless the node is a member. @internal */
   get heartbeatRoundMs(): number {
     return this.#local.groups?.heartbeatDelayMs ?? 0;
@@ -288,8 +310,10 @@ export class NodeCore {
     const scrub = this.#ports.scrub && { ...this.#ports.scrub.status, obstacle: this.#local.groups?.rebuildObstacle };
     const damage = scrub && describeDamage(scrub);
     if (damage !== undefined) warnings.push(`a file is damaged: ${damage}`);
+    const redisPrimary = this.#redis?.primary;
     return {
       ...status,
+      ...(redisPrimary && { redisPrimary: formatAddress(redisPrimary.address) }),
       warnings,
       scrub,
       ...this.#seedName?.status,
@@ -342,6 +366,7 @@ export class NodeCore {
   /** Marks the status as `stopping`, so that `cluster can-stop` no longer counts on this node. @internal */
   announceStop(): void {
     this.#isStopAnnounced = true;
+    this.#redis?.update();
   }
 
   /**
@@ -438,6 +463,7 @@ export class NodeCore {
       peerCommits: this.#peerCommits,
       control: this.#control,
       access: this.#access,
+      redis: () => this.#redis,
       learning: this.#recovery.learning,
       createMachine:
         createMachine ??

@@ -24,7 +24,7 @@ import type { Router } from './requests/router.ts';
 import type { ClusterSnapshots } from './snapshots/cluster-snapshots.ts';
 
 type DispatchPorts = Pick<HostPorts, 'logger' | 'logStorage'>;
-type DispatchOptions = Pick<HostOptions, 'measures' | 'peerCommits' | 'onForgotten' | 'control'>;
+type DispatchOptions = Pick<HostOptions, 'measures' | 'peerCommits' | 'onForgotten' | 'control' | 'redis'>;
 
 export interface PeerHandlers {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
@@ -100,6 +100,7 @@ export class PeerDispatcher {
     const { replicas, liveness, layouts, router, sender, receiver } = this.#handlers;
     switch (message.type) {
       case 'heartbeat-request':
+        this.#options.redis?.()?.onHeartbeatRequest(from, message.round);
         liveness.onRequest(from, message.round);
         return;
       case 'heartbeat-reply':
@@ -112,6 +113,9 @@ export class PeerDispatcher {
         return;
       case 'sync-wave':
         this.#handlers.waves.onAnnouncement(from, message);
+        return;
+      case 'redis-report':
+        this.#options.redis?.()?.onReport(from, message.report);
         return;
       case 'commits':
         this.#onWriteCounts(from, message.own, message.yours);

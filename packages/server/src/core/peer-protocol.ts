@@ -28,6 +28,8 @@ import { readGroupHeartbeats, writeGroupHeartbeats } from './heartbeat-protocol.
 import type { PinMessage } from './pin-protocol.ts';
 import { readPinMessage, writePinMessage } from './pin-protocol.ts';
 import type { ReaderId } from './reader-id.ts';
+import type { RedisReport } from './redis-report.ts';
+import { readRedisReport, writeRedisReport } from './redis-report.ts';
 import type { StateRecord } from './storage/storage-ports.ts';
 
 export type { GroupHeartbeat };
@@ -97,6 +99,8 @@ export type PeerMessage =
       readonly number: number;
       readonly groups: readonly GroupId[];
     }
+  /** The state of the sender's Redis port. It needs cluster version 6. See redis-directory.ts. */
+  | { readonly type: 'redis-report'; readonly report: RedisReport }
   /** Asks for a heartbeat reply. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
@@ -222,6 +226,7 @@ const kinds = [
   'scrub-refusal',
   // A `snapshot-request` with a size.
   'snapshot-request-sized',
+  'redis-report',
 ] as const;
 
 /** The most times that a node can be started, far more than any real node is. */
@@ -284,6 +289,9 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
     case 'sync-wave':
       writer.uint(message.origin).uint(message.number);
       writer.list(message.groups, (w, group) => w.uint(group));
+      return;
+    case 'redis-report':
+      writeRedisReport(writer, message.report);
       return;
     case 'pin':
       writePinMessage(writer, message.body);
@@ -378,6 +386,8 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
         number: reader.uint(),
         groups: reader.list(PARTITIONS_MAX + 1, (r) => r.uint(PARTITIONS_MAX)),
       };
+    case 'redis-report':
+      return { type, report: readRedisReport(reader) };
     case 'pin':
       return { type, body: readPinMessage(reader) };
     case 'forward-as': {

@@ -62,6 +62,19 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
   }),
   fc.record({ type: type('disk-full') }),
   fc.record({ type: type('large-request') }),
+  fc.record({
+    type: type('redis-report'),
+    report: fc.record({
+      incarnation: fc.nat(),
+      address: fc.constant({ host: 'db', port: 6379 }),
+      canServe: fc.boolean(),
+      penalty: fc.nat(),
+      blamed: fc.array(fc.nat()),
+      term: fc.nat(),
+      primary: fc.nat(),
+      subscribers: fc.array(fc.nat()),
+    }),
+  }),
   fc.record({ type: type('sync-wave'), origin: fc.nat(), number: fc.nat(), groups: fc.array(fc.nat(12)) }),
   fc.record({ type: type('disk-space'), isLow: fc.boolean(), isBacklogged: fc.boolean(), spareBytes: fc.nat() }),
   fc.record({ type: type('clock-request'), probe: uint }),
@@ -125,7 +138,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(25);
+    expect(seen.size).toBe(28);
   });
 
   it('read the same whatever their sender said before, and keep what it says again', () => {

@@ -421,6 +421,18 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
     spare: () => ({ spare: { instance: 'other', address: at(5), zone: 'a' } }),
     'disk-full': () => ({}),
     'large-request': () => ({}),
+    'redis-report': () => ({
+      report: {
+        incarnation: 1,
+        address: { host: 'db', port: 6379 },
+        canServe: true,
+        penalty: 0,
+        blamed: [],
+        term: 1,
+        primary: from,
+        subscribers: [1],
+      },
+    }),
     'sync-wave': () => ({ origin: from, number: 1, groups: [group] }),
     'disk-space': () => ({ isLow: false, isBacklogged: false, spareBytes: 2 ** 29 }),
     'clock-request': () => ({ probe: 1 }),

@@ -39,6 +39,8 @@ export class Joiner {
   #loop: CheckInLoop | undefined;
   #hasWarnedOfCycle = false;
   #lastDeferral = '';
+  /** When a member last answered that this node is a spare, or removed. */
+  #toldSpareMs = -Infinity;
   /** Why the latest reply did not let this node in. */
   #obstacle: string | undefined;
 
@@ -59,6 +61,11 @@ export class Joiner {
     // A member that reaches its peers does not depend on its join requests.
     if (this.#local.groups?.healthy === true) return undefined;
     return this.#loop?.problem(this.#local.role === 'member') ?? this.#obstacle;
+  }
+
+  /** Whether the members still answer the regular requests of this spare or removed node. */
+  get isAnswered(): boolean {
+    return this.#ports.clock.monotonicMs() - this.#toldSpareMs < 2 * this.#host.timings.spareCheckInMs;
   }
 
   start(): void {
@@ -226,6 +233,7 @@ export class Joiner {
   #onSpare(layout: Layout, from: Address): RetryMs {
     const { state, contacts, identity } = this.#local;
     const { spareCheckInMs, checkInRetryMs } = this.#host.timings;
+    this.#toldSpareMs = this.#ports.clock.monotonicMs();
     // The replacement has been proposed but not decided yet.
     if (this.#options.replaces !== undefined && state.type !== 'member') return checkInRetryMs;
     const predecessor = layout.nodes.find(({ address }) => contacts.isOwn(address))?.id;

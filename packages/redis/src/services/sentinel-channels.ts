@@ -1,0 +1,34 @@
+/**
+ * The subscriptions by which Sentinel clients wait for a failover. They share the port with ordinary subscribers and
+ * send no other command, so only these names tell them apart. A pattern such as `*` is ordinary. Stateless.
+ */
+const CHANNELS = [
+  '+switch-master',
+  '+sdown',
+  '-sdown',
+  '+odown',
+  '-odown',
+  '+sentinel',
+  '+slave',
+  '+slave-reconf-done',
+  '+replica-reconf-done',
+];
+/** node-redis also uses the last three. */
+const PATTERNS = [...CHANNELS, 'switch-master', '[-+]sdown', '[-+]odown'];
+
+export type SubscriptionKind = 'channel' | 'pattern';
+
+/** Nodes report their subscribers in this order, so new entries go at the end. */
+export const sentinelSubscriptions: readonly { readonly kind: SubscriptionKind; readonly name: string }[] = [
+  ...CHANNELS.map((name) => ({ kind: 'channel' as const, name })),
+  ...PATTERNS.map((name) => ({ kind: 'pattern' as const, name })),
+];
+
+export function isSentinelSubscription(kind: SubscriptionKind, name: string): boolean {
+  return (kind === 'channel' ? CHANNELS : PATTERNS).includes(name);
+}
+
+/** Whether a Sentinel client would take the message for an event about the master of this name. */
+export function resemblesEvent(message: string, name: string): boolean {
+  return message.startsWith(`${name} `) || message.startsWith(`master ${name} `) || message.includes(` @ ${name} `);
+}

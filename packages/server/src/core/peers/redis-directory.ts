@@ -1,0 +1,256 @@
+/**
+ * Knows the Redis ports of the members, and chooses the primary: the one that Sentinel clients are sent to. Every node
+ * serves every key, so the choice needs no consensus and is never stored. It only has to be stable, because clients
+ * reconnect when it changes.
+ *
+ * For example, n1 is the primary of term 1, and dies. n2 and n3 both find that n2 is the best of the rest, and n2 takes
+ * term 2. When n1 returns, it learns of that term and names n2 too.
+ *
+ * 1. A node follows the highest term whose primary some peer sees serving. The lower id wins within a term.
+ * 2. The primary is lost when it reports that it cannot serve, or when neither this node nor a peer hears it.
+ * 3. The node with the lowest penalty takes the next term if the primary is lost, or has had a higher penalty for some
+ *    seconds. No node nominates another, so the two ends of a cut link cannot take turns.
+ *
+ * State: the peers' reports, the last report sent, and the term with its primary. Before cluster version 6 there are no
+ * reports, so each node names itself.
+ */
+import type { Address, Clock, Layout, NodeId } from '@kvorum/common';
+import { NODES_MAX } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
+import type { PeerMessage } from '../peer-protocol.ts';
+import type { RedisReport } from '../redis-report.ts';
+import type { Verdict } from './peer-health.ts';
+
+/** The running member, as the directory sees it. */
+export interface DirectoryMember {
+  readonly self: NodeId;
+  readonly layout: Layout;
+  readonly isNamed: boolean;
+  readonly isImpaired: boolean;
+  readonly fitness: { readonly reachesQuorum: boolean; readonly hasCaughtUp: boolean };
+  readonly heartbeats: {
+    incarnationOf(node: NodeId): number;
+    silentForMs(node: NodeId): number;
+  };
+  verdictOf(node: NodeId): Verdict;
+  answers(node: NodeId): boolean;
+  hasEnded(node: NodeId): boolean;
+  missedForMs(node: NodeId): number;
+}
+
+export interface DirectoryHost {
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  member(): DirectoryMember | undefined;
+  incarnation(): number;
+  isStopping(): boolean;
+  send(to: NodeId, message: PeerMessage): void;
+}
+
+/** This node's Redis port. */
+export interface OwnRedisPort {
+  address(): Address;
+  isListening(): boolean;
+  /** Called when the primary may have changed, and so at least once in each heartbeat round. */
+  onUpdate(): void;
+}
+
+export interface RedisPortView {
+  readonly node: NodeId;
+  readonly address: Address;
+  /** Whether the node answers heartbeats right now, and can serve. */
+  readonly isUp: boolean;
+  readonly silentForMs: number;
+  readonly subscribers: readonly number[];
+}
+
+/** A node that is suspected for a shorter time keeps its clients: it may only be busy. */
+const LOST_AFTER_MS = 2000;
+const WORSE_FOR_MS = 3000;
+/** A frame can be lost, so an unchanged report is repeated after so many of the receiver's heartbeat rounds. */
+const REPEAT_ROUNDS = 20;
+/** A node's penalty counts the members that it has lost, and those that blame it. A fault of its own outweighs both. */
+const FAULT_PENALTY = NODES_MAX;
+
+export class RedisDirectory {
+  readonly #host: DirectoryHost;
+  readonly #port: OwnRedisPort;
+  readonly #reports = new Map<NodeId, RedisReport>();
+  /** The round of each peer's heartbeat request that last got a report. */
+  readonly #toldInRound = new Map<NodeId, number>();
+  #sent: RedisReport | undefined;
+  #subscribers: readonly number[] = [];
+  #term = 0;
+  #primary: NodeId = 0;
+  /** The primary, or its likely successor while it is lost; 0 for nobody. */
+  #named: NodeId = 0;
+  /** Since when this node has been the best one, and better than the primary. */
+  #betterSinceMs: number | undefined;
+
+  constructor(host: DirectoryHost, port: OwnRedisPort) {
+    this.#host = host;
+    this.#port = port;
+  }
+
+  /** The port to send clients to; undefined if there is none, or this node is in no position to know. */
+  get primary(): RedisPortView | undefined {
+    const member = this.#host.member();
+    if (member === undefined || !member.isNamed || !member.fitness.reachesQuorum) return undefined;
+    const report = this.#named === member.self ? this.#sent : this.#reports.get(this.#named);
+    return report && viewOf(member, this.#named, report);
+  }
+
+  /** The ports of the other members. */
+  get others(): RedisPortView[] {
+    const member = this.#host.member();
+    return member === undefined ? [] : Array.from(this.#reports, ([node, report]) => viewOf(member, node, report));
+  }
+
+  get isMember(): boolean {
+    return this.#host.member()?.isNamed === true;
+  }
+
+  /** Whether this node exchanges reports. */
+  get isShared(): boolean {
+    return this.isMember && supports(this.#host.member()?.layout, 'syncWaves');
+  }
+
+  setSubscribers(counts: readonly number[]): void {
+    this.#subscribers = counts;
+    this.update();
+  }
+
+  onReport(from: NodeId, report: RedisReport): void {
+    this.#reports.set(from, report);
+    this.update();
+  }
+
+  /** Sends the report ahead of the heartbeat reply, so a peer that starts or returns has it before it finds a quorum. */
+  onHeartbeatRequest(from: NodeId, round: number): void {
+    const rounds = round - (this.#toldInRound.get(from) ?? -Infinity);
+    if (rounds > 0 && rounds < REPEAT_ROUNDS && this.#host.member()?.answers(from) === true) return;
+    if (this.#sent === undefined || !this.isShared) return;
+    this.#toldInRound.set(from, round);
+    this.#host.send(from, { type: 'redis-report', report: this.#sent });
+  }
+
+  /** Applies the rules, and tells the peers of any change. To be called in each heartbeat round. */
+  update(): void {
+    const member = this.#host.member();
+    if (member === undefined) return;
+    for (const [node, report] of this.#reports) if (isObsolete(member, node, report)) this.#reports.delete(node);
+    this.#followPeers(member);
+    // The evidence of a quorum outlasts the links for a moment, in which a cut-off node would find itself the best.
+    if (hearsMajority(member)) this.#choose(member);
+    else this.#betterSinceMs = undefined;
+    this.#broadcast(member);
+    this.#port.onUpdate();
+  }
+
+  #followPeers(member: DirectoryMember): void {
+    for (const [node, { term, primary }] of this.#reports) {
+      const isLater = term > this.#term || (term === this.#term && primary < this.#primary);
+      if (primary === 0 || !isLater || isSilent(member, node)) continue;
+      this.#term = term;
+      this.#primary = primary;
+      this.#named = primary;
+    }
+  }
+
+  #choose(member: DirectoryMember): void {
+    const nowMs = this.#host.clock.monotonicMs();
+    const isLost = !this.#serves(member, this.#primary) && !this.#isVouchedFor(member);
+    const best = this.#best(member);
+    const isBetter = best === member.self && this.#penaltyOf(member, best) < this.#penaltyOf(member, this.#primary);
+    this.#betterSinceMs = isBetter ? (this.#betterSinceMs ?? nowMs) : undefined;
+    if (best === member.self && (isLost || nowMs - (this.#betterSinceMs ?? nowMs) >= WORSE_FOR_MS)) {
+      this.#term = 1 + Math.max(this.#term, ...Array.from(this.#reports.values(), ({ term }) => term));
+      this.#primary = best;
+    }
+    this.#named = isLost ? best : this.#primary;
+  }
+
+  /** Whether the primary is silent only towards this node. */
+  #isVouchedFor(member: DirectoryMember): boolean {
+    const primary = this.#primary;
+    if (primary === 0 || primary === member.self) return false;
+    if (this.#reports.has(primary) && !isSilent(member, primary)) return false;
+    return [...this.#reports].some(([node, report]) => report.primary === primary && !isSilent(member, node));
+  }
+
+  /** The serving node with the lowest penalty, and among those the first in the layout; 0 if none serves. */
+  #best(member: DirectoryMember): NodeId {
+    let best = 0;
+    let lowest = Infinity;
+    for (const { id } of member.layout.nodes) {
+      const penalty = this.#serves(member, id) ? this.#penaltyOf(member, id) : Infinity;
+      if (penalty >= lowest) continue;
+      best = id;
+      lowest = penalty;
+    }
+    return best;
+  }
+
+  #serves(member: DirectoryMember, node: NodeId): boolean {
+    if (node !== member.self) return this.#reports.get(node)?.canServe === true && !isSilent(member, node);
+    return member.isNamed && member.fitness.reachesQuorum && this.#port.isListening() && !this.#host.isStopping();
+  }
+
+  #penaltyOf(member: DirectoryMember, node: NodeId): number {
+    if (node !== member.self) return this.#reports.get(node)?.penalty ?? 0;
+    let penalty = member.isImpaired || !member.fitness.hasCaughtUp ? FAULT_PENALTY : 0;
+    for (const { id, leaving } of member.layout.nodes) {
+      if (id === node) penalty += leaving === undefined ? 0 : FAULT_PENALTY;
+      else if (isSilent(member, id) || this.#reports.get(id)?.blamed.includes(node) === true) penalty += 1;
+    }
+    return penalty;
+  }
+
+  #broadcast(member: DirectoryMember): void {
+    const report = {
+      incarnation: this.#host.incarnation(),
+      address: this.#port.address(),
+      canServe: this.#serves(member, member.self),
+      penalty: this.#penaltyOf(member, member.self),
+      blamed: [...this.#reports.keys()].filter((node) => member.verdictOf(node).mustStepDown),
+      term: this.#term,
+      primary: this.#serves(member, this.#primary) ? this.#primary : 0,
+      subscribers: this.#subscribers,
+    };
+    if (this.#sent !== undefined && isSameReport(report, this.#sent)) return;
+    this.#sent = report;
+    if (!this.isShared) return;
+    for (const { id } of member.layout.nodes)
+      if (id !== member.self) this.#host.send(id, { type: 'redis-report', report });
+  }
+}
+
+function isSilent(member: DirectoryMember, node: NodeId): boolean {
+  return member.hasEnded(node) || member.missedForMs(node) >= LOST_AFTER_MS;
+}
+
+/** Whether either node has been removed, or the sender has restarted, possibly without a Redis port. */
+function isObsolete({ isNamed, layout, heartbeats }: DirectoryMember, node: NodeId, report: RedisReport): boolean {
+  return !isNamed || report.incarnation < heartbeats.incarnationOf(node) || !layout.nodes.some(({ id }) => id === node);
+}
+
+function hearsMajority(member: DirectoryMember): boolean {
+  return member.layout.groups.some(
+    ({ members }) => 2 * members.filter((node) => member.answers(node)).length > members.length,
+  );
+}
+
+const CHANGING_FIELDS = ['incarnation', 'canServe', 'penalty', 'term', 'primary', 'subscribers'] as const;
+
+function isSameReport(a: RedisReport, b: RedisReport): boolean {
+  return CHANGING_FIELDS.every((field) => a[field] === b[field]) && a.blamed.join() === b.blamed.join();
+}
+
+function viewOf(member: DirectoryMember, node: NodeId, { address, canServe, subscribers }: RedisReport): RedisPortView {
+  return {
+    node,
+    address,
+    isUp: canServe && member.answers(node),
+    silentForMs: node === member.self ? 0 : member.heartbeats.silentForMs(node),
+    subscribers: isSilent(member, node) ? [] : subscribers,
+  };
+}

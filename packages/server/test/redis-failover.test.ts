@@ -1,0 +1,39 @@
+/** When `--redis-failover` closes and reopens the Redis port. */
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { RedisFailover } from '../src/redis-failover.ts';
+
+function start() {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const port = { reachesQuorum: vi.fn(), close: vi.fn(), reopen: vi.fn().mockResolvedValue(undefined) };
+  const failover = new RedisFailover(port, { info: vi.fn(), warn: vi.fn() });
+  const pass = (seconds: number, hasQuorum: boolean) => {
+    port.reachesQuorum.mockReturnValue(hasQuorum);
+    return vi.advanceTimersByTimeAsync(seconds * 1000);
+  };
+  return { port, failover, pass };
+}
+
+it('keeps the port open through several short outages', async () => {
+  const { port, pass } = start();
+  for (const hasQuorum of [false, true, false, true]) await pass(7, hasQuorum);
+  expect(port.close).not.toHaveBeenCalled();
+});
+
+it('closes the port once in a long outage, and afterwards tries until it has reopened', async () => {
+  const { port, pass } = start();
+  await pass(30, false);
+  expect(port.close).toHaveBeenCalledOnce();
+  port.reopen.mockRejectedValueOnce(new Error('listen EADDRINUSE'));
+  await pass(5, true);
+  expect(port.reopen).toHaveBeenCalledTimes(2);
+});
+
+it('does not reopen the port during a shutdown', async () => {
+  const { port, failover, pass } = start();
+  await pass(10, false);
+  failover.stop();
+  await pass(5, true);
+  failover.update();
+  expect(port.reopen).not.toHaveBeenCalled();
+});
