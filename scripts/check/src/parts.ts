@@ -20,7 +20,7 @@ const TEST_PARTS: readonly TestPart[] = [
     name: 'redis',
     summary: 'the Redis port on real servers, with its libraries',
     pattern: /^packages\/redis\/test\/(?:process|exclusive)\//,
-    needs: ['openssl', 'redis-server', 'redis-tools', 'python3-redis', 'python3-celery', 'ruby-sidekiq'],
+    needs: ['openssl', 'redis-server', 'redis-tools', 'python3-redis', 'python3-celery', 'ruby-sidekiq', 'haproxy'],
   },
   {
     name: 'servers',

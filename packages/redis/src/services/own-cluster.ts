@@ -29,8 +29,6 @@ export interface PortDirectory {
   readonly primary: KnownPort | undefined;
   readonly others: readonly KnownPort[];
   readonly isMember: boolean;
-  /** Whether this node takes part in the exchange: it is a member, and the upgrade is finalized. */
-  readonly isShared: boolean;
   /** Tells the members the number of subscribers for each of `sentinelSubscriptions`. */
   setSubscribers(counts: readonly number[]): void;
 }

@@ -1,5 +1,6 @@
 /** The commands of subscribers, and PUBSUB. They use the node's rights, after the cluster has checked those of the caller. */
 import { KvorumError } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import { requireHiddenKeys } from '../data/draft-host.ts';
 import { Glob } from '../data/glob.ts';
 import { eventKeyOf } from '../data/names.ts';
@@ -49,8 +50,8 @@ async function listenForEvents(
   if (!names.every((name) => isSentinelSubscription(kind, name))) return false;
   const { cluster } = session.shared.services;
   const readable = [...new Set(names)].filter((name) => cluster.hasHiddenKeys && session.mayRead(scopeOf(kind, name)));
-  // Without the directory, other nodes can count a subscriber only if it is stored.
-  if (cluster.directory?.isShared !== true && names.every((name) => readable.includes(name))) return false;
+  // Before the finalize, other nodes can count a subscriber only if it is stored.
+  if (!supports(cluster.layout, 'syncWaves') && names.every((name) => readable.includes(name))) return false;
   await session.subscriptions.listen(kind, names, new Set(readable));
   return true;
 }

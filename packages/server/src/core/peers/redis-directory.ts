@@ -110,7 +110,7 @@ export class RedisDirectory {
   }
 
   /** Whether this node exchanges reports. */
-  get isShared(): boolean {
+  get #isShared(): boolean {
     return this.isMember && supports(this.#host.member()?.layout, 'syncWaves');
   }
 
@@ -128,7 +128,7 @@ export class RedisDirectory {
   onHeartbeatRequest(from: NodeId, round: number): void {
     const rounds = round - (this.#toldInRound.get(from) ?? -Infinity);
     if (rounds > 0 && rounds < REPEAT_ROUNDS && this.#host.member()?.answers(from) === true) return;
-    if (this.#sent === undefined || !this.isShared) return;
+    if (this.#sent === undefined || !this.#isShared) return;
     this.#toldInRound.set(from, round);
     this.#host.send(from, { type: 'redis-report', report: this.#sent });
   }
@@ -218,7 +218,7 @@ export class RedisDirectory {
     };
     if (this.#sent !== undefined && isSameReport(report, this.#sent)) return;
     this.#sent = report;
-    if (!this.isShared) return;
+    if (!this.#isShared) return;
     for (const { id } of member.layout.nodes)
       if (id !== member.self) this.#host.send(id, { type: 'redis-report', report });
   }
