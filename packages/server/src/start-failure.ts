@@ -47,6 +47,7 @@ export function describeFailure(error: unknown, where: Where): Failure {
     return {
       message:
         `the data in ${where.dataDir} cannot be used: ${error.message}. ${mountAdvice(where.dataDir)}The other nodes keep serving while a majority is up. ` +
+        'If this node was serving, start it again: it rebuilds from its peers when that is safe. Otherwise ' +
         `"kvorum server repair ${where.dataDir}" moves the corrupt files aside, and the node recovers from its peers at its next start; repair one node at a time. ` +
         'If records/ is corrupt, start the node with an empty --data-dir and --replace NODE instead, and keep the old directory until it has caught up',
     };

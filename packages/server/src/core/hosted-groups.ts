@@ -309,8 +309,8 @@ export class HostedGroups implements Member {
       ...noServices,
       workBudget: this.#parts.workBudget,
       readScheduler: this.#parts.readScheduler,
-      isDiskBehind: () => this.#parts.memoryGuard.shouldWait(group),
-      mayApply: () => this.#parts.memoryGuard.mayApply(group),
+      isDiskBehind: () => this.#parts.applyHold.holds(group) || this.#parts.memoryGuard.shouldWait(group),
+      mayApply: () => !this.#parts.applyHold.holds(group) && this.#parts.memoryGuard.mayApply(group),
       hostedGroups: () => this.replicas.size,
       keyHolds: this.#keyHolds,
       limitsExpiry: () => supports(this.layout, 'expiryLimits'),
@@ -383,6 +383,7 @@ export class HostedGroups implements Member {
     this.#isDiskStalled = stalled || hungFlushMs !== undefined || this.#ports.logStorage.isFull;
     this.#parts.diskGuard.onHeartbeatRound();
     this.#parts.rebuildGuard.onHeartbeatRound();
+    this.#parts.applyHold.onHeartbeatRound();
     const nowMs = this.#ports.clock.monotonicMs();
     const isQuiet = this.#quietRounds.onRound(replies, this.#isUntroubled, this.replicas, nowMs);
     this.#parts.budgets.onHeartbeatRound(isQuiet);

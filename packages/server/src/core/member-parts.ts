@@ -5,6 +5,7 @@ import { supports } from '@kvorum/common/internal';
 import { admitRequest } from './admission/admit-request.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import { isLayoutChange } from './layout/replicated-layout.ts';
+import { ApplyHold } from './membership/apply-hold.ts';
 import { LayoutManager } from './membership/layout-manager.ts';
 import { LeaderBalancer } from './membership/leader-balancer.ts';
 import { LearnerGroups } from './membership/learner-groups.ts';
@@ -64,6 +65,7 @@ interface ReplicationParts {
   readonly workBudget: WorkBudget;
   readonly readScheduler: ReadScheduler;
   readonly rebuildGuard: RebuildGuard;
+  readonly applyHold: ApplyHold;
   readonly eraser: Eraser;
 }
 
@@ -226,6 +228,11 @@ function wireReplication(
     rebuild: () => options.onRebuild?.(),
   };
   const rebuildGuard = new RebuildGuard(ports, rebuildHost, firstTransfer);
+  const applyHold = new ApplyHold(ports, {
+    ...shared,
+    hasObstacle: () => rebuildGuard.obstacle !== undefined,
+    wake: (group) => loop.wake(group),
+  });
   const eraser = new Eraser(ports, {
     ...shared,
     flusher,
@@ -239,7 +246,7 @@ function wireReplication(
       ...sender.names,
     ],
   });
-  return { sender, receiver, flusher, workBudget, readScheduler, rebuildGuard, eraser };
+  return { sender, receiver, flusher, workBudget, readScheduler, rebuildGuard, applyHold, eraser };
 }
 
 function wireRequests(

@@ -105,6 +105,9 @@ function filled(): MetricsRegistry {
   metrics.gauge('log_segments').set(1);
   metrics.gauge('log_retained_bytes').set(4096);
   metrics.gauge('disk_full').set(0);
+  metrics.gauge('disk_damaged').set(0);
+  metrics.gauge('scrub_clean_timestamp_seconds').set(0);
+  metrics.gauge('scrub_rebuild_timestamp_seconds').set(0);
   metrics.gauge('disk_low').set(0);
   metrics.gauge('disk_reserve_bytes').set(2 ** 29);
   metrics.counter('disk_reclaimed_bytes_total').add(4096);

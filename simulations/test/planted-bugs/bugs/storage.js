@@ -316,7 +316,7 @@ export const storageBugs = [
     scenario: 'power-3',
     edits: [
       {
-        at: 'SnapshotSender.#sendWanted',
+        at: 'SnapshotSender.#sendParts',
         find: 'while (nextPart(sending) <= part &&',
         replace:
           'if (nextPart(sending) === part + 1 && !isRead(sending)) sending.parts.pop(); while (nextPart(sending) <= part &&',

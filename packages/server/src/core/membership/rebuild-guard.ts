@@ -54,14 +54,16 @@ interface Shortage {
   readonly number: number;
   readonly replies: Map<NodeId, SizeReply>;
   askAtMs: number;
-  hasWarned: boolean;
+  /** Whether the answers have shown that the data does not fit. */
+  lacksSpace: boolean;
 }
 
 /** The scrub that a damaged peer has asked for. */
 interface PeerScrub {
-  readonly shortage: number;
-  hasEnded: boolean;
-  expiresAtMs: number;
+  /** The peer's latest request. */
+  request: SizeRequest;
+  readonly begunAtMs: number;
+  endedAtMs: number | undefined;
 }
 
 /** The time before the first request, in which a compaction may still free space, and between the later ones. */
@@ -119,7 +121,7 @@ export class RebuildGuard {
       refusers: new Set(),
       replies: new Map(),
       askAtMs: nowMs + ASK_INTERVAL_MS,
-      hasWarned: false,
+      lacksSpace: false,
     });
     if (nowMs < shortage.askAtMs) return;
     shortage.askAtMs = nowMs + ASK_INTERVAL_MS;
@@ -138,17 +140,17 @@ export class RebuildGuard {
     const refuse = (): void => this.#host.send(from, { type: 'scrub-refusal', shortage });
     if (scrub.isDamaged) return refuse();
     const known = this.#scrubs.get(from);
-    if (known?.shortage === shortage && clock.monotonicMs() < known.expiresAtMs) {
-      if (!known.hasEnded) return;
+    if (known !== undefined && isFresh(known, shortage, clock.monotonicMs())) {
+      known.request = request;
+      if (known.endedAtMs === undefined) return;
       return scrub.status.failure === undefined ? this.onRequest(from, request) : refuse();
     }
-    const begun: PeerScrub = { shortage, hasEnded: false, expiresAtMs: Infinity };
+    const begun: PeerScrub = { request, begunAtMs: clock.monotonicMs(), endedAtMs: undefined };
     this.#scrubs.set(from, begun);
     scrub.request(() => {
-      if (this.#stopped || this.#scrubs.get(from) !== begun) return;
-      begun.hasEnded = true;
-      begun.expiresAtMs = clock.monotonicMs() + FRESH_SCRUB_MS;
-      this.onScrubRequest(from, request);
+      if (this.#stopped) return;
+      begun.endedAtMs = clock.monotonicMs();
+      this.onScrubRequest(from, begun.request);
     });
   }
 
@@ -182,15 +184,15 @@ export class RebuildGuard {
     if (shortage?.number !== reply.shortage || rebuildStorage === undefined) return;
     if (shortage.request !== this.#chooseRequest()) return;
     shortage.replies.set(from, reply);
-    if (shortage.refusers.delete(from)) this.#setObstacle(undefined);
+    shortage.refusers.delete(from);
     const sizes = [...this.#host.replicas.values()].map((replica) => this.#confirmedSize(replica, shortage));
     if (sizes.length === 0 || !sizes.every((size) => size !== undefined)) return;
     const neededBytes = (this.#host.isLearner() ? LEARNER_MARGIN : MARGIN) * sum(sizes);
-    if (!logStorage.isFull) return this.#rebuildBesideOldFiles(neededBytes);
+    if (!logStorage.isFull) return this.#rebuildBesideOldFiles(shortage, neededBytes);
     const { capacityBytes } = rebuildStorage;
     if (neededBytes <= capacityBytes) return this.#host.rebuild();
-    if (shortage.hasWarned) return;
-    shortage.hasWarned = true;
+    if (shortage.lacksSpace) return;
+    shortage.lacksSpace = true;
     logger.warn(
       `the replicas of this node need about ${describeBytes(neededBytes)}, and its disk has space for ${describeBytes(capacityBytes)}; ` +
         'delete keys or free disk space, and the node catches up automatically',
@@ -214,7 +216,7 @@ export class RebuildGuard {
   }
 
   /** Names the peers that keep a group from having a majority that could answer. */
-  #explainWait({ refusers, replies }: Shortage): void {
+  #explainWait({ refusers, lacksSpace }: Shortage): void {
     const host = this.#host;
     for (const { members } of host.replicas.values()) {
       const others = members.filter((node) => node !== host.self).sort((a, b) => a - b);
@@ -227,12 +229,13 @@ export class RebuildGuard {
         );
       return this.#setObstacle(`it waits for ${nodeNames(unfit)} to be caught up, with a sound disk and free space`);
     }
-    if (replies.size === 0) this.#setObstacle(undefined);
+    if (!lacksSpace) this.#setObstacle(undefined);
   }
 
-  #rebuildBesideOldFiles(neededBytes: number): void {
+  #rebuildBesideOldFiles(shortage: Shortage, neededBytes: number): void {
     const { space } = this.#ports.logStorage;
     if (space === undefined || neededBytes <= space.freeBytes - space.reserveBytes) return this.#host.rebuild();
+    shortage.lacksSpace = true;
     this.#setObstacle('its disk has no space for a second copy of its data; free some, and it goes on');
   }
 
@@ -265,6 +268,15 @@ export class RebuildGuard {
     });
     return 2 * estimates.length > members.length ? sum(estimates) / estimates.length : undefined;
   }
+}
+
+/**
+ * A restart or a missed heartbeat makes a peer ask under a new number. A scrub serves that too, for as long as it took,
+ * so that such an interruption does not cost hours.
+ */
+function isFresh({ request, begunAtMs, endedAtMs }: PeerScrub, shortage: number, nowMs: number): boolean {
+  if (endedAtMs === undefined) return true;
+  return nowMs - endedAtMs < (request.shortage === shortage ? FRESH_SCRUB_MS : endedAtMs - begunAtMs);
 }
 
 function sum(numbers: readonly number[]): number {

@@ -2,6 +2,8 @@
 import { scrubStatusOf } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { ANONYMOUS, Caller, execute } from '@kvorum/test-support/core/secured-cluster';
+import { put } from '@kvorum/test-support/core/values';
 import { protocols } from '../../../src/core/index.ts';
 import { rebuildObstacle } from '../../../src/core/membership/rebuild-obstacle.ts';
 import type { Scrub } from '../../../src/core/storage/scrub.ts';
@@ -69,6 +71,26 @@ it('a damaged node gives up its groups, and rebuilds only after one fresh scrub 
   expect([leads(), server.disposed]).toEqual([false, []]);
   expect(scrubs.map(({ waiters }) => waiters.length)).toEqual([0, 1, 1]);
   expectRebuild();
+});
+
+it('a node that restarts damaged asks for no second scrub, and applies nothing until its groups need it', () => {
+  const { cluster, scrubs } = setUp();
+  const applied = (port: number) =>
+    cluster
+      .server(port)
+      .node.report()
+      .groups.map(({ appliedIndex }) => appliedIndex)
+      .join();
+  cluster.run(SEVERAL_REQUESTS_MS);
+  cluster.kill(1);
+  cluster.start(1);
+  const writer = new Caller(cluster, 2, ANONYMOUS);
+  writer.ask(execute(writer.openSession(), [put('a', '1')]));
+  cluster.run(SEVERAL_REQUESTS_MS);
+  expect(applied(1)).not.toBe(applied(2));
+  expect(scrubs.map(({ waiters }) => waiters.length)).toEqual([0, 1, 1]);
+  cluster.kill(3);
+  cluster.until(() => applied(1) === applied(2) && cluster.server(2).node.healthy);
 });
 
 it('a damaged sole replica keeps leading, and says that it has no peer', () => {

@@ -9,6 +9,7 @@ import type { PeerMessage } from '../../../src/core/index.ts';
 import type { AppliedState } from '../../../src/core/index.ts';
 import { CorruptRecord, seal, unseal } from '../../../src/core/index.ts';
 import { SnapshotReceiver } from '../../../src/core/replication/transfer/snapshot-receiver.ts';
+import type { SenderHost } from '../../../src/core/replication/transfer/snapshot-sender.ts';
 import { SnapshotSender } from '../../../src/core/replication/transfer/snapshot-sender.ts';
 import { HEAD, partKey } from '../../../src/core/state/history/previous-records.ts';
 import { ColdStorage } from '../cold-storage.ts';
@@ -41,6 +42,7 @@ class Side {
   readonly metrics = new MetricsRegistry();
   readonly receiving: SnapshotReceiver;
   readonly sending: SnapshotSender;
+  readonly host: SenderHost;
 
   constructor(firstTransfer = 100) {
     this.storage.commits.immediate = true;
@@ -57,6 +59,7 @@ class Side {
     };
     const ports = { clock: this.clock, stateStorage: this.storage };
     this.receiving = new SnapshotReceiver(ports, host, firstTransfer, defaultSettings, this.metrics);
+    this.host = host;
     this.sending = new SnapshotSender(this.storage, host, defaultSettings, this.metrics);
   }
 
@@ -198,6 +201,17 @@ describe('a transfer', () => {
     pair.sender.storage.write(GROUP, [{ key: b('k3'), value: damaged }]);
     pair.receiver.receiving.fetch(GROUP, 2, 10);
     expect(() => pair.exchange()).toThrow(CorruptRecord);
+    expect(pair.received).toEqual(old);
+  });
+
+  it('ends at a damaged record without stopping a sender that can record the damage', () => {
+    const pair = new Pair();
+    const found: Error[] = [];
+    Object.assign(pair.sender.host, { scrub: { onDamage: (error: Error) => found.push(error) } });
+    pair.sender.storage.write(GROUP, [{ key: b('k3'), value: sealed(b('value')).fill(0x55, 5, 6) }]);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
+    pair.exchange();
+    expect(found[0]).toBeInstanceOf(CorruptRecord);
     expect(pair.received).toEqual(old);
   });
 

@@ -108,7 +108,7 @@ export class Journal {
 
   /** Rejects with CorruptRecord unless a start would read every commit. No write may be in flight. */
   async verify(files: StorageFiles): Promise<void> {
-    const { end } = await readJournalFile(files, this.name);
+    const { end } = await readJournalFile(files, this.name, this.#log);
     if (end < this.#end) throw new CorruptRecord(`${files.pathOf(this.name)} is corrupt at offset ${end}`);
   }
 
@@ -140,10 +140,10 @@ export function readJournal(files: StorageFiles, number: number): Promise<Stored
   return readJournalFile(files, journalName(number));
 }
 
-async function readJournalFile(files: StorageFiles, name: string): Promise<StoredJournal> {
+async function readJournalFile(files: StorageFiles, name: string, knownLog?: number): Promise<StoredJournal> {
   const bytes = Buffer.allocUnsafeSlow(await files.size(name));
   await files.read(name, bytes);
-  const log = bytes.length < 4 ? 0 : bytes.readUInt32BE(0);
+  const log = knownLog ?? (bytes.length < 4 ? 0 : bytes.readUInt32BE(0));
   const damagedAt = (offset: number): CorruptRecord =>
     new CorruptRecord(`${files.pathOf(name)} is corrupt at offset ${offset}`);
   const first = frameAt(bytes, 0, log);
