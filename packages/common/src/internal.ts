@@ -140,7 +140,6 @@ export {
   LARGE_TRANSACTION_STEPS_MAX,
   INTENTS_PER_GROUP_MAX,
   RESERVATION_MS,
-  TRANSACTION_PARTS_MAX,
   LOCK_LABEL_BYTES_MAX,
 } from './limits.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './partial-records.ts';
@@ -178,4 +177,5 @@ export type { UsageAnswer, UsageQuery, UsageRow, Use } from './key-value/usage.t
 export { addUse, noUse, SEPARATOR_BYTES_MAX, SEPARATORS_MAX } from './key-value/usage.ts';
 export type { Quota } from './layout/layout.ts';
 export { changedQuotas, filledShareOf, QUOTA_WARNING_SHARE, readQuotas, writeQuotas } from './layout/quotas.ts';
+export { LEASE_PARTS_PER_REPLY_MAX, NARROW, widthLimitsOf } from './key-value/width.ts';
 export { type FeatureName, SINCE, supports } from './features.ts';

@@ -38,10 +38,10 @@ export const LARGE_TRANSACTION_STEPS_MAX = 16_000;
 export const LARGE_TRANSACTION_BYTES_MAX = 2944 * 1024;
 /** Values that the checks and operations of one transaction look at. @internal */
 export const TRANSACTION_READ_BYTES_MAX = 32 * 1024 * 1024;
-/** Partitions in one transaction. @internal */
-export const TRANSACTION_PARTITIONS_MAX = 64;
-/** Parts of a large transaction. @internal */
-export const TRANSACTION_PARTS_MAX = 1024;
+/** Partitions in one transaction: all, or 64 before cluster version 6 and for clients up to 0.5. @internal */
+export const TRANSACTION_PARTITIONS_MAX = 1024;
+/** Parts of a large transaction, with room for a partly filled one in each partition. @internal */
+export const TRANSACTION_PARTS_MAX = 1024 + PARTITIONS_MAX;
 /** Transactions across partitions that are open in one partition. @internal */
 export const INTENTS_PER_GROUP_MAX = 4096;
 /** Keys and values of those transactions in one partition. @internal */
@@ -64,8 +64,8 @@ export const LEASE_TTL_MS_MAX = 24 * 60 * 60 * 1000;
 export const LEASES_PER_GROUP_MAX = 20_000;
 /** Keys of one lease in one partition. @internal */
 export const LEASE_KEYS_MAX = 1000;
-/** Partitions, besides its home, in which one lease has keys. @internal */
-export const LEASE_PARTS_MAX = 128;
+/** Partitions, besides its home, in which one lease has keys: all, or 128 before cluster version 6. @internal */
+export const LEASE_PARTS_MAX = 1024;
 /** Keys with a lease in one partition, each counted as its name plus 128 bytes. @internal */
 export const LEASED_BYTES_PER_GROUP_MAX = 64 * 1024 * 1024;
 /** Leases in one renewal command, or in one page of a list. @internal */

@@ -17,6 +17,8 @@ export interface Dialect {
   readonly omitsHiddenKeys?: boolean;
   /** True if an import by a client of this version writes attachments before their owner records. */
   readonly importsOwnersLast?: boolean;
+  /** True if a client of this version decodes the verdict of a transaction in more than 64 partitions. */
+  readonly readsWideVerdicts?: boolean;
   /** Whether a server of this version can decode the request. */
   supports(request: RequestBody): boolean;
   /** Adds to a received request what its version implies. */
@@ -26,6 +28,7 @@ export interface Dialect {
 }
 
 const current: Dialect = {
+  readsWideVerdicts: true,
   supports: () => true,
   upgradeRequest: (request) => request,
   downgradeReply: (reply) => reply,

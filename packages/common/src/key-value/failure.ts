@@ -2,12 +2,12 @@
 import type { ErrorCode } from '../errors.ts';
 import {
   LEASE_KEYS_MAX,
-  LEASE_PARTS_MAX,
   LEASED_BYTES_PER_GROUP_MAX,
   LEASES_PER_GROUP_MAX,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_READ_BYTES_MAX,
 } from '../limits.ts';
+import { NARROW } from './width.ts';
 import type { ResultDefinition } from './definitions.ts';
 import { anyBytes, readKind } from './fields.ts';
 
@@ -39,7 +39,7 @@ const failureTexts = {
     'nothing was changed; read fewer keys',
   'limit-exceeded':
     `a partition has at most ${LEASES_PER_GROUP_MAX} leases and lock claims and ${LEASED_BYTES_PER_GROUP_MAX} bytes of leased key names, ` +
-    `and a lease at most ${LEASE_KEYS_MAX} keys per partition and keys in ${LEASE_PARTS_MAX} partitions besides its home; nothing was changed`,
+    `and a lease at most ${LEASE_KEYS_MAX} keys per partition and, before cluster version 6, keys in ${NARROW.leasePartsMax} partitions besides its home; nothing was changed`,
   'permits-mismatch': 'the lock is in use with another number of permits; all contenders must use the same number',
   'idempotency-conflict':
     'the idempotency key was already used for a different request, which was executed; this one changed nothing; a repeat needs the same arguments',

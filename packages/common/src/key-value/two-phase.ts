@@ -28,6 +28,7 @@ import {
   stepsDefinition,
   transactionResults,
 } from './transactions.ts';
+import { widthLimitsOf } from './width.ts';
 
 /** The outcome of a transaction, or of one group's share of it. @internal */
 export type TransactionOutcome = Committed | Rejected | Failed;
@@ -174,7 +175,11 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
       return skipSteps(reader);
     },
     targetProblem: (command, { layout }) =>
-      countProblem('partitions in the transaction', groupsOfSteps(layout, command).size, TRANSACTION_PARTITIONS_MAX),
+      countProblem(
+        'partitions in the transaction',
+        groupsOfSteps(layout, command).size,
+        widthLimitsOf(layout).partitionsMax,
+      ),
   },
   prepare: {
     ...stepsDefinition,

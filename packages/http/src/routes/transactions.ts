@@ -2,13 +2,7 @@
  * Commits checks and operations all or nothing. A failed check is a result, not an error.
  */
 import type { Atomic, AtomicOperationResult, Bytes, Check, KeyState } from '@kvorum/client';
-import {
-  KEY_TTL_MS_MAX,
-  KEY_TTL_MS_MIN,
-  TRANSACTION_CHECKS_MAX,
-  TRANSACTION_OPERATIONS_MAX,
-  TRANSACTION_PARTITIONS_MAX,
-} from '@kvorum/common';
+import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, TRANSACTION_CHECKS_MAX, TRANSACTION_OPERATIONS_MAX } from '@kvorum/common';
 import { badRequest } from '../errors.ts';
 import { bytesField, bytesFields, bytesIn } from '../json-bytes.ts';
 import { json } from '../reply.ts';
@@ -74,7 +68,7 @@ const transact = route({
   id: 'transact',
   summary: 'Run a transaction',
   takesIdempotencyKey: true,
-  description: `It can name any keys, in up to ${TRANSACTION_PARTITIONS_MAX} partitions.`,
+  description: 'It can name any keys, in any partitions.',
   query: writeQuery,
   body: object(
     {},

@@ -20,6 +20,7 @@ import { refusal, wrongGroup } from './replies.ts';
 import type { ClientLink, Responder } from './requests/client-endpoint.ts';
 import type { Scrub } from './storage/scrub.ts';
 import { finalize } from './versions/finalize.ts';
+import { refusalIfWide } from './versions/narrow-clients.ts';
 
 export interface RequestHandlers extends JoinRequestHost {
   readonly access: AccessControl;
@@ -48,7 +49,7 @@ export class RequestDispatcher {
 
   dispatch(body: RequestBody, responder: Responder, link: ClientLink): void {
     const { local, access, transport, control } = this.#handlers;
-    const refused = this.#authorize(body, link);
+    const refused = this.#authorize(body, link) ?? this.#checkWidth(body, link);
     if (refused !== undefined) return responder.reply(refused);
     const { groups } = local;
     switch (body.type) {
@@ -169,6 +170,12 @@ export class RequestDispatcher {
     const reported = this.#status?.report.scrub;
     if (reported?.passes !== passes || reported.pendingPasses !== pendingPasses) this.#status = undefined;
     return { type: 'status', json: this.#statusFor(link) };
+  }
+
+  #checkWidth(body: RequestBody, { dialect }: ClientLink): ReplyBody | undefined {
+    if (dialect.readsWideVerdicts === true || body.type !== 'group') return undefined;
+    const { groups } = this.#handlers.local;
+    return groups && refusalIfWide(body.request, groups.layout);
   }
 
   #serveClients({ filter, disconnect }: Extract<RequestBody, { type: 'clients' }>, link: ClientLink): ReplyBody {

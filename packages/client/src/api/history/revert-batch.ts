@@ -4,7 +4,6 @@ import {
   equalBytes,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_OPERATIONS_MAX,
-  TRANSACTION_PARTITIONS_MAX,
   TRANSACTION_READ_BYTES_MAX,
 } from '@kvorum/common';
 import type { ClientContext } from '../context.ts';
@@ -30,10 +29,12 @@ export class RevertBatch {
   readonly writes: Write[] = [];
   readonly #groups = new Set<GroupId>();
   readonly #limits: typeof LIMITS.ordinary;
+  readonly #partitionsMax: number;
   #bytes = 0;
   #readBytes = 0;
 
-  constructor(size: keyof typeof LIMITS) {
+  constructor(size: keyof typeof LIMITS, partitionsMax: number) {
+    this.#partitionsMax = partitionsMax;
     this.#limits = LIMITS[size];
   }
 
@@ -46,7 +47,7 @@ export class RevertBatch {
       this.writes.length === this.#limits.keys ||
       bytes > this.#limits.bytes ||
       readBytes > TRANSACTION_READ_BYTES_MAX ||
-      (this.#groups.size === TRANSACTION_PARTITIONS_MAX && !this.#groups.has(group));
+      (this.#groups.size === this.#partitionsMax && !this.#groups.has(group));
     if (isFull && this.writes.length > 0) return false;
     this.writes.push(write);
     this.#groups.add(group);

@@ -6,7 +6,7 @@
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, fnv1a, groupsOfPrefix, KvorumError } from '@kvorum/common';
 import type { HistoryAnswer, HistoryQuery, HistoryReach } from '@kvorum/common/internal';
-import { NEVER } from '@kvorum/common/internal';
+import { NEVER, widthLimitsOf } from '@kvorum/common/internal';
 import { hasLargeTransactions } from '../../core/procedures/large-transaction.ts';
 import { badArgument, badRequest } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
@@ -62,6 +62,11 @@ export class RevertPlan {
 
   get mayBeLarge(): boolean {
     return hasLargeTransactions(this.#layout);
+  }
+
+  /** The most partitions in one transaction. */
+  get partitionsMax(): number {
+    return widthLimitsOf(this.#layout).partitionsMax;
   }
 
   revisionOf(group: GroupId): Version {

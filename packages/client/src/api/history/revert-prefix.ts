@@ -119,8 +119,9 @@ class PrefixRevert {
 
   /** Reverts the keys of all groups in batches. Full batches wait as long as one large transaction could hold them all. */
   async #revertGroups(): Promise<void> {
-    let whole = this.#plan.mayBeLarge ? new RevertBatch('large') : undefined;
-    let batch = new RevertBatch('ordinary');
+    const { partitionsMax } = this.#plan;
+    let whole = this.#plan.mayBeLarge ? new RevertBatch('large', partitionsMax) : undefined;
+    let batch = new RevertBatch('ordinary', partitionsMax);
     const full: RevertBatch[] = [];
     for (const group of this.#plan.groups) {
       for await (const difference of differencesIn(this.#plan, group)) {
@@ -130,7 +131,7 @@ class PrefixRevert {
         }
         while (!batch.add(difference, group)) {
           full.push(batch);
-          batch = new RevertBatch('ordinary');
+          batch = new RevertBatch('ordinary', partitionsMax);
         }
         if (whole?.add(difference, group) === true) continue;
         whole = undefined;

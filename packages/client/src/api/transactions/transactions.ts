@@ -127,7 +127,7 @@ export interface TransactionOptions extends Omit<GuardOptions, 'idempotencyKey' 
 }
 
 /**
- * The part of `Client` that runs transactions. They are strictly serializable, and can name any keys and locks in up to 64 partitions. A
+ * The part of `Client` that runs transactions. They are strictly serializable, and can name any keys and locks in any partitions. A
  * transaction within one partition is faster; keys with the same `{tag}` share a partition.
  */
 export interface Transactions {

@@ -1,11 +1,13 @@
 /**
- * Joins the renewals of one turn into one command per group and 1,000 leases.
+ * Joins the renewals of one turn into one command per group and 1,000 leases, or fewer if their parts may not fit
+ * into one reply.
  *
  * State: the renewals that wait for the end of the turn. Invariants: each renewal completes once, by its own timeout; a group that
  * does not answer delays only its own renewals.
  */
 import type { CancelTimer, GroupId, LeaseId, RenewedLease } from '@kvorum/common';
 import { KvorumError, LEASES_PER_COMMAND_MAX, NO_KEY } from '@kvorum/common';
+import { LEASE_PARTS_PER_REPLY_MAX } from '@kvorum/common/internal';
 import type { RenewPart } from './lease-protocol.ts';
 import type { Requests } from '../procedures/requests.ts';
 import type { Callback } from '../steps/steps.ts';
@@ -41,8 +43,8 @@ export class Renewals {
   #flush(): void {
     const waiting = this.#waiting;
     this.#waiting = new Map();
-    for (const [group, renewals] of waiting)
-      while (renewals.length > 0) this.#send(group, renewals.splice(0, LEASES_PER_COMMAND_MAX));
+    const count = Math.min(LEASES_PER_COMMAND_MAX, Math.floor(LEASE_PARTS_PER_REPLY_MAX / this.#requests.partitions));
+    for (const [group, renewals] of waiting) while (renewals.length > 0) this.#send(group, renewals.splice(0, count));
   }
 
   #send(group: GroupId, batch: readonly Renewal[]): void {

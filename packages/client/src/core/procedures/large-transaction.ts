@@ -4,9 +4,9 @@
  * State: the parts. Invariants: the keys of a group keep their order; only the failure of `end-parts` can leave the outcome unknown.
  */
 import type { CommandResult, FailedCheck, GroupId, Layout, TransactionOperation, Version } from '@kvorum/common';
-import { groupOfKey, KvorumError, TRANSACTION_PARTITIONS_MAX } from '@kvorum/common';
+import { groupOfKey, KvorumError } from '@kvorum/common';
 import type { EndPartsCommand, PartCommand } from '@kvorum/common/internal';
-import { PARTS_HOME, supports } from '@kvorum/common/internal';
+import { PARTS_HOME, supports, widthLimitsOf } from '@kvorum/common/internal';
 import { hasDistributed } from '../data-path/admission.ts';
 import type { ClientPorts } from '../routing/routes.ts';
 import { throwAsNotApplied } from '../steps/errors.ts';
@@ -80,11 +80,9 @@ export class LargeTransaction {
     let part = this.#open.get(group);
     if (part === undefined || part.steps.length === partKeysMax || part.bytes + bytes > PART_BYTES_MAX)
       this.#open.set(group, (part = { steps: [], bytes: 0 }));
-    if (this.#open.size > TRANSACTION_PARTITIONS_MAX)
-      throw new KvorumError(
-        'too-large',
-        `the transaction exceeds ${TRANSACTION_PARTITIONS_MAX} partitions; give its keys a tag`,
-      );
+    const { partitionsMax } = widthLimitsOf(this.#core.layout);
+    if (this.#open.size > partitionsMax)
+      throw new KvorumError('too-large', `the transaction exceeds ${partitionsMax} partitions; give its keys a tag`);
     part.steps.push(step);
     part.bytes += bytes;
     this.#parts.delete(part.steps);

@@ -13,7 +13,7 @@ import type {
   WatchStart,
   WatchTarget,
 } from '@kvorum/common';
-import { groupOfKey, KvorumError } from '@kvorum/common';
+import { groupOfKey, KvorumError, PARTITIONS_MAX } from '@kvorum/common';
 import { definitionOf, supports } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
 import type { Freshness } from '../levels.ts';
@@ -57,6 +57,12 @@ export class Requests {
   get hasLeaseFeed(): boolean {
     const { layout } = this.#core;
     return supports(layout, 'leaseFeed');
+  }
+
+  /** The number of partitions, or the most that there can be while the layout is unknown. */
+  get partitions(): number {
+    const { layout } = this.#core;
+    return layout === undefined ? PARTITIONS_MAX : layout.groups.length - 1;
   }
 
   run<Result>(steps: Steps<Result>, timeoutMs: number, done: Callback<Result>): Stop {

@@ -4,11 +4,14 @@
  *
  * State: the wanted keys, and the current attempt's booking of them in each group. Invariants: groups are reserved in ascending order,
  * so transactions do not wait for each other in a cycle; no failure of a reservation fails the transaction.
+ *
+ * A wide transaction would lose its first groups before it reached the last. So whenever it has got the group that it
+ * waited for, it asks all later ones at once. It does not renew those behind the next group that makes it wait.
  */
 import type { AtomicCommand, GroupId, Layout } from '@kvorum/common';
 import { bytesToMapKey, groupOfKey, KvorumError } from '@kvorum/common';
 import type { ReserveCommand } from '@kvorum/common/internal';
-import { groupsOfSteps, RESERVATION_MS, RESERVED_KEYS_MAX, supports } from '@kvorum/common/internal';
+import { groupsOfSteps, NARROW, RESERVATION_MS, RESERVED_KEYS_MAX, supports } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routing/routes.ts';
 import type { Operation } from '../state/task.ts';
 import { hasLargeTransactions } from './large-transaction.ts';
@@ -74,16 +77,20 @@ export class Reservation {
     if (this.#skips >= 0 || layout === undefined || !supports(layout, 'reservations')) return;
     this.#id = (random.nextUint32() >>> 16) * 2 ** 32 + random.nextUint32();
     const bookings = (this.#bookings = divide(layout, this.#wanted.values()));
-    for (let next = 0; ;) {
+    const isWide = bookings.length > NARROW.partitionsMax && supports(layout, 'wideTransactions');
+    for (let next = 0, end = 1; ;) {
       const staleMs = clock.monotonicMs() - FRESH_MS;
       const isStale = ({ grantedMs }: Booking): boolean => grantedMs < staleMs;
       // The final round renews all bookings or none, because renewing only some would let the others go stale in turn.
       const due =
-        next < bookings.length ? bookings.slice(0, next + 1).filter(isStale) : bookings.some(isStale) ? bookings : [];
+        next < bookings.length ? bookings.slice(0, end).filter(isStale) : bookings.some(isStale) ? bookings : [];
       if ((yield* performAll(due.map((booking) => this.#ask(booking, onAnswer)))).includes(false)) return;
       const first = bookings.findIndex(({ grantedMs }) => grantedMs === -Infinity);
       if (first < 0 && next === bookings.length) break;
+      // Renewing a wide transaction's bookings takes so long that they would be no fresher.
+      if (first < 0 && isWide) break;
       next = first < 0 ? bookings.length : first;
+      end = isWide && next === end ? bookings.length : next + 1;
       for (const booking of bookings.slice(next)) booking.grantedMs = -Infinity;
     }
     this.#acquiredMs = clock.monotonicMs();

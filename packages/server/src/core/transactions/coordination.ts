@@ -11,6 +11,9 @@
  *    the participants resolve their intents themselves.
  * 5. Before a refusal, the session and the idempotency key are looked up through the log: an earlier request may have committed.
  * 6. If a quota refuses a share, other shares may free as much. So the next attempts are netted: home alone judges their sum.
+ * 7. A wide transaction has too many shares to prepare them one by one, or to start over at each conflict. All its attempts
+ *    are ordered, but each prepare that waits is followed by growing strides of prepares that do not. At a conflict it
+ *    drops its intents in the later groups, and waits there. So it too waits only while it holds no later group.
  *
  * State: the base and the votes of the current attempt. It is volatile, and safety does not depend on it.
  */
@@ -18,6 +21,7 @@ import type {
   CommandOutcome,
   Counter,
   ExecuteRequest,
+  GroupId,
   GroupReply,
   Idempotency,
   Problem,
@@ -32,7 +36,7 @@ import type {
   TransactionOutcome,
   Verdict,
 } from '@kvorum/common/internal';
-import { reasonOf, supports } from '@kvorum/common/internal';
+import { NARROW, reasonOf, supports } from '@kvorum/common/internal';
 import { extended } from '../extended.ts';
 import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
@@ -70,6 +74,8 @@ export interface Vote {
 
 /** The most attempts at a transaction. An ordered attempt fails only at a reservation, or if the watermark or an expiry overtakes it. */
 const ATTEMPTS_MAX = 3;
+/** The shares in the first stride of rule 7, and the factor by which each further one grows. */
+const STRIDE = 12;
 
 export class Coordination {
   readonly #parts: CoordinationParts;
@@ -81,7 +87,9 @@ export class Coordination {
   #releaseFollower: (() => void) | undefined;
   #kind: 'netted' | undefined;
   #base: Version = 0;
-  readonly #votes = new Map<Share, Vote>();
+  readonly #votes = new Map<GroupId, Vote>();
+  /** The groups in which a stride may have made an intent that is not among the votes: it is yet to be reported, or dropped. */
+  readonly #strode = new Set<GroupId>();
 
   constructor(parts: CoordinationParts, home: GroupReplica, transaction: Transaction, done: Waiter['reply']) {
     this.#parts = parts;
@@ -91,9 +99,13 @@ export class Coordination {
     this.#done = done;
   }
 
-  /** The intents of the current attempt. */
-  get intents(): IntentId[] {
-    return Array.from(this.#votes.values(), ({ intent }) => intent);
+  /** Whether the intent may be one of the current attempt, which resolving it would abort. */
+  mayOwn(group: GroupId, revision: Version, base: Version): boolean {
+    return this.#votes.get(group)?.intent.revision === revision || (base === this.#base && this.#strode.has(group));
+  }
+
+  get #isWide(): boolean {
+    return this.#shares.shares.length > NARROW.partitionsMax;
   }
 
   /** The client's reservation, or a derived id. One that two transactions share by chance costs one of them a retry. */
@@ -108,8 +120,9 @@ export class Coordination {
     this.#attempts += 1;
     this.#base = this.#home.applied?.revision ?? 0;
     this.#votes.clear();
+    this.#strode.clear();
     const { shares } = this.#shares;
-    if (this.#attempts === 1) this.#prepareAtOnce(shares.slice(1));
+    if (this.#attempts === 1 && !this.#isWide) this.#prepareAtOnce(shares.slice(1));
     else this.#prepareInOrder(shares.toSorted((a, b) => a.group - b.group));
   }
 
@@ -137,9 +150,40 @@ export class Coordination {
   #prepareInOrder([share, ...rest]: readonly Share[]): void {
     if (share === undefined) return this.#decide();
     const ageMs = Math.floor(this.#parts.host.clock.monotonicMs() - this.#transaction.arrivedMs);
-    this.#prepare(share, ageMs, (problem) =>
-      problem === undefined ? this.#prepareInOrder(rest) : this.#abort(problem),
-    );
+    // The intent in the way may be an orphan with the same base, which must be resolved.
+    this.#strode.delete(share.group);
+    this.#prepare(share, ageMs, (problem) => {
+      if (problem !== undefined) this.#abort(problem);
+      else if (this.#isWide) this.#prepareStride(rest, STRIDE);
+      else this.#prepareInOrder(rest);
+    });
+  }
+
+  /** Rule 7. Prepares the first `count` of the remaining shares at once. */
+  #prepareStride(shares: readonly Share[], count: number): void {
+    if (shares.length === 0) return this.#decide();
+    const stride = shares.slice(0, count);
+    let left = stride.length;
+    let failure: Problem | undefined;
+    for (const share of stride) {
+      this.#strode.add(share.group);
+      this.#prepare(share, undefined, (problem) => {
+        if (problem?.code !== 'conflict') failure ??= problem;
+        left -= 1;
+        if (left > 0) return;
+        if (failure !== undefined) return this.#abort(failure);
+        const blocked = stride.findIndex(({ group }) => !this.#votes.has(group));
+        if (blocked < 0) return this.#prepareStride(shares.slice(count), count * STRIDE);
+        for (const { group } of stride.slice(blocked)) this.#drop(group);
+        this.#prepareInOrder(shares.slice(blocked));
+      });
+    }
+  }
+
+  #drop(group: GroupId): void {
+    const intent = this.#votes.get(group)?.intent;
+    if (intent !== undefined) this.#parts.finisher.abortAtOnce(intent);
+    this.#votes.delete(group);
   }
 
   /** A prepare is never sent again. If its reply is lost, the participant resolves the intent. */
@@ -167,7 +211,7 @@ export class Coordination {
       reply: (reply) => {
         const vote = voteIn(soleOutcome(reply), share);
         if ('code' in vote) return done(vote);
-        this.#votes.set(share, vote);
+        this.#votes.set(group, vote);
         done();
       },
     });
@@ -177,7 +221,7 @@ export class Coordination {
     const { host, finisher, attempts } = this.#parts;
     const { owners } = this.#shares;
     const [own, ...others] = this.#shares.shares;
-    const votes = others.map((share) => this.#votes.get(share) as Vote);
+    const votes = others.map((share) => this.#votes.get(share.group) as Vote);
     const intents = votes.map(({ intent }) => intent);
     if (this.#kind === 'netted' && intentUses === undefined)
       return askIntentUses(host, intents, (uses) => ('code' in uses ? this.#abort(uses) : this.#decide(uses)));
@@ -187,9 +231,7 @@ export class Coordination {
       0,
     );
     // Home's intent has only kept its place. It is dropped right before `decide`, which evaluates the share again.
-    const placeholder = this.#votes.get(own)?.intent;
-    if (placeholder !== undefined) finisher.abortAtOnce(placeholder);
-    this.#votes.delete(own);
+    this.#drop(own.group);
     const timeMs = Math.max(0, ...votes.map((vote) => vote.timeMs ?? 0)) || undefined;
     const namesKeys = this.#transaction.idempotency !== undefined && supports(host.layout(), 'erasure');
     const command: DecideCommand = {
@@ -232,7 +274,7 @@ export class Coordination {
     const isConflict = problem.code === 'conflict';
     mark(isConflict ? 'transaction-conflict' : 'transaction-aborted');
     attempts[isConflict ? 'conflict' : 'aborted'].add(1);
-    for (const intent of this.intents) finisher.abort(intent);
+    for (const { intent } of this.#votes.values()) finisher.abort(intent);
     if (this.#kind === undefined && isOverQuota(problem)) {
       // The ordered attempt waits for the intents that were just dropped.
       [this.#kind, this.#attempts] = ['netted', 1];

@@ -98,10 +98,11 @@ export class Coordinator {
   /** Takes a `resolve` command for a group that this node leads. */
   resolve(home: GroupReplica, request: ExecuteRequest, waiter: Waiter): void {
     const command = soleCommand(request)?.decode() as ResolveCommand;
-    const running = [...this.#running.values()].flatMap(({ coordination }) => coordination.intents);
-    const inUse = new Set(running.filter(({ group }) => group === command.group).map(({ revision }) => revision));
+    const running = [...this.#running.values()].map(({ coordination }) => coordination);
     const intents = command.intents.filter(({ revision, base }) =>
-      command.kind === 'part' ? base !== this.large.base : !inUse.has(revision),
+      command.kind === 'part'
+        ? base !== this.large.base
+        : !running.some((each) => each.mayOwn(command.group, revision, base)),
     );
     if (intents.length === 0) waiter.reply(refusal('busy', 'the transactions are still running'));
     else this.#parts.host.admit(home, nodeRequest(home.group, { ...command, intents }), waiter);

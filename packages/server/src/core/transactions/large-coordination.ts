@@ -6,9 +6,9 @@
  * coordination.ts, the intents are dropped only if `decide-parts` certainly has not committed them, and never will.
  */
 import type { CommandResult, ExecuteRequest, GroupId, GroupReply, Problem, Served, Version } from '@kvorum/common';
-import { encodeCommands, groupOfKey, NO_KEY, TRANSACTION_PARTITIONS_MAX } from '@kvorum/common';
+import { encodeCommands, groupOfKey, NO_KEY } from '@kvorum/common';
 import type { EndPartsCommand, GroupUse, IntentId, PartCommand } from '@kvorum/common/internal';
-import { showSize, TRANSACTION_PARTS_MAX } from '@kvorum/common/internal';
+import { showSize, widthLimitsOf } from '@kvorum/common/internal';
 import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { nodeRequest, soleCommand, soleOutcome } from '../sole-command.ts';
@@ -149,11 +149,10 @@ export class LargeCoordination {
     const bytesMax = this.#parts.host.partBytesMax();
     if (bytes > bytesMax) return `${showSize(bytesMax)} in the nodes' memory; split it, or raise --memory`;
     if (this.#rounds > ROUNDS_MAX) return `${ROUNDS_MAX} heartbeat rounds; split it`;
-    if (this.#intents.length === TRANSACTION_PARTS_MAX) return `${TRANSACTION_PARTS_MAX} parts; split it`;
+    const { partsMax, partitionsMax } = widthLimitsOf(this.#parts.host.layout());
+    if (this.#intents.length === partsMax) return `${partsMax} parts; split it`;
     const { size } = new Set(this.#intents.map((intent) => intent.group)).add(group);
-    return size > TRANSACTION_PARTITIONS_MAX
-      ? `${TRANSACTION_PARTITIONS_MAX} partitions; give its keys a tag`
-      : undefined;
+    return size > partitionsMax ? `${partitionsMax} partitions; give its keys a tag` : undefined;
   }
 
   #commit(request: ExecuteRequest): void {

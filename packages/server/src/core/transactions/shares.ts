@@ -18,10 +18,15 @@ export interface Shares {
 
 export function divide(layout: Layout, home: GroupId, { checks, operations }: Steps): Shares {
   const shares: [Share, ...Share[]] = [{ group: home, checks: [], operations: [] }];
+  const places = new Map([[home, 0]]);
   const ownerOf = (key: Uint8Array, add: (share: Share) => void): number => {
     const group = groupOfKey(layout, key);
-    let owner = shares.findIndex((share) => share.group === group);
-    if (owner === -1) owner = shares.push({ group, checks: [], operations: [] }) - 1;
+    let owner = places.get(group);
+    if (owner === undefined) {
+      owner = shares.length;
+      places.set(group, owner);
+      shares.push({ group, checks: [], operations: [] });
+    }
     add(shares[owner] as Share);
     return owner;
   };

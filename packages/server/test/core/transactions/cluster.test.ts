@@ -19,6 +19,8 @@ class Client {
   readonly #cluster: MemoryCluster;
   readonly #sessions = new Map<GroupId, number>();
   #sequence = 0;
+  /** Undefined for the current one. */
+  protocolVersion: number | undefined;
 
   constructor(cluster: MemoryCluster) {
     this.#cluster = cluster;
@@ -46,9 +48,9 @@ class Client {
   }
 
   send(request: GroupRequest): () => GroupReply {
-    return new Caller(this.#cluster, this.leaderOf(request.group), ANONYMOUS).send(
-      toGroup(request),
-    ) as () => GroupReply;
+    return new Caller(this.#cluster, this.leaderOf(request.group), ANONYMOUS, {
+      protocolVersion: this.protocolVersion,
+    }).send(toGroup(request)) as () => GroupReply;
   }
 
   start(...commands: [Command, ...Command[]]): () => CommandOutcome {
@@ -187,12 +189,26 @@ it.each([1, 2])('a full disk in group %i refuses a transaction that adds data th
 });
 
 describe('the largest transactions', () => {
-  it('span 64 partitions with 1,000 checks and operations', () => {
-    const cluster = MemoryCluster.form(1, { partitions: 65 });
-    const client = new Client(cluster);
+  it('of clients up to 0.5 span 64 partitions, and wider ones prepare nothing', () => {
+    const client = new Client(MemoryCluster.form(1, { partitions: 65 }));
     const tags = tagsOf(65);
-    expect(client.write(increment(...tags))).toBe('too-large');
-    const keys = Array.from({ length: 1000 }, (_, number) => `${tags[number % 64] ?? ''}${number}`);
+    for (const version of [12, 13, 14]) {
+      client.protocolVersion = version;
+      for (const command of [increment(...tags), once(increment(...tags))])
+        expect([client.write(command), client.leftovers]).toEqual(['too-large', 0]);
+    }
+    expect(client.write(increment(...tags.slice(1)))).toBe('committed');
+  });
+
+  it('span all partitions with 1,000 checks and operations', () => {
+    const cluster = MemoryCluster.form(1, { partitions: 70 });
+    const client = new Client(cluster);
+    const tags = tagsOf(70);
+    const repeated = once(increment(...tags));
+    const first = client.start(repeated)();
+    expect(first.intents).toHaveLength(69);
+    expect([client.start(repeated)().intents, client.get(tags[69])]).toEqual([first.intents, '1']);
+    const keys = Array.from({ length: 1000 }, (_, number) => `${tags[number % 70] ?? ''}${number}`);
     const command = distributed(
       keys.map((key) => step.put(key, 'v'.repeat(1090))),
       keys.map(absent),

@@ -23,11 +23,11 @@ import type { Tables } from '../../../src/core/state/tables.ts';
 import { Coordinator } from '../../../src/core/transactions/coordinator.ts';
 import { gist, intentOf, tagsOf } from './commands.ts';
 
-const GROUPS = [1, 2, 3];
+const PARTITIONS = 3;
 const ROUND_MS = 100;
 
 /** A key in each of the groups 1, 2 and 3. Whatever is appended to it stays in that group. */
-export const [A, B, C] = tagsOf(GROUPS.length) as [string, string, string];
+export const [A, B, C] = tagsOf(PARTITIONS) as [string, string, string];
 
 export class Pending implements Waiter {
   answer: GroupReply | undefined;
@@ -64,7 +64,7 @@ export class LoneGroups {
   readonly sent: Sent[] = [];
   /** The groups whose leader the coordinator cannot reach. */
   readonly down = new Set<GroupId>();
-  readonly layout = { ...layoutOf(GROUPS.length, [1]), clusterVersion: 4 };
+  readonly layout: ReturnType<typeof layoutOf>;
   readonly #clock = new ManualClock();
   readonly #awake = new Set<GroupId>();
   readonly #sessions = new Map<GroupId, number>();
@@ -73,13 +73,15 @@ export class LoneGroups {
   #sequence = 0;
 
   /** `hostedGroups` share the node's memory. */
-  constructor(hostedGroups = GROUPS.length) {
+  constructor(hostedGroups = PARTITIONS, partitions = PARTITIONS) {
+    this.layout = { ...layoutOf(partitions, [1]), clusterVersion: 4 };
+    const groups = Array.from({ length: partitions }, (_, place) => place + 1);
     const wake = (group: GroupId): void => void this.#awake.add(group);
     const host = { wake, wakeToWrite: wake, onEvent: () => undefined };
     const seat = { members: [1], clock: this.#clock, hostedGroups: () => hostedGroups };
-    for (const group of GROUPS) this.replicas.set(group, new GroupReplica(sequencePaxos, seatOf(group, seat), host));
-    while (GROUPS.some((group) => !this.replica(group).serves)) this.rounds(1);
-    for (const group of GROUPS) {
+    for (const group of groups) this.replicas.set(group, new GroupReplica(sequencePaxos, seatOf(group, seat), host));
+    while (groups.some((group) => !this.replica(group).serves)) this.rounds(1);
+    for (const group of groups) {
       const { answer } = this.submit({ type: 'open-session', group });
       if (answer?.type === 'session') this.#sessions.set(group, answer.session);
     }
@@ -95,7 +97,7 @@ export class LoneGroups {
 
   /** The number of intents of each group. */
   get intents(): number[] {
-    return GROUPS.map((group) => this.tables(group).intents.size);
+    return [...this.replicas.keys()].map((group) => this.tables(group).intents.size);
   }
 
   get names(): string[] {

@@ -1,6 +1,7 @@
 /** The commands on leases, which leases.ts in @kvorum/common describes. Stateless. Invariant: no command moves a deadline closer. */
 import type { CommandResult, GroupId, LeaseCommand, LeasePart, LeaseStatus, Version } from '@kvorum/common';
-import { homeOfLease, LEASE_PARTS_MAX, LEASES_PER_COMMAND_MAX, LEASES_PER_GROUP_MAX } from '@kvorum/common';
+import { homeOfLease, LEASES_PER_COMMAND_MAX, LEASES_PER_GROUP_MAX } from '@kvorum/common';
+import { LEASE_PARTS_PER_REPLY_MAX, widthLimitsOf } from '@kvorum/common/internal';
 import type { Overdue } from '../overdue.ts';
 import type { ApplyContext, Execution } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
@@ -55,7 +56,8 @@ export function link(
     return failed('lease-expired');
   }
   if (part !== undefined && !lease.links.some(({ group }) => group === part.group)) {
-    if (lease.links.length >= LEASE_PARTS_MAX || !leases.hasRoomFor(LINK_BYTES)) return failed('limit-exceeded');
+    const { leasePartsMax } = widthLimitsOf(context.header);
+    if (lease.links.length >= leasePartsMax || !leases.hasRoomFor(LINK_BYTES)) return failed('limit-exceeded');
     lease = { ...lease, links: [...lease.links, part] };
     leases.set(lease);
   }
@@ -74,6 +76,8 @@ export function renew(
   context: ApplyContext,
 ): CommandResult {
   context.workBytes += LEASE_WORK_BYTES * command.leases.length;
+  const parts = command.leases.reduce((sum, id) => sum + (leases.get(id)?.links.length ?? 0), 0);
+  if (parts > LEASE_PARTS_PER_REPLY_MAX) return failed('limit-exceeded');
   const renewed = command.leases.map((id) => {
     const lease = leases.ownedBy(context.principal, id);
     if (typeof lease === 'string' || overdue?.hasLease(id) === true) return undefined;
@@ -118,10 +122,21 @@ export function list(
     ({ id, principal }) =>
       id > after && principal === context.principal && homeOfLease(id) === group && overdue?.hasLease(id) !== true,
   );
-  const page = own.slice(0, LEASES_PER_COMMAND_MAX);
+  const page = firstPage(own);
   for (const { links } of page) context.workBytes += LINK_BYTES * links.length;
   const next = page.length < own.length ? page.at(-1)?.id : undefined;
   return { type: 'leases', leases: page.map((lease) => statusOf(leases, lease, context)), next };
+}
+
+function firstPage(leases: readonly Lease[]): Lease[] {
+  const page: Lease[] = [];
+  let parts = 0;
+  for (const lease of leases) {
+    parts += lease.links.length;
+    if (page.length === LEASES_PER_COMMAND_MAX || parts > LEASE_PARTS_PER_REPLY_MAX) break;
+    page.push(lease);
+  }
+  return page;
 }
 
 function extended(lease: Lease, deadlineMs: number): Lease {

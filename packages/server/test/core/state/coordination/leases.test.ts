@@ -3,11 +3,11 @@ import {
   defaultLimits,
   FENCE_REVISION_JUMP,
   FRAME_BYTES_MAX,
-  LEASE_PARTS_MAX,
   LEASES_PER_COMMAND_MAX,
   LEASES_PER_GROUP_MAX,
   NO_KEY,
 } from '@kvorum/common';
+import { NARROW } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import {
   atomic,
@@ -104,7 +104,7 @@ describe('a lease', () => {
     const rig = rigWith(
       grant(1),
       putAll(names(1000), leased(1)),
-      ...numbers(2, LEASE_PARTS_MAX).map((group) => link(1, group)),
+      ...numbers(2, NARROW.leasePartsMax).map((group) => link(1, group)),
     );
     expect(rig.runAll([putWith('more', leased(1)), link(1, 1000)])).toEqual([
       failed('limit-exceeded'),
@@ -118,7 +118,7 @@ describe('a lease', () => {
   });
 
   it('with many parts cannot make renewals hold up an entry, or a session outgrow a snapshot', () => {
-    const parts = numbers(1000 - LEASE_PARTS_MAX, LEASE_PARTS_MAX).map((group) => link(1, group, 2 ** 52));
+    const parts = numbers(1000 - NARROW.leasePartsMax, NARROW.leasePartsMax).map((group) => link(1, group, 2 ** 52));
     const rig = rigWith(grant(1), ...parts);
     const renewal = renew(...new Array<number>(LEASES_PER_COMMAND_MAX).fill(1));
     const results = rig.runAll(numbers(0, 20).map(() => renewal));
@@ -127,6 +127,15 @@ describe('a lease', () => {
     const replies = new KeptReplies();
     for (const sequence of [1, 2]) replies.add(sequence, results[0] as CommandResult);
     expect(defaultLimits.replyBytesPerSessionMax + replies.bytes).toBeLessThan(FRAME_BYTES_MAX / 2);
+  });
+
+  it('has parts in all partitions from cluster version 6, and no reply lists more than fit into a message', () => {
+    const rig = rigWith(grant(1));
+    rig.header = { wallMs: 0, shares: 1, spareBytes: undefined, clusterVersion: 6 };
+    rig.runAll(numbers(2, 1023).map((group) => link(1, group)));
+    const renewAll = (count: number) => rig.runAll([renew(...new Array<number>(count).fill(1))])[0];
+    expect(renewAll(125).leases[124].parts).toHaveLength(1023);
+    expect(renewAll(126)).toEqual(failed('limit-exceeded'));
   });
 
   it('whose record is missing makes the state unusable', () => {
