@@ -49,6 +49,8 @@ export type NodeStatus = {
   readonly diskFull?: boolean;
   /** True if free disk space has fallen below the node's reserve. Absent before 0.3.0. */
   readonly diskLow?: boolean;
+  /** Present while the disk is much slower than most others: how long a sync takes here, and on those. */
+  readonly slowDisk?: { readonly syncMs: number; readonly peerSyncMs: number } | undefined;
   /** True once a shutdown has begun. */
   readonly stopping: boolean;
   readonly reachesQuorum?: boolean | undefined;
@@ -130,6 +132,10 @@ export interface PeerStatus {
   readonly zone: string | undefined;
   readonly leaving: NodeLayout['leaving'];
   readonly suspected: boolean;
+  /** True if the member's address refuses connections, so that its process has ended. Absent before 0.6.0. */
+  readonly refusesConnections?: boolean | undefined;
+  /** Why it must not lead: it reports a slow disk, often answers late, or is behind a long queue. Absent before 0.6.0. */
+  readonly impairment?: 'slow-disk' | 'erratic' | 'flooded' | undefined;
   readonly peerProtocol: number | undefined;
   /** How far the member's wall clock is at least ahead of this node's; negative if it is behind. Absent before cluster version 4. */
   readonly clockOffsetMs?: number | undefined;

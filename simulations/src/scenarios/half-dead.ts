@@ -5,6 +5,8 @@ import type { ProcessId } from '../world/network.ts';
 import { ledBy } from './leaders.ts';
 
 const LOSS = 0.35;
+/** Commits then take over 100 ms, but too little to count as stalled. */
+const SLOW_DISK_FACTORS = [150, 300] as const;
 /** The time within which leaders and clients must leave a faulty node. They stay away while its fault lasts. */
 const LEFT_MS_MAX = 15_000;
 /** The longest that a put may take, which leaves no time for a retransmission. */
@@ -41,6 +43,22 @@ export const halfDeadNode: Scenario = {
     world.runFor(LEFT_MS_MAX);
     const leftUs = world.nowMs * 1000;
     run.expect(!world.runUntil(() => leads(run, victim), run.durationMs, 10), `a node with a fault (${fault}) leads`);
+    expectPromptPuts(run, leftUs);
+    end(run, victim);
+  },
+};
+
+export const slowDiskLeader: Scenario = {
+  ...cluster,
+  name: 'slow-disk-leader',
+  summary: 'the disk of one leader becomes hundreds of times slower; the others lead until it is fast again',
+  run(run) {
+    const { nemesis, random, world } = run;
+    const victim = begin(run);
+    nemesis.slowDisk(victim, random.int(...SLOW_DISK_FACTORS));
+    world.runFor(LEFT_MS_MAX);
+    const leftUs = world.nowMs * 1000;
+    run.expect(!world.runUntil(() => leads(run, victim), run.durationMs, 10), 'a node with a slow disk leads');
     expectPromptPuts(run, leftUs);
     end(run, victim);
   },

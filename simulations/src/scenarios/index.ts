@@ -21,7 +21,7 @@ import {
   stalledDisk,
 } from './crashes.ts';
 import { elasticity } from './elasticity.ts';
-import { flappingNode, halfDeadNode, lossyClientLinks } from './half-dead.ts';
+import { flappingNode, halfDeadNode, lossyClientLinks, slowDiskLeader } from './half-dead.ts';
 import { hostLoss } from './host-loss.ts';
 import { identity } from './identity.ts';
 import { leadersComeHome, shutdown, standstills } from './leaders.ts';
@@ -70,6 +70,7 @@ export const scenarios: readonly Scenario[] = [
   shutdown,
   standstills,
   halfDeadNode,
+  slowDiskLeader,
   lossyClientLinks,
   flappingNode,
   symmetricPartition,

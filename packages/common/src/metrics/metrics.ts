@@ -658,6 +658,12 @@ export const metricFamilies = {
     help: 'When damage last made this node rebuild its replicas, as Unix time; 0 if it never has.',
     labels: {},
   },
+  disk_slow: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Whether the disk is so much slower than most others that the node gives up leadership: 1 or 0.',
+    labels: {},
+  },
   disk_full: {
     kind: 'gauge',
     unit: 'none',

@@ -4,7 +4,7 @@
  */
 import type { Address, CheckInState, GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
-import type { ErasureStatus, QuotaStatus } from '@kvorum/common/internal';
+import type { ErasureStatus, NodeStatus, PeerStatus, QuotaStatus } from '@kvorum/common/internal';
 import { supports } from '@kvorum/common/internal';
 import { counted } from './counted.ts';
 import { GroupNews } from './group-news.ts';
@@ -22,7 +22,7 @@ import type { Heartbeats } from './peers/heartbeats.ts';
 import { answersByGroup } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
 import type { Verdict } from './peers/peer-health.ts';
-import { judge } from './peers/peer-health.ts';
+import { impairmentOf, judgePeer } from './peers/peer-health.ts';
 import { QuietRounds } from './peers/quiet-rounds.ts';
 import type { ReplicaHost } from './replication/group-replica.ts';
 import { GroupReplica } from './replication/group-replica.ts';
@@ -176,12 +176,26 @@ export class HostedGroups implements Member {
 
   /** Whether a fault of this node makes any other member a better one for clients. @internal */
   get isImpaired(): boolean {
-    return this.#isDiskStalled || this.#shouldHandOver;
+    return this.#isDiskStalled || this.#shouldHandOver || this.#parts.diskSpeed.isSlow;
   }
 
   /** Whether the node's address refuses connections. @internal */
   hasEnded(node: NodeId): boolean {
     return this.#parts.heartbeats.hasEnded(node);
+  }
+
+  /** What the status says about a peer's health, besides the suspicion. @internal */
+  symptomsOf(node: NodeId): Pick<PeerStatus, 'refusesConnections' | 'impairment'> {
+    const health = this.#parts.heartbeats.healthOf(node);
+    return {
+      refusesConnections: health.hasEnded || undefined,
+      impairment: impairmentOf(health, this.#ports.clock.monotonicMs()),
+    };
+  }
+
+  /** @internal */
+  get slowDisk(): NodeStatus['slowDisk'] {
+    return this.#parts.diskSpeed.status;
   }
 
   /** For how long the node has been suspected; 0 while it is not. */
@@ -377,17 +391,19 @@ export class HostedGroups implements Member {
   #onHeartbeatRound(replies: HeartbeatReplies): void {
     this.#options.peerCommits.save();
     const hungReadMs = this.#hungReadMs;
-    const stalled = this.#loop.onHeartbeatRound() || hungReadMs !== undefined;
+    const isWalStalled = this.#loop.onHeartbeatRound() && !this.#parts.diskSpeed.isDelayUsual;
+    const stalled = isWalStalled || hungReadMs !== undefined;
     this.#walWaitsForSpace = stalled && this.#ports.logStorage.isFull && hungReadMs === undefined;
     const hungFlushMs = this.#hungFlushMs;
     this.#isDiskStalled = stalled || hungFlushMs !== undefined || this.#ports.logStorage.isFull;
+    this.#parts.diskSpeed.onHeartbeatRound();
     this.#parts.diskGuard.onHeartbeatRound();
     this.#parts.rebuildGuard.onHeartbeatRound();
     this.#parts.applyHold.onHeartbeatRound();
     const nowMs = this.#ports.clock.monotonicMs();
     const isQuiet = this.#quietRounds.onRound(replies, this.#isUntroubled, this.replicas, nowMs);
     this.#parts.budgets.onHeartbeatRound(isQuiet);
-    this.#eventLog.onHeartbeatRound(this.#loop.hungCommitMs, hungReadMs, hungFlushMs);
+    this.#eventLog.onHeartbeatRound(isWalStalled ? this.#loop.hungCommitMs : undefined, hungReadMs, hungFlushMs);
     this.#parts.liveness.onRound(replies, !stalled && this.#wantsToLead);
     this.#hasDelayedRequests = false;
     if (isQuiet) this.fitness.onQuietRound(nowMs);
@@ -427,10 +443,10 @@ export class HostedGroups implements Member {
 
   /** Whether nothing but the peers' answers and their own input could concern the replicas in this round. */
   get #isUntroubled(): boolean {
-    const { heartbeats, diskGuard, receiver } = this.#parts;
+    const { heartbeats, diskGuard, diskSpeed, receiver } = this.#parts;
     const nowMs = this.#ports.clock.monotonicMs();
-    const troubled = heartbeats.peersWith((peer) => peer.backlog.isDelayed || judge(peer, nowMs).mustStepDown);
-    const hasSoundDisk = !this.#isDiskStalled && !diskGuard.isLow && !this.#shouldHandOver;
+    const troubled = heartbeats.peersWith((peer) => peer.backlog.isDelayed || judgePeer(peer, nowMs).mustStepDown);
+    const hasSoundDisk = !this.#isDiskStalled && !diskGuard.isLow && !diskSpeed.isSlow && !this.#shouldHandOver;
     return troubled.size === 0 && hasSoundDisk && !receiver.isFetching && this.fitness.isLevel;
   }
 

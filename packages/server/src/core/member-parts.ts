@@ -14,6 +14,7 @@ import type { NodeLoop } from './node-loop.ts';
 import { PeerDispatcher } from './peer-dispatch.ts';
 import type { PeerMessage } from './peer-protocol.ts';
 import { ClockWatch } from './peers/clock-watch.ts';
+import { DiskSpeed } from './peers/disk-speed.ts';
 import { Heartbeats } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
 import { SyncWaves } from './peers/sync-waves.ts';
@@ -54,6 +55,7 @@ interface MembershipParts {
   readonly clocks: ClockWatch;
   readonly heartbeats: Heartbeats;
   readonly liveness: PeerLiveness;
+  readonly diskSpeed: DiskSpeed;
   readonly balancer: LeaderBalancer;
   readonly layouts: LayoutManager;
 }
@@ -149,13 +151,17 @@ function wireMembership(host: MemberHost): MembershipParts {
     onSuspected: () => measures.suspicions.add(1),
   };
   const heartbeats = new Heartbeats(clock, logger, [], heartbeatHost, timings);
-  const liveness = new PeerLiveness(options, { heartbeats, replicas, layout, send });
+  const groupPeers = (): readonly NodeId[] => liveness.groupPeers;
+  const diskSpeed = new DiskSpeed(clock, logger, { heartbeats, loop, groupPeers, layout, send });
+  loop.onSynced = (ms, rounds) => diskSpeed.onSynced(ms, rounds);
+  const isDiskSlow = (): boolean => diskSpeed.isSlow;
+  const liveness = new PeerLiveness(options, { heartbeats, replicas, layout, send, isDiskSlow });
   const balancer = new LeaderBalancer(clock, timings, {
     self,
     replicas,
     liveness,
     healthOf: (peer) => heartbeats.healthOf(peer),
-    shouldHandOver: (replica) => host.shouldHandOver() || parts().diskGuard.shouldHandOver(replica),
+    shouldHandOver: (replica) => host.shouldHandOver() || isDiskSlow() || parts().diskGuard.shouldHandOver(replica),
   });
   const layouts: LayoutManager = new LayoutManager(ports, options, {
     replicas,
@@ -165,13 +171,17 @@ function wireMembership(host: MemberHost): MembershipParts {
     connect: host.connect,
     onAdopted: host.onLayoutAdopted,
   });
-  return { set, learning, clocks, heartbeats, liveness, balancer, layouts };
+  return { set, learning, clocks, heartbeats, liveness, diskSpeed, balancer, layouts };
 }
 
 /** The callbacks and values that most parts need in their host interface. */
 function sharedOf({ ports, options, loop, parts }: MemberHost, membership: MembershipParts) {
-  const { set, layouts, heartbeats, liveness } = membership;
+  const { set, layouts, heartbeats, liveness, diskSpeed } = membership;
   const { replicas } = set;
+  const servesWell = (node: NodeId): boolean => {
+    const { isAlive, mustStepDown } = liveness.verdictOf(node, ports.clock.monotonicMs());
+    return isAlive && !mustStepDown;
+  };
   return {
     self: options.self,
     clock: ports.clock,
@@ -184,6 +194,8 @@ function sharedOf({ ports, options, loop, parts }: MemberHost, membership: Membe
     sendToLeader: (request: GroupRequest, waiter: Waiter): void => parts().router.submitInternal(request, waiter),
     incarnationOf: (node: NodeId) => heartbeats.incarnationOf(node),
     isAlive: (node: NodeId) => !heartbeats.suspects.has(node),
+    servesWell,
+    trailsLeader: (group: GroupId) => diskSpeed.isSlow && servesWell(replicas.get(group)?.leader || options.self),
     isAvailable: (node: NodeId) => liveness.isAvailable(node),
     isDelayed: (node: NodeId) => heartbeats.healthOf(node).backlog.isDelayed,
     isDiskFull: () => ports.logStorage.isFull,

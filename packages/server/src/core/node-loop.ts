@@ -32,9 +32,11 @@ class CommitBatch {
   bytes = 0;
   /** Whether its writes have sat out a hold. No later hold delays them. */
   wasHeld = false;
+  /** Whether it is committed even without writes, to time the disk. */
+  isProbe = false;
 
   get isEmpty(): boolean {
-    return this.writes.length === 0;
+    return this.writes.length === 0 && !this.isProbe;
   }
 
   add(replica: GroupReplica, { persist }: ReplicaEffects, nowMs: number): void {
@@ -75,6 +77,8 @@ export interface LoopPorts {
 }
 
 export class NodeLoop {
+  /** Is told how long each commit took, and how many heartbeat rounds ended meanwhile. @internal */
+  onSynced: ((ms: number, rounds: number) => void) | undefined;
   readonly #ports: LoopPorts;
   readonly #wakeUps: WakeUps;
   #awake = new Set<GroupId>();
@@ -120,6 +124,14 @@ export class NodeLoop {
     this.#isHeld = isHeld;
     if (isHeld) return;
     this.#next.wasHeld = !this.#next.isEmpty;
+    this.schedule();
+  }
+
+  /** Makes an empty commit, unless the WAL has work or the disk is full. @internal */
+  probeDisk(): void {
+    if (this.isCommitting || !this.#next.isEmpty || this.#ports.storage.isFull) return;
+    this.#next.isProbe = true;
+    this.#next.sinceMs = this.#ports.clock.monotonicMs();
     this.schedule();
   }
 
@@ -269,7 +281,9 @@ export class NodeLoop {
   #committed(batch: CommitBatch): void {
     if (this.#stopped) return;
     this.#committing = undefined;
-    this.#ports.measures.syncing.observe(this.#secondsSince(batch.sinceMs));
+    const tookMs = this.#ports.clock.monotonicMs() - batch.sinceMs;
+    this.#ports.measures.syncing.observe(tookMs / 1000);
+    this.onSynced?.(tookMs, this.#commitRounds);
     // A replica may have been closed or replaced during the commit.
     const isOpen = (replica: GroupReplica): boolean => this.#ports.replica(replica.group) === replica;
     for (const { replica, outgoing } of batch.messages) if (isOpen(replica)) this.#sendOf(replica, outgoing);

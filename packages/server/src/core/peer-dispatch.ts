@@ -12,6 +12,7 @@ import type { RebuildGuard } from './membership/rebuild-guard.ts';
 import type { CommitCount, PeerMessage } from './peer-protocol.ts';
 import { decodePeerFrame, SNAPSHOT_WINDOW } from './peer-protocol.ts';
 import type { ClockWatch } from './peers/clock-watch.ts';
+import type { DiskSpeed } from './peers/disk-speed.ts';
 import type { Heartbeats } from './peers/heartbeats.ts';
 import type { SyncWaves } from './peers/sync-waves.ts';
 import type { PeerLiveness } from './peers/liveness.ts';
@@ -30,6 +31,7 @@ export interface PeerHandlers {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly heartbeats: Heartbeats;
   readonly liveness: PeerLiveness;
+  readonly diskSpeed: DiskSpeed;
   readonly waves: SyncWaves;
   readonly clocks: ClockWatch;
   readonly layouts: LayoutManager;
@@ -116,6 +118,12 @@ export class PeerDispatcher {
         return;
       case 'redis-report':
         this.#options.redis?.()?.onReport(from, message.report);
+        return;
+      case 'sync-time-request':
+        this.#handlers.diskSpeed.onRequest(from, message);
+        return;
+      case 'sync-time-reply':
+        this.#handlers.diskSpeed.onReply(from, message);
         return;
       case 'commits':
         this.#onWriteCounts(from, message.own, message.yours);

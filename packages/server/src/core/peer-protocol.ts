@@ -101,6 +101,9 @@ export type PeerMessage =
     }
   /** The state of the sender's Redis port. It needs cluster version 6. See redis-directory.ts. */
   | { readonly type: 'redis-report'; readonly report: RedisReport }
+  /** Asks how long the receiver's syncs take. Request and reply need cluster version 6. See disk-speed.ts. */
+  | { readonly type: 'sync-time-request'; readonly isSlow: boolean; readonly wantsProbe: boolean }
+  | { readonly type: 'sync-time-reply'; readonly syncMs: number }
   /** Asks for a heartbeat reply. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
@@ -227,6 +230,8 @@ const kinds = [
   // A `snapshot-request` with a size.
   'snapshot-request-sized',
   'redis-report',
+  'sync-time-request',
+  'sync-time-reply',
 ] as const;
 
 /** The most times that a node can be started, far more than any real node is. */
@@ -292,6 +297,12 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       return;
     case 'redis-report':
       writeRedisReport(writer, message.report);
+      return;
+    case 'sync-time-request':
+      writer.bool(message.isSlow).bool(message.wantsProbe);
+      return;
+    case 'sync-time-reply':
+      writer.uint(message.syncMs);
       return;
     case 'pin':
       writePinMessage(writer, message.body);
@@ -388,6 +399,10 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       };
     case 'redis-report':
       return { type, report: readRedisReport(reader) };
+    case 'sync-time-request':
+      return { type, isSlow: reader.bool(), wantsProbe: reader.bool() };
+    case 'sync-time-reply':
+      return { type, syncMs: reader.uint() };
     case 'pin':
       return { type, body: readPinMessage(reader) };
     case 'forward-as': {

@@ -75,6 +75,8 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
       subscribers: fc.array(fc.nat()),
     }),
   }),
+  fc.record({ type: type('sync-time-request'), isSlow: fc.boolean(), wantsProbe: fc.boolean() }),
+  fc.record({ type: type('sync-time-reply'), syncMs: fc.nat() }),
   fc.record({ type: type('sync-wave'), origin: fc.nat(), number: fc.nat(), groups: fc.array(fc.nat(12)) }),
   fc.record({ type: type('disk-space'), isLow: fc.boolean(), isBacklogged: fc.boolean(), spareBytes: fc.nat() }),
   fc.record({ type: type('clock-request'), probe: uint }),
@@ -138,7 +140,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(28);
+    expect(seen.size).toBe(30);
   });
 
   it('read the same whatever their sender said before, and keep what it says again', () => {

@@ -433,6 +433,8 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
         subscribers: [1],
       },
     }),
+    'sync-time-request': () => ({ isSlow: true, wantsProbe: true }),
+    'sync-time-reply': () => ({ syncMs: 600 }),
     'sync-wave': () => ({ origin: from, number: 1, groups: [group] }),
     'disk-space': () => ({ isLow: false, isBacklogged: false, spareBytes: 2 ** 29 }),
     'clock-request': () => ({ probe: 1 }),

@@ -5,6 +5,13 @@ const late = { breaks: 'liveness', area: 'protocol', scenario: 'leaders-come-hom
 export const leaderBugs = [
   {
     ...late,
+    scenario: 'slow-disk-leader',
+    name: 'slow-disk-leads',
+    wrong: 'A node never compares its disk with the others, so it leads however slow that is.',
+    edits: [{ at: 'DiskSpeed.onHeartbeatRound', find: 'this.#compareWith(limitMs);', replace: '' }],
+  },
+  {
+    ...late,
     scenario: 'half-dead-node',
     name: 'erratic-leader-stays',
     wrong: 'Members keep their objections to themselves, so a leader that always answers late is never replaced.',

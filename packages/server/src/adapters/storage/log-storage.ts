@@ -200,7 +200,8 @@ export class LogStorage implements ReplicatedLogStorage {
     const ofLogs = writes.filter(({ records }) => records === undefined);
     const ofRegisters = writes.filter(({ records }) => records !== undefined);
     if (ofRegisters.length > 0) await new Promise<void>((done) => this.#registers.commit(ofRegisters, done));
-    if (ofLogs.length === 0) return;
+    // A commit without any writes is synced too, because the node times the disk with it.
+    if (ofLogs.length === 0 && ofRegisters.length > 0) return;
     const bytes = await this.#room.write(() => (this.#isAbandoned ? Promise.resolve(0) : this.#log.commit(ofLogs)));
     if (this.#isAbandoned) return;
     this.space?.log.charge(bytes);

@@ -10,7 +10,7 @@
 import type { GroupId, NodeId, Timings } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
 import type { PeerHealth } from '../peers/peer-health.ts';
-import { judge } from '../peers/peer-health.ts';
+import { judgePeer } from '../peers/peer-health.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 
 export type LedGroup = Pick<GroupReplica, 'group' | 'leader' | 'log' | 'members' | 'protocol' | 'serves' | 'term'>;
@@ -89,7 +89,7 @@ export class PreferredLeaders {
     const [preferred] = members;
     if (preferred === undefined || preferred === this.#self) return undefined;
     if (nowMs - (this.#transferredMs.get(group) ?? -Infinity) < this.#timings.leaderTransferPauseMs) return undefined;
-    if (!judge(this.#healthOf(preferred), nowMs).mayLead) return undefined;
+    if (!judgePeer(this.#healthOf(preferred), nowMs).mayLead) return undefined;
     return this.#isAsWellPlaced(preferred, led, nowMs) ? preferred : undefined;
   }
 
@@ -98,8 +98,8 @@ export class PreferredLeaders {
    * replaced is on probation, so a load that overwhelms every leader does not drive the group from node to node.
    */
   shouldReplace(leader: NodeId, members: readonly NodeId[], nowMs: number): boolean {
-    if (leader === 0 || leader === this.#self || !judge(this.#healthOf(leader), nowMs).mustStepDown) return false;
-    const sound = members.filter((member) => member === this.#self || judge(this.#healthOf(member), nowMs).mayLead);
+    if (leader === 0 || leader === this.#self || !judgePeer(this.#healthOf(leader), nowMs).mustStepDown) return false;
+    const sound = members.filter((member) => member === this.#self || judgePeer(this.#healthOf(member), nowMs).mayLead);
     return 2 * sound.length > members.length;
   }
 
@@ -107,7 +107,7 @@ export class PreferredLeaders {
   #isAsWellPlaced(candidate: NodeId, { members }: LedGroup, nowMs: number): boolean {
     const works = (member: NodeId): boolean => {
       if (member === this.#self) return true;
-      const { isAlive, mustStepDown } = judge(this.#healthOf(member), nowMs);
+      const { isAlive, mustStepDown } = judgePeer(this.#healthOf(member), nowMs);
       return isAlive && !mustStepDown;
     };
     const reaches = this.#healthOf(candidate).reply?.reaches ?? [];

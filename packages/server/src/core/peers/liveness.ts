@@ -14,7 +14,7 @@ import type { GroupReplica } from '../replication/group-replica.ts';
 import type { GroupHeartbeat } from '../heartbeat-protocol.ts';
 import type { Heartbeats } from './heartbeats.ts';
 import type { Verdict } from './peer-health.ts';
-import { judge } from './peer-health.ts';
+import { judgePeer } from './peer-health.ts';
 
 type HeartbeatReply = Extract<PeerMessage, { type: 'heartbeat-reply' }>;
 export type HeartbeatReplies = ReadonlyMap<NodeId, HeartbeatReply>;
@@ -29,6 +29,7 @@ interface LivenessOptions {
 export interface LivenessHost {
   readonly heartbeats: Heartbeats;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  isDiskSlow(): boolean;
   layout(): Layout;
   send(to: NodeId, message: PeerMessage): void;
 }
@@ -57,8 +58,13 @@ export class PeerLiveness {
 
   /** The verdict on a peer, or on this node as it reports itself. */
   verdictOf(node: NodeId, nowMs: number): Verdict {
-    if (node !== this.#options.self) return judge(this.#host.heartbeats.healthOf(node), nowMs);
-    return { isAlive: true, mayLead: this.#reachable.length > 0, mustStepDown: false };
+    if (node !== this.#options.self) return judgePeer(this.#host.heartbeats.healthOf(node), nowMs);
+    const mustStepDown = this.#host.isDiskSlow();
+    return { isAlive: true, mayLead: !mustStepDown && this.#reachable.length > 0, mustStepDown };
+  }
+
+  get groupPeers(): readonly NodeId[] {
+    return this.#groupPeers;
   }
 
   /** The peers whose replies waited behind bulk data in the last round. */

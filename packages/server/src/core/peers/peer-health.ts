@@ -8,6 +8,7 @@
  * Invariant: a peer that may lead is alive, and need not step down.
  */
 import type { Timings } from '@kvorum/common';
+import type { PeerStatus } from '@kvorum/common/internal';
 import { roundTripMsMax } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../peer-protocol.ts';
 import { LinkBacklog } from './link-backlog.ts';
@@ -30,6 +31,10 @@ export class PeerHealth {
   burstGapMs = 0;
   /** Whether it answers late far more often than the other peers. */
   isErratic = false;
+  /** The sync time that it last reported (disk-speed.ts). */
+  syncMs = 0;
+  /** Until when its last report of a slow disk holds. */
+  slowDiskUntilMs = -Infinity;
   readonly backlog: LinkBacklog;
   readonly probation: Probation;
 
@@ -48,21 +53,25 @@ export interface Verdict {
   readonly mustStepDown: boolean;
 }
 
-export function judge(peer: Readonly<PeerHealth>, nowMs: number): Verdict {
+export function judgePeer(peer: Readonly<PeerHealth>, nowMs: number): Verdict {
   const isAlive = peer.reply !== undefined && peer.suspectedMs === undefined;
   return {
     isAlive,
     mayLead: isAlive && !hasOutage(peer, nowMs) && !peer.probation.isActive(nowMs),
-    mustStepDown: servesBadly(peer, nowMs),
+    mustStepDown: impairmentOf(peer, nowMs) !== undefined,
   };
 }
 
 /** Whether the peer is unfit to lead now. Its probation starts when that ends. */
 export function hasOutage(peer: Readonly<PeerHealth>, nowMs: number): boolean {
   const declinesToLead = peer.reply?.reaches.length === 0;
-  return peer.suspectedMs !== undefined || declinesToLead || servesBadly(peer, nowMs);
+  return peer.suspectedMs !== undefined || declinesToLead || impairmentOf(peer, nowMs) !== undefined;
 }
 
-function servesBadly(peer: Readonly<PeerHealth>, nowMs: number): boolean {
-  return peer.isErratic || peer.backlog.isFlooded(nowMs);
+/** Why the peer serves badly even while it answers, if it does. */
+export function impairmentOf(peer: Readonly<PeerHealth>, nowMs: number): PeerStatus['impairment'] {
+  if (nowMs < peer.slowDiskUntilMs) return 'slow-disk';
+  if (peer.isErratic) return 'erratic';
+  if (peer.backlog.isFlooded(nowMs)) return 'flooded';
+  return undefined;
 }

@@ -6,7 +6,7 @@
  * 2. Each leader, the origin too, repeats the announcement to its followers, in the frames that carry its entries.
  * 3. A node holds its next WAL write until it has heard from the leaders of the groups that it hosts, for at most `HOLD_MS_MAX`.
  * 4. A node whose WAL is busy starts no wave, because its writes share syncs anyway.
- * 5. A wave leaves out the groups whose leader is dead, or too far away to be heard within a hold.
+ * 5. A wave leaves out the groups whose leader is dead, impaired, or too far away to be heard within a hold.
  * 6. An announcement without groups is a _notice_: its receiver holds until the origin's next wave. So the follower that a
  *    transaction's decision does not need syncs it together with the finishes. That hold spans two phases, and may last twice as long.
  *
@@ -26,7 +26,8 @@ interface WaveHost {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly loop: { readonly isCommitting: boolean; holdCommits(isHeld: boolean): void };
   layout(): Layout;
-  isAlive(node: NodeId): boolean;
+  /** Whether the node is alive and need not step down. */
+  servesWell(node: NodeId): boolean;
   send(to: NodeId, message: Announcement): void;
 }
 
@@ -133,7 +134,7 @@ export class SyncWaves {
 
   #isNear(node: NodeId): boolean {
     const { self, clock } = this.#host;
-    return node === self || (this.#host.isAlive(node) && clock.monotonicMs() < (this.#nearUntilMs.get(node) ?? 0));
+    return node === self || (this.#host.servesWell(node) && clock.monotonicMs() < (this.#nearUntilMs.get(node) ?? 0));
   }
 
   /** The leader that this node's replica sees; otherwise the preferred one. */

@@ -22,6 +22,8 @@ export interface RouterHost {
   isAlive(node: NodeId): boolean;
   /** Whether messages to or from the peer may still be queued on a slow link. */
   isDelayed(node: NodeId): boolean;
+  /** Whether a slow disk keeps this node's replica behind a leader that serves well. @internal */
+  trailsLeader?(group: GroupId): boolean;
   /** A forwarded request has waited for such a link in this heartbeat round. */
   onDelayed(): void;
   send(to: NodeId, message: PeerMessage): void;

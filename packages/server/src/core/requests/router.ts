@@ -90,7 +90,8 @@ export class Router {
   #route(request: GroupRequest, type: OperationType | undefined, hops: number, waiter: Waiter): void {
     const replica = this.#host.replica(request.group);
     if (request.type === 'local-read' && replica?.applied !== undefined && replica.isVoter) {
-      this.#followerReads.serve(request, replica.applied.revision, waiter);
+      if (this.#host.trailsLeader?.(request.group) === true) this.forwardTo(replica.leader, request, waiter);
+      else this.#followerReads.serve(request, replica.applied.revision, waiter);
       return;
     }
     // A candidate accepts requests too: waiting for its election is faster than a round of redirects.

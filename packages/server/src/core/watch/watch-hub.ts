@@ -45,6 +45,8 @@ import { WatchedGroup } from './watched-group.ts';
 
 /** A connection does not report when it drains, so congested ones are polled: soon at first, then less often. */
 const POLL_MS = { min: 1, max: 64 };
+/** How often a node with a slow disk sends its watchers to other members. */
+const SHED_INTERVAL_MS = 5000;
 const REMEDY = 'close some, or watch a common prefix';
 
 export interface WatchHost {
@@ -60,6 +62,8 @@ export interface WatchHost {
   schedule(): void;
   /** The group has its first watch, so its replica must apply what it has deferred. */
   onWatched?(group: GroupId): void;
+  /** Whether a slow disk keeps this node's replica behind a leader that serves well. @internal */
+  trailsLeader?(group: GroupId): boolean;
 }
 
 export class WatchHub implements WatchOwner {
@@ -81,6 +85,7 @@ export class WatchHub implements WatchOwner {
   #cancelTick: CancelTimer | undefined;
   #cancelPoll: CancelTimer | undefined;
   #pollMs = POLL_MS.min;
+  #shedMs = -Infinity;
   #isStopped = false;
   readonly #open: Gauge;
   readonly #sentChanges: Counter;
@@ -301,6 +306,7 @@ export class WatchHub implements WatchOwner {
       this.#cancelTick = undefined;
       if (this.#watches.size === 0) return;
       this.#scheduleTick(!reports);
+      this.#shedTrailingGroups();
       if (reports) this.#round ??= new ProgressRound(this.#watches.values(), this.#watchesByLink);
       for (const group of this.#groups.values()) {
         if (reports ? !group.hasStarts : !group.isWatched) continue;
@@ -309,6 +315,17 @@ export class WatchHub implements WatchOwner {
       }
       this.#host.schedule();
     });
+  }
+
+  /** Ends the subscriptions that a slow disk delays. None is refused, because a client may reach no other member. */
+  #shedTrailingGroups(): void {
+    const nowMs = this.#host.clock.monotonicMs();
+    if (nowMs - this.#shedMs < SHED_INTERVAL_MS) return;
+    for (const [id, group] of this.#groups) {
+      if (!group.isWatched || this.#host.trailsLeader?.(id) !== true) continue;
+      group.endAll({ type: 'unavailable' });
+      this.#shedMs = nowMs;
+    }
   }
 
   #restartPolling(): void {

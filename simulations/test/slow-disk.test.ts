@@ -1,0 +1,38 @@
+import { encodeUtf8 } from '@kvorum/common';
+import { expect, it } from 'vitest';
+import { KEYS, SlowDiskRig } from './slow-disk-rig.ts';
+
+it('after one write to an idle cluster, a slow disk leads nothing until it recovers, and then all syncs end', () => {
+  const rig = new SlowDiskRig();
+  rig.setSyncMs([600]);
+  rig.put();
+  rig.world.runFor(7000);
+  expect(rig.slow).toEqual([0]);
+  expect(rig.world.runUntil(() => rig.leads(0), 30_000, 100)).toBe(false);
+  rig.setSyncMs([]);
+  expect(rig.world.runUntil(() => rig.leads(0), 30_000, 100)).toBe(true);
+  rig.world.runFor(2000);
+  expect([rig.slow, rig.syncsWithin(3000)]).toEqual([[], 0]);
+});
+
+it('transactions, watches and session reads do not wait for a slow disk', () => {
+  const rig = new SlowDiskRig();
+  let changes = 0;
+  const onItems = (): void => {
+    for (let item = watcher.take(); item !== undefined; item = watcher.take()) if (item.type === 'change') changes += 1;
+  };
+  const keys = { type: 'prefix', bytes: encodeUtf8('key') };
+  const watcher = rig.core.watches.watch(
+    { keys, start: 'now' },
+    { onReady: onItems, onItems, onError: expect.unreachable },
+  );
+  rig.setSyncMs([600]);
+  rig.writeFor(12_000);
+  for (const key of KEYS) {
+    changes = 0;
+    expect(rig.put(key)).toBeLessThan(50);
+    expect(rig.time({ type: 'get', key }, { level: 'session' })).toBeLessThan(50);
+    expect(rig.world.runUntil(() => changes === 1, 50)).toBe(true);
+  }
+  expect(rig.transact()).toBeLessThan(50);
+});
