@@ -384,6 +384,24 @@ tests:
               runbook_url: docs/operations/monitoring.md#kvorumdisklow
       - { alertname: KvorumDiskLow, eval_time: 3m, exp_alerts: [] }
 
+  # The disk of a2 is slow only briefly.
+  - interval: 1m
+    input_series:
+      - series: kvorum_disk_slow{job="kvorum-a",instance="a1"}
+        values: 0 1 1 0
+      - series: kvorum_disk_slow{job="kvorum-a",instance="a2"}
+        values: 0 0 1 0
+    alert_rule_test:
+      - { alertname: KvorumDiskSlow, eval_time: 1m, exp_alerts: [] }
+      - alertname: KvorumDiskSlow
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: The disk of a1 of kvorum-a is much slower than most others.
+              runbook_url: docs/operations/monitoring.md#kvorumdiskslow
+      - { alertname: KvorumDiskSlow, eval_time: 3m, exp_alerts: [] }
+
   # a2 has space.
   - interval: 1m
     input_series:

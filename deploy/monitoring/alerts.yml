@@ -161,6 +161,15 @@ groups:
           summary: 'The 99th percentile of WAL writes on {{ $labels.instance }} of {{ $labels.job }} is above 100 ms.'
           runbook_url: docs/operations/monitoring.md#kvorumslowfsync
 
+      - alert: KvorumDiskSlow
+        expr: kvorum_disk_slow == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} is much slower than most others.'
+          runbook_url: docs/operations/monitoring.md#kvorumdiskslow
+
       # Writes are refused at the reserve, which nodes before 0.3 do not have. The second condition ignores a single large drop, such as
       # a received snapshot, once it is over.
       - alert: KvorumDiskFillingUp

@@ -1,4 +1,6 @@
 /** For Kvorum's own packages. These names may change in any release. */
+export type { NodeFault } from './api/cluster/node-faults.ts';
+export { nodeFaults } from './api/cluster/node-faults.ts';
 export { clockSkewText, foreseenFaults } from './api/cluster/node-warnings.ts';
 export { viewQuotas } from './api/cluster/quota-view.ts';
 export { surveyMembers } from './api/cluster/survey.ts';

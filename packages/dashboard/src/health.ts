@@ -72,6 +72,11 @@ function faultsOf(nodes: readonly NodeView[]): string[] {
     ...fault(({ report }) => report?.diskState === 'full', 'has a full disk', 'have full disks'),
     ...fault(({ report }) => report?.diskState === 'low', 'is low on disk space', 'are low on disk space'),
     ...fault(({ report }) => report?.diskState === 'stalled', 'has a stalled disk', 'have stalled disks'),
+    ...fault(
+      ({ report }) => report?.diskState === 'ok' && report.diskSlow === true,
+      'has a slow disk',
+      'have slow disks',
+    ),
     ...fault(({ report }) => report?.recovering === true, 'is recovering lost data', 'are recovering lost data'),
   ];
 }

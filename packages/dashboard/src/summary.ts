@@ -92,6 +92,7 @@ function reportOf(status: NodeStatus, groups: readonly GroupDetails[], ageMs: nu
     recovering: status.groups.some(({ learner }) => learner === true),
     diskState:
       status.diskFull === true ? 'full' : status.diskStalled ? 'stalled' : status.diskLow === true ? 'low' : 'ok',
+    ...(status.raw['slowDisk'] !== undefined && { diskSlow: true }),
     vitals: vitalsOf(status),
   };
 }

@@ -198,6 +198,15 @@ test('a silent node has one request in flight, and no view waits for it', async 
   expect(rig.asked).toEqual([2, 3, 2]);
 });
 
+test('a slow disk degrades the health, which names its node', async () => {
+  const rig = new Rig();
+  rig.fields.set(2, { slowDisk: { syncMs: 600, peerSyncMs: 2 } });
+  expect((await rig.view()).health).toEqual({
+    level: 'degraded',
+    sentence: expect.stringMatching(/^n2 has a slow disk, but/),
+  });
+});
+
 test('events are merged, newest first, and outlive the node that reported them', async () => {
   const rig = new Rig();
   const move = { type: 'move', id: '1-1', group: 1, from: [1], to: [2], ageMs: 900 };

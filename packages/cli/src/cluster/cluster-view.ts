@@ -5,10 +5,11 @@
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { Client, GroupState, GroupView, NodeAnswer, QuotaUsage } from '@kvorum/client';
 import { viewGroups } from '@kvorum/client';
-import type { TransactionView } from '@kvorum/client/internal';
+import type { NodeFault, TransactionView } from '@kvorum/client/internal';
 import {
   clockSkewText,
   foreseenFaults,
+  nodeFaults,
   stuckIntentText,
   surveyMembers,
   viewQuotas,
@@ -37,6 +38,7 @@ export interface ClusterView {
   readonly groups: readonly GroupView[];
   readonly transactions: TransactionView;
   readonly quotas: readonly QuotaUsage[];
+  readonly faults: readonly NodeFault[];
   /** Low disk space, nearly full quotas, a stuck intent, clock skew, foreseen faults, and the failures that the cluster would not survive or heal. */
   readonly warnings: readonly string[];
 }
@@ -62,6 +64,7 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
   );
   const transactions = viewTransactions(answers, groups);
   const quotas = viewQuotas(answers);
+  const faults = nodeFaults(answers);
   const stuck = stuckIntentText(transactions, groups);
   return {
     clusterId: layout.clusterId,
@@ -71,6 +74,7 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
     groups,
     transactions,
     quotas,
+    faults,
     warnings: [
       ...diskWarnings(answers, groups),
       ...quotaWarnings(quotas),

@@ -12,6 +12,7 @@ import { layoutOf } from '../command.ts';
 import type { Report } from '../output/report.ts';
 import type { Paint } from '../text/style.ts';
 import { titled } from '../text/table.ts';
+import { escapeControls } from '../text/terminal-text.ts';
 import { counted } from '../text/counted.ts';
 import { progressTable } from './change-text.ts';
 import { LOW_DISK } from './disk-warnings.ts';
@@ -65,7 +66,11 @@ export async function runStatus(context: ClusterCommandContext): Promise<Report>
   const placement = placementOf(layout, view, change);
   const security = viewSecurity(view.nodes);
   const paint = output.paintData;
-  const summary = reportStatus(view, paint, [...securityRows(security, paint), ...placementRows(placement, paint)]);
+  const warnings = [...view.faults.map(({ text }) => escapeControls(text)), ...view.warnings];
+  const summary = reportStatus({ ...view, warnings }, paint, [
+    ...securityRows(security, paint),
+    ...placementRows(placement, paint),
+  ]);
   const lines = [
     ...summary.lines,
     ...(view.groups.some(({ members, silent }) => 2 * silent.length >= members.length) ? [QUORUM_ADVICE] : []),
@@ -74,13 +79,14 @@ export async function runStatus(context: ClusterCommandContext): Promise<Report>
     ...progressTable(change.moves),
     ...(view.quotas.length > 0 ? ['', ...quotaLines(view.quotas)] : []),
   ];
-  return { json: { ...summary.json, ...placement, security, quotas: view.quotas }, lines };
+  return { json: { ...summary.json, ...placement, security, quotas: view.quotas, faults: view.faults }, lines };
 }
 
-function placementOf(layout: Layout, { nodes }: ClusterView, change: ChangeProgress): Placement {
+function placementOf(layout: Layout, { nodes, faults }: ClusterView, change: ChangeProgress): Placement {
   const members = nodes.map(({ id, address, status, trouble, holds, leads }): Member => {
     const { zone, leaving } = layout.nodes.find((node) => node.id === id) ?? {};
     const { residentBytes, memoryBudgetBytes: budgetBytes } = fieldsOf<Vitals>(status?.raw['vitals']);
+    const cause = faults.find(({ node }) => node === id)?.cause.replace('-', ' ');
     const hasMemory = typeof residentBytes === 'number' && typeof budgetBytes === 'number';
     return {
       id,
@@ -93,7 +99,7 @@ function placementOf(layout: Layout, { nodes }: ClusterView, change: ChangeProgr
           ? 'its disk is full or unresponsive'
           : status?.diskLow === true
             ? LOW_DISK
-            : trouble,
+            : (trouble ?? cause),
       leaving,
       replicas: holds.length,
       leaders: leads.length,

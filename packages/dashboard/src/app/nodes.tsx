@@ -96,6 +96,7 @@ function NodeRow({
 function State({ node: { report, leaving } }: { readonly node: NodeView }): JSX.Element {
   if (report === undefined) return <Badge tone="bad">No answer</Badge>;
   if (report.diskState !== 'ok') return <Badge tone="bad">Disk {report.diskState}</Badge>;
+  if (report.diskSlow === true) return <Badge tone="warn">Disk slow</Badge>;
   if (report.recovering === true) return <Badge tone="warn">Recovering</Badge>;
   return leaving === undefined ? <Badge tone="good">Up</Badge> : <Badge tone="warn">Leaving</Badge>;
 }

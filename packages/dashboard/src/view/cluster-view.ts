@@ -76,6 +76,8 @@ export interface NodeReport {
   /** True if the node lost durable state, and does not vote until it has caught up. */
   readonly recovering?: boolean;
   readonly diskState: 'ok' | 'low' | 'stalled' | 'full';
+  /** True if the disk is so much slower than most others that the node gives up leadership. */
+  readonly diskSlow?: boolean;
   /** Absent on releases before 0.2.0. */
   readonly vitals?: Vitals | undefined;
 }

@@ -1,0 +1,124 @@
+/**
+ * Names what is wrong with each node, from its own status and from what its peers say about it. Stateless.
+ *
+ * Invariant: a node gets one cause, the first that applies. A bad link is blamed on both its ends, unless one of them
+ * has that fault on its other links too.
+ */
+import type { NodeId } from '@kvorum/common';
+import { nodeName, scrubStatusOf } from '@kvorum/common';
+import type { NodeStatus, PeerStatus, Unchecked } from '@kvorum/common/internal';
+import { fieldsOf } from '@kvorum/common/internal';
+import type { NodeAnswer } from './survey.ts';
+
+/** @internal */
+export interface NodeFault {
+  readonly node: NodeId;
+  readonly address: string;
+  readonly cause: keyof typeof CAUSES;
+  /** A sentence with the node, its address, the cause and the remedy. */
+  readonly text: string;
+}
+
+/** Describes the fault of a node, or returns false if it does not have that fault. */
+type Diagnosis = (node: NodeAnswer, peers: PeerReports) => string | false;
+
+const CAUSES = {
+  down: ({ id, status }, peers) =>
+    status === undefined &&
+    peers.saying(id, (peer) => peer.refusesConnections === true).length > 0 &&
+    'is down: its address refuses connections; start its server',
+  silent: ({ id, status }, peers) =>
+    status === undefined &&
+    peers.saying(id, (peer) => peer.suspected !== true).length === 0 &&
+    'does not answer: it is paused, down or cut off; check its process, machine and network',
+  'damaged-file': ({ status }) =>
+    scrubStatusOf(status?.raw['scrub']).damage.length > 0 && 'has a damaged file; check its disk',
+  'full-disk': ({ status }) => status?.diskFull === true && 'has a full disk; free space there',
+  'stalled-disk': ({ status }) =>
+    status?.diskStalled === true &&
+    'has a stalled disk: it hangs or is very slow; check the disk of its data directory',
+  'slow-disk': ({ id, status }, peers) => {
+    const { syncMs, peerSyncMs } = fieldsOf<NodeStatus['slowDisk']>(status?.raw['slowDisk']);
+    const remedy = 'check the disk of its data directory';
+    if (typeof syncMs === 'number' && typeof peerSyncMs === 'number')
+      return `has a slow disk: a sync takes ${syncMs} ms, against ${peerSyncMs} ms on most other nodes; ${remedy}`;
+    return status === undefined && peers.finding(id, 'slow-disk').length > 0 && `has a slow disk; ${remedy}`;
+  },
+  'low-disk': ({ status }) => status?.diskLow === true && 'has a nearly full disk; free space there',
+  lossy: ({ id }, peers) =>
+    peers.isLossy(id) && 'often answers late; check its network for packet loss, and its CPU load',
+  congested: ({ id }, peers) =>
+    peers.finding(id, 'flooded').length > 1 && 'receives data too slowly; check the bandwidth of its network',
+  'cut-off': ({ id }, peers) => peers.isCutOff(id) && 'is cut off from the other nodes; check its network and firewall',
+  'link-cut': ({ id }, peers) => {
+    const ends = peers.cutFrom(id).filter((other) => !peers.isCutOff(other) && !peers.isLossy(other));
+    return ends.length > 0 && `has no link to ${ends.map(nodeName).join(', ')}; check the network between them`;
+  },
+  'lossy-link': ({ id }, peers) => {
+    const ends = peers.mutual(id, (peer) => peer.impairment === 'erratic').filter((other) => !peers.isLossy(other));
+    return ends.length > 0 && `has a slow or lossy link to ${ends.map(nodeName).join(', ')}; check it for packet loss`;
+  },
+  unreachable: ({ status }) =>
+    status === undefined && 'does not answer here, although other nodes reach it; check the network to it',
+} satisfies Record<string, Diagnosis>;
+
+/** @internal */
+export function nodeFaults(answers: readonly NodeAnswer[]): NodeFault[] {
+  const peers = new PeerReports(answers);
+  return answers.flatMap((answer) => {
+    const { id: node, address } = answer;
+    for (const cause of Object.keys(CAUSES) as NodeFault['cause'][]) {
+      const fault = CAUSES[cause](answer, peers);
+      if (fault !== false) return { node, address, cause, text: `${nodeName(node)} at ${address} ${fault}` };
+    }
+    return [];
+  });
+}
+
+type Claim = (peer: Unchecked<PeerStatus>) => boolean;
+
+/** What the nodes that answer say about the others. */
+class PeerReports {
+  readonly #byReporter = new Map<NodeId, ReadonlyMap<unknown, Unchecked<PeerStatus>>>();
+
+  constructor(answers: readonly NodeAnswer[]) {
+    for (const { id, status } of answers) {
+      const { nodes } = fieldsOf<NodeStatus>(status?.raw);
+      if (!Array.isArray(nodes)) continue;
+      this.#byReporter.set(id, new Map(nodes.map(fieldsOf<PeerStatus>).map((peer) => [peer.id, peer])));
+    }
+  }
+
+  /** The nodes that make this claim about `node`. */
+  saying(node: NodeId, claim: Claim): NodeId[] {
+    return [...this.#byReporter.keys()].filter((reporter) => this.#says(reporter, node, claim));
+  }
+
+  /** Those of them about which `node` claims the same. */
+  mutual(node: NodeId, claim: Claim): NodeId[] {
+    return this.saying(node, claim).filter((other) => this.#says(node, other, claim));
+  }
+
+  finding(node: NodeId, impairment: PeerStatus['impairment']): NodeId[] {
+    return this.saying(node, (peer) => peer.impairment === impairment);
+  }
+
+  /** A restart makes only one side suspect the other. */
+  cutFrom(node: NodeId): NodeId[] {
+    return this.mutual(node, (peer) => peer.suspected === true);
+  }
+
+  isCutOff(node: NodeId): boolean {
+    return this.#byReporter.size > 1 && this.cutFrom(node).length === this.#byReporter.size - 1;
+  }
+
+  /** A single reporter may itself be the lossy one. */
+  isLossy(node: NodeId): boolean {
+    return this.finding(node, 'erratic').length > 1;
+  }
+
+  #says(reporter: NodeId, node: NodeId, claim: Claim): boolean {
+    const report = this.#byReporter.get(reporter)?.get(node);
+    return reporter !== node && report !== undefined && claim(report);
+  }
+}
