@@ -8,8 +8,7 @@
 import type { Address, Connection, Credential, GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { checkSettings, defaultSettings, formatAddress, MetricsRegistry } from '@kvorum/common';
 import type { KeyScope, NodeStatus, QuotaStatus } from '@kvorum/common/internal';
-import { describeDamage } from '@kvorum/common';
-import { dataGroups } from '@kvorum/common/internal';
+import { dataGroups, describeDamage } from '@kvorum/common/internal';
 import type { Term } from '@kvorum/consensus';
 import { AccessControl } from './access/access-control.ts';
 import { ControlPlane } from './changes/control-plane.ts';

@@ -5,10 +5,8 @@
  */
 import type { NodeLayout } from '@kvorum/common';
 import { formatAddress, KvorumError, nodeName } from '@kvorum/common';
-import type { Damage, ScrubStatus } from '@kvorum/common';
-import type { Vitals } from '@kvorum/common/internal';
-import { describeDamage, scrubStatusOf } from '@kvorum/common';
-import { fieldsOf } from '@kvorum/common/internal';
+import type { Damage, ScrubStatus, Vitals } from '@kvorum/common/internal';
+import { describeDamage, fieldsOf, scrubStatusOf } from '@kvorum/common/internal';
 import { AGAIN } from '../../core/steps/retry.ts';
 import { retryAsync } from '../calls/bridge.ts';
 import type { NodeStatus } from './node-status.ts';

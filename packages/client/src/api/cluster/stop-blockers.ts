@@ -6,7 +6,7 @@
  */
 import type { GroupId, GroupLayout, NodeId } from '@kvorum/common';
 import { hasLeader, nodeName } from '@kvorum/common';
-import { scrubStatusOf } from '@kvorum/common';
+import { scrubStatusOf } from '@kvorum/common/internal';
 import type { GroupStatus, NodeStatus } from './node-status.ts';
 import type { StopBlocker } from './cluster.ts';
 import type { Survey } from './survey.ts';

@@ -1,7 +1,7 @@
 /** The reasons against rebuilding a damaged node that it can see without asking its peers. Stateless. */
 import type { Layout, NodeId } from '@kvorum/common';
 import { hostsOf, nodeName } from '@kvorum/common';
-import type { ScrubStatus } from '@kvorum/common';
+import type { ScrubStatus } from '@kvorum/common/internal';
 import { nodeNames, supports } from '@kvorum/common/internal';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 import { whyNoLearner } from './lost-data.ts';

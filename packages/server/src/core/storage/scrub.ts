@@ -1,4 +1,4 @@
-import type { ScrubStatus } from '@kvorum/common';
+import type { ScrubStatus } from '@kvorum/common/internal';
 
 /** The port by which a node checks its files, and learns of damage in them. @internal */
 export interface Scrub {

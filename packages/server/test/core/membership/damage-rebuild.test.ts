@@ -1,5 +1,5 @@
 /** When whole nodes with damaged files rebuild, and what they say when they must not. */
-import { scrubStatusOf } from '@kvorum/common';
+import { scrubStatusOf } from '@kvorum/common/internal';
 import { expect, it } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { ANONYMOUS, Caller, execute } from '@kvorum/test-support/core/secured-cluster';

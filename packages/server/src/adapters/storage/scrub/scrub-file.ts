@@ -4,9 +4,8 @@
  */
 import { readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import type { ScrubStatus } from '@kvorum/common';
-import { scrubStatusOf } from '@kvorum/common';
-import { fieldsOf } from '@kvorum/common/internal';
+import type { ScrubStatus } from '@kvorum/common/internal';
+import { fieldsOf, scrubStatusOf } from '@kvorum/common/internal';
 import { syncDirectory } from '../sync-directory.ts';
 
 export interface ScrubRecord extends Pick<ScrubStatus, 'cleanAtMs' | 'damage' | 'lastRebuild'> {

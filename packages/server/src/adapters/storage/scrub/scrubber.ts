@@ -6,7 +6,7 @@
  * has read that whole part, or when its files are replaced.
  */
 import type { CancelTimer, Clock, Logger, Metrics } from '@kvorum/common';
-import type { Damage, ScrubStatus } from '@kvorum/common';
+import type { Damage, ScrubStatus } from '@kvorum/common/internal';
 import { describeBytes } from '../../../core/storage/describe-bytes.ts';
 import type { Scrub } from '../../../core/storage/scrub.ts';
 import type { ScrubRecord } from './scrub-file.ts';
