@@ -68,17 +68,18 @@ async function measure(checkout) {
   const launch = cluster.launch(REPLACED, '/livez', checkout, ['--replace', `n${node}`]);
   const peakBytes = watchMemory(cluster.pids);
   const startMs = performance.now();
-  const [isComplete, meanwhile] = await Promise.all([
+  const [{ isComplete, copyStartMs }, meanwhile] = await Promise.all([
     launch.then(() => untilRebuilt(cluster, groups.length)).finally(() => (isRunning = false)),
     openLoop(flags.rate, () => isRunning, operate),
   ]);
   const seconds = (performance.now() - startMs) / 1000;
-  const metric = await cluster.metrics([REPLACED]);
-  const receivedMb = metric('snapshot_bytes_total{direction="received"}') / 1e6;
+  const receivedMb = await megabytesReceived(cluster);
+  const copySeconds = (performance.now() - copyStartMs) / 1000;
+  const remainingSeconds = (copySeconds * Math.max(0, flags.megabytes - receivedMb)) / receivedMb;
   const { medianMs, p99Ms, longestMs } = summarize(meanwhile);
   row(
     checkout === THIS_CHECKOUT ? 'this' : path.basename(checkout),
-    isComplete ? seconds : `${Math.round((seconds * flags.megabytes) / receivedMb)} (projected)`,
+    isComplete ? seconds : `${Math.round(seconds + remainingSeconds)} (projected)`,
     receivedMb,
     summarize(before).p99Ms,
     [medianMs, p99Ms, longestMs],
@@ -88,14 +89,22 @@ async function measure(checkout) {
   await cluster.stop();
 }
 
-/** Returns false if `--seconds-max` pass first. */
+async function megabytesReceived(cluster) {
+  const metric = await cluster.metrics([REPLACED]);
+  return metric('snapshot_bytes_total{direction="received"}') / 1e6;
+}
+
+/** Waits for up to `--seconds-max`. Also returns when the first bytes arrived, some seconds after the node's start. */
 async function untilRebuilt(cluster, groupCount) {
   const isRebuilt = async () => {
     await cluster.get(REPLACED, '/healthz');
     const { groups } = await cluster.status(REPLACED);
     return groups.filter(({ voting }) => voting).length === groupCount;
   };
-  for (const hasTime = during(flags.secondsMax * 1000); hasTime(); await delay(POLL_MS))
-    if (await isRebuilt().catch(() => false)) return true;
-  return false;
+  let copyStartMs;
+  for (const hasTime = during(flags.secondsMax * 1000); hasTime(); await delay(POLL_MS)) {
+    if (copyStartMs === undefined && (await megabytesReceived(cluster)) > 0) copyStartMs = performance.now();
+    if (await isRebuilt().catch(() => false)) return { isComplete: true, copyStartMs };
+  }
+  return { isComplete: false, copyStartMs };
 }
