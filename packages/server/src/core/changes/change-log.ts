@@ -38,12 +38,12 @@ export class ChangeLog {
     this.#spares.set(spares);
   }
 
-  /** Warns once of each host that holds the majority of a group, or will after the change in progress. */
+  /** Warns when another host holds the majority of a group, or will after the change in progress. */
   warnOfMajorityHosts({ nodes, groups, epoch }: Layout): void {
     const hosts = new Topology(nodes).majorityHosts(groups.map(intendedMembers));
-    for (const host of hosts.filter((each) => !this.#majorityHosts.includes(each))) {
+    if (hosts.some((host) => !this.#majorityHosts.includes(host))) {
       this.#logger.warn(
-        `the majority of some groups is placed on host ${host}, so its loss would cost a quorum; see "kvorum cluster status"`,
+        `the majority of some groups is placed on host ${hosts.join(' or ')}, whose loss would cost a quorum; see "kvorum cluster status"`,
         { event: 'host.majority', epoch },
       );
     }
