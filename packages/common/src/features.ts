@@ -62,6 +62,8 @@ export const SINCE = {
 
   /** The entries that several leaders propose for one cause share a sync. */
   syncWaves: 6,
+  /** Members tell each other about their Redis ports, and so name the same one to Sentinel clients. */
+  redisReports: 6,
   /** Nodes compare the speed of their disks. */
   syncTimes: 6,
   /** A cluster snapshot is announced to the leaders, may pause them for longer, and outlives its connection. */

@@ -51,7 +51,7 @@ async function listenForEvents(
   const { cluster } = session.shared.services;
   const readable = [...new Set(names)].filter((name) => cluster.hasHiddenKeys && session.mayRead(scopeOf(kind, name)));
   // Before the finalize, other nodes can count a subscriber only if it is stored.
-  if (!supports(cluster.layout, 'syncWaves') && names.every((name) => readable.includes(name))) return false;
+  if (!supports(cluster.layout, 'redisReports') && names.every((name) => readable.includes(name))) return false;
   await session.subscriptions.listen(kind, names, new Set(readable));
   return true;
 }

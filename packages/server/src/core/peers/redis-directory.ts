@@ -111,7 +111,7 @@ export class RedisDirectory {
 
   /** Whether this node exchanges reports. */
   get #isShared(): boolean {
-    return this.isMember && supports(this.#host.member()?.layout, 'syncWaves');
+    return this.isMember && supports(this.#host.member()?.layout, 'redisReports');
   }
 
   setSubscribers(counts: readonly number[]): void {
