@@ -177,5 +177,3 @@ export { FrameMeter } from './frame-meter.ts';
 export { frameShortMessage, messageStartIn, SHORT_MESSAGE_BYTES_MAX } from './short-message.ts';
 export type { ChunkStream, MessageEmitter } from './whole-messages.ts';
 export { shortcutWholeMessages } from './whole-messages.ts';
-export { describeDamage, scrubStatusOf } from './scrub-status.ts';
-export type { Damage, ScrubStatus } from './status.ts';

@@ -6,8 +6,8 @@ import type { GroupView as GroupDetails, NodeStatus } from '@kvorum/client';
 import { viewGroups } from '@kvorum/client';
 import { clockSkewText, stuckIntentText, viewQuotas, viewTransactions } from '@kvorum/client/internal';
 import type { Layout, NodeLayout } from '@kvorum/common';
-import { clusterVersionOf, formatAddress } from '@kvorum/common';
-import { filledShareOf, QUOTA_WARNING_SHARE } from '@kvorum/common/internal';
+import { clusterVersionOf, formatAddress, nodeName } from '@kvorum/common';
+import { describeDamage, filledShareOf, QUOTA_WARNING_SHARE, scrubStatusOf } from '@kvorum/common/internal';
 import { vitalsOf } from './activity.ts';
 import { clusterHealth, formingHealth, withWarning } from './health.ts';
 import type { TimedAnswer } from './node-poller.ts';
@@ -47,10 +47,19 @@ export function summarize({ own, layout, answers, events, nowMs }: Observation):
     return { id, members, inSync, leader, state, ballot, decidedIndex, move: layout.groups[id]?.move };
   });
   const { clusterId, epoch } = layout;
-  const warnings = [stuckIntentText(viewTransactions(answers, details), details), clockSkewText(answers)];
+  const warnings = [
+    ...answers.map(damageText),
+    stuckIntentText(viewTransactions(answers, details), details),
+    clockSkewText(answers),
+  ];
   const health = warnings.reduce(withWarning, clusterHealth(nodes, groups));
   const quotas = fullestQuotas(answers);
   return { ...base, clusterId, epoch, clusterVersion: clusterVersionOf(layout), health, nodes, groups, quotas };
+}
+
+function damageText({ id, status }: TimedAnswer): string | undefined {
+  const damage = describeDamage(scrubStatusOf(status?.raw['scrub']));
+  return damage && `${nodeName(id)} has a damaged file: ${damage}`;
 }
 
 function fullestQuotas(answers: readonly TimedAnswer[]): QuotaView[] {

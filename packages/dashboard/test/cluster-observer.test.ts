@@ -207,6 +207,15 @@ test('a slow disk degrades the health, which names its node', async () => {
   });
 });
 
+test('a damaged file degrades the health, which names the node and the file', async () => {
+  const rig = new Rig();
+  rig.fields.set(2, { scrub: { damage: [{ part: 'state', finding: '/data/state/table-1 is missing' }] } });
+  expect((await rig.view()).health).toEqual({
+    level: 'degraded',
+    sentence: expect.stringContaining('n2 has a damaged file: /data/state/table-1 is missing'),
+  });
+});
+
 test('events are merged, newest first, and outlive the node that reported them', async () => {
   const rig = new Rig();
   const move = { type: 'move', id: '1-1', group: 1, from: [1], to: [2], ageMs: 900 };

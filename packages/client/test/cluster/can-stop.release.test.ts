@@ -63,6 +63,7 @@ describe.concurrent('canStop', () => {
 
   it.each([
     [{ stopping: true }, 'n2 is shutting down'],
+    [{ scrub: { damage: [{ part: 'log' }] } }, 'n2 has a damaged file'],
     [{ diskStalled: true }, 'n2 has a full or unresponsive disk'],
     [{ nodes: [{ id: 3, suspected: true }] }, 'n2, n3 do not reach each other'],
   ])('does not count on a node with %j', async (fields, reason) => {

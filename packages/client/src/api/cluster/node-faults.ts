@@ -5,9 +5,9 @@
  * has that fault on its other links too.
  */
 import type { NodeId } from '@kvorum/common';
-import { nodeName, scrubStatusOf } from '@kvorum/common';
+import { nodeName } from '@kvorum/common';
 import type { NodeStatus, PeerStatus, Unchecked } from '@kvorum/common/internal';
-import { fieldsOf } from '@kvorum/common/internal';
+import { fieldsOf, scrubStatusOf } from '@kvorum/common/internal';
 import type { NodeAnswer } from './survey.ts';
 
 /** @internal */
