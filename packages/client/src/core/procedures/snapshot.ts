@@ -93,7 +93,7 @@ function opening(streams: Streams, request: SnapshotRequest): Action<SnapshotAtt
       if (!(outcome instanceof KvorumError)) return done(attachment);
       attachment.release();
       // Routing already avoids a node whose connection was lost.
-      if (attachment.contact === 'answered' && ['unavailable', 'conflict', 'timeout'].includes(outcome.code))
+      if (attachment.contact === 'answered' && ['unavailable', 'timeout'].includes(outcome.code))
         streams.onCoordinatorFailed(attachment.coordinator);
       done(outcome);
     });

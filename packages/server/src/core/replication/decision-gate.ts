@@ -14,9 +14,6 @@ import { entriesAfter } from './log-view.ts';
 import type { LogSeat } from './replication-protocol.ts';
 import type { TickSchedule } from './ticks/tick-schedule.ts';
 
-/** The holder of a lease in several groups renews its home first, and then needs another request and another commit. */
-const ROUND_TRIPS_OF_LINKED_LEASE = 3;
-
 export class DecisionGate<T extends LogTypes = LogTypes> {
   readonly #seat: LogSeat;
   readonly #log: ReplicatedLog<T>;
@@ -51,20 +48,35 @@ export class DecisionGate<T extends LogTypes = LogTypes> {
     this.#limitDecisions();
   }
 
-  /** Whether the holder of a lease may give it up if the answer to its pending renewal waits for `delayMs` more. */
+  /**
+   * Whether the holder of a lease may give it up if the pause holds back its renewal for `delayMs` more. A holder counts
+   * as far away as the farthest peer, unless the commit alone has taken too long for that: it must then be nearby.
+   */
   hasUrgentRenewal(delayMs: number, roundTripMs: number): boolean {
     const leases = this.#state.coordination?.leases;
     if (leases === undefined || leases.size === 0) return false;
-    const answeredMs = this.#time.leaseMs(this.#seat.clock.monotonicMs()) + delayMs;
-    for (const id of renewedIn(entriesAfter(this.#log, this.#state.applied.index))) {
+    const nowMs = this.#time.leaseMs(this.#seat.clock.monotonicMs());
+    for (const id of renewedIn(this.#heldEntries())) {
       const lease = leases.get(id);
       if (lease === undefined) continue;
-      const isLinked = lease.links.length > 0 || homeOfLease(id) !== this.#seat.group;
-      const travelMs = roundTripMs * (isLinked ? ROUND_TRIPS_OF_LINKED_LEASE : 1);
-      const heldUntilMs = lease.deadlineMs - (1 - LEASE_HELD_SHARE) * lease.ttlMs;
-      if (answeredMs + travelMs >= heldUntilMs) return true;
+      const leftMs = lease.deadlineMs - (1 - LEASE_HELD_SHARE) * lease.ttlMs - nowMs;
+      // A lease in several groups is renewed at its home first, and then needs another request and another commit.
+      const requests = lease.links.length > 0 || homeOfLease(id) !== this.#seat.group ? 2 : 1;
+      const nearSlackMs = leftMs - (requests - 1) * roundTripMs;
+      const farSlackMs = nearSlackMs - requests * roundTripMs;
+      if ((farSlackMs >= 0 ? farSlackMs : nearSlackMs) <= delayMs) return true;
     }
     return false;
+  }
+
+  /** The unapplied entries that a quorum has accepted, if this replica's own disk counts as up to date. */
+  #heldEntries(): readonly Entry[] {
+    const log = this.#log;
+    const members = log.reconfiguration?.configuration.members ?? [];
+    const accepted = members.map((node) => log.acceptedIndexOf?.(node) ?? log.logLength).sort((a, b) => b - a);
+    const quorumIndex = accepted[Math.floor(members.length / 2)] ?? log.logLength;
+    const { index } = this.#state.applied;
+    return entriesAfter(log, index).slice(0, Math.max(0, quorumIndex - index));
   }
 
   #limitDecisions(): void {
