@@ -125,6 +125,7 @@ export class FakeServer {
       this.frames.push(requests.length);
       this.requests.push(...requests);
       const replies = requests
+        .filter(({ body }) => body.type !== 'cancel')
         .filter(({ body }) => !this.silentFor.has(body.type === 'group' ? body.request.type : body.type))
         .map(({ id, body }) => ({ id, body: this.#answer(body) }));
       if (replies.length > 0) socket.send(encodeReplies(replies));

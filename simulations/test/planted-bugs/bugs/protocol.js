@@ -118,8 +118,8 @@ export const protocolBugs = [
     edits: [
       {
         at: 'Leader.#decideAccepted',
-        find: 'this.#state.decide(accepted[this.#majority - 1]);',
-        replace: 'this.#state.decide(accepted[this.#majority - 2]);',
+        find: 'accepted[this.#majority - 1]',
+        replace: 'accepted[this.#majority - 2]',
       },
     ],
   },
