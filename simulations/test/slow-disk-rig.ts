@@ -52,6 +52,10 @@ export class SlowDiskRig {
     return this.time({ type: 'put', key, value: key });
   }
 
+  startPut(): void {
+    this.core.submit({ type: 'put', key: KEYS[0], value: KEYS[0] }, 5000, () => undefined);
+  }
+
   transact(): number {
     const operations = KEYS.map((key) => ({ type: 'put', key, value: key, expiry: NO_EXPIRY }));
     return this.time({ type: 'distributed', key: KEYS[0], checks: [], operations });
