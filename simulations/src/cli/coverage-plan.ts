@@ -193,7 +193,7 @@ export const COVERAGE_PLAN: readonly Stage[] = [
   { scenarios: ['contention'], seeds: 4, missing: ({ marks }) => uncounted(marks, RESERVATION_MARKS) },
   { scenarios: ['chaos-limits'], seeds: 2, overrides: { protocol: 'paxos-register' } },
   { scenarios: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'], seeds: 3 },
-  { scenarios: ['host-loss'], seeds: 6 },
+  { scenarios: ['host-loss'], seeds: 12 },
   // With its 100 nodes, one run takes a minute.
   { scenarios: ['zone-loss'], seeds: 1, repeatPercent: 0, overrides: { nodes: 12 } },
   { scenarios: ['leader-crash'], seeds: 40, overrides: { seconds: 1 } },
