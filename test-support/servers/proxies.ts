@@ -44,6 +44,17 @@ export function securedConfig(proxy: Proxy, files: Readonly<Record<'ca' | 'cert'
     .replace('/etc/nginx/db.example.key', files.key);
 }
 
+/** The page's defaults and its section for the Redis port. With `caFile`, it has the change for a secured cluster. */
+export function redisConfig(redisPorts: readonly number[], ports: readonly number[], caFile?: string): string {
+  const section = blocksOf('haproxy').find((block) => block.startsWith('listen redis')) ?? '';
+  const local = section.replaceAll(
+    /10\.0\.0\.(\d):6379 check port 45678/g,
+    (_, number) => `${HOST}:${redisPorts[number - 1]} check port ${ports[number - 1]}`,
+  );
+  const secured = caFile === undefined ? local : local.replace('default-server', `$& check-ssl ca-file ${caFile}`);
+  return openConfig('haproxy').replace(/^listen .*/ms, secured);
+}
+
 /** Replaces the page's three nodes by `ports`, in turn, and its listening port by a free one. */
 export async function startProxy(bench: Bench, proxy: Proxy, config: string, ports: number[]): Promise<Address> {
   const address = { host: HOST, port: await freePort() };
@@ -51,7 +62,7 @@ export async function startProxy(bench: Bench, proxy: Proxy, config: string, por
   let place = 0;
   const local = config
     .replaceAll(/\S+:45678/g, () => `${HOST}:${ports[place++ % ports.length]}`)
-    .replace(/(listen |bind :)8\d{3}/, `${proxy === 'nginx' ? 'listen' : 'bind'} ${HOST}:${address.port}`);
+    .replace(/(listen |bind :)\d{4}/, `${proxy === 'nginx' ? 'listen' : 'bind'} ${HOST}:${address.port}`);
   const file = path.join(directory, 'proxy.conf');
   mkdirSync(directory, { recursive: true });
   writeFileSync(file, proxy === 'nginx' ? nginxMain(local) : local);

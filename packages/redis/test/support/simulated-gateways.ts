@@ -49,6 +49,13 @@ export class SimulatedGateways {
     });
   }
 
+  /** Starts a node that is down, with a new gateway on that port, or without one. */
+  async restart(process: number, port: number | undefined): Promise<void> {
+    await this.time.until(this.#gateways.get(process)!.close(0));
+    this.world.start(process);
+    if (port !== undefined) this.#gateways.set(process, this.#startGateway(process, port));
+  }
+
   async countDuring(act: () => Promise<unknown>) {
     this.#counts = { syncs: 0, requests: 0 };
     await act();
@@ -100,12 +107,18 @@ export class SimulatedGateways {
     return createClientOver(dialer, [world.address(process)]);
   }
 
-  #startGateway(process: number): RedisGateway {
+  #startGateway(process: number, port = 6379): RedisGateway {
     const node = this.world.node(process)!;
     const report = node.report.bind(node);
-    node.report = () => ({ ...report(), redisPort: 6379 });
-    return new RedisGateway({
+    node.report = () => ({ ...report(), redisPort: port });
+    const directory = node.openRedisDirectory({
+      address: () => ({ host: `db${process}`, port }),
+      isListening: () => true,
+      onUpdate: () => gateway.onDirectoryUpdate(),
+    });
+    const gateway: RedisGateway = new RedisGateway({
       node: {
+        directory: () => directory,
         layout: () => node.knownLayout,
         quotas: () => node.quotas,
         revisionOf: (group, scope) => node.revisionOf(group, scope),
@@ -118,5 +131,6 @@ export class SimulatedGateways {
       startThread: (program) => this.time.startThread(program),
       onError: (error) => this.#errors.push(error),
     });
+    return gateway;
   }
 }

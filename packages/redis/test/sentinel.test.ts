@@ -1,0 +1,145 @@
+/** Which node the Redis ports name as Sentinels, and who gets their events, in virtual time. */
+import { expect, it } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
+import type { World } from '../../../simulations/src/world/world.ts';
+import type { ClusterShape } from './support/simulated-gateways.ts';
+import { SimulatedGateways } from './support/simulated-gateways.ts';
+
+async function start(shape: ClusterShape = {}) {
+  const cluster = new SimulatedGateways({ partitions: 2, ...shape });
+  const { world, time } = cluster;
+  const pass = (seconds: number) => time.pass(seconds * 1000, 50);
+  const ask = (process: number, ...words: string[]) => time.until(cluster.redisAt(process).call('sentinel', ...words));
+  /** The distinct answers of the processes. */
+  const namedBy = async (...processes: number[]) => {
+    const answers = new Set<string>();
+    for (const each of processes)
+      answers.add((await ask(each, 'get-master-addr-by-name', 'kvorum'))?.join(':') ?? 'nobody');
+    return [...answers].join();
+  };
+  const listen = async (process: number, verb: 'subscribe' | 'psubscribe', ...names: string[]) => {
+    const messages: string[] = [];
+    const redis = cluster.redisAt(process);
+    for (const event of ['message', 'pmessage'])
+      redis.on(event, (...words) => messages.push(words.slice(-2).join(' ')));
+    await time.until(redis[verb](...names));
+    return { redis, messages };
+  };
+  await pass(1);
+  const first = Number((await namedBy(cluster.ports[0]))[2]);
+  const others = cluster.ports.filter((each) => each !== first);
+  return { cluster, world, time, pass, ask, namedBy, listen, first, others };
+}
+
+const FAULTS: Record<string, (world: World, node: number, others: number[]) => unknown> = {
+  'is paused': (world, node) => world.pause(node),
+  'is cut off': (world, node, others) => others.forEach((other) => world.network.cut(node, other)),
+  'loses one link': (world, node, others) => world.network.cut(node, others[1]),
+  'loses packets': (world, node, others) => others.forEach((other) => world.network.losePackets(node, other, 0.2)),
+  'has a slow disk': (world, node) => (world.disk(node).slowness = 500),
+  'has a full disk': (world, node) => (world.disk(node).full = true),
+  'begins to stop': (world, node) => world.node(node)!.announceStop(),
+};
+
+it.each(sampleOf(Object.keys(FAULTS), 3))('switches once when the named node %s, and never back', async (fault) => {
+  const { cluster, world, pass, namedBy, listen, first, others } = await start();
+  const { messages } = await listen(others[1], 'subscribe', '+switch-master');
+  FAULTS[fault](world, first, others);
+  const writer = cluster.redisAt(others[0]);
+  for (let second = 0; second < 15; second += 1) {
+    void Promise.allSettled([writer.set('key', second)]);
+    await pass(1);
+  }
+  expect(await namedBy(...others)).toBe(`db${others[0]}:6379`);
+  world.network.healAll();
+  world.resume(first);
+  world.disk(first).full = false;
+  world.disk(first).slowness = 1;
+  await pass(10);
+  expect(await namedBy(0, 1, 2)).toBe(`db${others[0]}:6379`);
+  expect(messages).toEqual([`+switch-master kvorum db${first} 6379 db${others[0]} 6379`]);
+});
+
+it('keeps the named node through a pause of a second, and through the death of another', async () => {
+  const { world, pass, listen, first, others } = await start();
+  const { messages } = await listen(others[0], 'subscribe', '+switch-master', '+sdown');
+  world.pause(first);
+  await pass(1);
+  world.resume(first);
+  await pass(5);
+  world.kill(others[1]);
+  await pass(8);
+  expect(messages).toEqual([]);
+});
+
+it.each([7000, undefined])('lists the new port (%s) of a restarted node, and keeps its successor', async (port) => {
+  const { cluster, world, pass, ask, namedBy, first, others } = await start();
+  world.kill(first);
+  expect((await ask(others[1], 'master', 'kvorum')).join()).toMatch(new RegExp(`s_down|db${others[0]}`));
+  await pass(1);
+  await cluster.restart(first, port);
+  await pass(8);
+  expect(await namedBy(...(port ? cluster.ports : others))).toBe(`db${others[0]}:6379`);
+  const listed = await ask(others[0], 'sentinels', 'kvorum');
+  expect(listed.map((entry) => entry[5]).sort()).toEqual(port ? ['6379', '7000'] : ['6379']);
+});
+
+it('names nobody without a quorum, and tells its subscribers', async () => {
+  const { world, pass, ask, namedBy, listen, first, others } = await start();
+  const { messages } = await listen(others[0], 'psubscribe', '[-+]sdown', '+switch-master');
+  for (const other of [first, others[1]]) world.network.cut(others[0], other);
+  await pass(4);
+  expect(await namedBy(others[0])).toBe('nobody');
+  expect(await ask(others[0], 'masters')).toEqual([]);
+  await expect(ask(others[0], 'master', 'kvorum')).rejects.toThrow('ask another Sentinel');
+  world.network.healAll();
+  await pass(8);
+  expect(messages).toEqual(['+', '-'].map((sign) => `${sign}sdown master kvorum db${first} 6379`));
+});
+
+it('names the only member with a port, also at a spare, and only for its own name', async () => {
+  const { world, ask, namedBy } = await start({ spares: 1, ports: [2, 3] });
+  expect(await namedBy(2, 3)).toBe('db2:6379');
+  expect(world.node(3)!.reachesCluster).toBe(true);
+  expect(await ask(2, 'get-master-addr-by-name', 'other')).toBeNull();
+  await expect(ask(2, 'sentinels', 'other')).rejects.toThrow("use 'kvorum'");
+});
+
+it('names one live node of seven while a group lacks its quorum', async () => {
+  const { cluster, world, pass, namedBy } = await start({ nodes: 7, partitions: 7 });
+  const dead = world
+    .node(0)!
+    .layout!.groups[1].members.slice(0, 2)
+    .map((id) => world.processOf(id)!);
+  for (const process of dead) world.kill(process);
+  await pass(5);
+  const live = cluster.ports.filter((process) => !dead.includes(process));
+  expect(live.map((process) => `db${process}:6379`)).toContain(await namedBy(...live));
+  expect(live.filter((process) => world.node(process)!.reachesCluster)).toEqual(live);
+});
+
+it("keeps events and clients' messages apart on the same channel", async () => {
+  const { cluster, world, time, pass, listen, first, others } = await start();
+  const named = await listen(others[0], 'subscribe', '+switch-master');
+  const ordinary = await listen(others[0], 'psubscribe', '*');
+  const publish = (message: string) => time.until(cluster.redisAt(others[1]).publish('+switch-master', message));
+  expect(await publish('hello')).toBe(2);
+  await publish('kvorum a 1 b 2');
+  await pass(1);
+  world.kill(first);
+  await pass(3);
+  await time.until(named.redis.unsubscribe());
+  expect(await publish('late')).toBe(1);
+  await pass(1);
+  const onChannel = (...texts: string[]) => texts.map((text) => `+switch-master ${text}`);
+  expect(named.messages).toEqual(onChannel('hello', `kvorum db${first} 6379 db${others[0]} 6379`));
+  expect(ordinary.messages).toEqual(onChannel('hello', 'kvorum a 1 b 2', 'late'));
+});
+
+it('makes no request and no sync for idle Sentinel clients', async () => {
+  const { cluster, pass, namedBy, listen } = await start();
+  for (const process of cluster.ports) await listen(process, 'subscribe', '+switch-master');
+  // The page collectors make their first passes meanwhile.
+  await pass(130);
+  expect(await cluster.countDuring(() => namedBy(0, 1, 2).then(() => pass(20)))).toEqual({ syncs: 0, requests: 0 });
+});
