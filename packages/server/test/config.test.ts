@@ -32,6 +32,10 @@ function config(content: string | Buffer): string[] {
   return ['--config', at('kvorum.toml')];
 }
 
+it.each(['--redis-sentinel-name=two words', '--redis-advertise=0.0.0.0'])('refuses %s', (flag) => {
+  expect(() => parse([flag])).toThrow('is invalid');
+});
+
 describe('the three sources', () => {
   const samples: Record<string, string | number | true | string[]> = {
     port: 7000,
@@ -44,6 +48,10 @@ describe('the three sources', () => {
     'shutdown-delay': '5s',
     'http-keep-alive': '11m',
     'redis-wait': '30s',
+    'redis-advertise': 'db.example:7001',
+    'redis-sentinel-name': 'mymaster',
+    'scrub-interval': '1h',
+    'transfer-rate': '16MiB',
     host: '0.0.0.0',
     advertise: 'db-1:7000',
     'allowed-host': ['a.example', 'b.example.'],
