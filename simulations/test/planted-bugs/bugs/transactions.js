@@ -381,7 +381,10 @@ export const transactionBugs = [
     'Pins.#viewOf',
     '|| logState.index !== readIndex',
     '',
-    { scenario: 'slow-barriers' },
+    {
+      scenario: 'slow-barriers',
+      hard: 'A leader must lag behind its decisions despite the announcement, and a client must have seen one of them at another replica.',
+    },
   ),
   mutant(
     'pin-of-deposed-leader',
