@@ -184,3 +184,14 @@ it('status shows zones, leaving nodes, moves, their blockers, the last failure a
   expect(streams.out).toMatch(/n3 +127.0.0.1:7003 +b +3 +0 +\w+, draining/);
   expect(streams.out).toContain('-n3 +n4  copying (1.0 MiB received), blocked: n4 does not answer');
 });
+
+it.each([
+  [false, /warning +n3 at 127.0.0.1:7003 has a slow disk[^]*up, slow disk/],
+  [true, '"faults":[{"node":3,"address":"127.0.0.1:7003","cause":"slow-disk"'],
+])('status names a faulty node with its address and cause (JSON: %s)', async (json, expected) => {
+  const { client, streams, run } = await setUp({ json });
+  scriptNodes(client, { 1: { leading: true }, 2: {}, 3: { fields: { slowDisk: { syncMs: 600, peerSyncMs: 2 } } } });
+  vi.spyOn(client.cluster, 'progress').mockResolvedValue({ inProgress: false, moves: [] });
+  expect(await run(runStatus)).toBe(0);
+  expect(streams.out).toMatch(expected);
+});

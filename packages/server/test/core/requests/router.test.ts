@@ -66,6 +66,7 @@ class Rig {
   readonly replicas = new Map<GroupId, { replica: GroupReplica; script: ScriptedReplica }>();
   readonly replies: GroupReply[] = [];
   readonly admittedTypes: (string | undefined)[] = [];
+  trailsLeader = false;
   nowMs = 1000;
   /** For how long the machine has slept. */
   sleptMs = 0;
@@ -93,6 +94,7 @@ class Rig {
       replica.submit(request, waiter);
     },
     isDelayed: () => false,
+    trailsLeader: () => this.trailsLeader,
     readBudgetOf: () => undefined,
     onForward: () => undefined,
     onRedirect: () => undefined,
@@ -465,6 +467,13 @@ describe('a read from any member', () => {
     const reply: GroupReply = { type: 'revision', served: { node: 2, ballot: 5, revision } };
     rig.router.onForwarded(2, { type: 'forwarded', id, reply });
   };
+
+  it('goes to the leader while a slow disk keeps this member behind', () => {
+    const { rig } = follower();
+    rig.trailsLeader = true;
+    rig.submit(local());
+    expect(rig.sent).toMatchObject([{ to: 2, message: { type: 'forward', request: local() } }]);
+  });
 
   it('is served here, though this node does not lead, and nobody is asked', () => {
     const { rig, asked } = follower();
