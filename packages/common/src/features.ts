@@ -66,6 +66,8 @@ export const SINCE = {
   redisReports: 6,
   /** Nodes compare the speed of their disks. */
   syncTimes: 6,
+  /** Peers tell a node that it is erratic. */
+  complaints: 6,
   /** A cluster snapshot is announced to the leaders, may pause them for longer, and outlives its connection. */
   resumableSnapshots: 6,
   /** A damaged node asks its peers to scrub, and rebuilds from them. */

@@ -51,6 +51,8 @@ export type NodeStatus = {
   readonly diskLow?: boolean;
   /** Present while the disk is much slower than most others: how long a sync takes here, and on those. */
   readonly slowDisk?: { readonly syncMs: number; readonly peerSyncMs: number } | undefined;
+  /** True while most peers report that the node often answers late, as with packet loss. */
+  readonly erratic?: boolean | undefined;
   /** True once a shutdown has begun. */
   readonly stopping: boolean;
   readonly reachesQuorum?: boolean | undefined;

@@ -106,6 +106,7 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
       return part('forward', NO_GROUP, `one sync for groups ${message.groups.join(', ')}`);
     case 'large-request':
       return part('heartbeat', NO_GROUP, 'a large request is running');
+    case 'complaint':
     case 'sync-time-request':
     case 'sync-time-reply':
       return part('heartbeat', NO_GROUP, 'disk speed');

@@ -198,6 +198,11 @@ export class HostedGroups implements Member {
     return this.#parts.diskSpeed.status;
   }
 
+  /** Whether most peers find this node erratic. @internal */
+  get isShunned(): boolean {
+    return this.#parts.complaints.isShunned;
+  }
+
   /** For how long the node has been suspected; 0 while it is not. */
   missedForMs(node: NodeId): number {
     return this.#parts.heartbeats.missedForMs(node);
@@ -404,6 +409,7 @@ export class HostedGroups implements Member {
     const isQuiet = this.#quietRounds.onRound(replies, this.#isUntroubled, this.replicas, nowMs);
     this.#parts.budgets.onHeartbeatRound(isQuiet);
     this.#eventLog.onHeartbeatRound(isWalStalled ? this.#loop.hungCommitMs : undefined, hungReadMs, hungFlushMs);
+    this.#parts.complaints.onHeartbeatRound(nowMs);
     this.#parts.liveness.onRound(replies, !stalled && this.#wantsToLead);
     this.#hasDelayedRequests = false;
     if (isQuiet) this.fitness.onQuietRound(nowMs);

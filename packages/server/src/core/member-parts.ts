@@ -14,6 +14,7 @@ import type { NodeLoop } from './node-loop.ts';
 import { PeerDispatcher } from './peer-dispatch.ts';
 import type { PeerMessage } from './peer-protocol.ts';
 import { ClockWatch } from './peers/clock-watch.ts';
+import { Complaints } from './peers/complaints.ts';
 import { DiskSpeed } from './peers/disk-speed.ts';
 import { Heartbeats } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
@@ -55,6 +56,7 @@ interface MembershipParts {
   readonly clocks: ClockWatch;
   readonly heartbeats: Heartbeats;
   readonly liveness: PeerLiveness;
+  readonly complaints: Complaints;
   readonly diskSpeed: DiskSpeed;
   readonly balancer: LeaderBalancer;
   readonly layouts: LayoutManager;
@@ -156,6 +158,7 @@ function wireMembership(host: MemberHost): MembershipParts {
   loop.onSynced = (ms, rounds) => diskSpeed.onSynced(ms, rounds);
   const isDiskSlow = (): boolean => diskSpeed.isSlow;
   const liveness = new PeerLiveness(options, { heartbeats, replicas, layout, send, isDiskSlow });
+  const complaints = new Complaints(clock, { heartbeats, groupPeers: () => liveness.groupPeers, layout, send });
   const balancer = new LeaderBalancer(clock, timings, {
     self,
     replicas,
@@ -171,7 +174,7 @@ function wireMembership(host: MemberHost): MembershipParts {
     connect: host.connect,
     onAdopted: host.onLayoutAdopted,
   });
-  return { set, learning, clocks, heartbeats, liveness, diskSpeed, balancer, layouts };
+  return { set, learning, clocks, heartbeats, liveness, diskSpeed, complaints, balancer, layouts };
 }
 
 /** The callbacks and values that most parts need in their host interface. */
@@ -340,7 +343,7 @@ function wireRequests(
 function wireStreams(
   { ports: { stateStorage }, options, loop }: MemberHost,
   shared: Shared,
-  { heartbeats, flusher, readScheduler, router }: MembershipParts & ReplicationParts & RequestParts,
+  { heartbeats, complaints, flusher, readScheduler, router }: MembershipParts & ReplicationParts & RequestParts,
 ): StreamParts {
   const { self, clock, settings } = shared;
   const { metrics } = options.measures;
@@ -385,6 +388,8 @@ function wireStreams(
     stateStorage,
     schedule: () => loop.schedule(),
     onWatched: (group) => loop.wake(group),
+    trailsLeader: (group) =>
+      shared.trailsLeader(group) || (complaints.isShunned && shared.replicas.get(group)?.leader !== self),
   });
   return { exports, snapshots, watches };
 }

@@ -15,6 +15,7 @@ import type { ClockWatch } from './peers/clock-watch.ts';
 import type { DiskSpeed } from './peers/disk-speed.ts';
 import type { Heartbeats } from './peers/heartbeats.ts';
 import type { SyncWaves } from './peers/sync-waves.ts';
+import type { Complaints } from './peers/complaints.ts';
 import type { PeerLiveness } from './peers/liveness.ts';
 import type { GroupReplica } from './replication/group-replica.ts';
 import type { SnapshotReceiver } from './replication/transfer/snapshot-receiver.ts';
@@ -31,6 +32,7 @@ export interface PeerHandlers {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly heartbeats: Heartbeats;
   readonly liveness: PeerLiveness;
+  readonly complaints: Complaints;
   readonly diskSpeed: DiskSpeed;
   readonly waves: SyncWaves;
   readonly clocks: ClockWatch;
@@ -118,6 +120,9 @@ export class PeerDispatcher {
         return;
       case 'redis-report':
         this.#options.redis?.()?.onReport(from, message.report);
+        return;
+      case 'complaint':
+        this.#handlers.complaints.onComplaint(from);
         return;
       case 'sync-time-request':
         this.#handlers.diskSpeed.onRequest(from, message);

@@ -104,6 +104,8 @@ export type PeerMessage =
   /** Asks how long the receiver's syncs take. Request and reply need cluster version 6. See disk-speed.ts. */
   | { readonly type: 'sync-time-request'; readonly isSlow: boolean; readonly wantsProbe: boolean }
   | { readonly type: 'sync-time-reply'; readonly syncMs: number }
+  /** The sender finds the receiver erratic. It needs cluster version 6. See complaints.ts. */
+  | { readonly type: 'complaint' }
   /** Asks for a heartbeat reply. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
@@ -232,6 +234,7 @@ const kinds = [
   'redis-report',
   'sync-time-request',
   'sync-time-reply',
+  'complaint',
 ] as const;
 
 /** The most times that a node can be started, far more than any real node is. */
@@ -283,6 +286,7 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       return;
     case 'layout-request':
     case 'disk-full':
+    case 'complaint':
     case 'large-request':
       return;
     case 'disk-space':
@@ -427,6 +431,7 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { type, id: reader.uint(), reply: readGroupReply(reader) };
     case 'layout-request':
     case 'disk-full':
+    case 'complaint':
     case 'large-request':
       return { type };
     case 'disk-space':

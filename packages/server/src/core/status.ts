@@ -60,6 +60,7 @@ export function nodeStatus(
     diskFull,
     diskLow: space?.isLow ?? false,
     slowDisk: groups?.slowDisk,
+    erratic: groups?.isShunned || undefined,
     stopping,
     reachesQuorum: groups?.fitness.reachesQuorum,
     caughtUpSinceStart: groups?.fitness.hasCaughtUp,

@@ -75,6 +75,7 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
       subscribers: fc.array(fc.nat()),
     }),
   }),
+  fc.record({ type: type('complaint') }),
   fc.record({ type: type('sync-time-request'), isSlow: fc.boolean(), wantsProbe: fc.boolean() }),
   fc.record({ type: type('sync-time-reply'), syncMs: fc.nat() }),
   fc.record({ type: type('sync-wave'), origin: fc.nat(), number: fc.nat(), groups: fc.array(fc.nat(12)) }),
@@ -140,7 +141,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(30);
+    expect(seen.size).toBe(31);
   });
 
   it('read the same whatever their sender said before, and keep what it says again', () => {

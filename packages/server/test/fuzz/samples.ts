@@ -433,6 +433,7 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
         subscribers: [1],
       },
     }),
+    complaint: () => ({}),
     'sync-time-request': () => ({ isSlow: true, wantsProbe: true }),
     'sync-time-reply': () => ({ syncMs: 600 }),
     'sync-wave': () => ({ origin: from, number: 1, groups: [group] }),

@@ -2,7 +2,7 @@
  * The checks of the four probes. Pure functions.
  * /livez: would a restart help? It ignores the other nodes, because a restart never restores a lost majority.
  * /readyz: is the node a member that takes requests? It ignores the other nodes too.
- * /servingz: should a load balancer send requests here? The node is ready, and can get them to a quorum.
+ * /servingz: should a load balancer send requests here? The node is ready, and can get them to a quorum promptly.
  * /healthz: can the node stand in for another one? Each of its groups has a leader, and it is caught up.
  */
 import type { GroupStatus, NodeStatus } from '@kvorum/common/internal';
@@ -76,18 +76,24 @@ function troubleOfState({ state, joinProblem }: Membership): string | undefined 
   }
 }
 
-type Service = Pick<NodeStatus, 'joinProblem' | 'reachesQuorum' | 'caughtUpSinceStart' | 'diskFull' | 'newcomer'>;
+type Service = Pick<
+  NodeStatus,
+  'joinProblem' | 'reachesQuorum' | 'caughtUpSinceStart' | 'diskFull' | 'newcomer' | 'erratic'
+>;
 
 /**
  * Only the first catch-up counts: it keeps a disruption budget from releasing the next pod too early. A node that falls behind later,
  * or that cannot catch up because its disk is full, still forwards requests to the leaders.
  */
-export function servingChecks({ reachesQuorum, caughtUpSinceStart, diskFull, joinProblem }: Service): readonly Check[] {
+export function servingChecks(node: Service): readonly Check[] {
+  const { reachesQuorum, caughtUpSinceStart, diskFull, joinProblem, erratic } = node;
+  const late = 'the node often answers its peers late; check its network for packet loss, and its CPU load';
   const noQuorum = ['the node reaches no quorum', joinProblem ?? []].flat().join('; ');
   const isCatchingUp = reachesQuorum === true && caughtUpSinceStart !== true && diskFull !== true;
   return [
     { name: 'quorum', trouble: reachesQuorum === true ? undefined : noQuorum },
     { name: 'caught-up', trouble: isCatchingUp ? 'the node is still catching up after its start' : undefined },
+    { name: 'prompt', trouble: erratic === true ? late : undefined },
   ];
 }
 

@@ -161,7 +161,9 @@ export class Heartbeats {
 
   /** A link to the peer has opened. It is probed at once, because a majority may depend on it. */
   onLinked(peer: NodeId): void {
-    this.#peers.get(peer)?.backlog.clear();
+    const health = this.#peers.get(peer);
+    health?.backlog.clear();
+    if (health !== undefined) health.fastestReplyMs = Infinity;
     if (!this.#stopped) this.#ask(peer);
   }
 

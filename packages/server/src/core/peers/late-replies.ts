@@ -56,6 +56,7 @@ export class LateReplies {
     if (peer.backlog.isBusy) this.#checkStall(peer, nowMs);
     const round = this.#rounds.get(number);
     if (round === undefined) return;
+    peer.fastestReplyMs = Math.min(peer.fastestReplyMs, nowMs - round.startMs);
     round.missing -= 1;
     if (round.missing === 0) round.dueMs = round.startMs + 2 * (nowMs - round.startMs) + this.timeoutMs;
     if (!peer.backlog.isBusy) this.#countIfLate(peer, round, nowMs);
@@ -92,8 +93,10 @@ export class LateReplies {
     if (round !== undefined) this.#countIfLate(peer, round, nowMs);
   }
 
-  #countIfLate({ lateMs }: PeerHealth, round: Round, nowMs: number): void {
+  #countIfLate(peer: PeerHealth, round: Round, nowMs: number): void {
+    const { lateMs } = peer;
     if (nowMs <= round.dueMs || round.startMs < (lateMs.at(-1) ?? -Infinity)) return;
+    peer.isFarAway = round.startMs + 2 * peer.fastestReplyMs > round.dueMs;
     lateMs.push(nowMs);
     if (nowMs - round.dueMs > LONG_STALL_TIMEOUTS * this.timeoutMs) lateMs.push(nowMs);
   }

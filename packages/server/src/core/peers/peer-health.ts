@@ -31,6 +31,12 @@ export class PeerHealth {
   burstGapMs = 0;
   /** Whether it answers late far more often than the other peers. */
   isErratic = false;
+  /** The shortest round trip of a heartbeat since its link opened. */
+  fastestReplyMs = Infinity;
+  /** Whether its distance explains its last late reply: twice its shortest round trip would have been late too. */
+  isFarAway = false;
+  /** When it last said that this node is erratic (complaints.ts). */
+  complainedMs = -Infinity;
   /** The sync time that it last reported (disk-speed.ts). */
   syncMs = 0;
   /** Until when its last report of a slow disk holds. */

@@ -45,7 +45,7 @@ import { WatchedGroup } from './watched-group.ts';
 
 /** A connection does not report when it drains, so congested ones are polled: soon at first, then less often. */
 const POLL_MS = { min: 1, max: 64 };
-/** How often a node with a slow disk sends its watchers to other members. */
+/** How often a node that trails its leaders sends its watchers to other members. */
 const SHED_INTERVAL_MS = 5000;
 const REMEDY = 'close some, or watch a common prefix';
 
@@ -62,7 +62,7 @@ export interface WatchHost {
   schedule(): void;
   /** The group has its first watch, so its replica must apply what it has deferred. */
   onWatched?(group: GroupId): void;
-  /** Whether a slow disk keeps this node's replica behind a leader that serves well. @internal */
+  /** Whether a slow disk or packet loss keeps this node's replica behind its leader. @internal */
   trailsLeader?(group: GroupId): boolean;
 }
 
@@ -317,7 +317,7 @@ export class WatchHub implements WatchOwner {
     });
   }
 
-  /** Ends the subscriptions that a slow disk delays. None is refused, because a client may reach no other member. */
+  /** Ends the subscriptions that this node delays. None is refused, because a client may reach no other member. */
   #shedTrailingGroups(): void {
     const nowMs = this.#host.clock.monotonicMs();
     if (nowMs - this.#shedMs < SHED_INTERVAL_MS) return;
