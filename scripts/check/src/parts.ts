@@ -17,6 +17,12 @@ const TEST_PARTS: readonly TestPart[] = [
   { name: 'upgrade', summary: 'clusters and clients of every release', pattern: /\/test\/upgrade\//, needs: [] },
   { name: 'install', summary: 'every way of installing', pattern: /\/test\/install\//, needs: ['chromium'] },
   {
+    name: 'bad-machine',
+    summary: 'each fault of one machine, against what users do',
+    pattern: /\/bad-machine\.release\./,
+    needs: ['gcc', 'libc6-dev', 'haproxy', 'iproute2', 'nftables'],
+  },
+  {
     name: 'redis',
     summary: 'the Redis port on real servers, with its libraries',
     pattern: /^packages\/redis\/test\/(?:process|exclusive)\//,
