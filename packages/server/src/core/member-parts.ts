@@ -185,6 +185,11 @@ function sharedOf({ ports, options, loop, parts }: MemberHost, membership: Membe
     const { isAlive, mustStepDown } = liveness.verdictOf(node, ports.clock.monotonicMs());
     return isAlive && !mustStepDown;
   };
+  const trailsLeader = (group: GroupId): boolean => {
+    if (!diskSpeed.isSlow && ports.scrub?.isDamaged !== true) return false;
+    const leader = replicas.get(group)?.leader ?? 0;
+    return leader !== 0 && leader !== options.self && servesWell(leader);
+  };
   return {
     self: options.self,
     clock: ports.clock,
@@ -198,7 +203,7 @@ function sharedOf({ ports, options, loop, parts }: MemberHost, membership: Membe
     incarnationOf: (node: NodeId) => heartbeats.incarnationOf(node),
     isAlive: (node: NodeId) => !heartbeats.suspects.has(node),
     servesWell,
-    trailsLeader: (group: GroupId) => diskSpeed.isSlow && servesWell(replicas.get(group)?.leader || options.self),
+    trailsLeader,
     isAvailable: (node: NodeId) => liveness.isAvailable(node),
     isDelayed: (node: NodeId) => heartbeats.healthOf(node).backlog.isDelayed,
     isDiskFull: () => ports.logStorage.isFull,

@@ -22,7 +22,7 @@ export interface RouterHost {
   isAlive(node: NodeId): boolean;
   /** Whether messages to or from the peer may still be queued on a slow link. */
   isDelayed(node: NodeId): boolean;
-  /** Whether a slow disk keeps this node's replica behind a leader that serves well. @internal */
+  /** Whether a slow disk or a damaged file may keep this node's replica behind a leader that serves well. @internal */
   trailsLeader?(group: GroupId): boolean;
   /** A forwarded request has waited for such a link in this heartbeat round. */
   onDelayed(): void;

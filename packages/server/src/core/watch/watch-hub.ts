@@ -62,7 +62,7 @@ export interface WatchHost {
   schedule(): void;
   /** The group has its first watch, so its replica must apply what it has deferred. */
   onWatched?(group: GroupId): void;
-  /** Whether a slow disk or packet loss keeps this node's replica behind its leader. @internal */
+  /** Whether a slow disk, a damaged file or packet loss may keep this node's replica behind its leader. @internal */
   trailsLeader?(group: GroupId): boolean;
 }
 

@@ -2,7 +2,7 @@
 import { scrubStatusOf } from '@kvorum/common/internal';
 import { expect, it } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
-import { ANONYMOUS, Caller, execute } from '@kvorum/test-support/core/secured-cluster';
+import { ANONYMOUS, Caller, execute, get, toGroup } from '@kvorum/test-support/core/secured-cluster';
 import { put } from '@kvorum/test-support/core/values';
 import { protocols } from '../../../src/core/index.ts';
 import { rebuildObstacle } from '../../../src/core/membership/rebuild-obstacle.ts';
@@ -91,6 +91,19 @@ it('a node that restarts damaged asks for no second scrub, and applies nothing u
   expect(scrubs.map(({ waiters }) => waiters.length)).toEqual([0, 1, 1]);
   cluster.kill(3);
   cluster.until(() => applied(1) === applied(2) && cluster.server(2).node.healthy);
+});
+
+it('a damaged node that applies nothing passes stale reads to the leader', () => {
+  const { cluster } = setUp();
+  cluster.run(SEVERAL_REQUESTS_MS);
+  cluster.kill(1);
+  cluster.start(1);
+  const writer = new Caller(cluster, 2, ANONYMOUS);
+  writer.ask(execute(writer.openSession(), [put('a', '1')]));
+  cluster.run(SEVERAL_REQUESTS_MS);
+  const anyAge = { floor: undefined, ageMsMax: undefined, after: undefined };
+  const read = toGroup({ type: 'local-read', group: 1, query: get('a'), ...anyAge });
+  expect(new Caller(cluster, 1, ANONYMOUS).ask(read)).toHaveProperty('found.value');
 });
 
 it('a damaged sole replica keeps leading, and says that it has no peer', () => {
