@@ -60,6 +60,16 @@ it.each(sampleOf(Object.keys(FAULTS), 3))('switches once when the named node %s,
   expect(messages).toEqual([`+switch-master kvorum db${first} 6379 db${others[0]} 6379`]);
 });
 
+it.each([
+  ['loses packets', 'dismisses its clients once', 1],
+  ['loses one link', 'keeps its clients', 0],
+])('a named node that %s %s', async (fault, _, count) => {
+  const { cluster, world, pass, first, others } = await start();
+  FAULTS[fault](world, first, others);
+  await pass(30);
+  expect(cluster.dismissals).toEqual(Array(count).fill(first));
+});
+
 it('keeps the named node through a pause of a second, and through the death of another', async () => {
   const { world, pass, listen, first, others } = await start();
   const { messages } = await listen(others[0], 'subscribe', '+switch-master', '+sdown');

@@ -79,6 +79,8 @@ const STACK_MIB = 16;
 const BACKLOG = 4096;
 /** The time that the clients of a cut-off node get to read their last replies. */
 const DISCONNECT_MS = 500;
+/** A node that still has a quorum waits longer: a client may resend a running command that gets no reply. */
+const DISMISSAL_MS = 2000;
 
 export async function openRedisPort(at: Address, parts: RedisPortParts): Promise<RedisPort> {
   const { flags, settings, logger, metrics, budget, guard } = parts;
@@ -142,6 +144,16 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
     server.close();
     gateway.disconnectAll(DISCONNECT_MS);
   };
+  const dismissClients = (): void => {
+    if (flags.redisFailover !== true) return;
+    gateway.disconnectAll(DISMISSAL_MS);
+    logger.warn(
+      'this node often answers late, and closes its Redis connections so that clients move (--redis-failover)',
+      {
+        event: 'redis.dismissed',
+      },
+    );
+  };
   return {
     address: { host: at.host, port },
     get warning() {
@@ -153,6 +165,7 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
       directory = node.openRedisDirectory({
         address: () => ({ host: (flags.redisAdvertise ?? nodeAddress).host, port: flags.redisAdvertise?.port ?? port }),
         isListening: () => server.listening,
+        dismissClients,
         onUpdate: () => {
           failover?.update();
           gateway.onDirectoryUpdate();

@@ -22,6 +22,8 @@ export interface ClusterShape {
 const FORMATION_MS = 3000;
 
 export class SimulatedGateways {
+  /** The process of each port that was told to dismiss its clients. */
+  readonly dismissals: number[] = [];
   readonly world: World;
   readonly time: VirtualTime;
   readonly ports: readonly number[];
@@ -114,6 +116,7 @@ export class SimulatedGateways {
     const directory = node.openRedisDirectory({
       address: () => ({ host: `db${process}`, port }),
       isListening: () => true,
+      dismissClients: () => this.dismissals.push(process),
       onUpdate: () => gateway.onDirectoryUpdate(),
     });
     const gateway: RedisGateway = new RedisGateway({

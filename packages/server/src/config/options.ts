@@ -263,7 +263,7 @@ export const serverOptions: readonly ServerOption[] = [
   {
     name: 'redis-failover',
     kind: 'switch',
-    help: 'close the Redis port and its connections after about 10s without a quorum, so that clients move to another node; it reopens with the quorum',
+    help: 'close the Redis port and its connections after about 10s without a quorum, so that clients move to another node; it reopens with the quorum. A node that Sentinels stop naming for packet loss closes its connections once',
   },
   {
     name: 'redis-advertise',

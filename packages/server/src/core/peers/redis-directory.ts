@@ -10,6 +10,8 @@
  * 2. The primary is lost when it reports that it cannot serve, or when neither this node nor a peer hears it.
  * 3. The node with the lowest penalty takes the next term if the primary is lost, or has had a higher penalty for some
  *    seconds. No node nominates another, so the two ends of a cut link cannot take turns.
+ * 4. Some clients ask for the primary only when they connect. A former primary that its peers shun would serve them
+ *    badly, so it dismisses them: once, because those that come back have no other node.
  *
  * State: the peers' reports, the last report sent, and the term with its primary. Before cluster version 6 there are no
  * reports, so each node names itself.
@@ -27,6 +29,7 @@ export interface DirectoryMember {
   readonly layout: Layout;
   readonly isNamed: boolean;
   readonly isImpaired: boolean;
+  readonly isShunned: boolean;
   readonly fitness: { readonly reachesQuorum: boolean; readonly hasCaughtUp: boolean };
   readonly heartbeats: {
     incarnationOf(node: NodeId): number;
@@ -52,6 +55,8 @@ export interface OwnRedisPort {
   isListening(): boolean;
   /** Called when the primary may have changed, and so at least once in each heartbeat round. */
   onUpdate(): void;
+  /** Called when the port's clients should reconnect, and so find the new primary. */
+  dismissClients(): void;
 }
 
 export interface RedisPortView {
@@ -85,6 +90,8 @@ export class RedisDirectory {
   #named: NodeId = 0;
   /** Since when this node has been the best one, and better than the primary. */
   #betterSinceMs: number | undefined;
+  /** Whether this node has been named since it last dismissed its clients. */
+  #mayHaveSentinelClients = false;
 
   constructor(host: DirectoryHost, port: OwnRedisPort) {
     this.#host = host;
@@ -144,6 +151,15 @@ export class RedisDirectory {
     else this.#betterSinceMs = undefined;
     this.#broadcast(member);
     this.#port.onUpdate();
+    this.#dismissIfReplaced(member);
+  }
+
+  #dismissIfReplaced(member: DirectoryMember): void {
+    if (this.#named === member.self) this.#mayHaveSentinelClients = true;
+    else if (this.#mayHaveSentinelClients && member.isShunned && this.#serves(member, this.#named)) {
+      this.#mayHaveSentinelClients = false;
+      this.#port.dismissClients();
+    }
   }
 
   #followPeers(member: DirectoryMember): void {
