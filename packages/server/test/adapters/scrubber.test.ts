@@ -10,14 +10,18 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const STEP_MS = 10;
 
-/** A pass has one step. */
-function setUp(intervalMs: number, error?: Error) {
+/** A pass reads one key in each step. */
+function setUp(intervalMs: number, error?: Error, keys = 1) {
   const clock = new ManualClock();
   let record: ScrubRecord = { endedAtMs: clock.wallMs(), damage: [] };
-  async function* state() {
+  const read: number[] = [];
+  async function* state(from?: Uint8Array) {
     if (error !== undefined) throw error;
-    await new Promise<void>((done) => clock.setTimer(STEP_MS, done));
-    yield 100;
+    for (let key = from?.[0] ?? 0; key < keys; key += 1) {
+      await new Promise<void>((done) => clock.setTimer(STEP_MS, done));
+      read.push(key);
+      yield { bytes: 100, next: key + 1 < keys ? Uint8Array.of(key + 1) : undefined };
+    }
   }
   const start = () => {
     const save = (saved: ScrubRecord) => void (record = saved);
@@ -34,7 +38,7 @@ function setUp(intervalMs: number, error?: Error) {
       await setImmediate();
     }
   };
-  return { clock, start, advance };
+  return { clock, start, advance, read, saved: () => record };
 }
 
 it('keeps its schedule over a restart, on one timer, and works a tenth of the time', async () => {
@@ -80,4 +84,44 @@ it('counts a pass without file descriptors as neither clean nor damaged, and rep
   const scrubber = start();
   await advance(DAY_MS, HOUR_MS);
   expect(scrubber.status).toMatchObject({ passes: 2, failure: 'EMFILE', cleanAtMs: undefined, damage: [] });
+});
+
+it('finishes a pass although the node restarts after every step', async () => {
+  const { start, advance, read, saved } = setUp(DAY_MS, undefined, 3);
+  let scrubber = start();
+  await advance(DAY_MS, STEP_MS);
+  for (let restarts = 0; restarts < 2; restarts += 1) {
+    scrubber.stop();
+    scrubber = start();
+    await advance(60_000, STEP_MS);
+  }
+  await advance(9 * STEP_MS);
+  expect(read).toEqual([0, 1, 2]);
+  expect(scrubber.status).toMatchObject({ passes: 1, readBytes: 300 });
+  expect(saved().position).toBeUndefined();
+});
+
+it('saves its position every five seconds, and at a stop', async () => {
+  const { start, advance, saved } = setUp(DAY_MS, undefined, 100);
+  const scrubber = start();
+  await advance(DAY_MS);
+  for (let steps = 0; steps < 60; steps += 1) await advance(STEP_MS, 9 * STEP_MS);
+  expect(saved().position?.bytes).toBe(5100);
+  scrubber.stop();
+  expect(saved().position?.bytes).toBe(6000);
+});
+
+it.each<[string, (scrubber: Scrubber) => void]>([
+  ['a request', (scrubber) => scrubber.request()],
+  ['damage', (scrubber) => scrubber.onDamage(new Error('table-1 is missing'))],
+  ['a rebuild', (scrubber) => scrubber.onRebuilt()],
+  ['a purge', (scrubber) => scrubber.forgetPosition()],
+])('begins an interrupted pass anew after %s', async (_event, cause) => {
+  const { start, advance, read } = setUp(DAY_MS, undefined, 3);
+  const first = start();
+  await advance(DAY_MS, STEP_MS);
+  first.stop();
+  cause(start());
+  await advance(60_000, STEP_MS);
+  expect(read).toEqual([0, 0]);
 });

@@ -66,7 +66,7 @@ const SEPARATED_BYTES_MIN = 2 * 1024;
 export interface OwnRecords {
   readonly records: NodeRecords;
   readonly registers: RegisterStorage;
-  scrub(): ScrubSteps;
+  scrub(from?: Uint8Array): ScrubSteps;
   close(): Promise<void>;
 }
 
@@ -76,7 +76,7 @@ export async function openRecords(directory: string, options: DatabaseOptions): 
   return {
     records: new TreeNodeRecords(tree, commits),
     registers: new TreeRegisterStorage(tree, commits),
-    scrub: () => scrubTree(tree),
+    scrub: (from) => scrubTree(tree, from),
     close,
   };
 }
@@ -86,7 +86,7 @@ export interface OwnState extends AppliedStateStorage {
   readonly id: number | undefined;
   setId(id: number, done: () => void): void;
   dropCaches(): void;
-  scrub(): ScrubSteps;
+  scrub(from?: Uint8Array): ScrubSteps;
   /** Removes all garbage from the files, however little it is. May reject with NoRoom. */
   purge(): Promise<void>;
   close(): Promise<void>;
@@ -319,8 +319,8 @@ class TreeStateStorage implements OwnState, StateUpkeep {
     if (tree instanceof ThreadedTree) tree.dropCaches();
   }
 
-  scrub(): ScrubSteps {
-    return scrubTree(this.#database.tree);
+  scrub(from?: Uint8Array): ScrubSteps {
+    return scrubTree(this.#database.tree, from);
   }
 
   relieve(): Promise<void> {

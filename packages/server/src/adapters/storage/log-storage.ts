@@ -124,7 +124,7 @@ export class LogStorage implements ReplicatedLogStorage {
     for (const check of this.#log.segmentChecks()) {
       const outcome = await check().catch(() => this.#upkeep(() => check().catch((error: Error) => error)));
       if (outcome instanceof Error) throw outcome;
-      yield outcome ?? 0;
+      yield { bytes: outcome ?? 0, next: undefined };
     }
   }
 

@@ -89,10 +89,10 @@ export async function openStorages(
     {
       ...options,
       intervalMs: options.scrubIntervalMs ?? 0,
-      parts: { records: () => own.scrub(), log: () => log.scrub(), state: () => state.scrub() },
+      parts: { records: (from) => own.scrub(from), log: () => log.scrub(), state: (from) => state.scrub(from) },
       save: (record) => writeScrubRecord(directory, writeAheadLog.known.id, record),
     },
-    readScrubRecord(directory, writeAheadLog.known.id),
+    readScrubRecord(directory, writeAheadLog.known.id, options.logger),
   );
   const onDamage = (error: Error): void => scrubber.onDamage(error);
   const host = {
@@ -127,7 +127,11 @@ export async function openStorages(
     if (disk.isLogTight) log.shrink();
   });
   let purging = Promise.resolve();
-  const purgeSteps = [() => discardRebuildFolders(directory), () => state.purge(), () => log.purge()];
+  const purgeSteps = [
+    () => discardRebuildFolders(directory),
+    () => state.purge().then(() => scrubber.forgetPosition()),
+    () => log.purge(),
+  ];
   const purge = async (): Promise<void> => {
     for (const step of purgeSteps) await room.write(step);
   };

@@ -2,9 +2,10 @@
 import { CorruptRecord } from '../../../core/index.ts';
 import { isOutOfDescriptors } from '../descriptors.ts';
 import type { LsmTree } from '../lsm-tree/lsm-tree.ts';
+import type { ScrubStep } from '../lsm-tree/scrub-version.ts';
 
-/** Yields the bytes that each step has read. Throws at the first damage, once a second read has confirmed it. */
-export type ScrubSteps = AsyncGenerator<number, void, void>;
+/** Yields after each step. Throws at the first damage, once a second read has confirmed it. */
+export type ScrubSteps = AsyncGenerator<ScrubStep, void, void>;
 
 /** Whether an error of a read shows a fault of the file, rather than a shortage in the process. */
 export function isDamage(error: unknown): error is Error {
@@ -14,12 +15,12 @@ export function isDamage(error: unknown): error is Error {
   return syscall !== undefined && code !== 'ENOMEM';
 }
 
-export async function* scrubTree(tree: Pick<LsmTree, 'scrub'>): ScrubSteps {
-  let next: Uint8Array | undefined = new Uint8Array();
+export async function* scrubTree(tree: Pick<LsmTree, 'scrub'>, first: Uint8Array = new Uint8Array()): ScrubSteps {
+  let next: Uint8Array | undefined = first;
   while (next !== undefined) {
     const from: Uint8Array = next;
     const step = await tree.scrub(from).catch(() => tree.scrub(from));
-    yield step.bytes;
+    yield step;
     next = step.next;
   }
 }
@@ -27,6 +28,6 @@ export async function* scrubTree(tree: Pick<LsmTree, 'scrub'>): ScrubSteps {
 /** Takes all steps without a pause, and returns the bytes read. */
 export async function readAll(steps: ScrubSteps): Promise<number> {
   let total = 0;
-  for await (const bytes of steps) total += bytes;
+  for await (const { bytes } of steps) total += bytes;
   return total;
 }

@@ -3,7 +3,7 @@
  *
  * State: the stored record, the running pass, the requested one, and one timer, for the next step or the next pass.
  * Invariants: a request is answered by a pass that began after it; damage in a part is forgotten only when a later pass
- * has read that whole part, or when its files are replaced.
+ * has read that whole part, or when its files are replaced; all that precedes the recorded position was found intact.
  */
 import type { CancelTimer, Clock, Logger, Metrics } from '@kvorum/common';
 import type { Damage, ScrubStatus } from '@kvorum/common/internal';
@@ -19,8 +19,8 @@ export interface ScrubberHost {
   readonly logger?: Logger;
   /** The time from the end of a pass to the next one; 0 for no schedule. */
   readonly intervalMs: number;
-  /** The parts of the data directory, by name. */
-  readonly parts: Readonly<Record<string, () => ScrubSteps>>;
+  /** The parts of the data directory, by name. A tree can be read from a key on. */
+  readonly parts: Readonly<Record<string, (from?: Uint8Array) => ScrubSteps>>;
   save(record: ScrubRecord): void;
 }
 
@@ -28,6 +28,8 @@ interface Pass {
   readonly isRequested: boolean;
   readonly waiters: (() => void)[];
   bytes: number;
+  /** Why a part could not be read, other than damage. */
+  failure?: string | undefined;
 }
 
 /** The pause after a step, as a multiple of its duration. A busy disk or processor thus slows the scrub down. */
@@ -37,6 +39,8 @@ const PAUSE_MS_MAX = 5000;
 const DELAY_MS_MIN = 60_000;
 /** The interval after a pass that failed or found damage. A damaged file may become obsolete. */
 const RETRY_MS = 3_600_000;
+/** A crash costs a pass at most this much of its progress. */
+const SAVE_INTERVAL_MS = 5000;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export class Scrubber implements Scrub {
@@ -46,6 +50,7 @@ export class Scrubber implements Scrub {
   #requested: Pass | undefined;
   #passes = 0;
   #readBytes = 0;
+  #savedAtMs = -Infinity;
   #failure: string | undefined;
   #cancelTimer: CancelTimer | undefined;
   /** Whether another reader has met damage since the pass began its current part. */
@@ -80,11 +85,17 @@ export class Scrubber implements Scrub {
     this.#schedule();
   }
 
-  /** Abandons the running pass, which `start` begins anew. */
+  /** Abandons the running pass, and saves its position. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelTimer?.();
-    if (this.#running !== undefined) this.#running = { ...this.#running, bytes: 0 };
+    if (this.#running !== undefined) this.#running = { ...this.#running, failure: undefined };
+    if (this.#record.position !== undefined) this.#save();
+  }
+
+  /** Called after a purge, because the position may name a purged key. A running pass soon records its next one. */
+  forgetPosition(): void {
+    if (this.#record.position !== undefined) this.#update({ position: undefined });
   }
 
   request(done?: () => void): void {
@@ -102,6 +113,7 @@ export class Scrubber implements Scrub {
 
   /** Called when a rebuild has replaced the files of the WAL and the state. */
   onRebuilt(): void {
+    this.forgetPosition();
     if (!this.isDamaged) return;
     const { damage } = this.#record;
     const lastRebuild = { atMs: this.#host.clock.wallMs(), damage };
@@ -123,7 +135,9 @@ export class Scrubber implements Scrub {
     if (this.#running !== undefined || this.#requested !== undefined) return this.#beginAfter(0);
     if (intervalMs === 0) return;
     const isTroubled = this.isDamaged || this.#failure !== undefined;
-    const dueMs = this.#record.endedAtMs + (isTroubled ? Math.min(intervalMs, RETRY_MS) : intervalMs);
+    const { endedAtMs, position } = this.#record;
+    const pauseMs = isTroubled ? Math.min(intervalMs, RETRY_MS) : intervalMs;
+    const dueMs = position === undefined ? endedAtMs + pauseMs : 0;
     this.#beginAfter(Math.max(dueMs - clock.wallMs(), Math.min(intervalMs, DELAY_MS_MIN)));
   }
 
@@ -139,25 +153,31 @@ export class Scrubber implements Scrub {
   }
 
   async #run(pass: Pass): Promise<void> {
-    let failure: string | undefined;
-    for (const [part, steps] of Object.entries(this.#host.parts)) {
+    const parts = Object.entries(this.#host.parts);
+    const resumedPart = parts.findIndex(([part]) => part === this.#record.position?.part);
+    if (pass.isRequested || resumedPart < 0) this.forgetPosition();
+    const { position } = this.#record;
+    pass.bytes = position?.bytes ?? 0;
+    for (const [part, steps] of position === undefined ? parts : parts.slice(resumedPart)) {
+      const from = part === position?.part ? new Uint8Array(Buffer.from(position.key, 'hex')) : undefined;
       this.#hasMetDamage = false;
-      const error = await this.#read(pass, steps()).catch((thrown: unknown) => thrown);
+      const error = await this.#read(pass, part, steps(from)).catch((thrown: unknown) => thrown);
       if (this.#running !== pass) return;
       if (isDamage(error)) this.#setFinding(part, error.message);
-      else if (error !== undefined) failure = (error as Error).message;
+      else if (error !== undefined) pass.failure = (error as Error).message;
       else if (!this.#hasMetDamage) this.#setFinding(part, undefined);
     }
-    this.#end(pass, failure);
+    this.#end(pass);
   }
 
-  async #read(pass: Pass, steps: ScrubSteps): Promise<void> {
+  async #read(pass: Pass, part: string, steps: ScrubSteps): Promise<void> {
     const { clock } = this.#host;
     let startMs = clock.monotonicMs();
-    for await (const bytes of steps) {
+    for await (const { bytes, next } of steps) {
       if (this.#running !== pass) return;
       pass.bytes += bytes;
       this.#readBytes = pass.bytes;
+      if (next !== undefined) this.#recordPosition(pass, part, next);
       const factor = PAUSE_FACTOR[pass.isRequested || this.#requested !== undefined ? 'requested' : 'scheduled'];
       const pauseMs = Math.min(factor * (clock.monotonicMs() - startMs), PAUSE_MS_MAX);
       await new Promise<void>((resume) => (this.#cancelTimer = clock.setTimer(pauseMs, resume)));
@@ -165,13 +185,20 @@ export class Scrubber implements Scrub {
     }
   }
 
-  #end({ waiters, bytes }: Pass, failure: string | undefined): void {
+  #recordPosition({ bytes, failure }: Pass, part: string, next: Uint8Array): void {
+    if (failure !== undefined || this.isDamaged) return;
+    this.#record = { ...this.#record, position: { part, key: Buffer.from(next).toString('hex'), bytes } };
+    if (this.#host.clock.monotonicMs() - this.#savedAtMs >= SAVE_INTERVAL_MS) this.#save();
+  }
+
+  #end({ waiters, bytes, failure }: Pass): void {
     const { clock, logger } = this.#host;
     const isClean = failure === undefined && !this.isDamaged;
     const endedAtMs = clock.wallMs();
     this.#running = undefined;
     this.#passes += 1;
     this.#failure = failure;
+    this.forgetPosition();
     if (failure === undefined) this.#update(isClean ? { endedAtMs, cleanAtMs: endedAtMs } : { endedAtMs });
     else {
       // This is not saved, so the pass is still due after a restart.
@@ -190,16 +217,21 @@ export class Scrubber implements Scrub {
   #setFinding(part: string, finding: string | undefined): void {
     if (this.#damageIn(part)?.finding === finding) return;
     const others = this.#record.damage.filter((each) => each.part !== part);
-    this.#update({ damage: finding === undefined ? others : [...others, { part, finding }] });
+    this.#update({ damage: finding === undefined ? others : [...others, { part, finding }], position: undefined });
     if (finding !== undefined) this.#host.logger?.error(`a file is damaged: ${finding}`, { event: 'scrub.damage' });
   }
 
   #update(changes: Partial<ScrubRecord>): void {
     this.#record = { ...this.#record, ...changes };
+    this.#save();
+  }
+
+  #save(): void {
+    this.#savedAtMs = this.#host.clock.monotonicMs();
     try {
       this.#host.save(this.#record);
     } catch (error) {
-      const message = `cannot save the result of the scrub, so a restart would forget it: ${(error as Error).message}`;
+      const message = `cannot save the state of the scrub, so a restart would forget it: ${(error as Error).message}`;
       this.#host.logger?.warn(message, { event: 'scrub.unsaved' });
     }
   }
