@@ -6,6 +6,7 @@ import { MetricsRegistry, settingsWith } from '@kvorum/common';
 import { expect, it, onTestFinished } from 'vitest';
 import { b, entries } from '@kvorum/test-support/core/values';
 import { systemClock } from '../../src/adapters/process/system-clock.ts';
+import type { OwnState } from '../../src/adapters/storage/databases.ts';
 import { checkDataFormat, DATA_FORMAT } from '../../src/adapters/storage/format-file.ts';
 import { inspect } from '../../src/adapters/storage/inspection.ts';
 import { purgedFiles } from '../../src/adapters/storage/purged-files.ts';
@@ -156,4 +157,13 @@ it('reports the damage that a compaction or a purge meets, and keeps writing and
   expect(node.storages.scrubber.status.damage[0]?.finding).toContain(file);
   const files = purgedFiles(node.directory, node.storages, onFailure);
   expect(await new Promise((done) => files.erase(done, false))).toBe(false);
+});
+
+it('ends a pass although a writer adds more values after each step than a step reads', async () => {
+  const node = await setUp();
+  const steps = (node.storages.state as OwnState).scrub();
+  for (let group = 2; (await steps.next()).done !== true; group += 1) {
+    expect(group, 'steps of the pass').toBeLessThan(10);
+    await node.flush(group);
+  }
 });

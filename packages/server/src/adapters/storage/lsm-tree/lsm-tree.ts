@@ -241,7 +241,7 @@ export class LsmTree {
   }
 
   /** Verifies the files for some keys from `from` on. A pass begins with the empty key. Rejects with CorruptRecord. */
-  async scrub(from: Uint8Array): Promise<ScrubStep> {
+  async scrub(from: Uint8Array, firstNewFile = this.#nextNumber): Promise<ScrubStep> {
     const files = this.#files;
     if (from.length === 0) {
       await this.#journalWrites.run(async () => {
@@ -250,7 +250,7 @@ export class LsmTree {
       });
     }
     const view: StorageFiles['view'] = (name) => files.view(name, { isDirect: true });
-    return scrubVersion({ ...files, view }, this.#version, from, this.#options.isObsolete);
+    return scrubVersion({ ...files, view }, this.#version, from, firstNewFile, this.#options.isObsolete);
   }
 
   /** Rejects with CorruptRecord. */

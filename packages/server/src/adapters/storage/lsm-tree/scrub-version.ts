@@ -1,8 +1,9 @@
 /**
  * Verifies the tables and the live values of a tree, one range of keys at a time. Stateless.
  *
- * A step is synchronous, and only a key passes from one step to the next. So no file changes under a step, no compaction
- * or purge waits for a scrub, and a record that a compaction moves during a pass is still visited.
+ * A step is synchronous, and no file stays open between steps. So no file changes under a step, no compaction or purge
+ * waits for a scrub, and a record that a compaction moves during a pass is still visited. Value files that are younger
+ * than the pass are left to the next one, or a writer of ascending keys could stay ahead of it.
  */
 import { copyBytes } from '@kvorum/common';
 import type { RecordSpan } from '../../../core/index.ts';
@@ -22,6 +23,8 @@ export interface ScrubStep {
   readonly bytes: number;
   /** The key at which the next step begins; undefined after the last one. */
   readonly next: Uint8Array | undefined;
+  /** From a tree: the number of its first file that is younger than the pass. The next step takes it. */
+  readonly firstNewFile?: number;
 }
 
 /** A step ends at either limit, because flushes wait for it. */
@@ -33,6 +36,7 @@ export function scrubVersion(
   files: StorageFiles,
   version: TreeVersion,
   from: Uint8Array,
+  firstNewFile: number,
   isObsolete: (record: RecordSpan) => boolean,
 ): ScrubStep {
   if (from.length === 0) for (const table of version.tables) checkBlockCount(files, table);
@@ -42,7 +46,7 @@ export function scrubVersion(
   const tables: DiskTable[] = [];
   try {
     for (const { summary, directory } of version.tables) tables.push(new DiskTable(files, summary, caches, directory));
-    return readStep(new TreeVersion(version.recent, tables, values), from, isObsolete);
+    return readStep(new TreeVersion(version.recent, tables, values), from, firstNewFile, isObsolete);
   } finally {
     for (const file of [...tables, values]) file.release();
   }
@@ -51,6 +55,7 @@ export function scrubVersion(
 function readStep(
   { all, values }: TreeVersion,
   from: Uint8Array,
+  firstNewFile: number,
   isObsolete: (record: RecordSpan) => boolean,
 ): ScrubStep {
   let bytes = 0;
@@ -62,11 +67,11 @@ function readStep(
   };
   const sources = all.map((table) => table.inOrder({ start: from, end: undefined }, false));
   for (const record of merged(sources, false, count)) {
-    if (isFull) return { bytes, next: copyBytes(record.key) };
+    if (isFull) return { bytes, next: copyBytes(record.key), firstNewFile };
     count(record);
     const reference = ValueReference.of(record);
     // The value of an obsolete or shadowed record may have been freed.
-    if (reference !== undefined && !isObsolete(record)) {
+    if (reference !== undefined && reference.file < firstNewFile && !isObsolete(record)) {
       if (reference.length > memory.length) memory = new Uint8Array(reference.length);
       values.read(reference, memory.subarray(0, reference.length));
       bytes += reference.length;

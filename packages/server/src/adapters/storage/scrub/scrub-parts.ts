@@ -17,11 +17,13 @@ export function isDamage(error: unknown): error is Error {
 
 export async function* scrubTree(tree: Pick<LsmTree, 'scrub'>, first: Uint8Array = new Uint8Array()): ScrubSteps {
   let next: Uint8Array | undefined = first;
+  let firstNewFile: number | undefined;
   while (next !== undefined) {
     const from: Uint8Array = next;
-    const step = await tree.scrub(from).catch(() => tree.scrub(from));
+    const step: ScrubStep = await tree.scrub(from, firstNewFile).catch(() => tree.scrub(from, firstNewFile));
     yield step;
     next = step.next;
+    firstNewFile = step.firstNewFile;
   }
 }
 

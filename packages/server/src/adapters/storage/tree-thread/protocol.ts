@@ -21,7 +21,7 @@ export interface TreeCalls {
   lookUp(prefix: Uint8Array, keys: Uint8Array, bytesMax: number): Uint8Array;
   estimateGarbage(): Promise<{ readonly garbage: Garbage; readonly live: readonly LiveSample[] }>;
   compact(liveBytes: number, garbageShareMax?: number, isThorough?: boolean): Promise<void>;
-  scrub(from: Uint8Array): Promise<ScrubStep>;
+  scrub(from: Uint8Array, firstNewFile: number | undefined): Promise<ScrubStep>;
   /** The mirror has closed this table or set of value files. */
   release(id: number): void;
   /** Only exchanges the states. */

@@ -178,8 +178,8 @@ export class ThreadedTree implements Tree {
   }
 
   /** A closed tree counts as empty. */
-  async scrub(from: Uint8Array): Promise<ScrubStep> {
-    return this.#closing === undefined ? this.#call('scrub', from) : { bytes: 0, next: undefined };
+  async scrub(from: Uint8Array, firstNewFile?: number): Promise<ScrubStep> {
+    return this.#closing === undefined ? this.#call('scrub', from, firstNewFile) : { bytes: 0, next: undefined };
   }
 
   close(): Promise<void> {

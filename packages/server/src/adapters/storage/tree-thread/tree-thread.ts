@@ -75,7 +75,7 @@ const calls: TreeCalls = {
     return { garbage, live };
   },
   compact: (...args) => tree().compact(...args),
-  scrub: (from) => tree().scrub(from).finally(limitGarbage),
+  scrub: (from, firstNewFile) => tree().scrub(from, firstNewFile).finally(limitGarbage),
   release: (id) => publisher.release(id),
   poll: () => undefined,
   close: () => tree().close(),
