@@ -181,4 +181,4 @@ export type { Quota } from './layout/layout.ts';
 export { changedQuotas, filledShareOf, QUOTA_WARNING_SHARE, readQuotas, writeQuotas } from './layout/quotas.ts';
 export { LEASE_PARTS_PER_REPLY_MAX, NARROW, widthLimitsOf } from './key-value/width.ts';
 export { type FeatureName, SINCE, supports } from './features.ts';
-export { describeDamage, scrubStatusOf } from './scrub-status.ts';
+export { describeDamage, describeRebuild, isRebuildRecent, scrubStatusOf } from './scrub-status.ts';

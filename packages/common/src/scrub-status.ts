@@ -2,6 +2,8 @@
 import type { Damage, ScrubStatus } from './status.ts';
 import { fieldsOf } from './status.ts';
 
+const DAY_MS = 24 * 3_600_000;
+
 /** Reads unchecked input. A field that is missing or has the wrong type gets an empty default. @internal */
 export function scrubStatusOf(value: unknown): ScrubStatus {
   const fields = fieldsOf<ScrubStatus>(value);
@@ -26,6 +28,18 @@ export function describeDamage({ damage, obstacle }: ScrubStatus): string | unde
       ? 'the node rebuilds from its peers once they have scrubbed their files'
       : `the node does not rebuild, because ${obstacle}`;
   return [...damage.map(({ finding }) => finding), outlook].join('; ');
+}
+
+/** Whether damage has made the node rebuild within the last day. @internal */
+export function isRebuildRecent({ lastRebuild }: ScrubStatus, wallMs: number): boolean {
+  return lastRebuild !== undefined && Math.abs(wallMs - lastRebuild.atMs) < DAY_MS;
+}
+
+/** Names the damaged files that made a node rebuild within the last day; undefined without any. @internal */
+export function describeRebuild(scrub: ScrubStatus, wallMs: number): string | undefined {
+  if (scrub.lastRebuild === undefined || !isRebuildRecent(scrub, wallMs)) return undefined;
+  const findings = scrub.lastRebuild.damage.map(({ finding }) => finding).join('; ');
+  return `had a damaged file, and began to rebuild within the last day: ${findings}; check its disk`;
 }
 
 function damageOf(value: unknown): Damage[] {

@@ -7,7 +7,13 @@ import { viewGroups } from '@kvorum/client';
 import { clockSkewText, stuckIntentText, viewQuotas, viewTransactions } from '@kvorum/client/internal';
 import type { Layout, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, formatAddress, nodeName } from '@kvorum/common';
-import { describeDamage, filledShareOf, QUOTA_WARNING_SHARE, scrubStatusOf } from '@kvorum/common/internal';
+import {
+  describeDamage,
+  describeRebuild,
+  filledShareOf,
+  QUOTA_WARNING_SHARE,
+  scrubStatusOf,
+} from '@kvorum/common/internal';
 import { vitalsOf } from './activity.ts';
 import { clusterHealth, formingHealth, withWarning } from './health.ts';
 import type { TimedAnswer } from './node-poller.ts';
@@ -58,8 +64,10 @@ export function summarize({ own, layout, answers, events, nowMs }: Observation):
 }
 
 function damageText({ id, status }: TimedAnswer): string | undefined {
-  const damage = describeDamage(scrubStatusOf(status?.raw['scrub']));
-  return damage && `${nodeName(id)} has a damaged file: ${damage}`;
+  const scrub = scrubStatusOf(status?.raw['scrub']);
+  const damage = describeDamage(scrub);
+  const text = damage === undefined ? describeRebuild(scrub, Date.now()) : `has a damaged file: ${damage}`;
+  return text && `${nodeName(id)} ${text}`;
 }
 
 function fullestQuotas(answers: readonly TimedAnswer[]): QuotaView[] {

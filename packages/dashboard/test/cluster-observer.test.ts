@@ -247,3 +247,10 @@ test('the view of a large cluster is small, and is collected less often', async 
   await rig.view(500);
   expect(rig.asked).toHaveLength(49);
 });
+
+test('after a recent rebuild, the health still names the node and the file', async () => {
+  const rig = new Rig();
+  const lastRebuild = { atMs: Date.now(), damage: [{ part: 'state', finding: 'table-1 is missing' }] };
+  rig.fields.set(2, { scrub: { lastRebuild } });
+  expect((await rig.view()).health.sentence).toMatch(/n2 had a damaged file.*table-1/);
+});

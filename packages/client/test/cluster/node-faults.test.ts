@@ -45,3 +45,11 @@ it.each<[string, string[], object | undefined, Record<string, object>]>([
 it('the text of a fault has the node, its address and the figures', () => {
   expect(faultsOf({ slowDisk }, {})[0].text).toMatch(/^n3 at host3:7000 has a slow disk: .* 600 ms, against 2 ms/);
 });
+
+it('names the damaged file of a rebuilt node while the rebuild is recent', () => {
+  const lastRebuild = { atMs: Date.now(), damage: [{ part: 'state', finding: 'table-1 is missing' }] };
+  expect(faultsOf({ scrub: { lastRebuild } }, {})).toMatchObject([
+    { cause: 'recent-damage', text: expect.stringMatching(/^n3 at host3:7000 had a damaged file.*table-1/) },
+  ]);
+  expect(faultsOf({ scrub: { lastRebuild: { ...lastRebuild, atMs: Date.now() - 25 * 3_600_000 } } }, {})).toEqual([]);
+});

@@ -7,7 +7,7 @@
 import type { NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import type { NodeStatus, PeerStatus, Unchecked } from '@kvorum/common/internal';
-import { fieldsOf, scrubStatusOf } from '@kvorum/common/internal';
+import { describeRebuild, fieldsOf, scrubStatusOf } from '@kvorum/common/internal';
 import type { NodeAnswer } from './survey.ts';
 
 /** @internal */
@@ -58,6 +58,7 @@ const CAUSES = {
     const ends = peers.mutual(id, (peer) => peer.impairment === 'erratic').filter((other) => !peers.isLossy(other));
     return ends.length > 0 && `has a slow or lossy link to ${ends.map(nodeName).join(', ')}; check it for packet loss`;
   },
+  'recent-damage': ({ status }) => describeRebuild(scrubStatusOf(status?.raw['scrub']), Date.now()) ?? false,
   unreachable: ({ status }) =>
     status === undefined && 'does not answer here, although other nodes reach it; check the network to it',
 } satisfies Record<string, Diagnosis>;

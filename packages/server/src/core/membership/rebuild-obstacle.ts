@@ -2,7 +2,7 @@
 import type { Layout, NodeId } from '@kvorum/common';
 import { hostsOf, nodeName } from '@kvorum/common';
 import type { ScrubStatus } from '@kvorum/common/internal';
-import { nodeNames, supports } from '@kvorum/common/internal';
+import { isRebuildRecent, nodeNames, supports } from '@kvorum/common/internal';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 import { whyNoLearner } from './lost-data.ts';
 
@@ -12,9 +12,6 @@ export interface DamagedMember {
   layout(): Layout;
   isAlive(peer: NodeId): boolean;
 }
-
-/** A disk that damages files again this soon would keep the peers copying. */
-const REBUILD_PAUSE_MS = 24 * 3_600_000;
 
 /** Returns the reason with its remedy, or undefined if there is none. */
 export function rebuildObstacle(member: DamagedMember, scrub: ScrubStatus, wallMs: number): string | undefined {
@@ -28,7 +25,8 @@ export function rebuildObstacle(member: DamagedMember, scrub: ScrubStatus, wallM
     return `its own records are damaged; start it with an empty --data-dir and --replace ${nodeName(self)}`;
   if (!supports(layout, 'damageRebuilds'))
     return 'the upgrade is not finalized; run "kvorum cluster finalize", or stop it and run "kvorum server repair"';
-  if (scrub.lastRebuild !== undefined && Math.abs(wallMs - scrub.lastRebuild.atMs) < REBUILD_PAUSE_MS)
+  // A disk that damages files again this soon would keep the peers copying.
+  if (isRebuildRecent(scrub, wallMs))
     return 'damage made it rebuild less than a day ago; replace its disk, or stop it and run "kvorum server repair"';
   const members = new Set(groups.flatMap((group) => group.members));
   const down = [...members].filter((node) => node !== self && !member.isAlive(node));
