@@ -9,7 +9,9 @@ import { systemClock } from '../../src/adapters/process/system-clock.ts';
 import type { OwnState } from '../../src/adapters/storage/databases.ts';
 import { checkDataFormat, DATA_FORMAT } from '../../src/adapters/storage/format-file.ts';
 import { inspect } from '../../src/adapters/storage/inspection.ts';
+import type { LogStorage } from '../../src/adapters/storage/log-storage.ts';
 import { purgedFiles } from '../../src/adapters/storage/purged-files.ts';
+import { readAll } from '../../src/adapters/storage/scrub/scrub-parts.ts';
 import { setAsideFolders } from '../../src/adapters/storage/set-aside.ts';
 import { openStorages } from '../../src/adapters/storage/storages.ts';
 import { spansOf } from '../../src/core/index.ts';
@@ -165,5 +167,17 @@ it('ends a pass although a writer adds more values after each step than a step r
   for (let group = 2; (await steps.next()).done !== true; group += 1) {
     expect(group, 'steps of the pass').toBeLessThan(10);
     await node.flush(group);
+  }
+});
+
+it('reads exactly the rest of the WAL and of the state from the key that a step has returned', async () => {
+  const node = await setUp();
+  await node.append();
+  await node.append();
+  for (const part of [node.storages.log as LogStorage, node.storages.state as OwnState]) {
+    const first = await part.scrub().next();
+    if (first.done === true) expect.fail('no step');
+    const { bytes, next } = first.value;
+    expect(bytes + (await readAll(part.scrub(next)))).toBe(await readAll(part.scrub()));
   }
 });

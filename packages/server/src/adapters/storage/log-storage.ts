@@ -120,11 +120,14 @@ export class LogStorage implements ReplicatedLogStorage {
   }
 
   /** Verifies the segments beside the commits. A failed check is repeated between two commits, when no file changes. */
-  async *scrub(): ScrubSteps {
-    for (const check of this.#log.segmentChecks()) {
+  async *scrub(from: Uint8Array = new Uint8Array()): ScrubSteps {
+    // A segment's key is its number in decimal digits.
+    const first = Number(Buffer.from(from).toString());
+    for (const { segment, check } of this.#log.segmentChecks()) {
+      if (segment < first) continue;
       const outcome = await check().catch(() => this.#upkeep(() => check().catch((error: Error) => error)));
       if (outcome instanceof Error) throw outcome;
-      yield { bytes: outcome ?? 0, next: undefined };
+      yield { bytes: outcome ?? 0, next: Buffer.from(`${segment + 1}`) };
     }
   }
 

@@ -89,7 +89,7 @@ export async function openStorages(
     {
       ...options,
       intervalMs: options.scrubIntervalMs ?? 0,
-      parts: { records: (from) => own.scrub(from), log: () => log.scrub(), state: (from) => state.scrub(from) },
+      parts: { records: (from) => own.scrub(from), log: (from) => log.scrub(from), state: (from) => state.scrub(from) },
       save: (record) => writeScrubRecord(directory, writeAheadLog.known.id, record),
     },
     readScrubRecord(directory, writeAheadLog.known.id, options.logger),

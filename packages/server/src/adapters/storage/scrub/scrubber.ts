@@ -19,7 +19,7 @@ export interface ScrubberHost {
   readonly logger?: Logger;
   /** The time from the end of a pass to the next one; 0 for no schedule. */
   readonly intervalMs: number;
-  /** The parts of the data directory, by name. A tree can be read from a key on. */
+  /** The parts of the data directory, by name. Each can be read from a key on. */
   readonly parts: Readonly<Record<string, (from?: Uint8Array) => ScrubSteps>>;
   save(record: ScrubRecord): void;
 }

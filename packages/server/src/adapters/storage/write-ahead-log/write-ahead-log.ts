@@ -117,13 +117,14 @@ export class WriteAheadLog {
    * Returns a check for each segment in use, which resolves to the bytes that it has verified. A check that runs beside a
    * commit may fail without cause, because the commit may recycle its file.
    */
-  segmentChecks(): (() => Promise<number>)[] {
+  segmentChecks(): { segment: number; check: () => Promise<number> }[] {
     const reader = new SegmentReader(this.#files);
     const segments = Array.from({ length: this.segments }, (_, place) => this.#oldest + place);
-    return segments.map((segment) => async () => {
+    const verify = async (segment: number): Promise<number> => {
       if (segment < this.#oldest) return 0;
       return reader.verify(segment, this.#id, segment === this.#segment ? this.#sequence : undefined);
-    });
+    };
+    return segments.map((segment) => ({ segment, check: () => verify(segment) }));
   }
 
   read(group: GroupId): StoredLog | undefined {
