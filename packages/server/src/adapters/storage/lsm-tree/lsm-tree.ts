@@ -27,7 +27,7 @@ import type { StoredJournal } from './journal.ts';
 import { Journal, journalsIn, readJournal, secureJournal } from './journal.ts';
 import { PageCache } from './page-cache.ts';
 import { RunningMerges } from './running-merges.ts';
-import type { ScrubStep } from './scrub-version.ts';
+import type { ScrubStep, ValueLengths } from './scrub-version.ts';
 import { scrubVersion } from './scrub-version.ts';
 import { Serial } from './serial.ts';
 import type { SortedTable } from './sorted-table.ts';
@@ -241,7 +241,7 @@ export class LsmTree {
   }
 
   /** Verifies the files for some keys from `from` on. A pass begins with the empty key. Rejects with CorruptRecord. */
-  async scrub(from: Uint8Array, firstNewFile = this.#nextNumber): Promise<ScrubStep> {
+  async scrub(from: Uint8Array, lengths?: ValueLengths): Promise<ScrubStep> {
     const files = this.#files;
     if (from.length === 0) {
       await this.#journalWrites.run(async () => {
@@ -250,7 +250,8 @@ export class LsmTree {
       });
     }
     const view: StorageFiles['view'] = (name) => files.view(name, { isDirect: true });
-    return scrubVersion({ ...files, view }, this.#version, from, firstNewFile, this.#options.isObsolete);
+    const covered = lengths ?? new Map(this.#version.values.summaries.map(({ number, bytes }) => [number, bytes]));
+    return scrubVersion({ ...files, view }, this.#version, from, covered, this.#options.isObsolete);
   }
 
   /** Rejects with CorruptRecord. */

@@ -2,7 +2,7 @@
  * Verifies the tables and the live values of a tree, one range of keys at a time. Stateless.
  *
  * A step is synchronous, and no file stays open between steps. So no file changes under a step, no compaction or purge
- * waits for a scrub, and a record that a compaction moves during a pass is still visited. Value files that are younger
+ * waits for a scrub, and a record that a compaction moves during a pass is still visited. Values that are younger
  * than the pass are left to the next one, or a writer of ascending keys could stay ahead of it.
  */
 import { copyBytes } from '@kvorum/common';
@@ -19,12 +19,15 @@ import { TreeVersion } from './tree-version.ts';
 import { ValueFiles } from './value-files.ts';
 import { ValueReference } from './value-reference.ts';
 
+/** The length of each value file, by its number, when a pass began. */
+export type ValueLengths = ReadonlyMap<number, number>;
+
 export interface ScrubStep {
   readonly bytes: number;
   /** The key at which the next step begins; undefined after the last one. */
   readonly next: Uint8Array | undefined;
-  /** From a tree: the number of its first file that is younger than the pass. The next step takes it. */
-  readonly firstNewFile?: number;
+  /** From a tree: the values that the pass covers. The next step takes them. */
+  readonly lengths?: ValueLengths;
 }
 
 /** A step ends at either limit, because flushes wait for it. */
@@ -36,7 +39,7 @@ export function scrubVersion(
   files: StorageFiles,
   version: TreeVersion,
   from: Uint8Array,
-  firstNewFile: number,
+  lengths: ValueLengths,
   isObsolete: (record: RecordSpan) => boolean,
 ): ScrubStep {
   if (from.length === 0) for (const table of version.tables) checkBlockCount(files, table);
@@ -46,7 +49,7 @@ export function scrubVersion(
   const tables: DiskTable[] = [];
   try {
     for (const { summary, directory } of version.tables) tables.push(new DiskTable(files, summary, caches, directory));
-    return readStep(new TreeVersion(version.recent, tables, values), from, firstNewFile, isObsolete);
+    return readStep(new TreeVersion(version.recent, tables, values), from, lengths, isObsolete);
   } finally {
     for (const file of [...tables, values]) file.release();
   }
@@ -55,7 +58,7 @@ export function scrubVersion(
 function readStep(
   { all, values }: TreeVersion,
   from: Uint8Array,
-  firstNewFile: number,
+  lengths: ValueLengths,
   isObsolete: (record: RecordSpan) => boolean,
 ): ScrubStep {
   let bytes = 0;
@@ -67,11 +70,11 @@ function readStep(
   };
   const sources = all.map((table) => table.inOrder({ start: from, end: undefined }, false));
   for (const record of merged(sources, false, count)) {
-    if (isFull) return { bytes, next: copyBytes(record.key), firstNewFile };
+    if (isFull) return { bytes, next: copyBytes(record.key), lengths };
     count(record);
     const reference = ValueReference.of(record);
     // The value of an obsolete or shadowed record may have been freed.
-    if (reference !== undefined && reference.file < firstNewFile && !isObsolete(record)) {
+    if (reference !== undefined && reference.offset < (lengths.get(reference.file) ?? 0) && !isObsolete(record)) {
       if (reference.length > memory.length) memory = new Uint8Array(reference.length);
       values.read(reference, memory.subarray(0, reference.length));
       bytes += reference.length;

@@ -2,7 +2,7 @@
 import { CorruptRecord } from '../../../core/index.ts';
 import { isOutOfDescriptors } from '../descriptors.ts';
 import type { LsmTree } from '../lsm-tree/lsm-tree.ts';
-import type { ScrubStep } from '../lsm-tree/scrub-version.ts';
+import type { ScrubStep, ValueLengths } from '../lsm-tree/scrub-version.ts';
 
 /** Yields after each step. Throws at the first damage, once a second read has confirmed it. */
 export type ScrubSteps = AsyncGenerator<ScrubStep, void, void>;
@@ -17,13 +17,13 @@ export function isDamage(error: unknown): error is Error {
 
 export async function* scrubTree(tree: Pick<LsmTree, 'scrub'>, first: Uint8Array = new Uint8Array()): ScrubSteps {
   let next: Uint8Array | undefined = first;
-  let firstNewFile: number | undefined;
+  let lengths: ValueLengths | undefined;
   while (next !== undefined) {
     const from: Uint8Array = next;
-    const step: ScrubStep = await tree.scrub(from, firstNewFile).catch(() => tree.scrub(from, firstNewFile));
+    const step: ScrubStep = await tree.scrub(from, lengths).catch(() => tree.scrub(from, lengths));
     yield step;
     next = step.next;
-    firstNewFile = step.firstNewFile;
+    lengths = step.lengths;
   }
 }
 

@@ -2,7 +2,7 @@
 import type { Generations } from '../generations.ts';
 import type { Garbage } from '../lsm-tree/garbage.ts';
 import type { TreeOptions } from '../lsm-tree/lsm-tree.ts';
-import type { ScrubStep } from '../lsm-tree/scrub-version.ts';
+import type { ScrubStep, ValueLengths } from '../lsm-tree/scrub-version.ts';
 import type { TableSummary } from '../lsm-tree/table-format.ts';
 import type { IndexDirectory } from '../lsm-tree/table-index.ts';
 import type { ValueFileSummary } from '../lsm-tree/value-files.ts';
@@ -21,7 +21,7 @@ export interface TreeCalls {
   lookUp(prefix: Uint8Array, keys: Uint8Array, bytesMax: number): Uint8Array;
   estimateGarbage(): Promise<{ readonly garbage: Garbage; readonly live: readonly LiveSample[] }>;
   compact(liveBytes: number, garbageShareMax?: number, isThorough?: boolean): Promise<void>;
-  scrub(from: Uint8Array, firstNewFile: number | undefined): Promise<ScrubStep>;
+  scrub(from: Uint8Array, lengths: ValueLengths | undefined): Promise<ScrubStep>;
   /** The mirror has closed this table or set of value files. */
   release(id: number): void;
   /** Only exchanges the states. */

@@ -12,7 +12,7 @@ import { takeStorageThread } from '../../process/storage-thread.ts';
 import type { Generations } from '../generations.ts';
 import type { Garbage } from '../lsm-tree/garbage.ts';
 import type { LsmTree, TreeOptions } from '../lsm-tree/lsm-tree.ts';
-import type { ScrubStep } from '../lsm-tree/scrub-version.ts';
+import type { ScrubStep, ValueLengths } from '../lsm-tree/scrub-version.ts';
 import { Serial } from '../lsm-tree/serial.ts';
 import type { PinnedVersion } from '../lsm-tree/tree-version.ts';
 import type { StorageFiles } from '../storage-files.ts';
@@ -178,8 +178,8 @@ export class ThreadedTree implements Tree {
   }
 
   /** A closed tree counts as empty. */
-  async scrub(from: Uint8Array, firstNewFile?: number): Promise<ScrubStep> {
-    return this.#closing === undefined ? this.#call('scrub', from, firstNewFile) : { bytes: 0, next: undefined };
+  async scrub(from: Uint8Array, lengths?: ValueLengths): Promise<ScrubStep> {
+    return this.#closing === undefined ? this.#call('scrub', from, lengths) : { bytes: 0, next: undefined };
   }
 
   close(): Promise<void> {

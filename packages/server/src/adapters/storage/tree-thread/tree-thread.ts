@@ -75,7 +75,7 @@ const calls: TreeCalls = {
     return { garbage, live };
   },
   compact: (...args) => tree().compact(...args),
-  scrub: (from, firstNewFile) => tree().scrub(from, firstNewFile).finally(limitGarbage),
+  scrub: (from, lengths) => tree().scrub(from, lengths).finally(limitGarbage),
   release: (id) => publisher.release(id),
   poll: () => undefined,
   close: () => tree().close(),
