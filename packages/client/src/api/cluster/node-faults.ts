@@ -2,12 +2,12 @@
  * Names what is wrong with each node, from its own status and from what its peers say about it. Stateless.
  *
  * Invariant: a node gets one cause, the first that applies. A bad link is blamed on both its ends, unless one of them
- * has that fault on its other links too.
+ * has that fault on its other links too. The nodes of one machine share its links, so they count as one witness.
  */
 import type { NodeId } from '@kvorum/common';
-import { nodeName } from '@kvorum/common';
+import { nodeName, parseAddress } from '@kvorum/common';
 import type { NodeStatus, PeerStatus, Unchecked } from '@kvorum/common/internal';
-import { describeRebuild, fieldsOf, scrubStatusOf } from '@kvorum/common/internal';
+import { canonicalHost, describeRebuild, fieldsOf, scrubStatusOf } from '@kvorum/common/internal';
 import type { NodeAnswer } from './survey.ts';
 
 /** @internal */
@@ -48,7 +48,7 @@ const CAUSES = {
   lossy: ({ id }, peers) =>
     peers.isLossy(id) && 'often answers late; check its network for packet loss, and its CPU load',
   congested: ({ id }, peers) =>
-    peers.finding(id, 'flooded').length > 1 && 'receives data too slowly; check the bandwidth of its network',
+    peers.agreeOn(id, 'flooded') && 'receives data too slowly; check the bandwidth of its network',
   'cut-off': ({ id }, peers) => peers.isCutOff(id) && 'is cut off from the other nodes; check its network and firewall',
   'link-cut': ({ id }, peers) => {
     const ends = peers.cutFrom(id).filter((other) => !peers.isCutOff(other) && !peers.isLossy(other));
@@ -78,11 +78,19 @@ export function nodeFaults(answers: readonly NodeAnswer[]): NodeFault[] {
 
 type Claim = (peer: Unchecked<PeerStatus>) => boolean;
 
+/** Each node's host. Fewer than three hosts cannot outvote each other, so each node then counts as a machine. */
+function machinesOf(answers: readonly NodeAnswer[]): ReadonlyMap<NodeId, string> {
+  const hosts = new Map(answers.map(({ id, address }) => [id, canonicalHost(parseAddress(address)?.host ?? address)]));
+  return new Set(hosts.values()).size >= 3 ? hosts : new Map(answers.map(({ id }) => [id, nodeName(id)]));
+}
+
 /** What the nodes that answer say about the others. */
 class PeerReports {
   readonly #byReporter = new Map<NodeId, ReadonlyMap<unknown, Unchecked<PeerStatus>>>();
+  readonly #machines: ReadonlyMap<NodeId, string>;
 
   constructor(answers: readonly NodeAnswer[]) {
+    this.#machines = machinesOf(answers);
     for (const { id, status } of answers) {
       const { nodes } = fieldsOf<NodeStatus>(status?.raw);
       if (!Array.isArray(nodes)) continue;
@@ -110,12 +118,20 @@ class PeerReports {
   }
 
   isCutOff(node: NodeId): boolean {
-    return this.#byReporter.size > 1 && this.cutFrom(node).length === this.#byReporter.size - 1;
+    const cut = new Set(this.cutFrom(node));
+    const remote = [...this.#byReporter.keys()].filter(
+      (other) => this.#machines.get(other) !== this.#machines.get(node),
+    );
+    return remote.length > 0 && remote.every((other) => cut.has(other));
   }
 
-  /** A single reporter may itself be the lossy one. */
+  /** Whether several machines find the impairment. A single one may itself be at fault. */
+  agreeOn(node: NodeId, impairment: PeerStatus['impairment']): boolean {
+    return new Set(this.finding(node, impairment).map((reporter) => this.#machines.get(reporter))).size > 1;
+  }
+
   isLossy(node: NodeId): boolean {
-    return this.finding(node, 'erratic').length > 1;
+    return this.agreeOn(node, 'erratic');
   }
 
   #says(reporter: NodeId, node: NodeId, claim: Claim): boolean {
