@@ -106,6 +106,7 @@ function filled(): MetricsRegistry {
   metrics.gauge('log_retained_bytes').set(4096);
   metrics.gauge('disk_full').set(0);
   metrics.gauge('disk_damaged').set(0);
+  metrics.gauge('disk_slow').set(0);
   metrics.gauge('scrub_clean_timestamp_seconds').set(0);
   metrics.gauge('scrub_rebuild_timestamp_seconds').set(0);
   metrics.gauge('disk_low').set(0);
