@@ -29,6 +29,6 @@ export function isSentinelSubscription(kind: SubscriptionKind, name: string): bo
 }
 
 /** Whether a Sentinel client would take the message for an event about the master of this name. */
-export function resemblesEvent(message: string, name: string): boolean {
-  return message.startsWith(`${name} `) || message.startsWith(`master ${name} `) || message.includes(` @ ${name} `);
+export function resemblesEvent(payload: string, name: string): boolean {
+  return payload.startsWith(`${name} `) || payload.startsWith(`master ${name} `) || payload.includes(` @ ${name} `);
 }
