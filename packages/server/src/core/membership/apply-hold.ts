@@ -2,7 +2,7 @@
  * Keeps a node that starts with known damage from applying its logs while a rebuild is in prospect. The write that
  * stopped the node is still in a log, and would stop it again before it could rebuild.
  *
- * State: until when the hold lasts. Invariant: it ends for good soon after an obstacle to the rebuild arises, since the
+ * State: until when the hold lasts. Invariant: it ends permanently soon after the rebuild meets an obstacle, since the
  * groups may then need this node.
  */
 import type { Clock, GroupId, NodeId } from '@kvorum/common';
