@@ -242,6 +242,8 @@ export interface ReplicatedLog<T extends LogTypes> {
   acceptedIndexOf?(node: NodeId): number | undefined;
   /** On a leader, the position up to which it or an earlier leader may have decided the log. @internal */
   readonly readIndex?: number | undefined;
+  /** On a leader, the position up to which a quorum has the log on disk, so that every later leader keeps it. @internal */
+  readonly chosenIndex?: number | undefined;
   /**
    * Tells a leader which of the entries that a quorum has accepted it may decide: all, those on its own disk, or none.
    * The limit ends with its term, and never applies below `readIndex`.

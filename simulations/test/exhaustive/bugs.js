@@ -169,7 +169,7 @@ const furtherBugs = [
     edits: [
       {
         at: 'Leader.#decideAccepted',
-        find: 'this.#state.decide(Math.min(accepted[this.#majority - 1], this.#decidableIndex(this.#phase)));',
+        find: 'this.#state.decide(Math.min(this.#chosenIndex, this.#decidableIndex(this.#phase)));',
         replace:
           'if (accepted[this.#majority - 1] > this.#state.decidedIndex) this.#state.decide(this.#state.log.length);',
       },

@@ -209,6 +209,11 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
   }
 
   /** @internal */
+  get chosenIndex(): number | undefined {
+    return this.#instance.chosenIndex;
+  }
+
+  /** @internal */
   limitDecisions(limit: DecisionLimit): void {
     this.#instance.limitDecisions(limit);
   }

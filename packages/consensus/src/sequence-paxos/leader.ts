@@ -85,6 +85,7 @@ export class Leader {
   #successor: NodeId | undefined;
   #phase: Phase = { type: 'preparing', promises: new Map() };
   #decisionLimit: DecisionLimit = 'all';
+  #chosenIndex = 0;
   /** Whether the limit has changed since the last step. */
   #hasNewLimit = false;
 
@@ -104,6 +105,10 @@ export class Leader {
 
   get readIndex(): number | undefined {
     return this.#phase.type === 'accepting' ? Math.max(this.#state.decidedIndex, this.#phase.adoptedLength) : undefined;
+  }
+
+  get chosenIndex(): number {
+    return this.#chosenIndex;
   }
 
   /** Whether every member is synchronized and was making progress at the last round, and no read is waiting. */
@@ -363,7 +368,8 @@ export class Leader {
       accepted.push(member?.stage === 'accepting' ? member.acceptedIndex : 0);
     }
     accepted.sort((a, b) => b - a);
-    this.#state.decide(Math.min(accepted[this.#majority - 1] as number, this.#decidableIndex(this.#phase)));
+    this.#chosenIndex = accepted[this.#majority - 1] as number;
+    this.#state.decide(Math.min(this.#chosenIndex, this.#decidableIndex(this.#phase)));
   }
 
   #decidableIndex({ adoptedLength, durableLength }: Extract<Phase, { type: 'accepting' }>): number {

@@ -184,6 +184,11 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   }
 
   /** @internal */
+  get chosenIndex(): number | undefined {
+    return this.#role.kind === 'leader' ? this.#role.chosenIndex : undefined;
+  }
+
+  /** @internal */
   limitDecisions(limit: DecisionLimit): void {
     if (this.#role.kind === 'leader') this.#role.limitDecisions(limit);
   }

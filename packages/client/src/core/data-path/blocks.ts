@@ -64,8 +64,13 @@ export function travelsAlone({ operation }: Call): boolean {
   return unwrapped(operation).type === 'distributed';
 }
 
+/** A leader that pauses for a snapshot still answers a renewal, unless other commands share its request. */
+function needsOwnBlock(call: Call): boolean {
+  return call.operation.type === 'lease-renew' || travelsAlone(call);
+}
+
 function hasRoom(block: Block, call: Call, bytesMax: number): boolean {
-  if (travelsAlone(call) || travelsAlone(block.calls[0] as Call)) return false;
+  if (needsOwnBlock(call) || needsOwnBlock(block.calls[0] as Call)) return false;
   const calls = block.calls.length + 1;
   const weight = block.weight + call.weight;
   if (calls > COMMANDS_PER_REQUEST_MAX || weight > COMMAND_BYTES_PER_REQUEST_MAX) return false;

@@ -31,7 +31,7 @@ import { logViewOf } from './log-view.ts';
 import { noServices } from './node-services.ts';
 import { PeerHeartbeats } from './inputs/peer-heartbeats.ts';
 import { checkEntry } from './inputs/peer-input.ts';
-import { Proposals } from './proposals.ts';
+import { NO_TICKET, Proposals } from './proposals.ts';
 import { ReadQueue } from './reads/read-queue.ts';
 import { RedundantRounds } from './inputs/redundant-rounds.ts';
 import type { LogPosition, LogSeat, LogView, Outcome, Replica, ReplicaEffects } from './replication-protocol.ts';
@@ -91,7 +91,6 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#isLearner = seat.isLearner;
     this.#log = openLog(protocol, seat, this.#state);
     this.#time = new TickSchedule(seat, this.#log, this.#state);
-    this.decisions = new DecisionGate(seat, this.#log, this.#state, this.#time);
     this.#proposals = new Proposals(settings.limits, metrics, this.#arena, this.#time.expiryPacer);
     this.deferral = new Deferral(this.#log, this.#codec, () => this.#isAwaited);
     this.#heartbeats = new PeerHeartbeats(this.#codec);
@@ -102,6 +101,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
       hasSameVote: (from, body) => this.#heartbeats.hasSameVote(from, body),
     });
     const sink: ReplySink = { served: () => this.#served(), reply: (ticket, reply) => this.#reply(ticket, reply) };
+    this.decisions = new DecisionGate(seat, this.#log, this.#state, this.#time, this.#proposals, sink);
     this.#applier = new Applier(seat, this.#log, this.#state, this.#proposals, sink);
     this.#reads = new ReadQueue(seat, this.#state, sink, this.#time.estimate);
     this.#coldWrites = new ColdWrites(seat, this.#state, (ticket, command) => this.#queueWrite(ticket, command));
@@ -202,6 +202,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#onReadOutcomes(effects);
     const canApplyLater = !this.#isApplying && this.deferral.canApplyLater(inputs, this.#state.applied.index);
     if (!canApplyLater) this.#apply(nowMs, share);
+    this.decisions.answerRenewals();
     const { leader } = this;
     this.#time.onStepEnd(leader !== 0 && leader !== this.#seat.self, nowMs);
     this.#reads.serve();
@@ -436,7 +437,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
 
   #queueWrite(ticket: number, command: LoggedCommand): void {
     const isFlushKeepingUp = this.#state.machine.unflushedBytes <= this.#seat.settings.limits.unflushedBytesMax;
-    if (isFlushKeepingUp && this.#proposals.take(ticket, command)) return;
+    if (isFlushKeepingUp && this.decisions.queue(ticket, command)) return;
     this.#refuseAsBusy(ticket, isFlushKeepingUp ? 'undecided commands' : 'unflushed changes');
   }
 
@@ -494,7 +495,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   #reply(ticket: number, reply: GroupReply): void {
-    this.#outcomes.push({ ticket, reply });
+    if (ticket !== NO_TICKET) this.#outcomes.push({ ticket, reply });
   }
 
   #replyAll(tickets: readonly number[], reply: GroupReply): void {

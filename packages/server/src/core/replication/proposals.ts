@@ -3,12 +3,13 @@
  * those entries are decided.
  *
  * State: the queued commands, the entries proposed in this step, and the undecided entries in log order. Invariant: each accepted ticket is
- * returned exactly once, by `refused`, `decided` or `giveUp`.
+ * returned exactly once, by `refused`, `decided`, `takeFirstTicket` or `giveUp`.
  */
 import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common';
 import { NumberMap } from '@kvorum/common';
 import type { Elapsed, LoggedCommand, EntryHeader } from '../state/batch.ts';
 import { encodeBatch, loggedBytes, loggedCount } from '../state/batch.ts';
+import { isBareRenewal } from '../state/leases/renewal-forecast.ts';
 import type { ExpiryPacer } from './ticks/expiry-pacer.ts';
 
 /** An entry to append to the log. */
@@ -27,10 +28,13 @@ interface Proposed {
   readonly payload: Uint8Array;
   readonly commands: number;
   /** The tickets of the entry's requests, in request order. */
-  readonly tickets: readonly number[];
+  tickets: readonly number[];
   /** The entry's log position; undefined until the log has appended it. */
   index: number | undefined;
 }
+
+/** The ticket of a request whose reply nobody awaits. */
+export const NO_TICKET = -1;
 
 const none: readonly never[] = [];
 export const noTime: Elapsed = { elapsedMs: 0, outageMs: 0 };
@@ -101,6 +105,7 @@ export class Proposals {
         const { command, ticket } = this.#queue[next] as QueuedCommand;
         bytes += loggedBytes(command);
         if (tickets.length > 0 && bytes > this.#limits.entryBytesMax) break;
+        if (tickets.length > 0 && isBareRenewal(command)) break;
         logged.push(command);
         tickets.push(ticket);
         commands += loggedCount(command);
@@ -162,6 +167,15 @@ export class Proposals {
     this.#pendingBytes -= payload.length;
     this.#pendingCommands -= commands;
     return tickets;
+  }
+
+  /** Returns the ticket of an undecided entry's first request, to answer it early. `NO_TICKET` takes its place. */
+  takeFirstTicket(payload: Uint8Array): number {
+    const proposed = this.#pending.find((each) => each.payload === payload);
+    if (proposed === undefined) return NO_TICKET;
+    const [first = NO_TICKET, ...others] = proposed.tickets;
+    proposed.tickets = [NO_TICKET, ...others];
+    return first;
   }
 
   /** Stops tracking the undecided entries, and returns all their tickets. */

@@ -56,6 +56,34 @@ it.each([
   expect(lease.signal.reason).toBeUndefined();
 });
 
+it.each([0, 100])(
+  'with 300 ms between nodes and %i ms to the holders, backups are prompt and locks of one second survive',
+  async (clientMs) => {
+    const rig = await BackupRig.start();
+    rig.delayMs = (from, to) => (from === CLIENT || to === CLIENT ? clientMs / 2 : 150);
+    await rig.wait(rig.sleep(20_000));
+    rig.startWriting();
+    const locks = [];
+    // Different TTLs spread the renewals over time.
+    for (let place = 0; place < 9; place += 1)
+      locks.push(
+        await rig.wait(
+          rig
+            .connect()
+            .mutex(`lock/${place}`, { ttlMs: 1000 + 7 * place })
+            .acquire(),
+        ),
+      );
+    for (let backups = 0; backups < 4; backups += 1) {
+      const backup = await rig.backUp();
+      expect(backup).toMatchObject(WHOLE);
+      expect(backup.tookMs).toBeLessThan(5000);
+    }
+    await rig.wait(rig.sleep(2000));
+    expect(locks.filter(({ signal }) => signal.aborted)).toHaveLength(0);
+  },
+);
+
 it('a backup succeeds beside writers and a lease when every disk syncs in 600 ms', async () => {
   const rig = await BackupRig.start();
   rig.startWriting();

@@ -1,6 +1,6 @@
 /** The rules of docs/internals/cluster-snapshots.md. */
 import { hasNoInstant } from '@kvorum/client/core/internal';
-import type { Expiry, GroupId, TransactionOperation } from '@kvorum/common';
+import type { Command, Expiry, GroupId, TransactionOperation } from '@kvorum/common';
 import { decodeCommands, defaultSettings, defaultTimings, encodeRequests, settingsWith } from '@kvorum/common';
 import { FakeConnection, ManualClock } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
@@ -14,6 +14,7 @@ import {
   toGroup,
   token,
 } from '@kvorum/test-support/core/secured-cluster';
+import { grant, leaseId, link, renew } from '@kvorum/test-support/core/rig';
 import { b, text } from '@kvorum/test-support/core/values';
 import type { PeerMessage } from '../../../src/core/index.ts';
 import { ReadScheduler } from '../../../src/core/replication/reads/read-scheduler.ts';
@@ -319,6 +320,68 @@ describe('the barrier', () => {
     rig.deliver(seen);
     rig.cluster.run(1000);
     expect([rig.values(snapshot), rig.openViews]).toEqual(['old old', 2]);
+  });
+});
+
+describe('a renewal during a pause', () => {
+  /** Pauses the leaders for 500 ms, when a lease of one second in group 1 is about `ageMs` old. */
+  function paused(ageMs = 0) {
+    const rig = filled(3, { settings: settingsWith({ timings: { snapshotPauseMsMin: snapshotPauseMsMax } }) });
+    const send = (command: Command) => {
+      const done = vi.fn();
+      rig.core.submit(command, 5000, done, undefined, 1);
+      return () => done.mock.calls[0]?.[0].result;
+    };
+    send(grant(1));
+    rig.cluster.run(50 + ageMs);
+    rig.hold = (message) => isStep(message, 'confirm');
+    const outcome = attempt(rig);
+    rig.cluster.until(() => rig.held.length === 2);
+    return { rig, send, outcome };
+  }
+
+  it('is answered while a write of the same turn waits, and the snapshot succeeds', () => {
+    const { rig, send, outcome } = paused();
+    const write = send({ type: 'put', key: rig.key(1), value: b('new') });
+    const renewal = send(renew(1));
+    rig.cluster.run(50);
+    expect([write(), renewal()]).toMatchObject([undefined, { leases: [{ parts: [] }] }]);
+    rig.deliverHeld();
+    expect(outcome()).toBe('snapshot');
+    expect(write()).toMatchObject({ type: 'written' });
+  });
+
+  it('is not answered before a quorum has it on disk', () => {
+    const { rig, send } = paused();
+    for (const node of [rig.leaderOf(1), rig.bystander])
+      rig.cluster.server(node).logStorage.commits.later = (finish) => void rig.cluster.clock.setTimer(100, finish);
+    const renewal = send(renew(1));
+    rig.cluster.run(90);
+    expect(renewal()).toBeUndefined();
+    rig.cluster.run(150);
+    expect(renewal()).toMatchObject({ type: 'renewed' });
+  });
+
+  it('holds at the next leader if the one that answered dies', () => {
+    const { rig, send } = paused(400);
+    const deadlineAt = (node: number) =>
+      rig.cluster.server(node).node.group(1)!.logState!.coordination!.leases.get(leaseId(1))!.deadlineMs;
+    const renewal = send(renew(1));
+    rig.cluster.until(() => renewal() !== undefined);
+    const unrenewedMs = deadlineAt(rig.leaderOf(1));
+    rig.cluster.kill(rig.leaderOf(1));
+    rig.put(1, 'new').wait();
+    expect(deadlineAt(rig.leaderOf(1))).toBeGreaterThan(unrenewedMs + 400);
+  });
+
+  it('ends the pause in time if its result depends on a held command', () => {
+    const { rig, send, outcome } = paused(600);
+    send(link(1, 2));
+    const renewal = send(renew(1));
+    rig.cluster.run(150);
+    expect(renewal()).toMatchObject({ leases: [{ parts: [{ group: 2 }] }] });
+    rig.deliverHeld();
+    expect(outcome()).toMatch(/^conflict: .*to renew a lease/);
   });
 });
 
