@@ -40,7 +40,7 @@ import { seeds } from './seeds.ts';
 import { fullBacklog, overload, singleFaults, slowReader } from './single-faults.ts';
 import { lowBandwidth } from './low-bandwidth.ts';
 import { massExpiry } from './mass-expiry.ts';
-import { slowBarriers } from './slow-barriers.ts';
+import { laggingBarriers, slowBarriers } from './slow-barriers.ts';
 import { slowFollower } from './slow-follower.ts';
 import { slowReads } from './slow-reads.ts';
 import { interruptedTransfer } from './transfers.ts';
@@ -99,6 +99,7 @@ export const scenarios: readonly Scenario[] = [
   contention,
   largeTransactions,
   slowBarriers,
+  laggingBarriers,
   massExpiry,
   ...elasticity,
   hostLoss,

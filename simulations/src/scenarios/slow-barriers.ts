@@ -3,14 +3,20 @@ import { defaultClientTimings } from '@kvorum/client/core';
 import { METADATA_PROTOCOL } from '@kvorum/common';
 import { modelsOf, transactionComplaints } from '../run/judge-coordination.ts';
 import { LogRecorder } from '../run/log-recorder.ts';
-import type { Scenario } from '../run/run.ts';
+import type { Run, Scenario } from '../run/run.ts';
 import type { Application } from '../workload/coordination/application.ts';
 import { Applications } from '../workload/coordination/applications.ts';
 import { scanSnapshot } from '../workload/coordination/read-together.ts';
 import { TransactionLoad } from '../workload/coordination/transaction-load.ts';
+import type { ReadFault } from '../world/slow-reads.ts';
 
 const KEYS = Array.from({ length: 8 }, (_, place) => `txn/${place}`);
+const TAGGED_KEYS = Array.from({ length: 5 }, (_, place) => `txn/{${place}}`);
 const SETTLE_MS = 3000;
+const COLD: ReadFault = { loadUs: [20_000, 80_000], cachedRecordsMax: 0, heldRecordsMax: Infinity };
+
+/** What one client repeats. */
+type Step = (load: TransactionLoad, app: Application, done: () => void) => void;
 
 export const slowBarriers: Scenario = {
   name: 'slow-barriers',
@@ -20,34 +26,57 @@ export const slowBarriers: Scenario = {
   seconds: 6,
   unsuited: ({ name }) => (name === METADATA_PROTOCOL ? undefined : 'it has no snapshots of the cluster'),
   run(run) {
-    const { world, random, nemesis } = run;
-    const logs = new LogRecorder(world);
-    run.form();
-    run.awaitLeadersAtHome();
-    run.startLoad({ clients: 2, pauseMs: [0, 200] });
-    const load = new TransactionLoad();
-    // Without `spansGroups`, the load only puts.
-    const options = { timings: defaultClientTimings, spansGroups: false, timeoutMs: 2000, pauseMsMax: 10 };
-    const applications = new Applications(world, options, (name) => run.count(name));
-    const write = (app: Application): void =>
-      app.repeat((done) => load.commit(app, [], [], [app.host.random.pick(KEYS)], done));
-    const read = (app: Application): void => app.repeat((done) => load.read(app, KEYS, scanSnapshot, done));
-    for (const program of [write, write, read]) applications.start({ run: program });
-
-    for (const endMs = world.nowMs + run.durationMs; world.nowMs < endMs; nemesis.heal()) {
-      world.runFor(100);
-      const [a, b] = random.shuffle(world.processes) as [number, number];
-      nemesis.slowLink(a, b, random.int(10, random.pick([50, 250])));
-      world.runFor(random.int(500, 1500));
-    }
-
-    run.heal();
-    applications.isStopping = true;
-    run.load.burst(16);
-    run.load.stop();
-    world.runFor(SETTLE_MS);
-    for (const complaint of transactionComplaints(load.history, modelsOf(run, logs))) run.expect(false, complaint);
-    run.expect('cluster snapshots read' in run.counts, 'no snapshot was read');
-    run.finish({ okShareMin: 0.2 });
+    const write: Step = (load, app, done) => load.commit(app, [], [], [app.host.random.pick(KEYS)], done);
+    runBarriers(run, [write, write, scanOf(KEYS)]);
   },
 };
+
+export const laggingBarriers: Scenario = {
+  ...slowBarriers,
+  name: 'lagging-barriers',
+  summary: 'a leader with cold reads applies writes after clients saw them at followers; snapshots stay consistent',
+  run(run) {
+    const writeCold: Step = (load, app, done) => {
+      const key = app.host.random.pick(TAGGED_KEYS);
+      load.commit(app, [], [`${key}/absent`], [key], done);
+    };
+    const write: Step = (load, app, done) => load.put(app, app.host.random.pick(TAGGED_KEYS), done);
+    const observe: Step = (load, app, done) => load.readEventually(app, app.host.random.pick(TAGGED_KEYS), done);
+    runBarriers(run, [writeCold, writeCold, write, write, observe, observe, scanOf(TAGGED_KEYS)], COLD);
+  },
+};
+
+function scanOf(keys: readonly string[]): Step {
+  return (load, app, done) => load.read(app, keys, scanSnapshot, done);
+}
+
+/** `readFault` strikes the sender on each slow link. */
+function runBarriers(run: Run, steps: readonly Step[], readFault?: ReadFault): void {
+  const { world, random, nemesis } = run;
+  const logs = new LogRecorder(world);
+  run.form();
+  run.awaitLeadersAtHome();
+  run.startLoad({ clients: 2, pauseMs: [0, 200] });
+  const load = new TransactionLoad();
+  // Without `spansGroups`, the load only puts.
+  const options = { timings: defaultClientTimings, spansGroups: false, timeoutMs: 2000, pauseMsMax: 10 };
+  const applications = new Applications(world, options, (name) => run.count(name));
+  for (const step of steps) applications.start({ run: (app) => app.repeat((done) => step(load, app, done)) });
+
+  for (const endMs = world.nowMs + run.durationMs; world.nowMs < endMs; nemesis.heal()) {
+    world.runFor(100);
+    const [a, b] = random.shuffle(world.processes) as [number, number];
+    nemesis.slowLink(a, b, random.int(10, random.pick([50, 250])));
+    if (readFault !== undefined) nemesis.slowReads([a], readFault);
+    world.runFor(random.int(500, 1500));
+  }
+
+  run.heal();
+  applications.isStopping = true;
+  run.load.burst(16);
+  run.load.stop();
+  world.runFor(SETTLE_MS);
+  for (const complaint of transactionComplaints(load.history, modelsOf(run, logs))) run.expect(false, complaint);
+  run.expect('cluster snapshots read' in run.counts, 'no snapshot was read');
+  run.finish({ okShareMin: 0.2 });
+}

@@ -185,6 +185,19 @@ export class TransactionLoad implements Program {
     });
   }
 
+  /** Reads a key at any member. The value may be of any age, so the read counts as invoked at the start of the run. */
+  readEventually(app: Application, name: string, done: () => void): void {
+    const key = encodeUtf8(name);
+    const onReply = (reply: Reply): void => {
+      const returnedMs = app.host.world.nowMs;
+      const reads = reply instanceof Error || reply.type !== 'value' ? [] : [readOf(key, reply.found)];
+      const read = { name: `the eventual get by ${app.name} at ${returnedMs} ms`, invokedMs: 0, returnedMs };
+      this.history.push({ ...read, outcome: 'not-applied', reads, writes: [] });
+      done();
+    };
+    app.core.submit({ type: 'get', key }, app.host.timeoutMs, onReply, { level: 'eventual' });
+  }
+
   /** Reads the keys at one moment. */
   read(app: Application, keys: readonly string[], way: Way, done: () => void): void {
     const entry = this.#begin(app, 'snapshot');

@@ -381,10 +381,7 @@ export const transactionBugs = [
     'Pins.#viewOf',
     '|| logState.index !== readIndex',
     '',
-    {
-      scenario: 'slow-barriers',
-      hard: 'A leader must lag behind its decisions despite the announcement, and a client must have seen one of them at another replica.',
-    },
+    { scenario: 'lagging-barriers' },
   ),
   mutant(
     'pin-of-deposed-leader',
