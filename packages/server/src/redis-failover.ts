@@ -2,8 +2,8 @@
  * `--redis-failover`: closes the Redis port while the node reaches no quorum. The port stops listening, because only a
  * refused connection makes a client try the next address of a DNS name.
  *
- * State: the consecutive checks without a quorum. It counts checks and not time, so that a process that was paused gets
- * to hear its peers first.
+ * State: that of the port, and a timer that runs only while the port is open without a quorum. The timer starts when the
+ * node notices the loss, so that a process that was paused gets to hear its peers first.
  */
 import type { Logger } from '@kvorum/common';
 
@@ -14,27 +14,42 @@ export interface ClosablePort {
   reopen(): Promise<void>;
 }
 
-const CHECK_MS = 1000;
 /** The evidence of a quorum lasts about 2 s, so the port closes about 10 s after the last contact. */
-const FAILED_CHECKS_MAX = 8;
+const CLOSE_AFTER_MS = 8000;
 
 export class RedisFailover {
   readonly #port: ClosablePort;
   readonly #logger: Logger;
-  readonly #timer = setInterval(() => this.#check(), CHECK_MS).unref();
-  #failedChecks = 0;
+  #timer: NodeJS.Timeout | undefined;
   #state: 'open' | 'closed' | 'opening' | 'stopped' = 'open';
 
   constructor(port: ClosablePort, logger: Logger) {
     this.#port = port;
     this.#logger = logger;
+    this.update();
   }
 
-  /** Reopens the port if the quorum is back. */
+  /** To be called whenever the node may have lost or regained its quorum. */
   update(): void {
-    if (this.#state !== 'closed' || !this.#port.reachesQuorum()) return;
+    if (this.#port.reachesQuorum()) {
+      this.#cancelTimer();
+      if (this.#state === 'closed') this.#reopen();
+    } else if (this.#state === 'open') this.#timer ??= setTimeout(() => this.#close(), CLOSE_AFTER_MS).unref();
+  }
+
+  stop(): void {
+    this.#cancelTimer();
+    this.#state = 'stopped';
+  }
+
+  #cancelTimer(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+
+  /** After a failure, the next update tries again. */
+  #reopen(): void {
     this.#state = 'opening';
-    this.#failedChecks = 0;
     this.#port.reopen().then(
       () => {
         if (this.#state === 'opening') this.#state = 'open';
@@ -47,15 +62,7 @@ export class RedisFailover {
     );
   }
 
-  stop(): void {
-    clearInterval(this.#timer);
-    this.#state = 'stopped';
-  }
-
-  #check(): void {
-    if (this.#state !== 'open') return this.update();
-    this.#failedChecks = this.#port.reachesQuorum() ? 0 : this.#failedChecks + 1;
-    if (this.#failedChecks < FAILED_CHECKS_MAX) return;
+  #close(): void {
     this.#state = 'closed';
     this.#port.close();
     this.#logger.warn('this node reaches no quorum, and has closed its Redis port until it does (--redis-failover)', {

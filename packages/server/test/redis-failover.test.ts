@@ -7,12 +7,27 @@ function start() {
   onTestFinished(() => void vi.useRealTimers());
   const port = { reachesQuorum: vi.fn(), close: vi.fn(), reopen: vi.fn().mockResolvedValue(undefined) };
   const failover = new RedisFailover(port, { info: vi.fn(), warn: vi.fn() });
-  const pass = (seconds: number, hasQuorum: boolean) => {
+  const pass = async (seconds: number, hasQuorum: boolean) => {
     port.reachesQuorum.mockReturnValue(hasQuorum);
-    return vi.advanceTimersByTimeAsync(seconds * 1000);
+    for (let second = 0; second < seconds; second += 1) {
+      failover.update();
+      await vi.advanceTimersByTimeAsync(1000);
+    }
   };
   return { port, failover, pass };
 }
+
+it('has no timer while the node reaches a quorum', async () => {
+  const { pass } = start();
+  await pass(1, true);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+it('closes the port again in a second outage', async () => {
+  const { port, pass } = start();
+  for (const hasQuorum of [false, true, false]) await pass(9, hasQuorum);
+  expect(port.close).toHaveBeenCalledTimes(2);
+});
 
 it('keeps the port open through several short outages', async () => {
   const { port, pass } = start();

@@ -19,6 +19,8 @@ export interface CheckInHost {
   request(): Extract<RequestBody, { type: 'check-in' }>;
   /** Returns the delay before the next request in milliseconds, or undefined to send no more. */
   onAnswer(answer: CheckedIn, from: Address): number | undefined;
+  /** Called after each request, whether it was answered or not. */
+  onSettled?(): void;
 }
 
 export class CheckInLoop {
@@ -91,6 +93,7 @@ export class CheckInLoop {
       this.#cancelCall = undefined;
       if (trouble === undefined) this.#failures.clear();
       else this.#onFailure(target, trouble, code);
+      this.#host.onSettled?.();
       if (againMs !== undefined) {
         this.#cancelTimer = this.#ports.clock.setTimer(againMs, () => this.start());
         return;

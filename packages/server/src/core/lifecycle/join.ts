@@ -29,6 +29,8 @@ export interface JoinHost {
   readonly timings: Timings;
   /** Persists the layout and starts the node as its member. */
   enter(layout: Layout, node: NodeId, done: () => void): void;
+  /** Called after each join request, when `isAnswered` may have changed. */
+  onCheckIn(): void;
 }
 
 export class Joiner {
@@ -72,6 +74,7 @@ export class Joiner {
     const host = {
       request: () => this.#request(),
       onAnswer: (reply: JoinReply, from: Address) => this.#onReply(reply, from),
+      onSettled: () => this.#host.onCheckIn(),
     };
     this.#loop = new CheckInLoop(this.#ports, () => this.#targets(), host, this.#host.timings);
     this.#loop.start();

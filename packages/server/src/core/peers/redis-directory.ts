@@ -53,7 +53,7 @@ export interface DirectoryHost {
 export interface OwnRedisPort {
   address(): Address;
   isListening(): boolean;
-  /** Called when the primary may have changed, and so at least once in each heartbeat round. */
+  /** Called when the primary or the quorum may have changed: at least after each heartbeat round and join request. */
   onUpdate(): void;
   /** Called when the port's clients should reconnect, and so find the new primary. */
   dismissClients(): void;
@@ -140,10 +140,10 @@ export class RedisDirectory {
     this.#host.send(from, { type: 'redis-report', report: this.#sent });
   }
 
-  /** Applies the rules, and tells the peers of any change. To be called in each heartbeat round. */
+  /** Applies the rules, and tells the peers of any change. To be called after each heartbeat round and join request. */
   update(): void {
     const member = this.#host.member();
-    if (member === undefined) return;
+    if (member === undefined) return this.#port.onUpdate();
     for (const [node, report] of this.#reports) if (isObsolete(member, node, report)) this.#reports.delete(node);
     this.#followPeers(member);
     // The evidence of a quorum outlasts the links for a moment, in which a cut-off node would find itself the best.
