@@ -146,6 +146,32 @@ it("keeps events and clients' messages apart on the same channel", async () => {
   expect(ordinary.messages).toEqual(onChannel('hello', 'kvorum a 1 b 2', 'late'));
 });
 
+it('gives every message and no event to a subscriber that also has an ordinary channel', async () => {
+  const { cluster, world, time, pass, listen, first, others } = await start();
+  const mixed = await listen(others[0], 'subscribe', '+switch-master', '+sdown', 'news');
+  const sentinel = await listen(others[0], 'subscribe', '+sdown');
+  for (const text of ['master kvorum a 1', 'kvorum is down'])
+    await time.until(cluster.redisAt(others[1]).publish('+sdown', text));
+  await pass(1);
+  world.kill(first);
+  await pass(3);
+  expect(mixed.messages).toEqual(['+sdown master kvorum a 1', '+sdown kvorum is down']);
+  expect(sentinel.messages).toEqual(['+sdown kvorum is down', `+sdown master kvorum db${first} 6379`]);
+});
+
+it("tells a spare's port when the members stop answering, and when they answer again", async () => {
+  const { world, pass } = await start({ spares: 1, ports: [0] });
+  const spare = world.node(3)!;
+  let reachesCluster: boolean | undefined;
+  spare.openRedisDirectory({ onUpdate: () => (reachesCluster = spare.reachesCluster) });
+  for (const member of [0, 1, 2]) world.pause(member);
+  await pass(7);
+  expect(reachesCluster).toBe(false);
+  for (const member of [0, 1, 2]) world.resume(member);
+  await pass(3);
+  expect(reachesCluster).toBe(true);
+});
+
 it('makes no request and no sync for idle Sentinel clients', async () => {
   const { cluster, pass, namedBy, listen } = await start();
   for (const process of cluster.ports) await listen(process, 'subscribe', '+switch-master');

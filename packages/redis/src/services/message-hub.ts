@@ -20,11 +20,13 @@ import { fromBytes, toBytes } from '../resp/reply.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 import type { SubscriptionKind } from './sentinel-channels.ts';
-import { isSentinelSubscription, resemblesEvent } from './sentinel-channels.ts';
+import { resemblesEvent } from './sentinel-channels.ts';
 import type { SubscriberCounts } from './subscriber-counts.ts';
 
 export interface Subscriber {
   readonly protocol: Protocol;
+  /** Whether all its subscriptions are Sentinel's. It then gets the node's events, and no client's imitation of one. */
+  readonly isSentinelClient: boolean;
   /** The size of what it has not read. */
   readonly backlogBytes: number;
   /** Sends a message. Returns false if the hub must wait until the client has read. */
@@ -190,25 +192,20 @@ export class MessageHub {
       return;
     }
     const channel = key.slice(NAME_START);
-    if (!this.#isForged('channel', channel, value))
-      await this.#deliver(this.#subscribed.channel.get(channel), ['message', channel, value]);
+    const isImitation = resemblesEvent(channel, value, this.#sentinelName);
+    await this.#deliver(this.#subscribed.channel.get(channel), ['message', channel, value], isImitation);
     for (const [pattern, glob] of this.#globs) {
       const isMatch = matches(glob, channel);
-      if (isMatch === true && this.#isForged('pattern', pattern, value)) continue;
       const subscribers = isMatch === false ? undefined : this.#subscribed.pattern.get(pattern);
-      if (isMatch === true) await this.#deliver(subscribers, ['pmessage', pattern, channel, value]);
+      if (isMatch === true) await this.#deliver(subscribers, ['pmessage', pattern, channel, value], isImitation);
       else for (const subscriber of subscribers ?? []) subscriber.evict('missed');
     }
   }
 
-  /** Whether the subscribers would take a client's message for an event of Sentinel. */
-  #isForged(kind: SubscriptionKind, name: string, message: string): boolean {
-    return isSentinelSubscription(kind, name) && resemblesEvent(message, this.#sentinelName);
-  }
-
-  async #deliver(subscribers: Iterable<Subscriber> = [], items: string[]): Promise<void> {
+  async #deliver(subscribers: Iterable<Subscriber> = [], items: string[], isImitation: boolean): Promise<void> {
     const texts: string[] = [];
     for (const subscriber of subscribers) {
+      if (isImitation && subscriber.isSentinelClient) continue;
       const text = (texts[subscriber.protocol] ??= encodeReply({ type: 'push', items }, subscriber.protocol));
       if (!subscriber.push(text)) await this.#relieve(subscriber);
     }

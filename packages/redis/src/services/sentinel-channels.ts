@@ -1,6 +1,7 @@
 /**
  * The subscriptions by which Sentinel clients wait for a failover. They share the port with ordinary subscribers and
- * send no other command, so only these names tell them apart. A pattern such as `*` is ordinary. Stateless.
+ * send no other command, so only these names tell them apart. A connection with any other subscription, such as the
+ * pattern `*`, is ordinary. Stateless.
  */
 const CHANNELS = [
   '+switch-master',
@@ -29,6 +30,7 @@ export function isSentinelSubscription(kind: SubscriptionKind, name: string): bo
 }
 
 /** Whether a Sentinel client would take the message for an event about the master of this name. */
-export function resemblesEvent(payload: string, name: string): boolean {
-  return payload.startsWith(`${name} `) || payload.startsWith(`master ${name} `) || payload.includes(` @ ${name} `);
+export function resemblesEvent(channel: string, payload: string, name: string): boolean {
+  if (channel === '+switch-master') return payload.startsWith(`${name} `);
+  return CHANNELS.includes(channel) && (payload.startsWith(`master ${name} `) || payload.includes(` @ ${name} `));
 }

@@ -106,7 +106,8 @@ export class Sentinel {
     for (const { kind, name, subscribers } of this.#subscriptions) {
       if (!new Glob(name).matches(channel)) continue;
       const items = kind === 'channel' ? ['message', channel, message] : ['pmessage', name, channel, message];
-      for (const subscriber of subscribers) subscriber.push(encodeReply({ type: 'push', items }, subscriber.protocol));
+      for (const subscriber of subscribers)
+        if (subscriber.isSentinelClient) subscriber.push(encodeReply({ type: 'push', items }, subscriber.protocol));
     }
   }
 }

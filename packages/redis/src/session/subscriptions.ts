@@ -11,11 +11,12 @@ import type { Protocol } from '../resp/encode-reply.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import type { Subscriber } from '../services/message-hub.ts';
 import type { SubscriptionKind } from '../services/sentinel-channels.ts';
+import { isSentinelSubscription } from '../services/sentinel-channels.ts';
 import type { Services } from '../services/services.ts';
 import type { Claimant } from '../services/subscriber-counts.ts';
 
 /** The connection, as its session pushes to it. */
-export type Outlet = Omit<Subscriber, 'protocol'> & Pick<Claimant, 'account'>;
+export type Outlet = Omit<Subscriber, 'protocol' | 'isSentinelClient'> & Pick<Claimant, 'account'>;
 
 /** About the memory of a subscription, besides its name. */
 const SUBSCRIPTION_BYTES = 512;
@@ -39,6 +40,12 @@ export class Subscriptions implements Subscriber, Claimant {
 
   get size(): number {
     return this.#active.channel.size + this.#active.pattern.size;
+  }
+
+  get isSentinelClient(): boolean {
+    for (const kind of KINDS)
+      for (const name of this.#active[kind]) if (!isSentinelSubscription(kind, name)) return false;
+    return true;
   }
 
   get protocol(): Protocol {
