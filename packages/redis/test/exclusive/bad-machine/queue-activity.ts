@@ -30,7 +30,10 @@ export async function queue({ victim, others }: Site): Promise<Activity> {
     sentinels: [victim, ...others].map(({ host }) => ({ host, port: REDIS_PORT })),
     failoverDetector: true,
     connectTimeout: 2000,
-    sentinelCommandTimeout: 2000,
+    sentinelCommandTimeout: 1000,
+    disconnectTimeout: 200,
+    retryStrategy: (attempt) => Math.min(50 * attempt, 2000),
+    sentinelReconnectStrategy: () => 1000,
     maxRetriesPerRequest: null,
   };
   const acknowledged: string[] = [];

@@ -17,7 +17,10 @@ function startBullMq() {
     sentinels,
     failoverDetector: true,
     connectTimeout: 2000,
-    sentinelCommandTimeout: 2000,
+    sentinelCommandTimeout: 1000,
+    disconnectTimeout: 200,
+    retryStrategy: (attempt) => Math.min(50 * attempt, 2000),
+    sentinelReconnectStrategy: () => 1000,
     ...(tls && { tls, sentinelTLS: tls, enableTLSForSentinelMode: true, password, sentinelPassword: password }),
   };
   const options = { connection, prefix: 'app' };
