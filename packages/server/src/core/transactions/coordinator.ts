@@ -102,7 +102,8 @@ export class Coordinator {
     const intents = command.intents.filter(({ revision, base }) =>
       command.kind === 'part'
         ? base !== this.large.base
-        : !running.some((each) => each.mayOwn(command.group, revision, base)),
+        : !this.#parts.finisher.isFinishing({ group: command.group, revision }) &&
+          !running.some((each) => each.mayOwn(command.group, revision, base)),
     );
     if (intents.length === 0) waiter.reply(refusal('busy', 'the transactions are still running'));
     else this.#parts.host.admit(home, nodeRequest(home.group, { ...command, intents }), waiter);

@@ -6,13 +6,15 @@
  *    records of many transactions share an entry.
  * 3. Home's leader repeats the `finish` of a stale commit record, unless it is about to forget that record.
  * 4. A participant's leader asks home to `resolve` a stale intent, and finishes it accordingly. So an abort is never repeated.
+ * 5. The intents of a wide transaction are often stale before it ends, and rules 3 and 4 would triple its finishes. So
+ *    if one turn has that many finishes, each is left to do its work until it is answered or times out.
  *
- * State: the fates to send, the commit records to forget, and the requests of rules 3 and 4 in flight. All of it is volatile.
+ * State: the fates to send, the commit records to forget, and the requests of rules 3 to 5 in flight. All of it is volatile.
  */
 import type { GroupId, GroupReply, Version } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
 import type { Fates, IntentId, TwoPhaseCommand } from '@kvorum/common/internal';
-import { INTENTS_PER_GROUP_MAX, PARTS_HOME } from '@kvorum/common/internal';
+import { INTENTS_PER_GROUP_MAX, NARROW, PARTS_HOME } from '@kvorum/common/internal';
 import { mark } from '../marks.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import { nodeRequest, soleOutcome } from '../sole-command.ts';
@@ -38,6 +40,8 @@ export class Finisher {
   readonly #applied = new Map<string, HomeRecord>();
   #roundsUnforgotten = 0;
   readonly #inFlight = new Set<string>();
+  /** The names of the intents whose finish is in flight under rule 5. */
+  readonly #finishing = new Set<string>();
 
   constructor(host: TransactionHost) {
     this.#host = host;
@@ -49,6 +53,11 @@ export class Finisher {
 
   abort(intent: IntentId): void {
     this.#queue(intent);
+  }
+
+  /** Whether the intent needs neither a second finish nor a `resolve` for now (rule 5). */
+  isFinishing(intent: IntentId): boolean {
+    return this.#finishing.has(nameOf(intent));
   }
 
   /** Calls `done` once the fates that are known now have been sent. */
@@ -95,8 +104,20 @@ export class Finisher {
       const batches = batchesOf(this.#fates.splice(0), ({ group }) => group);
       const homes = this.#roundsUnforgotten >= FORGET_ALONG_ROUNDS ? this.#forget() : [];
       this.#host.shareSync([...new Set([...batches.map(([{ group }]) => group), ...homes])]);
-      for (const batch of batches) this.#finishAll(batch[0].group, batch);
+      for (const batch of batches) {
+        if (batches.length < NARROW.partitionsMax) this.#finishAll(batch[0].group, batch);
+        else this.#finishWide(batch[0].group, batch);
+      }
       for (const done of this.#onSent.splice(0)) done();
+    });
+  }
+
+  /** Rule 5. */
+  #finishWide(group: GroupId, fates: readonly Fate[]): void {
+    const names = fates.map(nameOf);
+    for (const name of names) this.#finishing.add(name);
+    this.#finishAll(group, fates, () => {
+      for (const name of names) this.#finishing.delete(name);
     });
   }
 
@@ -147,7 +168,9 @@ export class Finisher {
   /** Rule 3. */
   #repeatCommits({ group: home, logState, staleUpTo }: GroupReplica): void {
     const records = logState?.coordination?.decisions.commits ?? [];
-    const stale = [...records].filter((record) => record.decidedAt <= staleUpTo && !this.#applied.has(nameOf(record)));
+    const stale = [...records].filter(
+      (record) => record.decidedAt <= staleUpTo && !this.#applied.has(nameOf(record)) && !this.isFinishing(record),
+    );
     for (const batch of batchesOf(stale, ({ group }) => group)) {
       const [{ group }] = batch;
       this.#unlessInFlight(`finish ${home} ${group}`, (done) => {

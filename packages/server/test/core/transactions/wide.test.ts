@@ -59,3 +59,19 @@ it('a wide transaction with an unreachable group applies nothing and keeps no lo
   expect(groups.write(increment(KEYS)).state).toBe('unavailable');
   expect([new Set(groups.values(...KEYS)), new Set(groups.intents)]).toEqual([new Set([undefined]), new Set([0])]);
 });
+
+it('slow finishes of a wide transaction cause no further log entry, and one that times out is repeated', () => {
+  const groups = newGroups();
+  const finishes = KEYS.slice(1).map((_, place) => `finish ${place + 2}`);
+  groups.hold(...finishes);
+  expect(groups.write(increment(KEYS)).state).toBe('committed');
+  const logLengths = () => [...groups.replicas.values()].map(({ log }) => log.logLength);
+  const before = logLengths();
+  groups.rounds(5);
+  expect(logLengths()).toEqual(before);
+  const [lost, ...slow] = finishes;
+  for (const name of slow) groups.last(name).deliver();
+  groups.last(lost).refuse('outcome-unknown');
+  groups.rounds(1);
+  expect([new Set(groups.values(...KEYS)), new Set(groups.intents)]).toEqual([new Set(['1']), new Set([0])]);
+});
