@@ -154,3 +154,17 @@ describe('a full compaction', () => {
     expect(keysIn(await openTree(files))).toBe(100);
   });
 });
+
+it.each([
+  { work: 'a sweep, which may leave it', garbageBytes: 300 * MIB, announced: [] },
+  { work: 'a full compaction', garbageBytes: 900 * MIB, announced: [[900 * MIB]] },
+])('announces the garbage of a busy tree only if it will go: $work', async ({ garbageBytes, announced }) => {
+  const estimateGarbage = () => Promise.resolve({ bytes: garbageBytes, tombstones: 0, tableBytes: MIB });
+  const tree = { bytes: 1000 * MIB, committedBytes: 0, estimateGarbage, compact: vi.fn() };
+  const host = { onStarted: vi.fn(), onReclaimed: vi.fn() };
+  const reclaimer = new Reclaimer(tree, host);
+  tree.committedBytes = tree.bytes;
+  await reclaimer.tick();
+  expect(tree.compact).toHaveBeenCalledOnce();
+  expect(host.onStarted.mock.calls).toEqual(announced);
+});

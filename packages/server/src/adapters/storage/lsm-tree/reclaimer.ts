@@ -53,6 +53,7 @@ export interface ReclaimerHost {
   readonly space: TreeSpace;
   /** Returns whether it freed disk space. */
   makeRoom(): Promise<boolean>;
+  /** Not called for a sweep, which may leave most of the garbage. */
   onStarted(garbageBytes: number): void;
   onReclaimed(bytes: number): void;
   onNoRoom(garbageBytes: number): void;
@@ -181,7 +182,8 @@ export class Reclaimer {
     const { bytes, committedBytes } = this.#tree;
     const isScarce = garbageBytes >= this.#scarceBytes();
     this.#compactedAt = committedBytes;
-    this.#host?.onStarted(garbageBytes);
+    const isSweep = !isScarce && toleratedShare === SWEEP.toleratedShare;
+    if (!isSweep) this.#host?.onStarted(garbageBytes);
     try {
       await this.#tree.compact(bytes - garbageBytes, isScarce ? GARBAGE_SHARE_MIN : toleratedShare);
       this.#host?.onReclaimed(Math.max(0, bytes + this.#tree.committedBytes - committedBytes - this.#tree.bytes));
