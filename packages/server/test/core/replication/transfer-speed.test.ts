@@ -27,7 +27,7 @@ function copy({
   const clock = new ManualClock();
   const value = new Uint8Array(valueBytes);
   const count = (mib * MIB) / valueBytes;
-  const seen = { writingMs: 0, queuedMsMax: 0, partBytesMax: 0, sizedRequests: 0, views: 0 };
+  const seen = { writingMs: 0, writeBytesMax: 0, queuedMsMax: 0, partBytesMax: 0, sizedRequests: 0, views: 0 };
   const startMs = clock.monotonicMs();
   let tookMs: number | undefined;
   let linkFreeMs = 0;
@@ -44,6 +44,7 @@ function copy({
         const ms = syncMs + (1000 * recordBytes(records)) / (diskRate * MIB);
         written += records.filter((record) => record.value === value).length;
         seen.writingMs += ms;
+        seen.writeBytesMax = Math.max(seen.writeBytesMax, recordBytes(records));
         clock.setTimer(ms, done);
       },
       finish: (done) => done(),
@@ -98,6 +99,12 @@ describe('a replica snapshot', () => {
     const { rate, diskShare } = copy({ mib: 100 });
     expect(rate).toBeGreaterThan(75);
     expect(diskShare).toBeLessThan(0.55);
+  });
+
+  it('puts more than a window of small parts into each write of a busy disk, within the memory budget', () => {
+    const busy = { syncMs: 200, canSizeParts: false };
+    expect(copy(busy).writeBytesMax).toSatisfy((bytes) => bytes > 3 * MIB && bytes <= 4 * MIB);
+    expect(copy({ ...busy, mib: 5, limits: limitsWithin(MEMORY_BYTES_MIN) }).writeBytesMax).toBeLessThan(640 * KIB);
   });
 
   it('fills most of a link with a long round trip', () => {

@@ -19,10 +19,19 @@ const SHRINK_FACTOR = 0.8;
 const PART_BYTES_MAX = 2 * 1024 * 1024;
 /** The share of `peerBacklogBytesMax` that the windows of a node's transfers take together. */
 const BACKLOG_SHARE = 1 / 4;
+/** Under a ceiling on the rate, one write takes the parts of at most this time, so that bursts stay short. */
+const WRITE_SECONDS_MAX = 1 / 32;
 
 /** The largest part that the memory budget allows each of so many transfers. */
 export function partBytesWithin({ peerBacklogBytesMax }: Limits, transfers: number): number {
   return Math.min(PART_BYTES_MAX, (peerBacklogBytesMax * BACKLOG_SHARE) / (SNAPSHOT_WINDOW * transfers));
+}
+
+/** The most that the parts of one write may take together: half of the largest window. */
+export function writeBytesWithin(limits: Limits): number {
+  const withinMemory = (SNAPSHOT_WINDOW / 2) * partBytesWithin(limits, limits.snapshotFetchesMax);
+  const withinRate = limits.snapshotBytesPerSecond * WRITE_SECONDS_MAX;
+  return Math.min(withinMemory, Math.max(withinRate, SNAPSHOT_WINDOW * limits.snapshotChunkBytes));
 }
 
 export class PartSizer {

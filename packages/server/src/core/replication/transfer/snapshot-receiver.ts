@@ -19,7 +19,7 @@ import { isReadOnDemand } from '../../state/side-records.ts';
 import { compareKey } from '../../storage/key-order.ts';
 import type { AppliedStateStorage, StateInstall } from '../../storage/storage-ports.ts';
 import { areStorable } from '../inputs/peer-input.ts';
-import { PartSizer } from './part-sizer.ts';
+import { PartSizer, writeBytesWithin } from './part-sizer.ts';
 import type { SenderHost } from './snapshot-sender.ts';
 import { checksumAfter, recordBytes } from './snapshot-sender.ts';
 import { memoryOf } from './snapshot-source.ts';
@@ -106,10 +106,13 @@ function resumePointOf({ progress, isAmidChanges }: Fetch): SnapshotProgress | u
   return progress !== undefined && !isAmidChanges && precedesParts(progress.lastKey) ? progress : undefined;
 }
 
-/** Whether the records begin after the earlier ones. The last part and a placeholder for deleted keys do not. */
-function follows([first]: Part['records'], earlier: Part['records']): boolean {
-  const last = earlier.at(-1);
-  return first !== undefined && last !== undefined && compareKey(first.key, last.key) > 0;
+/** The records of consecutive parts in key order. Of those with one key, the latest counts. */
+function mergedRecords(parts: readonly Part[]): Part['records'] {
+  const sorted = parts.flatMap(({ records }) => records).sort((a, b) => compareKey(a.key, b.key));
+  return sorted.filter(({ key }, place) => {
+    const next = sorted[place + 1];
+    return next === undefined || compareKey(key, next.key) !== 0;
+  });
 }
 
 function requestOf(fetch: Fetch, part: number): PeerMessageOf<'snapshot-request'> {
@@ -220,7 +223,7 @@ export class SnapshotReceiver {
   /** Requests the parts that fit the window. The first part opens the transfer, and is requested alone. */
   #ask(fetch: Fetch): void {
     const { transfer } = fetch;
-    const end = transfer.part === 0 ? 1 : transfer.part + SNAPSHOT_WINDOW;
+    const end = transfer.part === 0 ? 1 : this.#windowStart(transfer) + SNAPSHOT_WINDOW;
     const { bytes } = transfer.sizer;
     const size =
       this.#host.canSizeParts?.() === true && bytes > this.#settings.limits.snapshotChunkBytes ? { bytes } : {};
@@ -229,7 +232,21 @@ export class SnapshotReceiver {
       if (!transfer.requests.has(part)) transfer.requests.set(part, { atMs: this.#ports.clock.monotonicMs(), bytes });
       this.#host.send(transfer.from, { ...requestOf(fetch, part), ...size });
     }
-    transfer.asked = end;
+    transfer.asked = Math.max(transfer.asked, end);
+  }
+
+  /**
+   * The window moves past the parts that have arrived, while they and the window fit into one write. Otherwise a disk
+   * that clients keep busy would take only one window of small parts per sync, and their writes would outrun the copy.
+   */
+  #windowStart({ part: first, waiting, sizer }: Transfer): number {
+    let bytesLeft = writeBytesWithin(this.#settings.limits) - SNAPSHOT_WINDOW * sizer.bytes;
+    for (let number = first; ; number += 1) {
+      const part = waiting.get(number);
+      if (part === undefined || isLast(part)) return number;
+      bytesLeft -= Math.max(this.#settings.limits.snapshotChunkBytes, memoryOf(part.records));
+      if (bytesLeft < 0) return number;
+    }
   }
 
   #fetchOf(from: NodeId, { group, transfer }: Pick<Part, 'group' | 'transfer'>): Fetch | undefined {
@@ -243,6 +260,7 @@ export class SnapshotReceiver {
     fetch.transfer.waiting.set(part.part, part);
     this.#measure(fetch.transfer, part);
     if (isLast(part)) fetch.endPause?.();
+    else if (fetch.isWriting) this.#ask(fetch);
     this.#takeNext(fetch);
   }
 
@@ -259,47 +277,58 @@ export class SnapshotReceiver {
     if (part === undefined || fetch.isWriting) return;
     transfer.waiting.delete(part.part);
     if (part.part === 0) this.#resumeAt(fetch, part.index);
-    const isChanges = part.isChanges === true;
-    const { index = part.index, lastKey = new Uint8Array() } = fetch.progress ?? {};
-    const isOfPosition = part.index >= fetch.atLeast && (isChanges ? part.index >= index : part.index === index);
-    if (!isOfPosition || !this.#isIntact(transfer, part)) {
+    if (!this.#isValid(fetch, part)) {
       this.#askAnother(fetch);
       return;
     }
-    transfer.part += 1;
-    transfer.checksum = part.checksum;
+    this.#advance(fetch, part);
     transfer.idleRounds = 0;
     transfer.pausedRounds = 0;
     fetch.failed = [];
     fetch.isWriting = true;
-    fetch.isAmidChanges = isChanges;
     if (isLast(part)) {
       this.#finish(fetch, part);
       return;
     }
-    const records = isChanges ? part.records : this.#withFollowing(transfer, part);
-    const last = records.at(-1)?.key;
+    const parts = this.#withFollowing(fetch, part);
+    // The next parts travel during the write. The first part's pause may make up for an earlier fetch, so it comes first.
+    if (part.part > 0) this.#ask(fetch);
+    this.#write(fetch, parts);
+  }
+
+  /** Also takes the parts that wait behind the first and fit into its write, so that one sync serves them all. */
+  #withFollowing(fetch: Fetch, first: Part): Part[] {
+    const { transfer } = fetch;
+    const parts = [first];
+    let bytesLeft = writeBytesWithin(this.#settings.limits) - memoryOf(first.records);
+    for (;;) {
+      const next = transfer.waiting.get(transfer.part);
+      if (next === undefined || isLast(next)) return parts;
+      bytesLeft -= memoryOf(next.records);
+      if (bytesLeft < 0 || !this.#isValid(fetch, next)) return parts;
+      transfer.waiting.delete(next.part);
+      this.#advance(fetch, next);
+      parts.push(next);
+    }
+  }
+
+  #advance(fetch: Fetch, part: Part): void {
+    fetch.transfer.part += 1;
+    fetch.transfer.checksum = part.checksum;
+    fetch.isAmidChanges = part.isChanges === true;
+    const lastKey = fetch.progress?.lastKey ?? new Uint8Array();
+    const last = part.records.at(-1)?.key;
     // A sender that resumes sends the changes up to this key only, so it must be the highest one that was written.
     const isHighest = last !== undefined && compareKey(last, lastKey) > 0;
     fetch.progress = { index: part.index, lastKey: isHighest ? copyBytes(last) : lastKey };
-    // The next parts travel during the write. The first part's pause may make up for an earlier fetch, so it comes first.
-    if (part.part > 0) this.#ask(fetch);
-    this.#write(fetch, { ...part, records });
   }
 
-  /** Also takes the parts that wait behind a small one and continue its records, so that one sync serves them all. */
-  #withFollowing(transfer: Transfer, first: Part): Part['records'] {
-    let { records } = first;
-    while (recordBytes(records) < SNAPSHOT_WINDOW * this.#settings.limits.snapshotChunkBytes) {
-      const next = transfer.waiting.get(transfer.part);
-      if (next?.index !== first.index || next.isChanges === true || !follows(next.records, records)) break;
-      if (!this.#isIntact(transfer, next)) break;
-      transfer.waiting.delete(next.part);
-      transfer.part += 1;
-      transfer.checksum = next.checksum;
-      records = records.concat(next.records);
-    }
-    return records;
+  /** Whether the part is intact, and continues what was received. */
+  #isValid(fetch: Fetch, part: Part): boolean {
+    const isChanges = part.isChanges === true;
+    const index = fetch.progress?.index ?? part.index;
+    const isOfPosition = part.index >= fetch.atLeast && (isChanges ? part.index >= index : part.index === index);
+    return isOfPosition && this.#isIntact(fetch.transfer, part);
   }
 
   #isIntact(transfer: Transfer, part: Part): boolean {
@@ -322,10 +351,11 @@ export class SnapshotReceiver {
     fetch.receivedBytes = 0;
   }
 
-  #write(fetch: Fetch, { records, isChanges }: Part): void {
+  #write(fetch: Fetch, parts: readonly Part[]): void {
     const { clock } = this.#ports;
+    const records = mergedRecords(parts);
     // Changes take the place of log entries, so they count neither as copied bytes nor against the rate limit.
-    const bytes = isChanges === true ? 0 : recordBytes(records);
+    const bytes = parts.reduce((sum, part) => sum + (part.isChanges === true ? 0 : recordBytes(part.records)), 0);
     this.#receivedBytes.add(bytes);
     fetch.receivedBytes += bytes;
     for (const record of records)
