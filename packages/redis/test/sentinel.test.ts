@@ -70,6 +70,24 @@ it.each([
   expect(cluster.dismissals).toEqual(Array(count).fill(first));
 });
 
+it.each([
+  ['its own load', 'keeps its role and its clients', true],
+  ['its machine', 'loses its role and dismisses its clients', false],
+])('a named node that stalls because of %s %s', async (_cause, _result, isSaturated) => {
+  const { cluster, world, pass, namedBy, first, others } = await start();
+  if (isSaturated) cluster.saturated.add(first);
+  for (let stall = 0; stall < 10; stall += 1) {
+    world.pause(first);
+    await pass(0.7);
+    world.resume(first);
+    await pass(0.3);
+  }
+  cluster.saturated.clear();
+  await pass(40);
+  expect(await namedBy(0, 1, 2)).toBe(`db${isSaturated ? first : others[0]}:6379`);
+  expect(cluster.dismissals).toEqual(isSaturated ? [] : [first]);
+});
+
 it('keeps the named node through a pause of a second, and through the death of another', async () => {
   const { world, pass, listen, first, others } = await start();
   const { messages } = await listen(others[0], 'subscribe', '+switch-master', '+sdown');

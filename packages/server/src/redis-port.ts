@@ -28,6 +28,7 @@ import type { DialingNode } from './adapters/http/caller-dialer.ts';
 import type { RequestGuard } from './adapters/http/request-guard.ts';
 import { tokenCredential } from './adapters/http/request-guard.ts';
 import type { SocketBudget } from './adapters/http/socket-budget.ts';
+import { watchSaturation } from './adapters/process/saturation.ts';
 import { startThread } from './adapters/process/start-thread.ts';
 import { prepareRedisThread } from './adapters/process/v8-flags.ts';
 import { isValidFor } from './adapters/tls/certificate-names.ts';
@@ -165,6 +166,7 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
       directory = node.openRedisDirectory({
         address: () => ({ host: (flags.redisAdvertise ?? nodeAddress).host, port: flags.redisAdvertise?.port ?? port }),
         isListening: () => server.listening,
+        isSaturated: watchSaturation(),
         dismissClients,
         onUpdate: () => {
           failover?.update();

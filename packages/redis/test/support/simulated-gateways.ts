@@ -24,6 +24,8 @@ const FORMATION_MS = 3000;
 export class SimulatedGateways {
   /** The process of each port that was told to dismiss its clients. */
   readonly dismissals: number[] = [];
+  /** The processes that have more work than they can do. */
+  readonly saturated = new Set<number>();
   readonly world: World;
   readonly time: VirtualTime;
   readonly ports: readonly number[];
@@ -116,6 +118,7 @@ export class SimulatedGateways {
     const directory = node.openRedisDirectory({
       address: () => ({ host: `db${process}`, port }),
       isListening: () => true,
+      isSaturated: () => this.saturated.has(process),
       dismissClients: () => this.dismissals.push(process),
       onUpdate: () => gateway.onDirectoryUpdate(),
     });

@@ -12,6 +12,7 @@
  *    seconds. No node nominates another, so the two ends of a cut link cannot take turns.
  * 4. Some clients ask for the primary only when they connect. A former primary that its peers shun would serve them
  *    badly, so it dismisses them: once, because those that come back have no other node.
+ * 5. A node that is blamed while it is saturated is excused. Its clients would only take their load to the next node.
  *
  * State: the peers' reports, the last report sent, and the term with its primary. Before cluster version 6 there are no
  * reports, so each node names itself.
@@ -53,6 +54,8 @@ export interface DirectoryHost {
 export interface OwnRedisPort {
   address(): Address;
   isListening(): boolean;
+  /** Whether the process has more work than it can do. Asked in every update. */
+  isSaturated(): boolean;
   /** Called when the primary or the quorum may have changed: at least after each heartbeat round and join request. */
   onUpdate(): void;
   /** Called when the port's clients should reconnect, and so find the new primary. */
@@ -71,6 +74,8 @@ export interface RedisPortView {
 /** A node that is suspected for a shorter time keeps its clients: it may only be busy. */
 const LOST_AFTER_MS = 2000;
 const WORSE_FOR_MS = 3000;
+/** An excuse outlasts the peers' memory of late replies. */
+const EXCUSED_FOR_MS = 30_000;
 /** A frame can be lost, so an unchanged report is repeated after so many of the receiver's heartbeat rounds. */
 const REPEAT_ROUNDS = 20;
 /** A node's penalty counts the members that it has lost, and those that blame it. A fault of its own outweighs both. */
@@ -92,6 +97,7 @@ export class RedisDirectory {
   #betterSinceMs: number | undefined;
   /** Whether this node has been named since it last dismissed its clients. */
   #mayHaveSentinelClients = false;
+  #excusedUntilMs = -Infinity;
 
   constructor(host: DirectoryHost, port: OwnRedisPort) {
     this.#host = host;
@@ -145,6 +151,7 @@ export class RedisDirectory {
     const member = this.#host.member();
     if (member === undefined) return this.#port.onUpdate();
     for (const [node, report] of this.#reports) if (isObsolete(member, node, report)) this.#reports.delete(node);
+    this.#excuseIfSaturated(member);
     this.#followPeers(member);
     // The evidence of a quorum outlasts the links for a moment, in which a cut-off node would find itself the best.
     if (hearsMajority(member)) this.#choose(member);
@@ -154,9 +161,19 @@ export class RedisDirectory {
     this.#dismissIfReplaced(member);
   }
 
+  #excuseIfSaturated({ self }: DirectoryMember): void {
+    if (this.#port.isSaturated() && [...this.#reports.values()].some(({ blamed }) => blamed.includes(self)))
+      this.#excusedUntilMs = this.#host.clock.monotonicMs() + EXCUSED_FOR_MS;
+  }
+
+  get #isExcused(): boolean {
+    return this.#host.clock.monotonicMs() < this.#excusedUntilMs;
+  }
+
   #dismissIfReplaced(member: DirectoryMember): void {
+    const isShunned = member.isShunned && !this.#isExcused;
     if (this.#named === member.self) this.#mayHaveSentinelClients = true;
-    else if (this.#mayHaveSentinelClients && member.isShunned && this.#serves(member, this.#named)) {
+    else if (this.#mayHaveSentinelClients && isShunned && this.#serves(member, this.#named)) {
       this.#mayHaveSentinelClients = false;
       this.#port.dismissClients();
     }
@@ -215,8 +232,9 @@ export class RedisDirectory {
     if (node !== member.self) return this.#reports.get(node)?.penalty ?? 0;
     let penalty = member.isImpaired || !member.fitness.hasCaughtUp ? FAULT_PENALTY : 0;
     for (const { id, leaving } of member.layout.nodes) {
+      const isBlamed = this.#reports.get(id)?.blamed.includes(node) === true && !this.#isExcused;
       if (id === node) penalty += leaving === undefined ? 0 : FAULT_PENALTY;
-      else if (isSilent(member, id) || this.#reports.get(id)?.blamed.includes(node) === true) penalty += 1;
+      else if (isSilent(member, id) || isBlamed) penalty += 1;
     }
     return penalty;
   }
