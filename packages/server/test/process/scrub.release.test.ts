@@ -19,6 +19,8 @@ beforeAll(async () => {
   template = await Cluster.form(bench, 3, { partitions: 3 });
   const client = template.client();
   for (const key of KEYS) await client.put(key, valueOf(key));
+  // A start reads each group's latest changes. Small ones keep those out of the value file, which the tests damage.
+  await Promise.all(KEYS.slice(0, 20).map((key) => client.put(`after-${key}`, '')));
   await template.caughtUp();
   client.core.close();
   await template.endAll('SIGTERM');
