@@ -1,0 +1,12 @@
+import { KvorumError } from '@kvorum/common';
+import { fileFault } from '../process/file-fault.ts';
+import { UsageError } from '../text/words.ts';
+
+/** Turns the errors of files and streams into those that a session shows. Returns others unchanged. */
+export function explainFileError(error: unknown, what: string): unknown {
+  if (!(error instanceof Error)) return error;
+  if (error.name === 'AbortError') return new KvorumError('cancelled', 'it was cancelled');
+  if (!('syscall' in error)) return error;
+  const fault = error as NodeJS.ErrnoException;
+  return new UsageError(`${what}: ${fault.code === 'EEXIST' ? 'it already exists' : fileFault(fault)}`);
+}

@@ -1,0 +1,112 @@
+/** The command `restore`. */
+import type { BackupKind, TokenReport } from '@kvorum/client';
+import { IncompleteRestore } from '@kvorum/client/internal';
+import { KvorumError } from '@kvorum/common';
+import { SavedTextDecoder, UnsupportedEncoding } from '@kvorum/common/internal';
+import { tokenCounts, tokenNotices } from '../access/token-report.ts';
+import { counted } from '../text/counted.ts';
+import type { Given } from '../arguments/command-arguments.ts';
+import { sections } from '../arguments/command-spec.ts';
+import type { CommandContext } from '../command.ts';
+import { defineCommand } from '../command.ts';
+import { ownDetail } from '../explain-error.ts';
+import type { Report } from '../output/report.ts';
+import type { Word } from '../text/words.ts';
+import { asPartialWrite } from '../process/partial-write.ts';
+import { explainFileError } from '../backup/file-error.ts';
+import { KINDS, outcomeOf } from '../backup/outcome.ts';
+import type { Source } from '../backup/source.ts';
+import { parseSource, sourceFlags, withBackup } from '../backup/source.ts';
+
+const SAMPLE_BYTES = 256;
+
+export const restore = defineCommand({
+  name: 'restore',
+  section: sections.cluster,
+  summary: 'restore a backup into an empty cluster',
+  arguments: [{ name: 'FILE', kind: 'text' }],
+  flags: [{ name: '--no-tokens', summary: "ignore the backup's tokens and revocations" }, ...sourceFlags],
+  example: 'restore friday.kvorum',
+  details: [
+    'The cluster may differ from the original in size and number of partitions. Nothing is written unless the',
+    'whole file is intact. Key versions continue above the old ones.',
+    'An admin’s restore ends by merging the backup’s tokens into a secured cluster. A token that either side has revoked',
+    'is revoked, even the one that runs the restore.',
+    'With "-" as FILE the backup comes from standard input: gunzip < friday.kvorum.gz | kvorum client restore -',
+    'To complete an interrupted restore, run it again with the same backup.',
+  ],
+  ifUnknown: ownDetail,
+  parse: parseRestore,
+  run: restoreBackup,
+});
+
+interface RestoreCommand extends Source {
+  /** Present for --no-tokens. */
+  readonly tokens?: false;
+}
+
+function parseRestore(given: Given, file: Word): RestoreCommand {
+  return { ...parseSource(given, file), ...(given.flags.has('--no-tokens') && { tokens: false }) };
+}
+
+async function restoreBackup(command: RestoreCommand, context: CommandContext): Promise<Report> {
+  const { tokens } = command;
+  let { file } = command;
+  const { client, timeoutMs, signal } = context;
+  const name = file === '-' ? 'standard input' : file;
+  const onProgress = (restored: number): void => context.onProgress(`restore: ${counted(restored, 'key')}`);
+  let report: TokenReport | undefined;
+  const onTokens = (each: TokenReport): void => void (report = each);
+  let kind: BackupKind | undefined;
+  let warning: string | undefined;
+  const onKind = (...reported: [BackupKind, string?]): void => void ([kind, warning] = reported);
+  let start: Uint8Array = new Uint8Array();
+  async function* sampled(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
+    const isSecondPass = start.length > 0;
+    try {
+      for await (const chunk of chunks) {
+        if (start.length < SAMPLE_BYTES) start = Buffer.concat([start, chunk]);
+        yield chunk;
+      }
+    } catch (error) {
+      throw isSecondPass ? asPartialWrite(error, `cannot read ${name}`) : error;
+    }
+  }
+  const reportOf = (keys: number, missing?: readonly Uint8Array[]): Report => ({
+    ...(warning !== undefined && { warning }),
+    notices: tokenNotices(report),
+    hasWritten: true,
+    ...outcomeOf(
+      context,
+      { command: 'restore', file, keys, kind, tokens: report },
+      `${counted(keys, 'key')}${tokenCounts(report)}${kind ? `, from ${KINDS[kind]}` : ''}`,
+      missing,
+    ),
+  });
+  try {
+    const keys = await withBackup(command, context, (read, chosen) => {
+      file = chosen;
+      return client.restore(() => sampled(read()), { timeoutMs, signal, onProgress, tokens, onTokens, onKind });
+    });
+    return reportOf(keys);
+  } catch (error) {
+    if (error instanceof IncompleteRestore) return reportOf(error.restored, error.missing);
+    if (!(error instanceof KvorumError)) throw explainFileError(error, `cannot read ${name}`);
+    const { code, outcome } = error;
+    const isForImport = code === 'bad-request' && isText(start);
+    const message = isForImport
+      ? `it is text, not a backup; to load JSON or CSV, run: kvorum client import ${file}`
+      : error.detail;
+    throw new KvorumError(code, `${name} was not restored: ${message}`, { cause: error, outcome });
+  }
+}
+
+/** Every backup has control characters in its first block. */
+function isText(start: Uint8Array): boolean {
+  try {
+    return /^[\P{Cc}\t\r\n]+$/u.test(new SavedTextDecoder().decode(start.subarray(0, SAMPLE_BYTES), true));
+  } catch (error) {
+    if (error instanceof UnsupportedEncoding) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,80 @@
+/** The command `verify`, for the replicas of a cluster or for a backup. */
+import type { Difference } from '@kvorum/client';
+import { checkBackup, warningOf } from '@kvorum/client/internal';
+import { nodeName } from '@kvorum/common';
+import { counted } from '../text/counted.ts';
+import { sections } from '../arguments/command-spec.ts';
+import type { CommandContext } from '../command.ts';
+import { defineCommand } from '../command.ts';
+import { exitStatus } from '../process/exit-status.ts';
+import { fileNameOf } from '../input/file-name.ts';
+import { readOnce } from '../input/input-file.ts';
+import type { Report } from '../output/report.ts';
+import { ok } from '../output/report.ts';
+import { bytesToJson, showBytes } from '../text/show-bytes.ts';
+import type { Word } from '../text/words.ts';
+import { explainFileError } from '../backup/file-error.ts';
+import { KINDS, outcomeOf } from '../backup/outcome.ts';
+
+export const verify = defineCommand({
+  name: 'verify',
+  section: sections.cluster,
+  summary: 'check that all replicas hold identical data, or that a backup is intact',
+  arguments: [{ name: 'FILE', kind: 'text', optional: true }],
+  example: 'verify',
+  details: [
+    'Every member sends all of its data, while the cluster is online. Exit status 3 if keys differ: the data of a member is corrupt',
+    'or belongs to another node. Run "kvorum server inspect DIR" on that machine for details.',
+    'With FILE, or "-" for standard input, it checks that backup instead and shows whether it is a snapshot. That needs no server.',
+  ],
+  parse: (_given, file?: Word) => ({ file: file && fileNameOf(file) }),
+  run: ({ file }, context) => (file === undefined ? verifyReplicas(context) : verifyFile(file, context)),
+});
+
+async function verifyFile(file: string, context: CommandContext): Promise<Report> {
+  const { kind, keys, clusterId, madeMs, missing } = await checkBackup(readOnce(file, context)).catch(
+    (error: unknown) => {
+      throw explainFileError(error, `cannot read ${file}`);
+    },
+  );
+  const taken = new Date(madeMs).toJSON();
+  const warning = warningOf(kind);
+  return {
+    ...(warning !== undefined && { warning }),
+    ...outcomeOf(
+      context,
+      { command: 'verify', file, keys, kind, clusterId, madeMs },
+      `${counted(keys, 'key')} in ${KINDS[kind]} of cluster ${clusterId}, taken ${taken}`,
+      missing,
+    ),
+  };
+}
+
+async function verifyReplicas({
+  client,
+  output,
+  timeoutMs,
+  signal,
+  onProgress: tell,
+}: CommandContext): Promise<Report> {
+  const onProgress = (keys: number): void => tell(`verify: ${counted(keys, 'key')}`);
+  const { keys, differing, differences } = await client.verify({ timeoutMs, signal, onProgress });
+  const json = { command: 'verify', keys, differing, differences: differences.map(differenceToJson) };
+  const all = counted(keys, 'key');
+  if (differing === 0)
+    return { json, lines: [ok(output, `${all} ${keys === 1 ? 'is' : 'are'} the same on all members`)] };
+  const summary = output.paintData('red', `${differing} of ${all} ${keys === 1 ? 'differs' : 'differ'}`);
+  return { json, lines: [...differences.map(differenceLine), summary], status: exitStatus.mismatch };
+}
+
+function differenceLine({ group, key, versions }: Difference): string {
+  const has = [...versions].map(
+    ([node, version]) => `${nodeName(node)} ${version === 0 ? 'nothing' : `version ${version}`}`,
+  );
+  return `${showBytes(key)}, group ${group}: ${has.join(', ')}`;
+}
+
+function differenceToJson({ group, key, versions }: Difference): object {
+  const byName = Object.fromEntries([...versions].map(([node, version]) => [nodeName(node), version]));
+  return { ...bytesToJson('key', key), group, versions: byName };
+}
