@@ -190,6 +190,11 @@ const plainCommand: fc.Arbitrary<Command> = fc.oneof(
     writes: fc.array(bytes, { maxLength: 3 }),
     prolongs: fc.constant(true as const),
   }),
+  tagged('record-backup', {
+    key: bytes,
+    ageMs: fc.option(uint, { nil: undefined }),
+    everyMs: fc.option(uint, { nil: undefined }),
+  }),
   tagged('history-hold', { key: bytes, end: expected, id: uint, isHeld: fc.boolean() }),
   tagged('finish', {
     key: bytes,

@@ -76,6 +76,8 @@ export const SINCE = {
   sizedParts: 6,
   /** A transaction or a lease can span every partition. */
   wideTransactions: 6,
+  /** The cluster records its last backup, and the interval at which it expects one. */
+  backupRecord: 6,
 } as const;
 
 /** @internal */

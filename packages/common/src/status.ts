@@ -171,6 +171,29 @@ export interface GroupStatus extends ReplicaFigures {
   readonly copiedBytes?: number | undefined;
   /** Present while a restore is unfinished; `restored` counts this group's keys. */
   readonly restore?: RestoreStatus | undefined;
+  /** Present in group 1, from cluster version 6 on. */
+  readonly backup?: BackupStatus | undefined;
+  /** Present in partitions that support a revert of a prefix. Absent before 0.6.0. */
+  readonly revert?: RevertReach | undefined;
+}
+
+/** The cluster's record of its backups, by the clock of the reporting node. */
+export interface BackupStatus {
+  /** When the last complete backup began, in milliseconds since the Unix epoch; null if none is recorded. */
+  readonly takenMs: number | null;
+  readonly ageMs: number | null;
+  /** The interval at which backups are expected; null without a schedule. */
+  readonly everyMs: number | null;
+  /** The whole intervals since the last backup ended or the schedule began. */
+  readonly missed: number;
+}
+
+/** How far back a partition can be reverted. Times are milliseconds since the Unix epoch. */
+export interface RevertReach {
+  /** The history has every change after this time. It is null while the partition can serve no revert. */
+  readonly sinceMs: number | null;
+  /** When the partition was created, if its history began then; otherwise 0. */
+  readonly bornMs: number;
 }
 
 /** The statistics of one replica. Its protocol and its state machine may add fields. A protocol without a log reports no indexes. */

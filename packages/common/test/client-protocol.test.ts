@@ -71,6 +71,7 @@ describe('requests', () => {
       'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke lease-break',
       'version exists value touch expire none keep initial-ttl lease idempotent',
       'distributed prepare decide finish resolve forget history-set history-hold purge reserve part end-parts decide-parts',
+      'record-backup',
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });

@@ -69,6 +69,7 @@ it('sends protocol 10 only the basic operations, wherever they are in a batch', 
       'history-set',
       'purge',
       'record',
+      'record-backup',
     ];
     const isNewer = [...types, ...commands.map((command) => unwrapped(command).type)].some((type) =>
       newer.includes(type),

@@ -122,6 +122,7 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
     case 'part':
     case 'end-parts':
     case 'history-hold':
+    case 'record-backup':
       return;
     case 'history-set':
       return model.retention.configure(command, model.revision);

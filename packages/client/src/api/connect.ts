@@ -1,9 +1,10 @@
 /**
  * Creates clients: validates the options and constructs the network client.
  */
-import type { Address, Dialer, GroupId } from '@kvorum/common';
+import type { Address, Dialer, GroupId, KvorumError } from '@kvorum/common';
 import { toClientName } from '@kvorum/common/internal';
 import type { Seen } from '../core/index.ts';
+import type { BackupRecordUpdate } from './backup/backup-record.ts';
 import type { ClientTimings } from '../core/index.ts';
 import {
   badRequest,
@@ -110,6 +111,11 @@ export function clientsOf(client: Client, request: ClientsRequest, options: Call
 /** Makes the cluster's nodes verify their files. */
 export function scrubNodesOf(client: Client, request: ScrubRequest, options: CallOptions): Promise<NodeScrub[]> {
   return (client as NetworkClient).scrubNodes(request, options);
+}
+
+/** Updates the cluster's backup record. Resolves with the error if that fails. */
+export function recordBackup(client: Client, update: BackupRecordUpdate): Promise<KvorumError | undefined> {
+  return (client as NetworkClient).recordBackup(update);
 }
 
 const NAME_VARIABLE = 'KVORUM_CLIENT_NAME';

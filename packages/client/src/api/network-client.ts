@@ -3,7 +3,7 @@
  *
  * Every call of the application passes the boundary of calls.ts.
  */
-import type { Address, BasicCommand, GroupId, Layout, NodeId, Version } from '@kvorum/common';
+import type { Address, BasicCommand, GroupId, KvorumError, Layout, NodeId, Version } from '@kvorum/common';
 import type { ConnectionEvent, Operation, Seen } from '../core/index.ts';
 import { clientClosed } from '../core/steps/errors.ts';
 import type { Tokens } from './access/access.ts';
@@ -11,6 +11,8 @@ import { tokenManagement } from './access/token-management.ts';
 import { backUp, clusterCalls, clusterContext, inspect, restore, verify } from './administration.ts';
 import { badArgument, badRequest, keyBytes } from './options/arguments.ts';
 import type { BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup/backup.ts';
+import type { BackupRecordUpdate } from './backup/backup-record.ts';
+import { updateBackupRecord } from './backup/backup-record.ts';
 import type { FormatOptions } from './buckets/bucket-format.ts';
 import type { Bucket } from './buckets/buckets.ts';
 import { keepingErrors, rejectInCaller } from './calls/call-error.ts';
@@ -417,6 +419,10 @@ export class NetworkClient implements Client {
 
   async scrubNodes(request: ScrubRequest, options: CallOptions): Promise<NodeScrub[]> {
     return scrub(await clusterContext(this.#context, options), request);
+  }
+
+  recordBackup(update: BackupRecordUpdate): Promise<KvorumError | undefined> {
+    return updateBackupRecord(this.#context, update);
   }
 
   accessToken(): string | undefined {

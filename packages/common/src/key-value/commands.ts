@@ -35,6 +35,8 @@ import type { PartsCommand } from './parts.ts';
 import { partsCommands } from './parts.ts';
 import type { PurgeCommand } from './purge.ts';
 import { purgeCommand } from './purge.ts';
+import type { RecordBackupCommand } from './record-backup.ts';
+import { recordBackupCommand } from './record-backup.ts';
 import type { Records, Version } from './records.ts';
 import type { ReserveCommand, Reserved } from './reserve.ts';
 import { reserveCommand, reservedResult } from './reserve.ts';
@@ -56,6 +58,7 @@ export type Command =
   | HistorySetCommand
   | HistoryHoldCommand
   | PurgeCommand
+  | RecordBackupCommand
   | ReserveCommand;
 
 export const commands: CommandDefinitions<Command> = {
@@ -71,6 +74,7 @@ export const commands: CommandDefinitions<Command> = {
   'history-set': historySetCommand,
   'history-hold': historyHoldCommand,
   purge: purgeCommand,
+  'record-backup': recordBackupCommand,
   reserve: reserveCommand,
 };
 

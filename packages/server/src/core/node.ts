@@ -303,6 +303,7 @@ export class NodeCore {
       space: logStorage.space,
       stopping: this.#isStopAnnounced,
       security: this.#access.status,
+      wallMs: this.#ports.clock.wallMs(),
     };
     const status = nodeStatus(this.#local, this.#options, this.#endpoint, transport, resources);
     const warnings = [...(this.#options.warnings?.() ?? []), ...this.#access.warnings];

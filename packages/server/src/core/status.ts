@@ -2,12 +2,14 @@
  * The status report of a node. Stateless.
  */
 import type { PeerTransport, SecurityStatus } from '@kvorum/common';
-import { clusterVersionOf, formatAddress } from '@kvorum/common';
-import type { NodeStatus, ReplicaFigures } from '@kvorum/common/internal';
+import { clusterVersionOf, formatAddress, keysWith, METADATA_GROUP, NO_KEY } from '@kvorum/common';
+import type { NodeStatus, ReplicaFigures, RevertReach } from '@kvorum/common/internal';
+import { BACKUP_RECORD_GROUP, supports } from '@kvorum/common/internal';
 import type { Ballot } from '@kvorum/consensus';
 import type { LocalNode } from './lifecycle/local-node.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { ClientEndpoint } from './requests/client-endpoint.ts';
+import type { CoordinationView } from './state/coordination-machine.ts';
 import { restoreMarkerOf } from './state/key-value/restore-table.ts';
 import type { DiskSpace } from './storage/storage-ports.ts';
 import { NEWEST_VERSION } from './versions/cluster-version.ts';
@@ -18,6 +20,7 @@ interface OtherParts {
   readonly space: DiskSpace | undefined;
   readonly stopping: boolean;
   readonly security: SecurityStatus;
+  readonly wallMs: number;
 }
 
 export function nodeStatus(
@@ -25,7 +28,7 @@ export function nodeStatus(
   options: Pick<NodeOptions, 'address' | 'release' | 'zone'>,
   endpoint: Pick<ClientEndpoint, 'connections' | 'badFrames'>,
   transport: Pick<PeerTransport, 'protocolVersionOf'>,
-  { joinProblem, diskFull, space, stopping, security }: OtherParts,
+  { joinProblem, diskFull, space, stopping, security, wallMs }: OtherParts,
 ): NodeStatus {
   const formation = state.type === 'new' ? state.formation : undefined;
   const { node, clusterId, instance, incarnation } = identity;
@@ -84,8 +87,23 @@ export function nodeStatus(
       copiedBytes: groups?.copiedBytesOf(replica.group),
       ...(replica.describe() as ReplicaFigures),
       restore: restoreMarkerOf(replica.applied),
+      backup:
+        replica.group === BACKUP_RECORD_GROUP && supports(knownLayout, 'backupRecord')
+          ? replica.logState?.coordination?.backups.statusAt(wallMs)
+          : undefined,
+      revert:
+        replica.group !== METADATA_GROUP && supports(knownLayout, 'undo')
+          ? revertReachOf(replica.logState?.coordination)
+          : undefined,
     })),
   };
+}
+
+function revertReachOf(state: CoordinationView | undefined): RevertReach | undefined {
+  if (state === undefined) return undefined;
+  const { sinceMs, bornMs, nowMs } = state.history.reachOf(keysWith(NO_KEY));
+  // The reach begins in the future while nothing is recorded, and after the leaders' clocks have stepped back.
+  return { sinceMs: sinceMs > nowMs ? null : sinceMs, bornMs };
 }
 
 function ballotFields(ballot: Ballot | undefined): number[] | undefined {

@@ -170,6 +170,7 @@ function command(target: Target): Command {
     'lease-break': () => ({ key: NO_KEY, lease }),
     'history-set': () => ({ key: NO_KEY, purges: false, isEnabled: true, ageMs: 1000, bytes: 1000, prefixes: [key] }),
     'history-hold': () => ({ key, end: undefined, id: 1, isHeld: mutator.oneIn(2) }),
+    'record-backup': () => ({ key: NO_KEY, ageMs: mutator.pick([undefined, 5]), everyMs: 1000 }),
     purge: () => ({ key, end: undefined }),
     reserve: () => ({ key, reads: [key], writes: [key], prolongs: mutator.pick([undefined, true] as const) }),
     'lease-list': () => ({ key: NO_KEY, after: 0 }),

@@ -21,6 +21,7 @@ import { definitionOf, supports } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
 import type { PinnedState, StateRecord } from '../storage/storage-ports.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
+import { BackupTable } from './backup-table.ts';
 import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
 import type { Blocked } from './commands/conflicts.ts';
@@ -83,6 +84,7 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
   const purges = new PurgeTable(place, { history, results, intents });
   const usage = new UsageTable(place, table, intents);
   const largeCommits = new LargeCommitTable(place);
+  const backups = new BackupTable(place);
   const all: Table[] = [
     keys.table,
     keys.restore,
@@ -98,6 +100,7 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
     previous,
     usage,
     largeCommits,
+    backups,
   ];
   const timed = all.filter((table) => 'expire' in table);
   return {
@@ -112,6 +115,7 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
     purges,
     usage,
     largeCommits,
+    backups,
     all,
     timed,
   };
@@ -141,6 +145,7 @@ export type CoordinationView = Pick<
   | 'leases'
   | 'usage'
   | 'largeCommits'
+  | 'backups'
   | 'keys'
   | 'keysRevision'
   | 'restoreVersion'
@@ -175,6 +180,10 @@ export class CoordinationMachine implements StateMachine {
 
   get largeCommits(): Pick<LargeCommitTable, 'overlapping'> {
     return this.#tables.largeCommits;
+  }
+
+  get backups(): Pick<BackupTable, 'statusAt'> {
+    return this.#tables.backups;
   }
 
   get decisions(): Pick<DecisionTable, 'size' | 'commits' | 'recordOf'> {

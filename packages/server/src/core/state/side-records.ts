@@ -35,6 +35,7 @@ export const sideKinds = {
   previousSizes: 16,
   usage: 17,
   largeCommits: 18,
+  backups: 19,
 } as const;
 
 const readOnDemand: readonly unknown[] = [

@@ -1,5 +1,6 @@
 /** The tables of a group with a log, as commands and queries see them. */
 import type { GroupId } from '@kvorum/common';
+import type { BackupTable } from './backup-table.ts';
 import type { Overdue, OverdueTable } from './overdue.ts';
 import type { HistoryTable } from './history/history-table.ts';
 import type { ResultTable } from './idempotency/result-table.ts';
@@ -25,6 +26,7 @@ export interface Tables {
   readonly purges: PurgeTable;
   readonly usage: UsageTable;
   readonly largeCommits: LargeCommitTable;
+  readonly backups: BackupTable;
 }
 
 /** A copy of the tables for a cluster snapshot, which later entries do not change. */

@@ -169,6 +169,7 @@ const groupWide: Record<GroupWide, (readonly [Command, readonly string[]])[]> = 
     [{ type: 'history-hold', key: b('app/'), end: b('app0'), id: 1, isHeld: true }, WRITERS],
     [{ type: 'history-hold', key: b('app/'), end: undefined, id: 1, isHeld: true }, ALL_WRITERS],
   ],
+  'record-backup': [[{ type: 'record-backup', key: NO_KEY, ageMs: 0, everyMs: 0 }, ALL_WRITERS]],
   'history-set': [[setHistory({}), ADMINS]],
   purge: [[{ type: 'purge', key: b('app/a'), end: b('app/b') }, ADMINS]],
   'lease-break': [[{ type: 'lease-break', key: NO_KEY, lease: LEASE }, ADMINS]],

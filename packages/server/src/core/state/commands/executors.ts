@@ -78,6 +78,14 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
       message: 'reserve needs a request of its own, which names the reservation',
     }),
   },
+  'record-backup': {
+    run: ({ backups }, command, version, { header }) => {
+      if (header === undefined)
+        return { type: 'not-executed', code: 'unavailable', message: 'the leader has not seen the finalize yet' };
+      backups.update(command, header.wallMs);
+      return { type: 'written', version };
+    },
+  },
   'history-hold': {
     run: ({ history }, { id, isHeld }, version, { principal }) => {
       history.hold(`${principal} ${id}`, isHeld);

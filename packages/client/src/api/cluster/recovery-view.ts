@@ -1,0 +1,73 @@
+/** The last backup and the reach of a revert, as the nodes' statuses report them, which needs no quorum. Stateless. */
+import type { Layout } from '@kvorum/common';
+import { showDuration } from '@kvorum/common';
+import type { BackupStatus, GroupStatus, NodeStatus, RevertReach, Unchecked } from '@kvorum/common/internal';
+import { BACKUP_RECORD_GROUP, dataGroups, fieldsOf } from '@kvorum/common/internal';
+import type { NodeAnswer } from './survey.ts';
+
+type Answers = readonly Pick<NodeAnswer, 'status'>[];
+
+/** The number of missed backups that calls for a warning. The alert KvorumBackupsMissed uses the same. */
+const OVERDUE_MISSES = 2;
+
+export interface BackupView extends BackupStatus {
+  readonly overdue: boolean;
+}
+
+/** How far back a revert of any prefix can go. */
+export type RevertView =
+  | { readonly state: 'available'; readonly sinceMs: number; readonly reachMs: number }
+  /** `empty`: nothing has been written yet. `unavailable`: a partition can serve no revert. */
+  | { readonly state: 'empty' | 'unavailable' };
+
+/** Returns undefined if the cluster keeps no backup record, or no replica of it has answered. */
+export function viewBackup(answers: Answers): BackupView | undefined {
+  const report = latestReports(answers).get(BACKUP_RECORD_GROUP);
+  const { takenMs, ageMs, everyMs, missed } = fieldsOf<BackupStatus>(report?.backup);
+  if (typeof missed !== 'number') return undefined;
+  return {
+    takenMs: numberOrNull(takenMs),
+    ageMs: numberOrNull(ageMs),
+    everyMs: numberOrNull(everyMs),
+    missed,
+    overdue: missed >= OVERDUE_MISSES,
+  };
+}
+
+export function missedBackupsText(backup: BackupView | undefined): string | undefined {
+  if (backup?.overdue !== true || backup.everyMs === null) return undefined;
+  return (
+    `a backup is due every ${showDuration(backup.everyMs)}, and the last ${backup.missed} are missing; ` +
+    'check the backup agent, or end its schedule with "kvorum cluster set backup-interval off"'
+  );
+}
+
+/** Finds the earliest moment that a revert accepts. Returns undefined unless every partition has reported its reach. */
+export function viewRevert(layout: Layout, answers: Answers, nowMs: number): RevertView | undefined {
+  const latest = latestReports(answers);
+  const reports = dataGroups(layout).map((group) => latest.get(group));
+  if (reports.some((report) => report?.revert === undefined)) return undefined;
+  const written = reports.filter((report) => report?.revision !== 0);
+  if (written.length === 0) return { state: 'empty' };
+  let completeSinceMs = 0;
+  let clusterBornMs = Infinity;
+  for (const report of written) {
+    const { sinceMs, bornMs } = fieldsOf<RevertReach>(report?.revert);
+    if (typeof sinceMs !== 'number' || typeof bornMs !== 'number') return { state: 'unavailable' };
+    completeSinceMs = Math.max(completeSinceMs, sinceMs);
+    clusterBornMs = Math.min(clusterBornMs, bornMs);
+  }
+  const sinceMs = Math.max(completeSinceMs, clusterBornMs);
+  return { state: 'available', sinceMs, reachMs: Math.max(0, nowMs - sinceMs) };
+}
+
+/** For each group, the report of the replica that has applied the most. */
+function latestReports(answers: Answers): Map<unknown, Unchecked<GroupStatus>> {
+  const reports = answers.flatMap(({ status }) => fieldsOf<NodeStatus>(status?.raw).groups).map(fieldsOf<GroupStatus>);
+  reports.sort((a, b) => (numberOrNull(a.appliedIndex) ?? 0) - (numberOrNull(b.appliedIndex) ?? 0));
+  return new Map(reports.map((report) => [report.group, report]));
+}
+
+function numberOrNull(value: unknown): number | null {
+  return typeof value === 'number' && Number.isFinite(value) ? value : null;
+}
