@@ -167,7 +167,7 @@ export default tseslint.config(
     rules: forbidImports('@kvorum/*', '!@kvorum/common', '!@kvorum/client'),
   },
   {
-    files: ['packages/cli/src/transfer/redis/*.ts'],
+    files: ['packages/cli/src/{transfer/redis,partial-restore}/*.ts'],
     rules: forbidImports('@kvorum/*', '!@kvorum/common', '!@kvorum/client', '!@kvorum/redis'),
   },
   {

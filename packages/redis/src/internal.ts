@@ -1,5 +1,6 @@
-/** What `kvorum client import` needs to copy a Redis server. Strings hold one byte per character. */
+/** What `kvorum client import` and a partial restore need of Redis. Strings hold one byte per character. */
 export { encodeItems, parseItems } from './data/items.ts';
+export { databasePrefix } from './data/names.ts';
 export type { Entry } from './data/tree.ts';
 export { LeftOut } from './import/content.ts';
 export type { Content, Sorter } from './import/content.ts';

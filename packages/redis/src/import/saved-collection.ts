@@ -11,9 +11,10 @@ import type { Link } from '../data/value.ts';
 import { decodeLink, encodeLink } from '../data/value.ts';
 import { inPairs } from '../resp/encode-reply.ts';
 import { toBytes } from '../resp/reply.ts';
+import type { PagedCopy } from './stage-pages.ts';
 import { stagePages } from './stage-pages.ts';
 import { storedDigest } from './stored-digest.ts';
-import type { Outcome, Target } from './target.ts';
+import type { OnPage, Outcome, Target } from './target.ts';
 import { digestIn } from './target.ts';
 
 /** Returns the text that the file has for the key of a head or a page. */
@@ -42,10 +43,35 @@ export class SavedCollection {
 
   /** Opens the collection that a value links to; undefined unless the file has all of it. */
   static open(value: string, read: ReadSaved): SavedCollection | undefined {
+    const collection = SavedCollection.unchecked(value, read);
+    return collection !== undefined && collection.#isWhole() ? collection : undefined;
+  }
+
+  /** Like `open`, but it reads only the head. `measure` checks the pages. */
+  static unchecked(value: string, read: ReadSaved): SavedCollection | undefined {
     const link = decodeLink(value);
-    if (link === undefined) return undefined;
-    const collection = new SavedCollection(link, read);
-    return collection.#isWhole() ? collection : undefined;
+    return link && new SavedCollection(link, read);
+  }
+
+  /** Returns the size of the pages in bytes; undefined unless the file has all of them. */
+  async measure(onPage: OnPage): Promise<number | undefined> {
+    let bytes = 0;
+    try {
+      for (const [, text] of this.#pagesFor('')) {
+        bytes += text.length;
+        await onPage();
+      }
+      return bytes;
+    } catch (error) {
+      if (isDamage(error)) return undefined;
+      throw error;
+    }
+  }
+
+  /** Whether the value that the key has in the cluster has the same content. */
+  async equals(target: Target, stored: Uint8Array, onPage: OnPage): Promise<boolean> {
+    const present = await digestIn(target, this.key, stored, onPage).catch(unlessDamaged);
+    return present !== undefined && present === (await this.#digest(onPage));
   }
 
   /** Copies the collection into the cluster under a new id. The old one may be in use under another key, or in the middle of its removal. */
@@ -65,22 +91,25 @@ export class SavedCollection {
       if (isEqual && (await setTtl()).applied) return 'written';
     }
     if (dryRun) return 'written';
-    const pagesFor = (id: string) => this.#pagesFor(id);
-    return stagePages(target, { key, type: this.#link.type, version, pagesFor, ttlMs: () => ttlMs, onProgress });
+    return this.stage(target, { version, ttlMs: () => ttlMs, onProgress });
   }
 
-  #digest(): Promise<string | undefined> {
-    return storedDigest(this.key, encodeLink(this.#link), (page) => Promise.resolve(this.#read(page) ?? ''));
+  /** Like `writeTo`, for a caller that has already compared the key. */
+  stage(target: Target, copy: Omit<PagedCopy, 'key' | 'type' | 'pagesFor'>): Promise<Outcome> {
+    return stagePages(target, { ...copy, key: this.key, type: this.#link.type, pagesFor: (id) => this.#pagesFor(id) });
+  }
+
+  #digest(onPage?: OnPage): Promise<string | undefined> {
+    return storedDigest(this.key, encodeLink(this.#link), async (page) => {
+      await onPage?.();
+      return this.#read(page) ?? '';
+    });
   }
 
   #isWhole(): boolean {
-    if (this.#tops.length !== (this.#link.type === 'zset' ? 2 : 1)) return false;
-    const seen = new Set<string>();
     try {
-      for (const [key] of this.#pagesFor('')) {
-        if (seen.has(key)) return false;
-        seen.add(key);
-      }
+      const pages = this.#pagesFor('');
+      while (pages.next().done !== true) continue;
       return true;
     } catch (error) {
       if (isDamage(error)) return false;
@@ -88,21 +117,38 @@ export class SavedCollection {
     }
   }
 
-  *#pagesFor(id: string): Iterable<Entry> {
-    for (const [height, root] of this.#tops) yield* this.#pagesBelow(Number(height), root, id);
+  /** Yields the pages under a new id, and the head last. Throws if one is missing, stale or reached twice. */
+  *#pagesFor(id: string): Generator<Entry, void, undefined> {
+    if (this.#tops.length !== (this.#link.type === 'zset' ? 2 : 1)) incomplete();
+    const seen = new PageSet();
+    for (const [height, root] of this.#tops) yield* this.#pagesBelow(Number(height), root, id, seen);
     yield [headKeyOf(id), this.#head];
   }
 
-  *#pagesBelow(height: number, node: string, id: string): Iterable<Entry> {
+  *#pagesBelow(height: number, node: string, id: string, seen: PageSet): Iterable<Entry> {
     if (!(height >= 0 && height <= HEIGHT_MAX)) incomplete();
     const children = decodeNode(height, node, 0);
     if (height === 0) return;
     for (const { page, stamp } of children as Node[]) {
       const text = this.#read(pageKeyOf(this.#link.id, page));
-      if (text?.startsWith(stamp) !== true) incomplete();
+      if (text?.startsWith(stamp) !== true || !seen.add(page)) incomplete();
       yield [pageKeyOf(id, page), text];
-      yield* this.#pagesBelow(height - 1, text.slice(STAMP_BYTES), id);
+      yield* this.#pagesBelow(height - 1, text.slice(STAMP_BYTES), id, seen);
     }
+  }
+}
+
+/** A sparse bitmap of page numbers. A collection may have millions of pages. */
+class PageSet {
+  readonly #words = new Map<number, number>();
+
+  /** Returns whether the page is new. */
+  add(page: number): boolean {
+    const index = Math.floor(page / 32);
+    const word = this.#words.get(index) ?? 0;
+    const bit = 1 << (page % 32);
+    this.#words.set(index, word | bit);
+    return (word & bit) === 0;
   }
 }
 

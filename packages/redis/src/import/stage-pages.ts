@@ -27,11 +27,13 @@ const STAGING_TTL_MS = 60_000;
 /** The size at which a transaction of staged pages is committed. Each page counts `PAGE_BYTES` more, which bounds their number. */
 const STAGED_BYTES_MAX = 512 * PAGE_BYTES;
 
-interface PagedCopy {
+export interface PagedCopy {
   readonly key: string;
   readonly type: Link['type'];
   /** The version that the key must still have, unless the import overwrites. */
   readonly version: Version;
+  /** The head of the collection that the copy replaces, and the version that it must still have. */
+  readonly head?: { readonly key: string; readonly version: Version } | undefined;
   /** Yields the key and the text of each page under a new id, and the head last. */
   readonly pagesFor: (id: string) => AsyncIterable<Entry> | Iterable<Entry>;
   /** Returns the key's TTL, if any, once its pages are written. It throws to give the copy up. */
@@ -78,6 +80,7 @@ export async function stagePages(target: Target, copy: PagedCopy): Promise<Outco
     const ttlMs = copy.ttlMs();
     if (isStaged) atomic.delete(staging);
     if (!target.overwrite) atomic.check(toBytes(key), { version });
+    if (copy.head !== undefined) atomic.check(toBytes(copy.head.key), { version: copy.head.version });
     atomic.put(toBytes(key), link, { ttlMs }).put(record, toBytes(key));
     return (await commit()) ? 'written' : 'kept';
   } finally {

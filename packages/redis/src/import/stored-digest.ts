@@ -5,6 +5,9 @@ import type { Entry, Node } from '../data/tree.ts';
 import { decodeLink, decodeValue } from '../data/value.ts';
 import { digestOf, digestOfValue } from './content.ts';
 
+/** The size of the leaves that are read at once. A leaf with one large element far exceeds a page. */
+const WINDOW_BYTES = 256 * 1024;
+
 /** Returns the digest of a stored value; undefined for a void link, which counts as absent. */
 export async function storedDigest(
   key: string,
@@ -18,9 +21,24 @@ export async function storedDigest(
     const items = decodeNode(height, text, 0);
     if (height === 0) yield items as Entry[];
     else
-      for (const child of await Promise.all((items as Node[]).map(({ page }) => get(pageKeyOf(id, page)))))
-        yield* leavesOf(height - 1, child.slice(STAMP_BYTES));
+      for (const nodes of height === 1 ? inWindows(items as Node[]) : [items as Node[]])
+        for (const child of await Promise.all(nodes.map(({ page }) => get(pageKeyOf(id, page)))))
+          yield* leavesOf(height - 1, child.slice(STAMP_BYTES));
   }
   const [owner, , lastId = '', height, top = ''] = parseItems(await get(headKeyOf(id))) ?? [];
   return owner === key ? digestOf(type, lastId, leavesOf(Number(height), top)) : undefined;
+}
+
+function* inWindows(leaves: readonly Node[]): Iterable<Node[]> {
+  let window: Node[] = [];
+  let bytes = 0;
+  for (const leaf of leaves) {
+    window.push(leaf);
+    bytes += leaf.bytes;
+    if (bytes < WINDOW_BYTES) continue;
+    yield window;
+    window = [];
+    bytes = 0;
+  }
+  yield window;
 }

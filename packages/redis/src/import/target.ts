@@ -18,6 +18,9 @@ export interface Target {
 /** What the import did with a key. Only a dry run tells `replaced` from `written`. */
 export type Outcome = 'written' | 'replaced' | 'unchanged' | 'kept';
 
+/** Called for each page that is read. It may pause the reader. */
+export type OnPage = () => Promise<void>;
+
 export function shapeOf(layout: Layout): Shape {
   return { routing: layout.routing, partitions: layout.groups.length - 1, clusterVersion: clusterVersionOf(layout) };
 }
@@ -27,9 +30,11 @@ export function digestIn(
   { client, timeoutMs, signal }: Target,
   key: string,
   stored: Uint8Array,
+  onPage?: OnPage,
 ): Promise<string | undefined> {
   return storedDigest(key, fromBytes(stored), async (page) => {
     signal.throwIfAborted();
+    await onPage?.();
     return fromBytes((await client.get(toBytes(page), { timeoutMs }))?.value ?? new Uint8Array());
   });
 }

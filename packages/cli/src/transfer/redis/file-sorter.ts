@@ -3,10 +3,10 @@
  *
  * State: the latest entries, and a temporary file with sorted runs of the others, cut into blocks.
  */
-import type { FileHandle } from 'node:fs/promises';
+import { setImmediate } from 'node:timers/promises';
 import type { Entry, Sorter } from '@kvorum/redis/internal';
 import { encodeItems, fromBytes, parseItems, toBytes } from '@kvorum/redis/internal';
-import { failToSpool, openSpoolFile } from '../../input/spool.ts';
+import { ScratchFile } from '../../input/scratch-file.ts';
 
 const RUN_BYTES = 4 * 1024 * 1024;
 const BLOCK_BYTES = 16 * 1024;
@@ -17,7 +17,7 @@ const BOUND_BYTES_MAX = 1024;
 export class FileSorter implements Sorter {
   readonly #entries: Entry[] = [];
   #bytes = 0;
-  #file: FileHandle | undefined;
+  #file: ScratchFile | undefined;
   #fileBytes = 0;
   readonly #blocks: { readonly bound: string; readonly position: number; readonly length: number }[] = [];
 
@@ -36,10 +36,10 @@ export class FileSorter implements Sorter {
       if (bytes >= RUN_BYTES) {
         yield distinct(held.filter(([key]) => key < bound));
         [held, bytes] = [held.filter(([key]) => key >= bound), 0];
+        // The reads are synchronous, and must not starve the connections.
+        await setImmediate();
       }
-      const { buffer } = await (this.#file as FileHandle)
-        .read(Buffer.alloc(length), 0, length, position)
-        .catch(failToSpool);
+      const buffer = (this.#file as ScratchFile).read(position, length);
       const items = parseItems(fromBytes(buffer)) as string[];
       for (let at = 0; at < items.length; at += 2) held.push([items[at], items[at + 1]] as Entry);
       bytes += length + (ENTRY_OVERHEAD_BYTES * items.length) / 2;
@@ -65,7 +65,8 @@ export class FileSorter implements Sorter {
       this.#fileBytes += text.length;
     }
     this.#bytes = 0;
-    await (this.#file ??= await openSpoolFile()).writeFile(Buffer.concat(blocks)).catch(failToSpool);
+    this.#file ??= new ScratchFile();
+    await this.#file.append(Buffer.concat(blocks));
   }
 }
 
