@@ -31,3 +31,4 @@ export { forEachInSlices } from './api/calls/time-slices.ts';
 export { KeyQueue } from './api/key-queue.ts';
 export { nextAction } from './core/procedures/contention.ts';
 export { bufferedBytesOf } from './api/watch/open-watch.ts';
+export { ALL_ATTACHMENTS_SAVED, SALVAGED } from './core/backup-blocks.ts';

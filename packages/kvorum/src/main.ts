@@ -69,7 +69,7 @@ A partitioned, replicated, linearizable key-value store.
 
 Commands:
   kvorum local      starts three servers on this machine and opens a prompt
-  kvorum server     runs a node; "server inspect DIR" and "server repair DIR" check and repair its data
+  kvorum server     runs a node; "server inspect", "server repair" and "server salvage" work on its data directory
   kvorum client     reads and writes keys, or opens a prompt
   kvorum cluster    shows, grows, shrinks and recovers a cluster, and finalizes an upgrade
   kvorum security   creates and rotates certificates, and enforces security on a running cluster
@@ -118,14 +118,15 @@ function asksForHelp(words: readonly string[]): boolean {
 /** Whether the program changes files, and prints only afterwards. */
 function writesFiles(command: string | undefined, rest: readonly string[]): boolean {
   if (asksForHelp(rest)) return false;
-  return command === 'security' || command === 'migrate' || (command === 'server' && rest[0] === 'repair');
+  if (command === 'server') return rest[0] === 'repair' || rest[0] === 'salvage';
+  return command === 'security' || command === 'migrate';
 }
 
 /** A server prints no results, and losing its log does not change its exit status. */
 function startsServer(command: string | undefined, rest: readonly string[]): boolean {
   if (asksForHelp(rest)) return false;
   if (command === 'lab') return rest[0] === 'node';
-  return command === 'server' && rest[0] !== 'inspect' && rest[0] !== 'repair';
+  return command === 'server' && !['inspect', 'repair', 'salvage'].includes(rest[0] ?? '');
 }
 
 async function showHelp([about, ...command]: readonly string[], importModule: ImportModule): Promise<void> {

@@ -320,6 +320,7 @@ A further server waits as a spare, until it is added or a dead node's replicas n
 Restart a stopped node with the same command; it finds its data in --data-dir.
 kvorum server inspect DIR summarizes a data directory and checks it for corruption.
 kvorum server repair DIR makes a node with corrupt data recover from its peers.
+kvorum server salvage DIR... --output FILE turns the directories of stopped nodes into a backup.
 http://HOST:PORT/livez, /readyz, /servingz, /healthz and /status report health; /metrics serves Prometheus metrics.
 `;
 

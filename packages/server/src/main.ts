@@ -7,6 +7,8 @@ export async function main(): Promise<void> {
     await (await import('./inspect.ts')).main();
   } else if (process.argv[2] === 'repair') {
     await (await import('./repair.ts')).main();
+  } else if (process.argv[2] === 'salvage') {
+    await (await import('./salvage/main.ts')).main();
   } else {
     catchSignals();
     await import('./command-line.ts');

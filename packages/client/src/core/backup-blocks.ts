@@ -8,9 +8,19 @@
  *
  * Format 3 adds an end block with the tokens and revocations, marked in the same way. A backup cannot lose them and still look complete.
  * Format 4 adds one with the quotas, which the tokens may follow.
+ * Format 5 adds one with the groups that a salvage has lost, so that no older client takes the file for a whole backup.
  */
 import type { GroupId, PageEntry, Reader, Version } from '@kvorum/common';
-import { crc32, DecodeError, FRAME_BYTES_MAX, KvorumError, PAGE_KEYS_MAX, readKind, Writer } from '@kvorum/common';
+import {
+  crc32,
+  DecodeError,
+  FRAME_BYTES_MAX,
+  KvorumError,
+  PAGE_KEYS_MAX,
+  PARTITIONS_MAX,
+  readKind,
+  Writer,
+} from '@kvorum/common';
 import type { Quota, TokenSet } from '@kvorum/common/internal';
 import { readQuotas, readTokenSet, writeQuotas, writeTokenSet } from '@kvorum/common/internal';
 
@@ -27,6 +37,8 @@ export type Block =
       readonly keys: number;
       readonly tokens?: TokenSet | undefined;
       readonly quotas?: readonly Quota[] | undefined;
+      /** The data groups whose keys are all missing. */
+      readonly lostGroups?: readonly GroupId[] | undefined;
     };
 
 export type BackupEntry = PageEntry & { readonly value: Uint8Array };
@@ -40,11 +52,15 @@ export const ALL_GROUPS: GroupId = 0;
  */
 export const ALL_ATTACHMENTS_SAVED: GroupId = 0xffff;
 
+/** The id of another such section. It marks a salvage, in which the absence of a key proves nothing. */
+export const SALVAGED: GroupId = 0xfffe;
+
 const MAGIC = 'kvorum backup';
 const HEADER_FORMAT = 1;
 const TTL_FORMAT = 2;
 const TOKENS_FORMAT = 3;
 const QUOTAS_FORMAT = 4;
+const LOST_GROUPS_FORMAT = 5;
 const kinds = ['begin', 'group', 'entries', 'group-end', 'end'] as const;
 export const HEAD_BYTES = 8;
 
@@ -52,7 +68,12 @@ export function encodeBlock(block: Block): Uint8Array {
   const writer = new Writer();
   if (block.type === 'entries' && block.entries.some(({ expiresInMs }) => expiresInMs !== undefined))
     writeEntriesWithTtls(writer, block.entries);
-  else if (block.type === 'end' && block.quotas !== undefined) {
+  else if (block.type === 'end' && block.lostGroups !== undefined) {
+    writeMark(writer, LOST_GROUPS_FORMAT).uint(block.groups).uint(block.keys);
+    writer.list(block.lostGroups, (w, group) => w.uint(group)).bool(block.quotas !== undefined);
+    if (block.quotas !== undefined) writeQuotas(writer, block.quotas);
+    if (block.tokens !== undefined) writeTokenSet(writer, block.tokens);
+  } else if (block.type === 'end' && block.quotas !== undefined) {
     writeQuotas(writeMark(writer, QUOTAS_FORMAT).uint(block.groups).uint(block.keys), block.quotas);
     if (block.tokens !== undefined) writeTokenSet(writer, block.tokens);
   } else if (block.type === 'end' && block.tokens !== undefined)
@@ -109,6 +130,17 @@ function readEntryWithTtl(reader: Reader): BackupEntry {
   return expiresInMs === 0 ? entry : { ...entry, expiresInMs };
 }
 
+function readPartialEnd(reader: Reader): Block {
+  return {
+    type: 'end',
+    groups: reader.uint(),
+    keys: reader.uint(),
+    lostGroups: reader.list(PARTITIONS_MAX, (r) => r.uint()),
+    quotas: reader.bool() ? readQuotas(reader) : undefined,
+    tokens: reader.remaining > 0 ? readTokenSet(reader) : undefined,
+  };
+}
+
 export function readBlock(reader: Reader): Block {
   const type = readKind(reader, kinds);
   switch (type) {
@@ -122,8 +154,9 @@ export function readBlock(reader: Reader): Block {
         const end = { type: 'end', groups: reader.uint(), keys: reader.uint(), quotas: readQuotas(reader) } as const;
         return reader.remaining === 0 ? end : { ...end, tokens: readTokenSet(reader) };
       }
+      if (format === LOST_GROUPS_FORMAT) return readPartialEnd(reader);
       if (format !== HEADER_FORMAT) {
-        const message = `the backup has format ${format}; this version of Kvorum reads formats ${HEADER_FORMAT} to ${QUOTAS_FORMAT}`;
+        const message = `the backup has format ${format}; this version of Kvorum reads formats ${HEADER_FORMAT} to ${LOST_GROUPS_FORMAT}`;
         throw new KvorumError('unsupported-version', message);
       }
       return { type, clusterId: reader.text(64), madeMs: reader.uint() };

@@ -22,6 +22,7 @@ const COMMANDS = [
   'server',
   'server inspect',
   'server repair',
+  'server salvage',
   'client',
   'cluster',
   'cluster add',

@@ -7,6 +7,7 @@ import type { GroupId, Layout, Version } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import type { Quota, TokenSet } from '@kvorum/common/internal';
 import { dataGroups, isHidden, supports } from '@kvorum/common/internal';
+import { SALVAGED } from '../../core/backup-blocks.ts';
 import { hasDistributed } from '../../core/data-path/admission.ts';
 import type { ClientCore } from '../../core/index.ts';
 import type { RetryPolicy } from '../../core/steps/retry.ts';
@@ -243,7 +244,9 @@ function fallbackWarning({ detail }: KvorumError, layout: Layout): string {
 }
 
 /** Returns the warning for a stored backup of this kind. The file does not record whether its cluster had transactions across partitions. */
-export function warningOf(kind: BackupKind): string | undefined {
+export function warningOf(kind: BackupKind, lostGroups?: readonly GroupId[]): string | undefined {
+  if (lostGroups !== undefined)
+    return `the backup is a partial salvage: it lacks all keys of ${lostGroups.length} of its cluster's partitions`;
   return kind === 'snapshot'
     ? undefined
     : `${NO_SNAPSHOT}, and part of a transaction if the cluster had any across partitions`;
@@ -266,6 +269,10 @@ export interface BackupFacts {
   readonly hasHiddenKeys?: true;
   /** The keys whose pages the backup may have left out. Present if there is one. */
   readonly missing?: readonly Uint8Array[];
+  /** Present if `kvorum server salvage` wrote the backup, which may then lack acknowledged writes. */
+  readonly isSalvaged?: true;
+  /** The data groups of which a salvage found no replica. Present if there is one. */
+  readonly lostGroups?: readonly GroupId[];
   readonly tokens?: TokenSet;
   readonly quotas?: readonly Quota[];
   /** The highest revision of all groups. Versions after a restore must be above it. */
@@ -286,6 +293,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
   let keys = 0;
   let ofSection = 0;
   let revision = 0;
+  let isSalvaged = false;
   let hasTtls = false;
   let hasHiddenKeys = false;
   let hasAllAttachments = false;
@@ -300,6 +308,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
         break;
       case 'group':
         hasAllAttachments ||= block.group === ALL_ATTACHMENTS_SAVED;
+        isSalvaged ||= block.group === SALVAGED;
         section += 1;
         ofSection = 0;
         ofAttempt = new MissingPages();
@@ -331,13 +340,15 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
   return {
     clusterId,
     madeMs,
-    kind: sections.size > 1 ? 'per-partition' : 'snapshot',
+    kind: sections.size > 1 || end.lostGroups !== undefined ? 'per-partition' : 'snapshot',
     keys,
     revision,
     sections,
     ...(hasTtls && { hasTtls }),
     ...(hasHiddenKeys && { hasHiddenKeys }),
     ...(missing.length > 0 && { missing }),
+    ...(isSalvaged && { isSalvaged }),
+    ...(end.lostGroups && { lostGroups: end.lostGroups }),
     ...(end.tokens && { tokens: end.tokens }),
     ...(end.quotas && { quotas: end.quotas }),
   };

@@ -158,7 +158,7 @@ const LOCKED = 1;
  * Locks the directory until the returned function is called, or the process ends. Only on Linux, and only with the program `flock`;
  * elsewhere the lock file is the only lock.
  */
-function lockInSystem(directory: string): () => void {
+export function lockInSystem(directory: string): () => void {
   if (process.platform !== 'linux') return () => undefined;
   const descriptor = openSync(directory, 'r');
   // The lock belongs to the descriptor that was opened here, so it outlives the `flock` program.

@@ -24,7 +24,7 @@ export function tableChange(next: TokenTable, expectedVersion: Version): GroupRe
 }
 
 /** The table in a replica's applied state, if there is one. */
-export function appliedTable(state: AppliedState): TokenTable | undefined {
+export function appliedTable(state: Pick<AppliedState, 'query'>): TokenTable | undefined {
   const answer = state.query(query);
   return answer.type === 'value' ? answer.found && decodeTable(answer.found.value) : undefined;
 }

@@ -41,6 +41,11 @@ const chain: LogProtocol<ChainTypes> = {
 export const sequencePaxos = logProtocol(chain);
 
 /** The number of the configuration that a stored log of Sequence Paxos is in. */
-export function storedConfiguration(group: GroupId, { hardState }: StoredLog): number {
-  return (hardState && readHardState(chain, hardState, `the log of group ${group}`).configuration?.number) ?? 0;
+export function storedConfiguration(group: GroupId, log: StoredLog): number {
+  return storedHardState(group, log)?.configuration?.number ?? 0;
+}
+
+/** Decodes the hard state of a stored log of Sequence Paxos. Throws CorruptRecord or UnknownFormat. */
+export function storedHardState(group: GroupId, { hardState }: StoredLog): ChainTypes['hardState'] | undefined {
+  return hardState && readHardState(chain, hardState, `the log of group ${group}`);
 }

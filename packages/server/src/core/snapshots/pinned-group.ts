@@ -47,19 +47,7 @@ export class PinnedGroup {
 
   /** Applies the intents that have a commit record at their home. All others count as aborted. Can be repeated after `COLD`. */
   resolveIntents(commits: readonly PinnedCommit[]): this {
-    const { keys, intents } = this.#copy;
-    const homes = new Map(
-      commits.flatMap(({ group, revision, home }) => (group === this.#copy.group ? [[revision, home]] : [])),
-    );
-    overlap(intents, ({ revision, home, writes }) => {
-      if (homes.get(revision) !== home) return;
-      overlap(writes, ({ key, record }) => {
-        // A touch is stored without its value.
-        const value = record?.version === revision ? record.value : record && keys.get(key)?.value;
-        if (record === undefined || value === undefined) keys.remove(key);
-        else keys.put(key, 0, key.length, record.version, value, 0, value.length, record);
-      });
-    });
+    applyCommitted(this.#copy, commits);
     return this;
   }
 
@@ -87,4 +75,21 @@ export class PinnedGroup {
   close(): void {
     this.#stored.close();
   }
+}
+
+/** Writes into the copy's keys the intents that have one of these commit records. */
+export function applyCommitted(copy: PinnedTables, commits: readonly PinnedCommit[]): void {
+  const { keys, intents } = copy;
+  const homes = new Map(
+    commits.flatMap(({ group, revision, home }) => (group === copy.group ? [[revision, home]] : [])),
+  );
+  overlap(intents, ({ revision, home, writes }) => {
+    if (homes.get(revision) !== home) return;
+    overlap(writes, ({ key, record }) => {
+      // A touch is stored without its value.
+      const value = record?.version === revision ? record.value : record && keys.get(key)?.value;
+      if (record === undefined || value === undefined) keys.remove(key);
+      else keys.put(key, 0, key.length, record.version, value, 0, value.length, record);
+    });
+  });
 }

@@ -1,0 +1,101 @@
+/**
+ * Assembles a cluster's data from the replicas of its survivors. Stateless.
+ *
+ * Invariant: every key of a chosen replica has been read once. Transactions and collections span groups, so a replica
+ * could not be exchanged for another once the backup has begun.
+ */
+import type { GroupId, GroupLayout, Layout } from '@kvorum/common';
+import { bytesToMapKey, METADATA_GROUP } from '@kvorum/common';
+import type { TokenSet } from '@kvorum/common/internal';
+import { linkOf } from '@kvorum/common/internal';
+import { appliedTable } from '../core/access/replicated-table.ts';
+import { storedLayout } from '../core/layout/replicated-layout.ts';
+import type { Damage } from './damage.ts';
+import type { Pace } from './pace.ts';
+import { inPages } from './pace.ts';
+import { Refusal } from './refusal.ts';
+import { replay, ReplayedGroup } from './replayed-group.ts';
+import type { Replica } from './replicas.ts';
+import { areComplete, newestOf } from './replicas.ts';
+import type { Survivor } from './survivor.ts';
+
+export interface ClusterData {
+  readonly layout: Layout;
+  /** Undefined if the metadata group has no usable replica. */
+  readonly metadata: { readonly tokens: TokenSet | undefined; readonly isComplete: boolean } | undefined;
+  /** The data groups that have a usable replica. */
+  readonly groups: ReadonlyMap<GroupId, ReplayedGroup>;
+  /** The keys that have a link as their value, or get one from an intent, with one character per byte. */
+  readonly links: ReadonlySet<string>;
+}
+
+export async function readCluster(survivors: readonly Survivor[], damage: Damage, pace: Pace): Promise<ClusterData> {
+  /** Tries the group's replicas, newest first, until `read` finds one intact. */
+  async function readNewest<Result>(
+    group: GroupLayout,
+    read: (replica: Replica, isComplete: boolean) => Result | Promise<Result>,
+  ): Promise<Result | undefined> {
+    let left = survivors.flatMap(({ replicas }) => replicas).filter((replica) => replica.group === group.id);
+    for (;;) {
+      const newest = newestOf(group, left);
+      if (newest === undefined) return undefined;
+      const result = await damage.unlessCorrupt(newest.directory, () => read(newest, areComplete(group, left)));
+      if (result !== undefined) return result;
+      left = left.filter((replica) => replica !== newest);
+    }
+  }
+
+  const cached = newestLayout(survivors, damage);
+  const metadata = await readNewest(cached.groups[METADATA_GROUP] as GroupLayout, (replica, isComplete) => {
+    const { state } = replay(replica);
+    return { layout: storedLayout(state), tokens: appliedTable(state), isComplete };
+  });
+  const layout = metadata?.layout !== undefined && metadata.layout.epoch > cached.epoch ? metadata.layout : cached;
+  const partitions = layout.groups.filter(({ id }) => id !== METADATA_GROUP);
+  const groups = new Map<GroupId, ReplayedGroup>();
+  const links = new Set<string>();
+  for (const group of partitions) {
+    const intact = await readNewest(group, async (replica, isComplete) => {
+      const replayed = new ReplayedGroup(replica, isComplete);
+      await findLinks(replayed, links, (keys) =>
+        pace(`checking group ${group.id} of ${partitions.length}: ${keys} keys`),
+      );
+      return replayed;
+    });
+    if (intact !== undefined) groups.set(group.id, intact);
+  }
+  return { layout, metadata, groups, links };
+}
+
+async function findLinks(
+  group: ReplayedGroup,
+  links: Set<string>,
+  onPage: (keys: number) => Promise<void>,
+): Promise<void> {
+  let keys = 0;
+  for (const page of inPages(group.entries())) {
+    for (const { key, value } of page) if (linkOf(value) !== undefined) links.add(bytesToMapKey(key));
+    keys += page.length;
+    await onPage(keys);
+  }
+  for (const { key, record } of group.tables.intents.flatMap(({ writes }) => writes)) {
+    // A touch has no value, and can revive a link whose TTL has run out.
+    const value = record?.value.length === 0 ? group.tables.keys.get(key)?.value : record?.value;
+    if (value !== undefined && linkOf(value) !== undefined) links.add(bytesToMapKey(key));
+  }
+}
+
+/** Throws Refusal unless the survivors belong to one cluster. */
+function newestLayout(survivors: readonly Survivor[], damage: Damage): Layout {
+  const members = survivors.flatMap(({ directory, layout }) => (layout === undefined ? [] : { directory, layout }));
+  const [newest] = members.map(({ layout }) => layout).sort((a, b) => b.epoch - a.epoch);
+  if (newest === undefined) {
+    const problem = 'no directory has the intact records of a cluster member';
+    throw new Refusal([problem, ...damage.findings, 'add the directory of another node'].join('; '));
+  }
+  if (members.some(({ layout }) => layout.clusterId !== newest.clusterId)) {
+    const list = members.map(({ directory, layout }) => `${directory} to ${layout.clusterId}`).join(', ');
+    throw new Refusal(`the directories belong to different clusters: ${list}; name those of one cluster`);
+  }
+  return newest;
+}

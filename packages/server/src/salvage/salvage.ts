@@ -1,0 +1,143 @@
+/** Turns the data directories of stopped nodes into a per-partition backup. docs/operations/salvage.md has the rules. */
+import { accessSync, constants, existsSync, lstatSync, realpathSync } from 'node:fs';
+import path from 'node:path';
+import { encodeBackupBlock } from '@kvorum/client/core';
+import { ALL_ATTACHMENTS_SAVED, SALVAGED } from '@kvorum/client/internal';
+import { writeNewFile } from '@kvorum/client/new-file';
+import type { GroupId } from '@kvorum/common';
+import { groupOfKey, METADATA_GROUP } from '@kvorum/common';
+import { dataGroups, nodeNames, supports } from '@kvorum/common/internal';
+import { DATA_PARTS } from '../adapters/storage/data-parts.ts';
+import { checkCollections } from './collections.ts';
+import { Damage } from './damage.ts';
+import type { Pace } from './pace.ts';
+import { inPages, paceOf } from './pace.ts';
+import type { ClusterData } from './read-cluster.ts';
+import { readCluster } from './read-cluster.ts';
+import { Refusal } from './refusal.ts';
+import type { Salvaged } from './report.ts';
+import { groupsText, inDoubtFileOf } from './report.ts';
+import { Survivor } from './survivor.ts';
+import { settleTransactions } from './transactions.ts';
+
+export interface SalvageOptions {
+  readonly output: string;
+  /** Whether to write a backup although a partition has no usable replica. */
+  readonly allowPartial?: boolean;
+  /** Whether to include the tokens, although revocations may be missing. */
+  readonly tokens?: boolean;
+  readonly signal?: AbortSignal;
+  readonly onProgress?: (progress: string) => void;
+}
+
+/** Leaves no file if it rejects. */
+export async function salvage(given: readonly string[], options: SalvageOptions): Promise<Salvaged> {
+  const absent = given.find((directory) => !existsSync(directory));
+  if (absent !== undefined) throw new Refusal(`cannot find ${absent}; name the --data-dir of each surviving server`);
+  const directories = [...new Set(given.map((directory) => realpathSync.native(directory)))];
+  const pace = paceOf(options.onProgress, options.signal);
+  const damage = new Damage();
+  const survivors: Survivor[] = [];
+  try {
+    for (const directory of directories) survivors.push(new Survivor(directory, damage));
+    checkOutput(options.output, directories);
+    for (const survivor of survivors) {
+      await pace(`reading the log of ${survivor.directory}`);
+      await survivor.read();
+    }
+    const cluster = await readCluster(survivors, damage, pace);
+    checkCoverage(cluster, damage, options);
+    const unused = survivors.filter(({ replicas }) => replicas.length === 0).map(({ directory }) => directory);
+    return { ...(await writeBackup(cluster, options, pace)), damage: damage.findings, unused };
+  } finally {
+    await Promise.all(survivors.map((survivor) => survivor.close()));
+  }
+}
+
+/** Fails before the long work, where the final write would fail or change a data directory. */
+function checkOutput(output: string, directories: readonly string[]): void {
+  if (output === '' || output === '-' || output.endsWith('/'))
+    throw new Refusal('--output needs the name of a new file');
+  const taken = [output, inDoubtFileOf(output)].find((file) => lstatSync(file, { throwIfNoEntry: false }));
+  if (taken !== undefined) throw new Refusal(`${taken} already exists; choose another --output`);
+  const parent = path.dirname(output);
+  if (!existsSync(parent)) throw new Refusal(`cannot find the folder ${parent}; create it, or choose another --output`);
+  const folder = realpathSync.native(parent) + path.sep;
+  // A part may be a link to another disk.
+  const owner = directories
+    .flatMap((directory) => [directory, ...DATA_PARTS.map((part) => path.join(directory, part))])
+    .find((each) => existsSync(each) && folder.startsWith(realpathSync.native(each) + path.sep));
+  if (owner !== undefined)
+    throw new Refusal(`${output} is inside ${owner}, which must not change; choose another --output`);
+  accessSync(parent, constants.W_OK);
+}
+
+function checkCoverage(cluster: ClusterData, damage: Damage, { allowPartial, tokens }: SalvageOptions): void {
+  const refuse = (lost: readonly GroupId[], alternative: string): never => {
+    const members = new Set(lost.flatMap((group) => cluster.layout.groups[group]?.members ?? []));
+    const remedy = `add an intact directory of a member (${nodeNames([...members].sort((a, b) => a - b))}), or ${alternative}`;
+    throw new Refusal([`found no usable replica of ${groupsText(lost)}`, ...damage.findings, remedy].join('; '));
+  };
+  const lost = lostGroupsOf(cluster);
+  if (cluster.groups.size === 0) refuse(lost, 'restore a backup');
+  if (lost.length > 0 && allowPartial !== true) refuse(lost, 'save the other groups with --allow-partial');
+  if (tokens === true && cluster.metadata === undefined) refuse([METADATA_GROUP], 'leave out --tokens');
+}
+
+function lostGroupsOf({ layout, groups }: ClusterData): GroupId[] {
+  return dataGroups(layout).filter((group) => !groups.has(group));
+}
+
+async function writeBackup(
+  cluster: ClusterData,
+  options: SalvageOptions,
+  pace: Pace,
+): Promise<Omit<Salvaged, 'damage' | 'unused'>> {
+  const { layout, groups, links, metadata } = cluster;
+  const { clusterId, quotas } = layout;
+  const transactions = settleTransactions(groups);
+  const collections = await checkCollections(links, (key) => groups.get(groupOfKey(layout, key)), pace);
+  const lostGroups = lostGroupsOf(cluster);
+  const tokens = options.tokens === true ? metadata?.tokens : undefined;
+  const written: Salvaged['groups'][number][] = [];
+  let total = 0;
+
+  async function* blocks(): AsyncIterable<Uint8Array> {
+    yield encodeBackupBlock({ type: 'begin', clusterId, madeMs: Date.now() });
+    for (const [group, replayed] of groups) {
+      const { directory, revision, isComplete } = replayed;
+      let keys = 0;
+      yield encodeBackupBlock({ type: 'group', group });
+      for (const page of inPages(replayed.entries())) {
+        const entries = page.filter(({ key }) => collections.keeps(key));
+        keys += entries.length;
+        yield encodeBackupBlock({ type: 'entries', entries });
+        await pace(`writing group ${group} of ${groups.size + lostGroups.length}: ${keys} keys`);
+      }
+      yield encodeBackupBlock({ type: 'group-end', revision, keys });
+      written.push({ group, directory, revision, keys, isComplete });
+      total += keys;
+    }
+    yield encodeBackupBlock({ type: 'group', group: SALVAGED });
+    // Without this section, `verify` and `restore` name the links that have no pages, and restore none of them.
+    if (collections.torn.length === 0 && supports(layout, 'hiddenKeys'))
+      yield encodeBackupBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
+    const end = { type: 'end', groups: groups.size, keys: total, tokens, quotas } as const;
+    yield encodeBackupBlock(lostGroups.length === 0 ? end : { ...end, lostGroups });
+  }
+
+  await writeNewFile(options.output, blocks(), options.signal);
+  return {
+    file: options.output,
+    clusterId,
+    keys: total,
+    groups: written,
+    lostGroups,
+    isMetadataComplete: metadata?.isComplete === true,
+    hasUnfinishedRestore: [...groups.values()].some((group) => group.hasUnfinishedRestore),
+    tokens: tokens !== undefined ? 'saved' : metadata?.tokens !== undefined ? 'omitted' : 'none',
+    inDoubt: transactions.inDoubt,
+    tornTransactions: transactions.torn,
+    tornCollections: collections.torn,
+  };
+}
