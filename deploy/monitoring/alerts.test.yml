@@ -814,3 +814,23 @@ tests:
       - { alertname: KvorumQuotaNearlyFull, eval_time: 5m, exp_alerts: *quota }
       - { alertname: KvorumQuotaNearlyFull, eval_time: 7m, exp_alerts: *quota }
       - { alertname: KvorumQuotaNearlyFull, eval_time: 9m, exp_alerts: [] }
+
+  # The leader of a changes while backups are missing, and then one succeeds. b has missed only one.
+  - interval: 1m
+    input_series:
+      - series: kvorum_backups_missed{job="kvorum-a",instance="a1"}
+        values: 1 2 2 0x10
+      - series: kvorum_backups_missed{job="kvorum-a",instance="a2"}
+        values: 0x3 2x4 0x4
+      - series: kvorum_backups_missed{job="kvorum-b",instance="b1"}
+        values: 1x13
+    alert_rule_test:
+      - { alertname: KvorumBackupsMissed, eval_time: 5m, exp_alerts: [] }
+      - alertname: KvorumBackupsMissed
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a }
+            exp_annotations:
+              summary: kvorum-a has missed at least two scheduled backups in a row.
+              runbook_url: docs/operations/monitoring.md#kvorumbackupsmissed
+      - { alertname: KvorumBackupsMissed, eval_time: 12m, exp_alerts: [] }

@@ -305,6 +305,18 @@ groups:
           summary: 'The prefix {{ $labels.prefix }} of {{ $labels.job }} uses at least 80% of its quota.'
           runbook_url: docs/operations/monitoring.md#kvorumquotanearlyfull
 
+  - name: kvorum-backups
+    rules:
+      # Only the leader of group 1 counts, so the range bridges its elections.
+      - alert: KvorumBackupsMissed
+        expr: max by (job) (max_over_time(kvorum_backups_missed[2m])) >= 2
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} has missed at least two scheduled backups in a row.'
+          runbook_url: docs/operations/monitoring.md#kvorumbackupsmissed
+
   - name: kvorum-security
     rules:
       # A short-lived certificate always has less than 30 days left, so the node says when its renewal is overdue.

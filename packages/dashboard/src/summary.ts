@@ -4,7 +4,15 @@
  */
 import type { GroupView as GroupDetails, NodeStatus } from '@kvorum/client';
 import { viewGroups } from '@kvorum/client';
-import { clockSkewText, stuckIntentText, viewQuotas, viewTransactions } from '@kvorum/client/internal';
+import {
+  clockSkewText,
+  missedBackupsText,
+  stuckIntentText,
+  viewBackup,
+  viewQuotas,
+  viewRevert,
+  viewTransactions,
+} from '@kvorum/client/internal';
 import type { Layout, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, formatAddress, nodeName } from '@kvorum/common';
 import {
@@ -53,14 +61,18 @@ export function summarize({ own, layout, answers, events, nowMs }: Observation):
     return { id, members, inSync, leader, state, ballot, decidedIndex, move: layout.groups[id]?.move };
   });
   const { clusterId, epoch } = layout;
+  const backup = viewBackup(answers);
+  const revert = viewRevert(layout, answers, nowMs);
   const warnings = [
     ...answers.map(damageText),
     stuckIntentText(viewTransactions(answers, details), details),
     clockSkewText(answers),
+    missedBackupsText(backup),
   ];
   const health = warnings.reduce(withWarning, clusterHealth(nodes, groups));
   const quotas = fullestQuotas(answers);
-  return { ...base, clusterId, epoch, clusterVersion: clusterVersionOf(layout), health, nodes, groups, quotas };
+  const clusterVersion = clusterVersionOf(layout);
+  return { ...base, clusterId, epoch, clusterVersion, health, nodes, groups, quotas, backup, revert };
 }
 
 function damageText({ id, status }: TimedAnswer): string | undefined {

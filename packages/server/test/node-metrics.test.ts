@@ -25,3 +25,15 @@ it('build_info follows the id of a node that is added again', () => {
   const values = ['n2', 'n5'].map((node) => registry.value('build_info', { version: '1', node, cluster: 'c' }));
   expect(values).toEqual([0, 1]);
 });
+
+it('reports the age of a backup only while it has the record, and missed backups only while it leads', () => {
+  const registry = new MetricsRegistry();
+  const metrics = new NodeMetrics(registry, '1', false);
+  const collect = (...groups: object[]) => {
+    metrics.collect({ node: 1, clusterId: 'c', state: 'member', groups }, 0, false);
+    return [registry.value('backup_age_seconds'), registry.value('backups_missed')];
+  };
+  expect(collect({ group: 1, leading: true, backup: { ageMs: null, missed: 2 } })).toEqual([undefined, 2]);
+  expect(collect({ group: 1, leading: false, backup: { ageMs: 9000, missed: 2 } })).toEqual([9, 0]);
+  expect(collect()).toEqual([NaN, 0]);
+});

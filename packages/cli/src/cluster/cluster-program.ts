@@ -15,7 +15,7 @@ import type { PurgeFlags } from './history-commands.ts';
 import { runPurgeHistory } from './history-commands.ts';
 import type { ClusterCommandContext } from './run-command.ts';
 import { runScrub } from './scrub-command.ts';
-import { defineHistory, defineQuota, REPEAT } from './setting-commands.ts';
+import { defineBackupInterval, defineHistory, defineQuota, REPEAT } from './setting-commands.ts';
 import { runStatus } from './status-command.ts';
 import { collectServers, parseClientName } from '../arguments/flag-values.ts';
 import type { Report } from '../output/report.ts';
@@ -100,7 +100,7 @@ function addCommands(program: Command, run: RunAction): void {
   changeCommand('rebalance', 'even out replicas and leaders, and spread each group over zones and hosts').action(
     (flags: ChangeFlags) => change({ type: 'rebalance' }, flags),
   );
-  const set = changeCommand('set', 'change a setting: "set replication N", "set history" or "set quota"');
+  const set = changeCommand('set', 'change a setting: replication, history, quota or backup-interval');
   set
     .command('replication')
     .description('give every group N replicas')
@@ -108,6 +108,7 @@ function addCommands(program: Command, run: RunAction): void {
     .action((factor: number) => change({ type: 'replication', factor }, set.opts()));
   defineHistory(set.command('history'), run);
   defineQuota(set.command('quota'), run);
+  defineBackupInterval(set.command('backup-interval'), run);
   defineHistory(withChangeFlags(program.command('history')), run);
   defineQuota(withChangeFlags(program.command('quota').alias('quotas')), run);
   changeCommand('purge', '"purge history" drops past changes, and erases their values from all files')

@@ -5,14 +5,17 @@
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { Client, GroupState, GroupView, NodeAnswer, QuotaUsage } from '@kvorum/client';
 import { viewGroups } from '@kvorum/client';
-import type { NodeFault, TransactionView } from '@kvorum/client/internal';
+import type { BackupView, NodeFault, RevertView, TransactionView } from '@kvorum/client/internal';
 import {
   clockSkewText,
   foreseenFaults,
+  missedBackupsText,
   nodeFaults,
   stuckIntentText,
   surveyMembers,
+  viewBackup,
   viewQuotas,
+  viewRevert,
   viewTransactions,
 } from '@kvorum/client/internal';
 import { diskWarnings } from './disk-warnings.ts';
@@ -39,7 +42,12 @@ export interface ClusterView {
   readonly transactions: TransactionView;
   readonly quotas: readonly QuotaUsage[];
   readonly faults: readonly NodeFault[];
-  /** Low disk space, nearly full quotas, a stuck intent, clock skew, foreseen faults, and the failures that the cluster would not survive or heal. */
+  readonly backup: BackupView | undefined;
+  readonly revert: RevertView | undefined;
+  /**
+   * Low disk space, nearly full quotas, a stuck intent, clock skew, missed backups, foreseen faults, and the failures
+   * that the cluster would not survive or heal.
+   */
   readonly warnings: readonly string[];
 }
 
@@ -65,6 +73,7 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
   const transactions = viewTransactions(answers, groups);
   const quotas = viewQuotas(answers);
   const faults = nodeFaults(answers);
+  const backup = viewBackup(answers);
   const stuck = stuckIntentText(transactions, groups);
   return {
     clusterId: layout.clusterId,
@@ -75,10 +84,12 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
     transactions,
     quotas,
     faults,
+    backup,
+    revert: viewRevert(layout, answers, Date.now()),
     warnings: [
       ...diskWarnings(answers, groups),
       ...quotaWarnings(quotas),
-      ...[stuck, clockSkewText(answers)].filter((warning) => warning !== undefined),
+      ...[stuck, clockSkewText(answers), missedBackupsText(backup)].filter((warning) => warning !== undefined),
       ...foreseenFaults(answers).map(escapeControls),
       ...viewRisks(layout, answers, groups),
     ],

@@ -1,8 +1,9 @@
-/** The arguments and flags of `kvorum cluster history` and `quota`, which also stand below `kvorum cluster set`. */
+/** The arguments and flags of the settings below `kvorum cluster set`. `history` and `quota` also stand alone. */
 import type { Command } from 'commander';
 import { Argument, InvalidArgumentError } from 'commander';
 import { readSize } from '@kvorum/common/internal';
 import type { RunAction } from './admin-program.ts';
+import { runSetBackupInterval } from './backup-interval-command.ts';
 import type { ChangeFlags } from './change-commands.ts';
 import type { HistoryFlags } from './history-commands.ts';
 import { runSetHistory } from './history-commands.ts';
@@ -49,6 +50,15 @@ export function defineQuota(command: Command, run: RunAction): void {
     .option('--keys <N>', 'the limit on their number, or "off"')
     .action((prefix: string | undefined, state: QuotaFlags['state'], flags: QuotaFlags) =>
       run((context) => runSetQuota(context, { ...command.optsWithGlobals<ChangeFlags>(), ...flags, prefix, state })),
+    );
+}
+
+export function defineBackupInterval(command: Command, run: RunAction): void {
+  command
+    .description('warn when two backups in a row are missing; "backup --every" sets this by itself')
+    .argument('<INTERVAL>', 'how often a backup is due, such as 1h; "off" ends a retired schedule')
+    .action((interval: string) =>
+      run((context) => runSetBackupInterval(context, interval, command.optsWithGlobals<ChangeFlags>())),
     );
 }
 

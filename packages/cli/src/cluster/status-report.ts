@@ -8,6 +8,7 @@ import type { ClusterView } from './cluster-view.ts';
 import { countLed, groupTroubles } from './cluster-view.ts';
 import type { Caller } from '../command.ts';
 import type { Report } from '../output/report.ts';
+import { backupRows, revertRows } from './recovery-rows.ts';
 import { restoreRows, viewRestore } from './restore-view.ts';
 import type { Paint } from '../text/style.ts';
 import { alignColumns } from '../text/table.ts';
@@ -47,7 +48,7 @@ async function firstForming({ client, ...call }: Caller): Promise<Report | undef
 }
 
 export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly string[][] = []) {
-  const { clusterId, epoch, versions, nodes, groups, transactions, warnings } = view;
+  const { clusterId, epoch, versions, nodes, groups, transactions, backup, revert, warnings } = view;
   const up = nodes.filter((node) => node.status !== undefined).length;
   const led = countLed(groups);
   const restore = viewRestore(groups);
@@ -61,6 +62,8 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
     ['nodes', judge(up === nodes.length, `${up} of ${nodes.length} up`)],
     ['groups', judge(led === groups.length, `${led} of ${groups.length} ${serving}`)],
     ...versionRows(versions),
+    ...backupRows(backup),
+    ...revertRows(revert),
     ...(restore === undefined ? [] : restoreRows(restore)),
     ...transactionRows(transactions),
     ...moreRows,
@@ -76,6 +79,8 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
     troubles,
     warnings,
     ...versions,
+    backup,
+    revert,
     restore,
     transactions,
   };

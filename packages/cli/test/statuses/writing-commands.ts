@@ -6,7 +6,9 @@ import { formatAddress } from '@kvorum/common';
 import { addressOf } from '../../../testing/src/cluster/test-node.ts';
 import { enforce } from '../../src/access/enforce-program.ts';
 import { createToken, revokeToken } from '../../src/access/token-program.ts';
+import { runSetBackupInterval } from '../../src/cluster/backup-interval-command.ts';
 import { runChange, runRecover } from '../../src/cluster/change-commands.ts';
+import { viewCluster } from '../../src/cluster/cluster-view.ts';
 import { runPurgeHistory, runSetHistory } from '../../src/cluster/history-commands.ts';
 import { runSetQuota } from '../../src/cluster/quota-commands.ts';
 import type { ClusterAction } from '../../src/cluster/run-command.ts';
@@ -158,6 +160,10 @@ export const writingCommands: Record<string, WritingCommand> = {
   backup: { prepare: (_cluster, file) => ['backup', file], read: (_client, file) => existsSync(file) },
   'cluster set quota': after(setQuota, (context) => runSetQuota(context, { prefix: 'k/', keys: '9' }), quotas),
   'cluster set quota off': after(setQuota, (context) => runSetQuota(context, { prefix: 'k/', state: 'off' }), quotas),
+  'cluster set backup-interval': plain(
+    (context) => runSetBackupInterval(context, '1h', {}),
+    async (client) => (await viewCluster(client, await client.ready(), { timeoutMs: 1000 })).backup?.everyMs,
+  ),
   'cluster set history': plain(
     (context) => runSetHistory(context, { age: '1h', yes }),
     async (client) => {

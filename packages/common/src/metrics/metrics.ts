@@ -350,6 +350,18 @@ export const metricFamilies = {
     help: "How far the peer's wall clock is at least ahead of this node's; negative if it is behind. Needs cluster version 4.",
     labels: { peer: OPEN },
   },
+  backup_age_seconds: {
+    kind: 'gauge',
+    unit: 'seconds',
+    help: 'Time since the last complete backup began. The replicas of group 1 report it, once a backup is recorded.',
+    labels: {},
+  },
+  backups_missed: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Scheduled backups missed in a row, on the leader of group 1; 0 on other nodes, and without a schedule.',
+    labels: {},
+  },
   quota_used_bytes: {
     kind: 'gauge',
     unit: 'bytes',

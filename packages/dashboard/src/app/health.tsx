@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 import type { ClusterView } from '../view/cluster-view.ts';
 import { Badge, ToneIcon } from './badge.tsx';
-import { formatTime, plural } from './format.ts';
+import { formatDuration, formatTime, plural } from './format.ts';
 import { isServing, isUnderReplicated } from './group-state.ts';
 
 const TONES = { healthy: 'good', degraded: 'warn', forming: 'warn', unavailable: 'bad' } as const;
@@ -52,6 +52,18 @@ export function Health({ view, failure }: Props): JSX.Element {
             <dt>Moves</dt>
             <dd>{view.groups.filter(({ move }) => move).length}</dd>
           </div>
+          {view.backup && (
+            <div class={view.backup.overdue ? 'warn' : undefined}>
+              <dt>Last backup</dt>
+              <dd>{view.backup.ageMs === null ? 'none' : `${formatDuration(view.backup.ageMs)} ago`}</dd>
+            </div>
+          )}
+          {view.revert && (
+            <div>
+              <dt>Revert window</dt>
+              <dd>{view.revert.state === 'unavailable' ? 'none' : formatDuration(view.revert.reachMs)}</dd>
+            </div>
+          )}
         </dl>
       )}
     </section>

@@ -30,6 +30,10 @@ export interface ClusterView {
   readonly events: readonly ClusterEvent[];
   /** The quotas, fullest first. They do not affect `health`. @internal */
   readonly quotas?: readonly QuotaView[];
+  /** The age of the last complete backup, null if none is recorded. Absent if it is unknown. @internal */
+  readonly backup?: { readonly ageMs: number | null; readonly overdue: boolean } | undefined;
+  /** How far back a revert can go. Absent if it is unknown. @internal */
+  readonly revert?: { readonly state: 'available' | 'empty' | 'unavailable'; readonly reachMs?: number } | undefined;
 }
 
 /** @internal */
