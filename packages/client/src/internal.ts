@@ -25,6 +25,9 @@ export { digestOf, hasIdempotencyKeys, idempotencyKeyExpiryMs } from './api/writ
 export { type FileKind, fileKindOf, FROM_CONSUL, FROM_ETCD } from './api/backup/file-kinds.ts';
 export { type Risk, riskOf } from './api/options/risky-options.ts';
 export { IncompleteRestore, missingPagesText } from './api/backup/missing-pages.ts';
+export { openBackup, savedEntriesOf } from './api/backup/open-backup.ts';
+export type { BackupFacts } from './api/backup/backup.ts';
+export type { BackupEntry } from './api/backup/backup-file.ts';
 export type { WholeResult } from './api/reads/whole-scan.ts';
 export type { KeyStep } from './core/procedures/large-transaction.ts';
 export { forEachInSlices } from './api/calls/time-slices.ts';

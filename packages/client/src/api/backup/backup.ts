@@ -267,6 +267,8 @@ export interface BackupFacts {
   readonly hasTtls?: true;
   /** Whether the backup has a hidden key. */
   readonly hasHiddenKeys?: true;
+  /** Present if the backup has the section `ALL_ATTACHMENTS_SAVED`. */
+  readonly hasAllAttachments?: true;
   /** The keys whose pages the backup may have left out. Present if there is one. */
   readonly missing?: readonly Uint8Array[];
   /** Present if `kvorum server salvage` wrote the backup, which may then lack acknowledged writes. */
@@ -281,8 +283,14 @@ export interface BackupFacts {
   readonly sections: ReadonlySet<number>;
 }
 
-/** Reads a backup to its end. Throws a KvorumError unless it is intact. */
-export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<BackupFacts> {
+/** Gets the entries of each block, also those of abandoned attempts. */
+export type OnEntries = (entries: readonly BackupEntry[]) => void;
+
+/**
+ * Reads a backup to its end. Throws a KvorumError unless it is intact. `onEntries` replaces the search for `missing`
+ * pages, which keeps every link in memory.
+ */
+export async function checkBackup(chunks: AsyncIterable<Uint8Array>, onEntries?: OnEntries): Promise<BackupFacts> {
   const refuse = (why: string): never => {
     throw badRequest(`invalid or corrupt backup: ${why}; use another backup`);
   };
@@ -317,7 +325,8 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
         ofSection += block.entries.length;
         hasTtls ||= block.entries.some(({ expiresInMs }) => expiresInMs !== undefined);
         hasHiddenKeys ||= block.entries.some(({ key }) => isHidden(key));
-        for (const { key, value } of block.entries) ofAttempt.add(key, value);
+        if (onEntries !== undefined) onEntries(block.entries);
+        else for (const { key, value } of block.entries) ofAttempt.add(key, value);
         break;
       case 'group-end':
         if (ofSection !== block.keys) refuse(`a group has ${ofSection} keys, expected ${block.keys}`);
@@ -346,6 +355,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
     sections,
     ...(hasTtls && { hasTtls }),
     ...(hasHiddenKeys && { hasHiddenKeys }),
+    ...(hasAllAttachments && { hasAllAttachments }),
     ...(missing.length > 0 && { missing }),
     ...(isSalvaged && { isSalvaged }),
     ...(end.lostGroups && { lostGroups: end.lostGroups }),
