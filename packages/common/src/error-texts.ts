@@ -92,7 +92,7 @@ const phrases = {
     /^no snapshot was taken: n\d+ (?:has reached its limit of \d+|keeps too much memory for) open snapshots/,
   'silent-pin': /^the snapshot has expired because (n\d+ does not answer)/,
   'too-many-redis-keys': /^the request touches more than /,
-  'earliest-moment': /^the history does not reach back to \S+; the earliest moment is (\S+)$/,
+  'earliest-moment': /^the history does not reach back to .+; the earliest moment is (\S+)$/,
 
   // The bodies of refused WebSocket handshakes.
   'connection-limit': /^this server has its limit/,

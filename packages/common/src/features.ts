@@ -74,6 +74,8 @@ export const SINCE = {
   damageRebuilds: 6,
   /** The receiver of a replica snapshot chooses the size of its parts. */
   sizedParts: 6,
+  /** Gateways retain the pages of deleted collections. An older gateway would free them as ownerless. */
+  retainedPages: 6,
   /** A transaction or a lease can span every partition. */
   wideTransactions: 6,
   /** The cluster records its last backup, and the interval at which it expects one. */

@@ -68,6 +68,15 @@ export {
   visibleParts,
 } from './key-value/hidden-keys.ts';
 export type { KeyScope } from './key-value/hidden-keys.ts';
+export type { HistoryLimits, KeyVersion, RetentionRecord } from './key-value/retained-pages.ts';
+export {
+  decodeRetention,
+  encodeRetention,
+  retainedHeadKeyOf,
+  RETENTION_RECORDS,
+  retentionKeyOf,
+  withoutRetainedPages,
+} from './key-value/retained-pages.ts';
 export type {
   HistoryAnswer,
   HistoryHoldCommand,

@@ -6,6 +6,7 @@ import type { SecurityStatus } from './access/tokens.ts';
 import type { GroupId, NodeId } from './ids.ts';
 import { METADATA_GROUP } from './ids.ts';
 import type { NodeLayout, Quota } from './layout/layout.ts';
+import type { HistoryLimits } from './key-value/retained-pages.ts';
 import type { Use } from './key-value/usage.ts';
 
 export type NodeStatus = {
@@ -165,6 +166,8 @@ export interface GroupStatus extends ReplicaFigures {
   readonly keysRevision?: number | undefined;
   /** The same for hidden keys, such as the pages of large collections. */
   readonly hiddenKeysRevision?: number | undefined;
+  /** The limits of the history, by which gateways retain deleted collections. Absent before 0.6.0. */
+  readonly historyLimits?: HistoryLimits | undefined;
   /** The ballot in which the replica last accepted entries: its number, priority and node. */
   readonly acceptedBallot?: readonly number[] | undefined;
   /** The bytes received so far, while the replica fetches a replica snapshot. */

@@ -47,7 +47,7 @@ it('idle gateways send almost no request, and cause no sync', async () => {
   expect(syncs).toBe(0);
 });
 
-it('a plain write costs one count for INFO and no sweep, but the delete of a large list frees its pages', async () => {
+it('a plain write costs one count for INFO and no sweep, but the delete of a large list without history frees its pages', async () => {
   const cluster = new SimulatedGateways({ partitions: 2, ports: [0] });
   const { time } = cluster;
   const redis = cluster.redisAt(0);
@@ -60,6 +60,7 @@ it('a plain write costs one count for INFO and no sweep, but the delete of a lar
   expect((await cluster.countDuring(awaitSweeps)).requests).toBe(1);
   expect(await time.until(redis.info('keyspace'))).toMatch(/db0:keys=2,.*db1:keys=1,/s);
 
+  await time.until(client.cluster.setHistory({ exclude: ['list'] }));
   await time.until(redis.rpush('list', ...Array<string>(20).fill('x'.repeat(1000))));
   await awaitSweeps();
   expect(await pages()).toBeGreaterThan(0);

@@ -9,6 +9,7 @@ import { SimulatedGateways } from './support/simulated-gateways.ts';
 
 const REQUESTS_PER_SECOND_MAX = 2;
 const STEP_MS = 20;
+const OWNER_RECORDS = keysWith(mapKeyToBytes(hiddenKinds.owner));
 const PAGES = keysWith(mapKeyToBytes(hiddenKinds.attachment));
 const ITEMS = Array<string>(20).fill('x'.repeat(1000));
 const NAMES = Array.from({ length: 200 }, (_, place) => `list${place}`);
@@ -28,6 +29,7 @@ function start(shape: ClusterShape) {
     redis: cluster.redisAt(ports[0]!),
     hostsOf: (name: string) => layout.groups[groupOf(name)]!.members.map((id) => world.processOf(id)!),
     pagesBeside: (name: string) => time.until(transactionPartsOf(client).countIn(groupOf(name), PAGES)),
+    ownersBeside: (name: string) => time.until(transactionPartsOf(client).countIn(groupOf(name), OWNER_RECORDS)),
     /** Lets the slowest poll notice the last write, and then counts for one period of it. */
     idleRate: async () => {
       await pass(70);
@@ -44,9 +46,9 @@ const SHAPES = [
 ];
 
 it.each(sampleOf(SHAPES, SHAPES.length))(
-  '%j idles with blocked clients, and frees a list of another node',
+  '%j idles with blocked clients, and retains and frees a list of another node',
   async (shape) => {
-    const { cluster, time, redis, pass, hostsOf, pagesBeside, idleRate } = start(shape);
+    const { cluster, client, time, redis, pass, hostsOf, pagesBeside, ownersBeside, idleRate } = start(shape);
     const name = NAMES.find((each) => !hostsOf(each).includes(cluster.ports[0]!))!;
     await time.until(redis.rpush(name, ...ITEMS));
     for (const port of cluster.ports) void Promise.allSettled([cluster.redisAt(port).blpop(`empty${port}`, 0)]);
@@ -55,23 +57,29 @@ it.each(sampleOf(SHAPES, SHAPES.length))(
     expect(await pagesBeside(name)).toBeGreaterThan(0);
     await time.until(redis.del(name));
     await pass(25);
+    expect(await ownersBeside(name)).toBe(0);
+    expect(await pagesBeside(name)).toBeGreaterThan(0);
+    await time.until(client.cluster.setHistory({ enabled: false }));
+    await pass(25);
     expect(await pagesBeside(name)).toBe(0);
   },
 );
 
 it('six nodes idle at a nearly full quota, and a delete makes room within ten seconds', async () => {
-  const { client, time, redis, pass, hostsOf, pagesBeside, idleRate } = start({ nodes: 6 });
+  const { client, time, redis, pass, hostsOf, ownersBeside, idleRate } = start({ nodes: 6 });
   const name = NAMES.find((each) => !hostsOf(each).includes(0))!;
   await time.until(redis.rpush(name, ...ITEMS));
   await time.until(client.cluster.setQuota('list', { bytes: 21_000 }));
   expect(await idleRate()).toBeLessThanOrEqual(REQUESTS_PER_SECOND_MAX);
   await time.until(redis.del(name));
   await pass(10);
-  expect(await pagesBeside(name)).toBe(0);
+  expect(await ownersBeside(name)).toBe(0);
+  expect(await time.until(redis.rpush(name, ...ITEMS.slice(10)))).toBe(10);
 });
 
 it('frees lists at the usual pace while a partition that is due has no quorum', async () => {
-  const { cluster, time, redis, pass, hostsOf, pagesBeside } = start({ nodes: 5, ports: [0] });
+  const { cluster, client, time, redis, pass, hostsOf, pagesBeside } = start({ nodes: 5, ports: [0] });
+  await time.until(client.cluster.setHistory({ exclude: ['list'] }));
   const hosted = NAMES.filter((each) => hostsOf(each).includes(0));
   const lost = hosted[0]!;
   const victims = hostsOf(lost).filter((process) => process !== 0);
@@ -89,4 +97,24 @@ it('subscribers at three nodes cost only the renewals of their leases', async ()
   const { cluster, time, idleRate } = start({ nodes: 3 });
   for (const port of cluster.ports) await time.until(cluster.redisAt(port).subscribe('channel'));
   expect(await idleRate()).toBeLessThanOrEqual(REQUESTS_PER_SECOND_MAX);
+});
+
+it('a retained list outlives a restart, costs no request, and is freed at the age of the history', async () => {
+  const { cluster, client, time, redis, pass, pagesBeside, ownersBeside, idleRate } = start({
+    nodes: 3,
+    partitions: 2,
+    ports: [0],
+  });
+  await time.until(client.cluster.setHistory({ ageMs: 180_000 }));
+  await time.until(redis.rpush('list', ...ITEMS));
+  await time.until(redis.del('list'));
+  await pass(15);
+  expect(await ownersBeside('list')).toBe(0);
+  cluster.world.kill(0);
+  await cluster.restart(0, 6379);
+  const layoutPollsPerSecondMax = 0.1;
+  expect(await idleRate()).toBeLessThanOrEqual(layoutPollsPerSecondMax);
+  expect(await pagesBeside('list')).toBeGreaterThan(0);
+  await pass(60);
+  expect(await pagesBeside('list')).toBe(0);
 });

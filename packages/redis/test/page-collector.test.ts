@@ -8,6 +8,7 @@ import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import type { NetworkClient } from '../../client/src/api/network-client.ts';
 import { Services } from '../src/services/services.ts';
 
+const NO_HISTORY = { bytes: 0, ageMs: 1000, sinceMs: 0 };
 const PAGES_AND_OWNERS = { from: mapKeyToBytes(hiddenKinds.attachment), to: mapKeyToBytes(hiddenKinds.named) };
 
 /** Stores one large list, whose key and pages lie in different partitions. Node 1 has no Redis port; 2 to 4 have. */
@@ -32,7 +33,12 @@ async function setUp({ hostsReplicas = true, hasQuota = false } = {}) {
     const own: Client = await cluster.connect();
     const inspect = vi.spyOn(own, 'inspect').mockImplementation(({ port }) => {
       const node = alive.has(port) ? port : 1;
-      const groups = [...revisions].map(([group, revision]) => ({ group, revision, caughtUp: true }));
+      const groups = [...revisions].map(([group, revision]) => ({
+        group,
+        revision,
+        caughtUp: true,
+        historyLimits: NO_HISTORY,
+      }));
       const raw = { groups, reachesQuorum: true, redisPort: node > 1 ? 6379 : undefined };
       return Promise.resolve({ ...status, node, raw });
     });
@@ -42,6 +48,7 @@ async function setUp({ hostsReplicas = true, hasQuota = false } = {}) {
       layout: () => own.layout,
       connect: () => own,
       revisionOf: (group: number) => (hostsReplicas ? revisions.get(group) : undefined),
+      historyLimitsOf: () => NO_HISTORY,
       earlierMembers: () =>
         [...alive]
           .filter((id) => id < self)

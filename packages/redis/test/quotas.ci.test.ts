@@ -116,6 +116,21 @@ it.each(['stored', 'unflushed'])('makes room without a sweep, whatever drops a l
   await expect.poll(() => useOf(state), { timeout: 30_000 }).toMatchObject({ bytes });
 });
 
+it('counts retained pages only once a revert links to them, and refuses one that exceeds the quota', async () => {
+  await setQuota('undo:', 500_000);
+  await redis.call('rpush', 'undo:list', ...times(1000, item));
+  const { version } = await client.get('undo:list');
+  await run('del undo:list');
+  await expect.poll(() => useOf('undo:'), { timeout: 30_000 }).toMatchObject({ bytes: 0 });
+  expect(await client.du({ prefix: 'undo:' })).toMatchObject({ bytes: 0 });
+  await client.put('undo:text', 'x'.repeat(300_000));
+  await expect(client.revert('undo:list', version)).rejects.toMatchObject({ reason: 'quota' });
+  await client.delete('undo:text');
+  await client.revert('undo:list', version);
+  expect(await run('llen undo:list')).toBe(':1000');
+  expect((await useOf('undo:'))?.bytes).toBe((await client.du({ prefix: 'undo:' })).bytes);
+});
+
 it('counts the pages that are older than the quota', async () => {
   for (const key of ['older:1', 'older:2', 'other']) await fill(key, 3);
   const { keys, bytes } = await client.du({ prefix: 'older:' });

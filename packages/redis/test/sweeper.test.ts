@@ -14,6 +14,8 @@ import { fullPassOf } from './support/collect.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const { client } = cluster;
+// retained-pages.test.ts covers the keys that have a history.
+await client.cluster.setHistory({ enabled: false });
 // The tests decide when a sweep runs.
 const tick = vi.spyOn(PageCollector.prototype, 'tick').mockResolvedValue();
 const gateway = await serveRedis(cluster);
@@ -87,10 +89,12 @@ it('stops when an import brings the head back, and otherwise completes an interr
   await fill('list', 900);
   await redis.call('del', 'list');
   const pages = await stored();
-  const scanGroup = Reflect.get(parts, 'scanGroup');
-  const spy = vi.spyOn(parts, 'scanGroup').mockImplementationOnce(async function* (this: TransactionParts, head) {
+  const store = Object.getPrototypeOf(transactionPartsOf(client).pages) as TransactionParts['pages'];
+  const pagesOf = Reflect.get(store, 'pagesOf');
+  const spy = vi.spyOn(store, 'pagesOf').mockImplementationOnce(async function* (this: typeof store, id) {
+    const head = keyOfId('attachment', id);
     let first;
-    for await (const page of scanGroup.call(this, head)) {
+    for await (const page of pagesOf.call(this, id)) {
       yield page;
       if ((await client.get((first ??= page.key))) === undefined) await client.put(head, 'imported');
     }

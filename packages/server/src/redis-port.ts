@@ -17,7 +17,7 @@ import type {
   Settings,
   Version,
 } from '@kvorum/common';
-import type { KeyScope, NodeStatus, QuotaStatus } from '@kvorum/common/internal';
+import type { HistoryLimits, KeyScope, NodeStatus, QuotaStatus } from '@kvorum/common/internal';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import { toClientName } from '@kvorum/common/internal';
 import type { Peer } from '@kvorum/redis';
@@ -53,6 +53,7 @@ export interface RedisPortParts {
   readonly layout: () => Layout | undefined;
   readonly quotas: () => readonly QuotaStatus[];
   readonly revisionOf: (group: GroupId, scope: KeyScope) => Version | undefined;
+  readonly historyLimitsOf: (group: GroupId) => HistoryLimits | undefined;
   readonly earlierMembers: () => readonly NodeLayout[];
   readonly announceLargeRequest: () => void;
   readonly status: () => NodeStatus | undefined;
@@ -98,6 +99,7 @@ export async function openRedisPort(at: Address, parts: RedisPortParts): Promise
       layout: parts.layout,
       quotas: parts.quotas,
       revisionOf: parts.revisionOf,
+      historyLimitsOf: parts.historyLimitsOf,
       earlierMembers: parts.earlierMembers,
       isRejoining,
       directory: () => directory,

@@ -321,6 +321,7 @@ async function startRedis(
       announceLargeRequest: () => running.node?.announceLargeRequest(),
       quotas: () => running.node?.quotas ?? [],
       revisionOf: (group, scope) => running.node?.revisionOf(group, scope),
+      historyLimitsOf: (group) => running.node?.historyLimitsOf(group),
       earlierMembers: () => running.node?.earlierMembers ?? [],
     },
   ));

@@ -6,7 +6,7 @@
 import type { RevertedKey, RevertPrefixResult, RevertProgress } from '@kvorum/client';
 import { hideTokens } from '@kvorum/client';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
-import { readPhrase } from '@kvorum/common/internal';
+import { linkOf, readPhrase } from '@kvorum/common/internal';
 import { DRY_RUN } from '../cluster/change-commands.ts';
 import { counted } from '../text/counted.ts';
 import { confirmChange } from '../cluster/confirm.ts';
@@ -44,6 +44,7 @@ export const prefixRevertFlags: readonly FlagSpec[] = [
   { name: '--to', value: 'MOMENT', summary: 'how long ago, such as 10m, or a time such as 2030-01-31T09:00:00Z' },
   { name: '--dry-run', summary: 'only show what would change' },
   { name: '--plan', value: 'PLAN', summary: 'in place of --to: apply a dry run, or continue after an interruption' },
+  { name: '--partial', summary: 'leave out the partitions whose history is too short' },
   { name: '--yes', summary: 'do not ask for confirmation' },
   { name: '--all', summary: 'allow an empty prefix, which reverts every key' },
 ];
@@ -61,7 +62,12 @@ export function parsePrefixRevert({ operands, flags }: Given) {
     throw new UsageError('an empty prefix would revert every key; add --all to confirm that; nothing was applied');
   return {
     prefix,
-    goal: { to, plan, restoreTtl: flags.has('--restore-ttl') || undefined },
+    goal: {
+      to,
+      plan,
+      restoreTtl: flags.has('--restore-ttl') || undefined,
+      partial: flags.has('--partial') || undefined,
+    },
     dryRun: flags.has('--dry-run'),
     yes: flags.has('--yes'),
     mode: 'foreground' as const,
@@ -105,9 +111,9 @@ export async function revertPrefix(args: PrefixRevert, context: CommandContext):
   await output.flushed();
 
   const result = total === 0 ? preview : await apply(preview.plan);
-  const { restored, deleted, skipped, excluded } = result;
+  const { restored, deleted, skipped, excluded, skippedPartitions = [] } = result;
   const outcome = `${counted(restored, 'key')} restored, ${deleted} deleted`;
-  const isComplete = skipped === 0 && excluded.length === 0;
+  const isComplete = skipped === 0 && excluded.length === 0 && skippedPartitions.length === 0;
   return {
     json: summaryJson(prefix, result, false),
     lines: [isComplete ? ok(output, outcome) : `${outcome}, ${skipped} skipped; the prefix is only partly reverted`],
@@ -139,9 +145,13 @@ function withEarliestMoment(error: unknown, { prefix, goal }: PrefixRevert, cont
   return new KvorumError(error.code, `${error.detail}. To preview a revert to it, run: ${command}`, { cause: error });
 }
 
+function valueText(value: Uint8Array): string {
+  if (linkOf(value) !== undefined) return '(a large Redis collection)';
+  return `${showBytes(value.subarray(0, SHOWN_VALUE_BYTES_MAX))}${value.length > SHOWN_VALUE_BYTES_MAX ? '...' : ''}`;
+}
+
 function keyMessage({ key, action, value, reason }: RevertedKey, isPreview: boolean): Message {
-  const isLong = value !== undefined && value.length > SHOWN_VALUE_BYTES_MAX;
-  const shown = value && `${showBytes(value.subarray(0, SHOWN_VALUE_BYTES_MAX))}${isLong ? '...' : ''}`;
+  const shown = value && valueText(value);
   const last = reason === undefined ? shown : reasons[reason];
   return {
     json: {
@@ -157,7 +167,7 @@ function keyMessage({ key, action, value, reason }: RevertedKey, isPreview: bool
 }
 
 function planLines(
-  { to, restored, deleted, skipped, excluded, isAtomic }: RevertPrefixResult,
+  { to, restored, deleted, skipped, excluded, isAtomic, skippedPartitions = [] }: RevertPrefixResult,
   listsAll: boolean,
 ): string[] {
   const total = restored + deleted;
@@ -168,6 +178,11 @@ function planLines(
       (prefix) =>
         `The keys under "${showBytes(encodeUtf8(prefix))}" cannot be restored: the history lacks their changes.`,
     ),
+    ...(skippedPartitions.length === 0
+      ? []
+      : [
+          `The keys of partition${skippedPartitions.length > 1 ? 's' : ''} ${skippedPartitions.join(', ')} stay as they are: the history is too short. "restore BACKUP --prefix PREFIX" takes them from a backup.`,
+        ]),
     `Revert to ${to.toISOString()}: restore ${counted(restored, 'key')}, delete ${deleted} and skip ${skipped}${how}.`,
   ];
 }
@@ -184,6 +199,7 @@ function summaryJson(prefix: Uint8Array, result: RevertPrefixResult, preview: bo
     ...counts,
     excluded,
     atomic,
+    skippedPartitions: result.skippedPartitions,
   };
 }
 

@@ -23,6 +23,7 @@ import { exportRetries } from './backup/export-group.ts';
 import { finalizeUpgrade } from './cluster/finalize.ts';
 import type { CallOptions } from './key-value.ts';
 import { requireFeature } from './current-layout.ts';
+import { freeDeletedIfEmpty } from './history/free-deleted.ts';
 import { historyAdministration } from './history/administer-history.ts';
 import { IncompleteRestore } from './backup/missing-pages.ts';
 import type { NodeStatus } from './cluster/node-status.ts';
@@ -121,6 +122,7 @@ export async function restore(
       countKeys: () => countKeys(context, { timeoutMs, signal }),
       countHiddenKeys: () =>
         countKeys(context, { from: SAVED_HIDDEN_KEYS.start, to: SAVED_HIDDEN_KEYS.end, timeoutMs, signal }),
+      freeDeleted: () => freeDeletedIfEmpty(context, { timeoutMs, signal }),
       fence: (groups) => fenceForRestore(execute, groups, backup, context.clock.wallMs()),
       mergeSettings: async () => {
         await installQuotas?.();

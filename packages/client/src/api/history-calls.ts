@@ -81,6 +81,11 @@ export interface RevertPrefixOptions extends CallOptions {
   readonly restoreTtl?: boolean | undefined;
   /** Allows the empty prefix, which reverts every key. */
   readonly all?: boolean | undefined;
+  /**
+   * Leaves out the partitions whose history no longer reaches back to the moment, instead of failing. A transaction
+   * across partitions may then be undone in part. A `plan` includes this option.
+   */
+  readonly partial?: boolean | undefined;
   /** Called for each key that is reverted or skipped; in a preview, for each that would be. The revert awaits a returned promise. */
   readonly onKey?: ((key: RevertedKey) => unknown) | undefined;
   /** Called once the plan is fixed, and after each transaction. */
@@ -131,6 +136,8 @@ export interface RevertPrefixResult extends RevertProgress {
   readonly skippedKeys: readonly RevertedKey[];
   /** The prefixes whose changes the history lacks, decoded as UTF-8. Their keys are left as they are, and most are not counted. */
   readonly excluded: readonly string[];
+  /** With `partial`, the partitions that are left out. Their keys stay as they are, and are not counted. */
+  readonly skippedPartitions?: readonly number[];
 }
 
 export interface History {

@@ -1,7 +1,8 @@
 /** The reads and the commit of an optimistic transaction, for a gateway that decides itself what to batch and when to retry. Stateless. */
 import type { GroupId, KeyRange, ScanDetail, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
-import { groupOfKey, keysWith, KvorumError } from '@kvorum/common';
-import { READ_HISTORY_POLICY } from '@kvorum/common/internal';
+import { groupOfKey, keysWith, KvorumError, NO_KEY } from '@kvorum/common';
+import type { HistoryReach } from '@kvorum/common/internal';
+import { NEVER, READ_HISTORY_POLICY } from '@kvorum/common/internal';
 import type { WriteFilter } from '../core/data-path/deadlines.ts';
 import type { KeyStep, LargeOutcome } from '../core/procedures/large-transaction.ts';
 import type { PinnedRead } from '../core/procedures/read-host.ts';
@@ -15,7 +16,8 @@ import type { ClientContext } from '../api/context.ts';
 import type { Lease } from '../api/leases/leases.ts';
 import type { NetworkClient } from '../api/network-client.ts';
 import { sourceOf } from '../api/reads/range-reads.ts';
-import { RestoreMarkers } from '../api/backup/restore-markers.ts';
+import { PageStore } from '../api/history/page-store.ts';
+import { filterOf } from '../api/history/read-history.ts';
 import { resultIn, unexpected } from '../api/calls/results.ts';
 import type { Scanned } from '../api/reads/scan.ts';
 import { countGroups, scanGroups } from '../api/reads/scan.ts';
@@ -45,6 +47,10 @@ export class TransactionParts {
   constructor(client: NetworkClient) {
     this.#client = client;
     this.#context = client.context();
+  }
+
+  get pages(): PageStore {
+    return new PageStore(this.#context, NO_OPTIONS);
   }
 
   /** A read without the TTL is cheaper, because the client sends such reads in blocks. */
@@ -119,12 +125,16 @@ export class TransactionParts {
   }
 
   /** Any one group can tell: a restore marks all before its first write, and clears none before its last. */
-  async isRestoring(group: GroupId): Promise<boolean> {
-    const context = this.#context;
-    const markers = new RestoreMarkers([group], async (command) =>
-      resultIn((await context.submit(command, NO_OPTIONS, undefined, group)).reply),
-    );
-    return ((await markers.read())?.size ?? 0) > 0;
+  isRestoring(group: GroupId): Promise<boolean> {
+    return this.pages.isRestoring(group);
+  }
+
+  async historyReach(group: GroupId): Promise<HistoryReach> {
+    const filter = filterOf({ start: NO_KEY, end: undefined }, 1, NEVER);
+    const query = { ...filter, before: undefined, isDetailed: true } as const;
+    const { reply } = await this.#context.submit(query, NO_OPTIONS, undefined, group);
+    if (reply.type !== 'history' || reply.reach === undefined) throw unexpected(reply);
+    return reply.reach;
   }
 
   /** The prefixes of `--keep-previous`, from the partition with this number modulo their count. Needs the role admin. */

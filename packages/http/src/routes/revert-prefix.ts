@@ -28,20 +28,26 @@ const revertedKey = object(
   },
 );
 
-const outcome = object({
-  to: described(string, 'The moment, in RFC 3339 format and UTC.'),
-  plan: described(string, 'Pass it as `plan` to apply this preview, or to continue after an interruption.'),
-  restored: integer(),
-  deleted: integer(),
-  skipped: integer(),
-  atomic: described(boolean, 'Whether all writes fit into one transaction.'),
-  keys: described(
-    array(revertedKey),
-    'The first 100 keys that are restored or deleted, up to about 1 MiB of restored values.',
-  ),
-  skippedKeys: described(array(revertedKey), 'The first 100 keys that are skipped.'),
-  excluded: described(array(string), 'The prefixes whose changes the history lacks. Their keys are left as they are.'),
-});
+const outcome = object(
+  {
+    to: described(string, 'The moment, in RFC 3339 format and UTC.'),
+    plan: described(string, 'Pass it as `plan` to apply this preview, or to continue after an interruption.'),
+    restored: integer(),
+    deleted: integer(),
+    skipped: integer(),
+    atomic: described(boolean, 'Whether all writes fit into one transaction.'),
+    keys: described(
+      array(revertedKey),
+      'The first 100 keys that are restored or deleted, up to about 1 MiB of restored values.',
+    ),
+    skippedKeys: described(array(revertedKey), 'The first 100 keys that are skipped.'),
+    excluded: described(
+      array(string),
+      'The prefixes whose changes the history lacks. Their keys are left as they are.',
+    ),
+  },
+  { skippedPartitions: described(array(integer()), 'With `partial`, the partitions that are left out.') },
+);
 
 export const revertPrefixRoute = route({
   method: 'POST',
@@ -61,6 +67,7 @@ export const revertPrefixRoute = route({
     dryRun: parameters.flag('Only previews the revert.'),
     restoreTtl,
     all: parameters.flag('Allows an empty prefix, which reverts every key.'),
+    partial: parameters.flag('Leaves out the partitions whose history no longer reaches back to the moment.'),
     progress: parameters.flag(
       'Answers with lines of JSON: the counts after each transaction, and last the result or an error.',
     ),
@@ -75,7 +82,7 @@ export const revertPrefixRoute = route({
   },
   async handle(call) {
     const { client, response, signal } = call;
-    const { prefix = '', to, plan, dryRun, restoreTtl, all, progress } = call.query;
+    const { prefix = '', to, plan, dryRun, restoreTtl, all, partial, progress } = call.query;
     if (prefix.length === 0 && all !== true)
       throw badRequest('an empty prefix reverts every key; give a prefix, or confirm with all=true');
     if ((to === undefined) === (plan === undefined)) throw badRequest('give either to or plan, such as to=10m');
@@ -86,7 +93,7 @@ export const revertPrefixRoute = route({
       if (!response.writableNeedDrain) response.write(`${JSON.stringify(counts)}\n`);
     };
     const reporting = { onServed: session.note.bind(session), onProgress: progress === true ? writeLine : undefined };
-    const options = { ...call.options, ...reporting, signal, to, plan, dryRun, restoreTtl, all };
+    const options = { ...call.options, ...reporting, signal, to, plan, dryRun, restoreTtl, all, partial };
     const reply = await client.revertPrefix(prefix, { ...options, currentBytesMax: CURRENT_BYTES_MAX }).then(
       (result) => json(resultToJson(result), 200, session.headers()),
       (error: unknown) => {

@@ -5,7 +5,7 @@
  */
 import type { Address, GroupId, NodeId, NodeLayout, Version } from '@kvorum/common';
 import { parseAddress } from '@kvorum/common';
-import type { GroupStatus, KeyScope, NodeStatus } from '@kvorum/common/internal';
+import type { GroupStatus, HistoryLimits, KeyScope, NodeStatus } from '@kvorum/common/internal';
 import { fieldsOf } from '@kvorum/common/internal';
 import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
@@ -20,10 +20,11 @@ export interface MemberReport {
   readonly redisPrimary?: Address | undefined;
   /** The revisions of each replica that is caught up. */
   readonly revisions: ReadonlyMap<GroupId, ScopeRevisions>;
+  readonly historyLimits: ReadonlyMap<GroupId, HistoryLimits>;
 }
 
 const TIMEOUT_MS = 1000;
-const NO_ANSWER: MemberReport = { canCollect: false, revisions: new Map() };
+const NO_ANSWER: MemberReport = { canCollect: false, revisions: new Map(), historyLimits: new Map() };
 
 export class MemberReports {
   readonly #cluster: OwnCluster;
@@ -58,10 +59,19 @@ export class MemberReports {
     } of replicas)
       if (caughtUp === true && typeof group === 'number' && typeof all === 'number' && typeof hidden === 'number')
         revisions.set(group, { all, hidden });
+    const historyLimits = new Map<GroupId, HistoryLimits>();
+    for (const { group, caughtUp, historyLimits: limits } of replicas)
+      if (caughtUp === true && typeof group === 'number' && areLimits(limits)) historyLimits.set(group, limits);
     return {
       canCollect: redisPort !== undefined && reachesQuorum === true,
       redisPrimary: typeof redisPrimary === 'string' ? parseAddress(redisPrimary) : undefined,
       revisions,
+      historyLimits,
     };
   }
+}
+
+function areLimits(value: unknown): value is HistoryLimits {
+  const { bytes, ageMs, sinceMs } = fieldsOf<HistoryLimits>(value);
+  return [bytes, ageMs, sinceMs].every((field) => typeof field === 'number');
 }

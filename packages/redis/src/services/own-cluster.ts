@@ -7,7 +7,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
 import type { Address, GroupId, Layout, NodeId, NodeLayout, Version } from '@kvorum/common';
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
-import type { KeyScope, QuotaStatus } from '@kvorum/common/internal';
+import type { HistoryLimits, KeyScope, QuotaStatus } from '@kvorum/common/internal';
 import { dataGroups, filledShareOf, QUOTA_WARNING_SHARE, supports } from '@kvorum/common/internal';
 import type { Shape } from '../data/draft-host.ts';
 import { UNANNOUNCED_STEPS_MAX } from '../limits.ts';
@@ -39,6 +39,7 @@ export interface GatewayNode {
   layout(): Layout | undefined;
   /** A revision after which no key of the scope has changed; undefined without a replica that is caught up. */
   revisionOf?(group: GroupId, scope: KeyScope): Version | undefined;
+  historyLimitsOf?(group: GroupId): HistoryLimits | undefined;
   /** The members before this node in the layout, without the suspected ones. All members come before a spare. */
   earlierMembers?(): readonly NodeLayout[];
   quotas?(): readonly QuotaStatus[];
@@ -90,6 +91,11 @@ export class OwnCluster {
 
   localRevisionOf(group: GroupId, scope: KeyScope): Version | undefined {
     return this.#node.revisionOf?.(group, scope);
+  }
+
+  /** Undefined without a replica that is caught up. */
+  localHistoryLimitsOf(group: GroupId): HistoryLimits | undefined {
+    return this.localRevisionOf(group, 'all') === undefined ? undefined : this.#node.historyLimitsOf?.(group);
   }
 
   /** Whether the gateway may store data of its own. */

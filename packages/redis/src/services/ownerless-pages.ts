@@ -4,7 +4,7 @@
  *
  * 1. Pages are left alone until a second search finds them. An import writes a link and its head just before the other pages.
  * 2. If the head names a key that links to it, the collection is in use, and gets its record.
- * 3. Otherwise the pages are freed, except during a restore.
+ * 3. Otherwise the pages are freed, unless they are retained or a restore is running.
  *
  * State: the ids that the last search of each partition found.
  */
@@ -12,11 +12,11 @@ import type { Client } from '@kvorum/client';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { keysWith } from '@kvorum/common';
-import { attachmentIdOf, hiddenKinds } from '@kvorum/common/internal';
+import { attachmentIdOf, hiddenKinds, RETENTION_RECORDS, retentionKeyOf } from '@kvorum/common/internal';
 import { parseItems } from '../data/items.ts';
 import { headKeyOf, ownerKeyOf } from '../data/pages.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
-import { freePages, proveUnlinked } from './free-pages.ts';
+import { proveUnlinked } from './free-pages.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import type { Candidate, CandidateSource, Outcome, RestoreCheck } from './page-collector.ts';
 
@@ -46,10 +46,11 @@ export class OwnerlessPages implements CandidateSource {
 
   async *candidatesIn(group: GroupId): AsyncGenerator<Candidate> {
     const { client } = this.#cluster;
-    const hasRecord = recordFinder(client, group);
+    const hasRecord = recordFinder(client, group, RECORDS);
+    const isRetained = recordFinder(client, group, RETENTION_RECORDS);
     const found = new Set<string>();
     for await (const id of storedIds(client, group)) {
-      if (VALID_ID.test(id) && (await hasRecord(id))) {
+      if (VALID_ID.test(id) && ((await hasRecord(id)) || (await isRetained(id)))) {
         yield { id, settle: () => 'in-use' };
         continue;
       }
@@ -62,12 +63,12 @@ export class OwnerlessPages implements CandidateSource {
   }
 }
 
-/** Returns a test of whether an id has an owner record. The ids must ascend, because one scan serves all. */
-function recordFinder(client: Client, group: GroupId): (id: string) => Promise<boolean> {
-  const records = transactionPartsOf(client).scanIn(group, RECORDS, 'keys');
+/** Returns a test of whether an id has a record in the range. The ids must ascend, because one scan serves all. */
+function recordFinder(client: Client, group: GroupId, range: KeyRange): (id: string) => Promise<boolean> {
+  const records = transactionPartsOf(client).scanIn(group, range, 'keys');
   let current = '';
   return async (id) => {
-    const wanted = ownerKeyOf(id);
+    const wanted = fromBytes(range.start) + id;
     while (current < wanted) {
       const next = await records.next();
       if (next.done === true) return false;
@@ -109,6 +110,9 @@ async function adoptOrFree(client: Client, id: string): Promise<unknown> {
   const version = head?.version ?? 0;
   const owner = toBytes((head && parseItems(fromBytes(head.value))?.[0]) ?? '');
   const evidence = await proveUnlinked(client, id, owner);
-  if (evidence !== undefined) return freePages(client, id, 0, [...evidence, { key, version }]);
+  if (evidence !== undefined) {
+    const checks = [...evidence, { key, version }, { key: retentionKeyOf(id), version: 0 }];
+    return transactionPartsOf(client).pages.free(id, { key: record, version: 0 }, checks);
+  }
   return client.atomic().check(key, { version }).check(record, { version: 0 }).put(record, owner).commit();
 }

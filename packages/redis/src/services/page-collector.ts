@@ -5,7 +5,8 @@
  * 1. Only the chosen gateway collects. The others mark nothing as seen, so a successor visits every partition that has
  *    changed.
  * 2. A partition is due if one of its hidden keys has changed, such as a page, an owner record or a note. It is also
- *    due if any key of a dependency has changed, or its last visit left work. A rare full pass makes all due.
+ *    due if any key of a dependency has changed, its last visit left work, or the source finds it overdue. A rare
+ *    full pass makes all due.
  * 3. Each partition pauses between its own visits, so one that is unavailable delays no other.
  * 4. Nothing is freed during a restore, which may write pages before their key.
  *
@@ -36,6 +37,8 @@ export interface CandidateSource {
   pauseMs(inUse: number): number;
   /** The partitions in which a change of a user's key can turn this one's pages into garbage. It may be among them. */
   dependenciesOf?(group: GroupId): Iterable<GroupId>;
+  /** The partitions that need a visit although none of their keys has changed. */
+  overdueGroups?(): Iterable<GroupId>;
   candidatesIn(group: GroupId): AsyncIterable<Candidate>;
 }
 
@@ -112,6 +115,7 @@ export class PageCollector {
       this.#fullPassMs = performance.now() + FULL_PASS_MS;
       for (const group of cluster.groups) this.#due.add(group);
     }
+    for (const group of this.#source.overdueGroups?.() ?? []) this.#due.add(group);
     for (const group of this.#takeChanged('hidden').keys()) this.#due.add(group);
     const changed = this.#takeChanged('all');
     if (changed.size === 0) return;

@@ -2,11 +2,11 @@
  * Tells background work in which partitions keys have changed. The node reads the revisions of its own replicas
  * without a request. For the other partitions it asks a few members that together host them all.
  *
- * State: the highest revisions that a member has reported for each partition.
+ * State: the highest revisions that a member has reported for each partition, and the last limits of its history.
  */
 import type { GroupId, NodeLayout, Version } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
-import type { KeyScope } from '@kvorum/common/internal';
+import type { HistoryLimits, KeyScope } from '@kvorum/common/internal';
 import type { MemberReports, ScopeRevisions } from './member-reports.ts';
 import type { OwnCluster } from './own-cluster.ts';
 
@@ -14,6 +14,7 @@ export class Revisions {
   readonly #cluster: OwnCluster;
   readonly #reports: MemberReports;
   readonly #reported = new Map<GroupId, ScopeRevisions>();
+  readonly #reportedLimits = new Map<GroupId, HistoryLimits>();
 
   constructor(cluster: OwnCluster, reports: MemberReports) {
     this.#cluster = cluster;
@@ -30,6 +31,10 @@ export class Revisions {
     return changed;
   }
 
+  historyLimitsOf(group: GroupId): HistoryLimits | undefined {
+    return this.#cluster.localHistoryLimitsOf(group) ?? this.#reportedLimits.get(group);
+  }
+
   /** Learns the revisions that this node lacks, from reports younger than `ageMsMax`. */
   async refresh(ageMsMax: number): Promise<void> {
     const { groups = [], nodes = [] } = this.#cluster.layout ?? {};
@@ -42,7 +47,8 @@ export class Revisions {
       unasked.sort((a, b) => missingAt(b) - missingAt(a));
       const member = unasked.shift();
       if (member === undefined || missingAt(member) === 0) return;
-      const { revisions } = await this.#reports.of(member, ageMsMax);
+      const { revisions, historyLimits } = await this.#reports.of(member, ageMsMax);
+      for (const [group, limits] of historyLimits) this.#reportedLimits.set(group, limits);
       for (const [group, reported] of revisions) {
         const { all, hidden } = this.#reported.get(group) ?? reported;
         this.#reported.set(group, {

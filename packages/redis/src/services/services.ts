@@ -12,6 +12,7 @@ import type { GatewayNode } from './own-cluster.ts';
 import { ignoreOutage, OwnCluster } from './own-cluster.ts';
 import { OwnerlessPages } from './ownerless-pages.ts';
 import { PageCollector } from './page-collector.ts';
+import { RetainedPages } from './retained-pages.ts';
 import { Revisions } from './revisions.ts';
 import { Scripts } from './scripts.ts';
 import { Sentinel } from './sentinel.ts';
@@ -62,7 +63,12 @@ export class Services {
     this.#onError = onError;
     const choice = new CollectorChoice(this.cluster, reports);
     const dependencies = { cluster: this.cluster, revisions, choice, onError };
-    const sources = [new UnlinkedPages(this.cluster), new Sweeper(this.cluster), new OwnerlessPages(this.cluster)];
+    const sources = [
+      new UnlinkedPages(this.cluster, revisions),
+      new Sweeper(this.cluster, revisions),
+      new RetainedPages(this.cluster, revisions),
+      new OwnerlessPages(this.cluster),
+    ];
     this.#collectors = sources.map((source) => new PageCollector(source, dependencies));
   }
 

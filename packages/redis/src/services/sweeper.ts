@@ -7,6 +7,7 @@
  * 3. Each further transaction checks that no import or restore has brought the head back. The last one deletes the record, so the next
  *    sweep completes one that was interrupted.
  * 4. Nothing is freed by the first sweep that sees its record.
+ * 5. If the key has a history, the transaction of rule 2 retains the pages instead (retainer.ts).
  *
  * A sweep also deletes stored messages. Their partition stores those that reach it before its leader has learned of the finalize.
  *
@@ -21,6 +22,8 @@ import { fromBytes, toBytes } from '../resp/reply.ts';
 import { freeIfUnlinked } from './free-pages.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import type { Candidate, CandidateSource, Outcome, RestoreCheck } from './page-collector.ts';
+import { Retainer } from './retainer.ts';
+import type { Revisions } from './revisions.ts';
 
 const PAUSE_MS_MIN = 5000;
 /** The pause between sweeps for each collection in use, so that checking them takes little of a node's time. */
@@ -33,10 +36,12 @@ const MESSAGES = keysWith(toBytes(hiddenKinds.event));
 export class Sweeper implements CandidateSource {
   readonly delayMsMax = 20_000;
   readonly #cluster: OwnCluster;
+  readonly #revisions: Revisions;
   readonly #swept = new Map<GroupId, { readonly version: Version; readonly owners: ReadonlySet<GroupId> }>();
 
-  constructor(cluster: OwnCluster) {
+  constructor(cluster: OwnCluster, revisions: Revisions) {
     this.#cluster = cluster;
+    this.#revisions = revisions;
   }
 
   pauseMs(inUse: number): number {
@@ -54,6 +59,7 @@ export class Sweeper implements CandidateSource {
     const layout = client.layout ?? (await client.ready());
     const last = this.#swept.get(group);
     const swept = { version: 0, owners: new Set<GroupId>() };
+    const retainer = new Retainer(this.#cluster, this.#revisions, group);
     for await (const { key, version, value = new Uint8Array() } of parts.scanIn(group, RECORDS, 'values')) {
       swept.version = Math.max(swept.version, version);
       const owner = groupOfKey(layout, value);
@@ -61,7 +67,7 @@ export class Sweeper implements CandidateSource {
       const id = fromBytes(key).slice(hiddenKinds.owner.length);
       // The collector misses the changes of an owner until its partition is a dependency.
       if (last === undefined || version > last.version || !last.owners.has(owner)) yield { id, settle: () => 'later' };
-      else yield { id, settle: (isRestoring) => this.#settle(id, { key, version, value }, isRestoring) };
+      else yield { id, settle: (isRestoring) => this.#settle(id, { key, version, value }, isRestoring, retainer) };
     }
     this.#swept.set(group, swept);
     if (group !== groupOfKey(layout, MESSAGES.start)) return;
@@ -72,9 +78,10 @@ export class Sweeper implements CandidateSource {
     id: string,
     record: Pick<ScanResult, 'key' | 'value' | 'version'>,
     isRestoring: RestoreCheck,
+    retainer: Retainer,
   ): Promise<Outcome> {
     const { client } = this.#cluster;
-    if (id.length === ATTACHMENT_ID_BYTES) return freeIfUnlinked(client, id, record, isRestoring);
+    if (id.length === ATTACHMENT_ID_BYTES) return freeIfUnlinked(client, id, record, isRestoring, retainer);
     // A shorter id would name the pages of other collections too.
     if (id.length > ATTACHMENT_ID_BYTES) await client.delete(record.key);
     return 'done';

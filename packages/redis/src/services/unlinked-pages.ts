@@ -11,6 +11,8 @@ import { fromBytes, toBytes } from '../resp/reply.ts';
 import { freeIfUnlinked } from './free-pages.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import type { Candidate, CandidateSource, Outcome, RestoreCheck } from './page-collector.ts';
+import { Retainer } from './retainer.ts';
+import type { Revisions } from './revisions.ts';
 
 const NOTES = keysWith(toBytes(UNLINKED_NOTES));
 
@@ -18,9 +20,11 @@ export class UnlinkedPages implements CandidateSource {
   /** A delete must make room within ten seconds, of which its note may take four. */
   readonly delayMsMax = 2500;
   readonly #cluster: OwnCluster;
+  readonly #revisions: Revisions;
 
-  constructor(cluster: OwnCluster) {
+  constructor(cluster: OwnCluster, revisions: Revisions) {
     this.#cluster = cluster;
+    this.#revisions = revisions;
   }
 
   pauseMs(): number {
@@ -28,20 +32,27 @@ export class UnlinkedPages implements CandidateSource {
   }
 
   async *candidatesIn(group: GroupId): AsyncGenerator<Candidate> {
+    const retainer = new Retainer(this.#cluster, this.#revisions, group);
     for await (const { key } of transactionPartsOf(this.#cluster.client).scanIn(group, NOTES, 'keys')) {
       const text = fromBytes(key);
       const unsettled = new Set<string>();
       for (let at = text.indexOf('}') + 1; at < text.length; at += ATTACHMENT_ID_BYTES)
         unsettled.add(text.slice(at, at + ATTACHMENT_ID_BYTES));
       for (const id of [...unsettled])
-        yield { id, settle: (isRestoring) => this.#settle(id, key, unsettled, isRestoring) };
+        yield { id, settle: (isRestoring) => this.#settle(id, key, unsettled, isRestoring, retainer) };
     }
   }
 
-  async #settle(id: string, note: Uint8Array, unsettled: Set<string>, isRestoring: RestoreCheck): Promise<Outcome> {
+  async #settle(
+    id: string,
+    note: Uint8Array,
+    unsettled: Set<string>,
+    isRestoring: RestoreCheck,
+    retainer: Retainer,
+  ): Promise<Outcome> {
     const { client } = this.#cluster;
     const record = await client.get(toBytes(ownerKeyOf(id)));
-    const outcome = record === undefined ? 'done' : await freeIfUnlinked(client, id, record, isRestoring);
+    const outcome = record === undefined ? 'done' : await freeIfUnlinked(client, id, record, isRestoring, retainer);
     if (outcome === 'later') return outcome;
     unsettled.delete(id);
     if (unsettled.size === 0) await client.delete(note);

@@ -10,6 +10,7 @@ import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 it("frees the pages of an expired list after the collector's node is killed", async () => {
   const { cluster, ports } = await formRedisCluster(testBench(), 3, { partitions: 4 });
   const client = await cluster.connect();
+  await client.cluster.setHistory({ exclude: ['list'] });
   const stored = () => client.count({ prefix: mapKeyToBytes(hiddenKinds.attachment) });
   expect((await client.inspect(cluster.address(0))).raw).toMatchObject({ node: 1, redisPort: ports[0] });
   using redis = await RespClient.open(ports[2] as number);

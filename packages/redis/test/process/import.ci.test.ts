@@ -23,6 +23,9 @@ const commands = (text: string): Word[][] => text.split(', ').map((line) => line
 const items = (count: number, bytes: number) =>
   Array.from({ length: count }, (_, at) => `${at}\xff`.padEnd(bytes, '.'));
 
+// Otherwise the collections of earlier tests would be retained.
+await client.cluster.setHistory({ enabled: false });
+
 async function sweep(): Promise<void> {
   const pass = fullPassOf(client, Sweeper);
   await pass();

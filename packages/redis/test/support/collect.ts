@@ -8,16 +8,17 @@ import { PageCollector } from '../../src/services/page-collector.ts';
 import { Revisions } from '../../src/services/revisions.ts';
 
 /** Returns a function that runs one full pass, and returns the number of collections in use. */
-export function fullPassOf(client: Client, Source: new (cluster: OwnCluster) => CandidateSource) {
+export function fullPassOf(client: Client, Source: new (cluster: OwnCluster, revisions: Revisions) => CandidateSource) {
   const cluster = new OwnCluster({ layout: () => client.layout, connect: () => client });
   const reports = new MemberReports(cluster);
-  const collector = new PageCollector(new Source(cluster), {
+  const revisions = new Revisions(cluster, reports);
+  const collector = new PageCollector(new Source(cluster, revisions), {
     cluster,
-    revisions: new Revisions(cluster, reports),
+    revisions,
     choice: new CollectorChoice(cluster, reports),
     onError: (error) => {
       throw error;
     },
   });
-  return () => collector.pass(cluster.groups);
+  return () => revisions.refresh(0).then(() => collector.pass(cluster.groups));
 }

@@ -128,6 +128,7 @@ export class SimulatedGateways {
         layout: () => node.knownLayout,
         quotas: () => node.quotas,
         revisionOf: (group, scope) => node.revisionOf(group, scope),
+        historyLimitsOf: (group) => node.historyLimitsOf(group),
         earlierMembers: () => node.earlierMembers,
         connect: () => this.clientAt(process),
       },

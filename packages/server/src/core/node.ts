@@ -7,7 +7,7 @@
  */
 import type { Address, Connection, Credential, GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { checkSettings, defaultSettings, formatAddress, MetricsRegistry } from '@kvorum/common';
-import type { KeyScope, NodeStatus, QuotaStatus } from '@kvorum/common/internal';
+import type { HistoryLimits, KeyScope, NodeStatus, QuotaStatus } from '@kvorum/common/internal';
 import { dataGroups, describeDamage } from '@kvorum/common/internal';
 import type { Term } from '@kvorum/consensus';
 import { AccessControl } from './access/access-control.ts';
@@ -282,6 +282,11 @@ export class NodeCore {
     return replica !== undefined && groups?.fitness.isCaughtUp(replica) === true
       ? replica.logState?.coordination?.keysRevision(replica.logState.revision, scope)
       : undefined;
+  }
+
+  /** The limits of a group's history; undefined without a replica. @internal */
+  historyLimitsOf(group: GroupId): HistoryLimits | undefined {
+    return this.#local.groups?.replicas.get(group)?.logState?.coordination?.history.limits;
   }
 
   /** This node's replica of the group; undefined if it has none. */

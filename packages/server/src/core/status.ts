@@ -82,6 +82,7 @@ export function nodeStatus(
       voting: replica.isVoter,
       caughtUp: replica.members.includes(node) ? groups?.fitness.isCaughtUp(replica) : undefined,
       keysRevision: replica.logState?.coordination?.keysRevision(replica.logState.revision, 'all'),
+      historyLimits: replica.logState?.coordination?.history.limits,
       hiddenKeysRevision: replica.logState?.coordination?.keysRevision(replica.logState.revision, 'hidden'),
       acceptedBallot: ballotFields(replica.log?.acceptedBallot),
       copiedBytes: groups?.copiedBytesOf(replica.group),

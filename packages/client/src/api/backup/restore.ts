@@ -28,6 +28,8 @@ export interface RestoreTarget {
   countKeys(): Promise<number>;
   /** Counts the hidden keys that backups carry. */
   countHiddenKeys?(): Promise<number>;
+  /** Frees the pages of deleted collections, if the cluster holds nothing else. */
+  freeDeleted?(): Promise<void>;
   fence(groups: readonly GroupId[]): Promise<void>;
   /** Restores the quotas and tokens. Runs after the last key and before the markers are cleared, so that a rerun repeats it. */
   mergeSettings?(): Promise<void>;
@@ -115,6 +117,7 @@ async function admit(
   markers: RestoreMarkers,
   { digest, hasTtls }: VerifiedBackup,
 ): Promise<MarkedGroups | undefined> {
+  await target.freeDeleted?.();
   const hidden = (await target.countHiddenKeys?.()) ?? 0;
   const present = hidden + (await target.countKeys());
   const marked = await markers.read();
@@ -137,10 +140,7 @@ async function admit(
     throw notEmpty(present, `below cluster version 2 an interrupted restore cannot be resumed, so ${START_OVER}`);
   const unfinished = [...marked.values()].map(({ marker }) => marker);
   if (unfinished.length === 0 && hidden === present)
-    throw notEmpty(
-      present,
-      'they belong to the Redis port: send FLUSHALL there and wait a minute, or use a new cluster',
-    );
+    throw notEmpty(present, 'they belong to the Redis port: send FLUSHALL there, or use a new cluster');
   if (unfinished.length === 0) throw notEmpty(present, 'it has no unfinished restore to complete');
   const other = unfinished.find((marker) => marker.digest !== digest);
   if (other !== undefined)

@@ -23,9 +23,11 @@ import { afterWrite, allWrites } from '../calls/after-write.ts';
 import { resultIn, textDecoder, unexpected } from '../calls/results.ts';
 import { checkSize } from '../options/size.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
+import { freeDeleted } from './free-deleted.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
 
 const PURGED = 'the values are purged, and the nodes go on erasing them';
+const PAGES_REMAIN = 'the changes are purged, but deleted Redis collections may remain, so repeat the call';
 
 export function historyAdministration(
   context: ClientContext,
@@ -56,7 +58,11 @@ export function historyAdministration(
       const command: PurgeCommand | HistorySetCommand = range
         ? { type: 'purge', key: range.start, end: range.end }
         : { ...READ_HISTORY_POLICY, purges: true };
+      // The nodes erase only what was freed before the purge. A failure to free must not keep the changes readable.
+      const freeing = freePurgedPages(context, layout, range, options);
+      await Promise.allSettled([freeing]);
       const replies = await sendToAll(context, command, options);
+      await afterWrite(PAGES_REMAIN, () => freeing);
       const readSettings = () => sendToAll(context, READ_HISTORY_POLICY, options);
       const settings = settingsOf(range ? await afterWrite(PURGED, readSettings) : replies);
       if (waits !== true) return settings;
@@ -66,6 +72,18 @@ export function historyAdministration(
       return { ...settings, holders: await awaitErasure(cluster, revisions, options.onProgress) };
     },
   };
+}
+
+async function freePurgedPages(
+  context: ClientContext,
+  layout: Layout,
+  range: KeyRange | undefined,
+  options: ClusterOptions,
+): Promise<void> {
+  if (!supports(layout, 'hiddenKeys')) return;
+  // This read needs the role admin, so a purge that will be refused frees nothing.
+  await context.submit(READ_HISTORY_POLICY, options, undefined, (await context.dataGroups(options))[0]);
+  await freeDeleted(context, options, range);
 }
 
 /**

@@ -10,11 +10,14 @@ import { bytesToMapKey, copyBytes, equalBytes, KEEP_EXPIRY, mapKeyToBytes, NO_EX
 import type { HistoryPosition, HistoryReach, PastChange, PastExpiry } from '@kvorum/common/internal';
 import { keyAfter, linkOf } from '@kvorum/common/internal';
 import type { RevertedKey } from '../history-calls.ts';
+import type { CollectionHead } from './collection-head.ts';
+import { HEAD_READS_MAX, readHead } from './collection-head.ts';
 import type { RevertPlan } from './revert-plan.ts';
 
 const SLICE_BYTES_MAX = 16 * 1024 * 1024;
 /** The approximate memory of a trace, without its key and values. */
 const TRACE_BYTES = 800;
+const LINK_WRITES_BYTES = 100;
 
 export interface KeyState {
   /** The key's value; undefined if it is absent. */
@@ -30,6 +33,8 @@ export interface Write {
   readonly version: Version;
   /** The key's current value; undefined if it is absent. */
   readonly present: Uint8Array | undefined;
+  /** The head of the collection that the target links to. */
+  readonly head?: CollectionHead | undefined;
 }
 
 export interface Skip {
@@ -37,7 +42,17 @@ export interface Skip {
   readonly reason: NonNullable<RevertedKey['reason']>;
 }
 
+/** How often a key's changes have written a link, and the same for the links of its later changes. */
+interface LinkWrites {
+  readonly id: string;
+  readonly count: number;
+  readonly later: LinkWrites | undefined;
+  /** The length of this list. */
+  readonly length: number;
+}
+
 interface Trace {
+  readonly links: LinkWrites | undefined;
   readonly present: KeyState;
   readonly lastRevision: Version;
   /** The first change after the moment. */
@@ -52,6 +67,8 @@ class Slice {
   readonly traces = new Map<string, Trace>();
   /** The first key that is left to the next pass. */
   next: Uint8Array | undefined;
+  /** The group's time when the pass began. No change that the traces lack is older. */
+  tracedAtMs = Infinity;
   #bytes = 0;
 
   set(name: string, trace: Trace): void {
@@ -83,31 +100,90 @@ export async function* differencesIn(plan: RevertPlan, group: GroupId): AsyncGen
     const slice: Slice = await traceSlice(plan, group, start);
     await findPredecessors(plan, group, slice);
     const { traces } = slice;
-    for (const name of [...traces.keys()].sort()) {
-      const difference = differenceOf(plan, name, traces.get(name) as Trace, revision);
-      if (difference !== undefined) yield difference;
+    const sorted = [...traces.keys()].sort();
+    for (let at = 0; at < sorted.length; at += HEAD_READS_MAX) {
+      const names = sorted.slice(at, at + HEAD_READS_MAX);
+      const heads = await intactHeads(plan, group, slice, names);
+      for (const name of names) {
+        const difference = differenceOf(plan, name, traces.get(name) as Trace, revision, heads.get(name));
+        if (difference !== undefined) yield difference;
+      }
     }
     start = slice.next;
   }
+}
+
+/** Returns the heads of those keys that were large collections at the moment, and whose pages are unchanged. */
+async function intactHeads(
+  plan: RevertPlan,
+  group: GroupId,
+  slice: Slice,
+  names: readonly string[],
+): Promise<Map<string, CollectionHead>> {
+  const heads = new Map<string, CollectionHead>();
+  const reads = names.flatMap((name) => {
+    const { target, links } = slice.traces.get(name) as Trace;
+    const id = target?.value && linkOf(target.value);
+    if (id === undefined) return [];
+    return readHead(plan.pages, mapKeyToBytes(name), id).then((head) => {
+      if (head !== undefined && countWrites(links, id) <= head.reverts) heads.set(name, head);
+    });
+  });
+  await Promise.all(reads);
+  if (heads.size === 0) return heads;
+  // Rule 2 of collection-head.ts. A key that was absent may have been reverted, edited and deleted again.
+  const range = { key: mapKeyToBytes(names[0] as string), end: keyAfter(mapKeyToBytes(names.at(-1) as string)) };
+  let before: HistoryPosition | undefined;
+  do {
+    const page = await plan.page(group, { ...range, before, sinceWallMs: slice.tracedAtMs });
+    for (const { key, revision } of page.changes) {
+      const name = bytesToMapKey(key);
+      const trace = slice.traces.get(name);
+      if (trace !== undefined && heads.has(name) && revision > trace.lastRevision)
+        slice.set(name, { ...trace, lastRevision: revision });
+    }
+    before = page.next;
+  } while (before !== undefined);
+  return heads;
+}
+
+function withWrite(links: LinkWrites | undefined, { value }: PastChange): LinkWrites | undefined {
+  const id = value && linkOf(value);
+  if (id === undefined) return links;
+  if (id === links?.id) return { ...links, count: links.count + 1 };
+  return { id, count: 1, later: links, length: (links?.length ?? 0) + 1 };
+}
+
+function countWrites(links: LinkWrites | undefined, id: string): number {
+  let count = 0;
+  for (let each = links; each !== undefined; each = each.later) if (each.id === id) count += each.count;
+  return count;
 }
 
 /**
  * Returns the write that reverts a key, or why it is skipped; undefined if it needs none. The earlier writes of an interrupted revert
  * leave no difference, so they do not count as changes after the preview.
  */
-function differenceOf(plan: RevertPlan, name: string, trace: Trace, previewed: Version): Write | Skip | undefined {
+function differenceOf(
+  plan: RevertPlan,
+  name: string,
+  trace: Trace,
+  previewed: Version,
+  head: CollectionHead | undefined,
+): Write | Skip | undefined {
   const { present, target, lastRevision } = trace;
   const key = mapKeyToBytes(name);
   for (const prefix of plan.excluded) if (name.startsWith(prefix)) return { key, reason: 'excluded' };
   // A link stays the same while its attachments change, and those have no history.
-  if (target?.value !== undefined && linkOf(target.value) !== undefined) return { key, reason: 'missing' };
+  if (target?.value !== undefined && linkOf(target.value) !== undefined && head === undefined)
+    return { key, reason: 'missing' };
   if (target !== undefined && isRestored(present, target, plan.restoreTtl)) return undefined;
   if (lastRevision > previewed) return { key, reason: 'changed' };
   if (target === undefined) return { key, reason: 'missing' };
   // Restored without its lease, the key would never expire.
   if (target.expiry === 'lease' && present.value === undefined) return { key, reason: 'leased' };
   const expiry = expiryFor(target, plan.restoreTtl);
-  return { key, target, expiry, version: present.value ? lastRevision : 0, present: present.value };
+  return { key, target, expiry, version: present.value ? lastRevision : 0, present: present.value, head };
 }
 
 /**
@@ -131,11 +207,13 @@ async function traceSlice(plan: RevertPlan, group: GroupId, start: Uint8Array): 
   do {
     const end = slice.next ?? plan.range.end;
     const page = await plan.page(group, { key: start, end, before, sinceWallMs: plan.toMs + 1 });
+    slice.tracedAtMs = Math.min(slice.tracedAtMs, page.reach.nowMs);
     for (const change of page.changes) {
       const { type, revision, position } = change;
       const name = bytesToMapKey(change.key);
       const later = slice.traces.get(name);
       slice.set(name, {
+        links: withWrite(later?.links, change),
         present: later?.present ?? stateAfter(change),
         lastRevision: later?.lastRevision ?? revision,
         first: { type, revision, position },
@@ -176,7 +254,7 @@ async function findPredecessors(plan: RevertPlan, group: GroupId, slice: Slice):
   }
 }
 
-function isCompleteAfter({ floor, gaps: omissions }: HistoryReach, name: string, revision: Version): boolean {
+export function isCompleteAfter({ floor, gaps: omissions }: HistoryReach, name: string, revision: Version): boolean {
   return (
     (revision > floor || floor === 0) &&
     !omissions.some((omission) => omission.through > revision && name.startsWith(bytesToMapKey(omission.prefix)))
@@ -195,6 +273,7 @@ function stateBefore({ previous, details }: PastChange): KeyState | undefined {
 }
 
 /** Estimates a trace's memory. A target that is still unknown is taken to be as large as the present value. */
-function bytesOf(name: string, { present, target = present }: Trace): number {
-  return TRACE_BYTES + name.length + (present.value?.length ?? 0) + (target.value?.length ?? 0);
+function bytesOf(name: string, { links, present, target = present }: Trace): number {
+  const linkBytes = LINK_WRITES_BYTES * (links?.length ?? 0);
+  return TRACE_BYTES + linkBytes + name.length + (present.value?.length ?? 0) + (target.value?.length ?? 0);
 }

@@ -1,5 +1,5 @@
 /** The writes of a revert that one transaction can hold. Each checks that its key is still as the preview found it. */
-import type { FailedCheck, GroupId, TransactionOperation } from '@kvorum/common';
+import type { FailedCheck, GroupId, TransactionOperation, Version } from '@kvorum/common';
 import {
   equalBytes,
   TRANSACTION_BYTES_MAX,
@@ -11,7 +11,23 @@ import type { CallOptions } from '../key-value.ts';
 import { unexpected } from '../calls/results.ts';
 import { atomicCommand, commit } from '../writes/commit.ts';
 import { commitLarge } from '../writes/commit-large.ts';
+import { HEAD_READS_MAX, RELINK_STEPS_MAX, relinkSteps, rereadHead } from './collection-head.ts';
 import type { Skip, Write } from './differences.ts';
+import { PageStore } from './page-store.ts';
+
+/** An operation, and the version that its key must have. */
+export interface CheckedStep {
+  readonly key: Uint8Array;
+  readonly version: Version;
+  readonly operation: TransactionOperation;
+}
+
+type WriteStep = CheckedStep & { readonly write: Write };
+
+/** About the size of the hidden keys in a collection's steps. */
+const RELINK_KEYS_BYTES = 200;
+/** The most attempts of a large transaction with collections. Each rejection reveals the changed keys of one part. */
+const LARGE_ATTEMPTS_MAX = 8;
 
 /** The size of a transaction's changes below which the history records every value that it replaces. */
 const RECORDED_BYTES_MAX = 2 * 1024 * 1024;
@@ -30,6 +46,7 @@ export class RevertBatch {
   readonly #groups = new Set<GroupId>();
   readonly #limits: typeof LIMITS.ordinary;
   readonly #partitionsMax: number;
+  #keys = 0;
   #bytes = 0;
   #readBytes = 0;
 
@@ -40,17 +57,23 @@ export class RevertBatch {
 
   /** Adds a write. Returns false if the batch is full. An empty batch takes any write. */
   add(write: Write, group: GroupId): boolean {
-    const bytes = this.#bytes + this.#limits.keyCopies * write.key.length + (write.target.value?.length ?? 0);
+    const { head } = write;
+    const keys = this.#keys + 1 + (head === undefined ? 0 : RELINK_STEPS_MAX);
+    const newGroups = [...new Set([group, head?.group ?? group])].filter((each) => !this.#groups.has(each));
+    const headBytes = head === undefined ? 0 : RELINK_KEYS_BYTES + head.owner.length + head.next.length;
+    const bytes =
+      this.#bytes + headBytes + this.#limits.keyCopies * write.key.length + (write.target.value?.length ?? 0);
     // The check and the operation each read the value.
     const readBytes = this.#readBytes + 2 * (write.present?.length ?? 0);
     const isFull =
-      this.writes.length === this.#limits.keys ||
+      keys > this.#limits.keys ||
       bytes > this.#limits.bytes ||
       readBytes > TRANSACTION_READ_BYTES_MAX ||
-      (this.#groups.size === this.#partitionsMax && !this.#groups.has(group));
+      this.#groups.size + newGroups.length > this.#partitionsMax;
     if (isFull && this.writes.length > 0) return false;
     this.writes.push(write);
-    this.#groups.add(group);
+    for (const each of newGroups) this.#groups.add(each);
+    this.#keys = keys;
     this.#bytes = bytes;
     this.#readBytes = readBytes;
     return true;
@@ -74,40 +97,75 @@ export async function commitWrites(
   const skipped: Skip[] = [];
   let writes = planned;
   while (writes.length > 0) {
-    const checks = writes.map(({ key, version }) => ({ type: 'version', key, version }) as const);
-    const operations = writes.map(operationOf);
+    const steps = writes.flatMap(stepsOf);
+    const checks = steps.map(({ key, version }) => ({ type: 'version', key, version }) as const);
+    const operations = steps.map(({ operation }) => operation);
     const verdict = await commit(context, atomicCommand(checks, operations, {}), options, (each) => each);
     if (verdict.type === 'committed') break;
-    const failed = new Map(verdict.failed.map((check) => [check.index, check]));
-    const rest = writes.filter((write, index) => {
-      const found = failed.get(index);
-      if (found === undefined) return true;
-      skipped.push(...skipsOf(write, found));
-      return false;
-    });
-    if (rest.length === writes.length) throw unexpected(verdict);
-    writes = rest;
+    if (verdict.failed.length === 0) throw unexpected(verdict);
+    const failed = new Map(verdict.failed.map((check) => [steps[check.index] as WriteStep, check]));
+    writes = await writesToRetry(new PageStore(context, options), steps, failed, skipped);
   }
   return [...writes, ...skipped];
 }
 
-/** Like `commitWrites`, in a large transaction. */
+/** Like `commitWrites`, in a large transaction. Returns undefined, with nothing written, if the keys keep changing. */
 export async function commitInParts(
   context: ClientContext,
   planned: readonly Write[],
   options: CallOptions,
-): Promise<(Write | Skip)[]> {
-  const steps = planned.map((write) => ({
-    key: write.key,
-    version: write.version,
-    operation: operationOf(write),
-    write,
-  }));
-  const { changed } = await commitLarge(context, steps, options, true);
-  return steps.flatMap<Write | Skip>((step) => {
-    const found = changed.get(step);
-    return found === undefined ? step.write : skipsOf(step.write, found);
-  });
+): Promise<(Write | Skip)[] | undefined> {
+  const skipped: Skip[] = [];
+  let writes = planned;
+  for (let attempt = 0; attempt < LARGE_ATTEMPTS_MAX; attempt += 1) {
+    const steps = writes.flatMap(stepsOf);
+    // A link must not commit without the steps of its head.
+    const skipsChanged = steps.length === writes.length;
+    const { isCommitted, changed } = await commitLarge(context, steps, options, skipsChanged);
+    if (changed.size > 0) writes = await writesToRetry(new PageStore(context, options), steps, changed, skipped);
+    if (isCommitted || skipsChanged) return [...writes, ...skipped];
+  }
+  return undefined;
+}
+
+/** The step of the key, and then those of its head. */
+function stepsOf(write: Write): WriteStep[] {
+  const { key, version, head } = write;
+  const steps = [{ key, version, operation: operationOf(write) }, ...(head === undefined ? [] : relinkSteps(head))];
+  return steps.map((step) => ({ ...step, write }));
+}
+
+/** Returns the writes that the failed checks leave possible, with their current heads. Adds the others to `skipped`. */
+async function writesToRetry(
+  store: PageStore,
+  steps: readonly WriteStep[],
+  failed: Pick<ReadonlyMap<WriteStep, FailedCheck>, 'get'>,
+  skipped: Skip[],
+): Promise<Write[]> {
+  const unchanged: Write[] = [];
+  const withFailedHead = new Set<Write>();
+  for (const step of steps) {
+    const found = failed.get(step);
+    const isOfKey = step.key === step.write.key;
+    if (isOfKey && found === undefined) unchanged.push(step.write);
+    if (found === undefined) continue;
+    if (isOfKey) skipped.push(...skipsOf(step.write, found));
+    else withFailedHead.add(step.write);
+  }
+  if (withFailedHead.size === 0) return unchanged;
+  // A gateway that has retained one head is probably retaining the others too.
+  const writes: Write[] = [];
+  for (let at = 0; at < unchanged.length; at += HEAD_READS_MAX) {
+    const some = unchanged.slice(at, at + HEAD_READS_MAX);
+    const heads = await Promise.all(some.map(async ({ head }) => head && rereadHead(store, head)));
+    for (const [place, write] of some.entries()) {
+      const head = heads[place];
+      const wouldFailAgain = withFailedHead.has(write) && head?.version === write.head?.version;
+      if (write.head === undefined || (head !== undefined && !wouldFailAgain)) writes.push({ ...write, head });
+      else skipped.push({ key: write.key, reason: 'missing' });
+    }
+  }
+  return writes;
 }
 
 /** Reports a changed key, unless it is in its target state. */

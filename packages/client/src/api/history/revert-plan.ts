@@ -12,15 +12,22 @@ import { badArgument, badRequest } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
 import { unexpected } from '../calls/results.ts';
+import { fillingKeysText } from './filling-keys.ts';
+import { PageStore } from './page-store.ts';
 import { filterOf, withChecksum } from './read-history.ts';
 
 /** The options of the requests that end a hold. An aborted or failed revert ends its holds too, and should not wait long for that. */
 const RELEASE: CallOptions = { timeoutMs: 2000 };
+const NAMED_GROUPS_MAX = 16;
+/** The bits of the flags in a plan's text. */
+const RESTORE_TTL = 1;
+const PARTIAL = 2;
 
 /** What the caller chooses. A plan's text also has the `revisions`. */
 export interface Goal {
   readonly toMs: number;
   readonly restoreTtl: boolean;
+  readonly isPartial?: boolean;
   readonly revisions?: readonly Version[];
 }
 
@@ -33,6 +40,11 @@ export class RevertPlan {
   readonly restoreTtl: boolean;
   /** The prefixes, as map keys, of which any group lacks a change after the moment. */
   readonly excluded = new Set<string>();
+  readonly pages: PageStore;
+  /** Whether the revert leaves out the groups whose history does not reach back to the moment. */
+  isPartial: boolean;
+  /** The groups that it leaves out. */
+  skippedGroups: readonly GroupId[] = [];
   readonly #context: ClientContext;
   readonly #options: CallOptions;
   readonly #layout: Layout;
@@ -48,15 +60,18 @@ export class RevertPlan {
     this.range = range;
     this.#layout = layout;
     this.groups = groupsOfPrefix(layout, range.start);
-    const { toMs, restoreTtl, revisions } = typeof goal === 'string' ? this.#parse(goal) : goal;
+    const { toMs, restoreTtl, isPartial = false, revisions } = typeof goal === 'string' ? this.#parse(goal) : goal;
     this.toMs = toMs;
+    this.isPartial = isPartial;
+    this.pages = new PageStore(context, options);
     this.restoreTtl = restoreTtl;
     this.#revisions = revisions;
   }
 
   /** The plan as the string that callers get. Its checksum ties it to the cluster and the prefix. */
   get text(): string {
-    const numbers = [this.toMs, Number(this.restoreTtl), ...(this.#revisions ?? [])];
+    const flags = (this.restoreTtl ? RESTORE_TTL : 0) | (this.isPartial ? PARTIAL : 0);
+    const numbers = [this.toMs, flags, ...(this.#revisions ?? [])];
     return withChecksum(this.#subject, numbers.map((number) => number.toString(36)).join('.'));
   }
 
@@ -73,13 +88,16 @@ export class RevertPlan {
     return this.#revisions?.[this.groups.indexOf(group)] ?? 0;
   }
 
-  /** Refuses a moment that any group cannot return to, and fixes the revisions of a new plan. */
+  /** Refuses a moment that any group cannot return to, unless the plan is partial, and fixes the revisions of a new plan. */
   async fix(): Promise<void> {
     const pages = await Promise.all(this.groups.map((group) => this.#read(group, { sinceWallMs: NEVER })));
     const reaches = pages.flatMap(({ revision, reach }) => (revision === 0 ? [] : reach));
     // A group that was idle until after a restart seems younger than the cluster.
     const bornMs = reaches.length === 0 ? 0 : Math.min(...reaches.map((reach) => reach.bornMs));
-    this.#requireMoment(reaches, bornMs);
+    const short = this.groups.filter((_, place) => !this.#reachesMoment(pages[place] as Page));
+    const hasRest = short.length < this.groups.length && this.toMs >= bornMs;
+    if (this.isPartial && hasRest) this.skippedGroups = short;
+    else if (short.length > 0 || this.toMs < bornMs) throw await this.#refusal(short, reaches, hasRest, bornMs);
     const nowMs = Math.max(this.#context.clock.wallMs(), ...reaches.map((reach) => reach.nowMs));
     if (this.toMs > nowMs) throw badRequest(`${timeText(this.toMs)} is in the future; it is now ${timeText(nowMs)}`);
     this.#revisions ??= pages.map(({ revision }) => revision);
@@ -88,7 +106,7 @@ export class RevertPlan {
   /** Reads a page of a group's history. The first page of a range waits for the transactions that are writing to it. */
   async page(group: GroupId, query: Partial<HistoryQuery>): Promise<Page> {
     const page = await this.#read(group, query);
-    if (page.revision > 0) this.#requireMoment([page.reach]);
+    if (!this.#reachesMoment(page)) throw await this.#refusal([group], [page.reach], this.groups.length > 1);
     return page;
   }
 
@@ -111,26 +129,55 @@ export class RevertPlan {
     return { ...reply, reach: reply.reach, revision: reply.served.revision };
   }
 
-  #requireMoment(reaches: readonly HistoryReach[], bornMs = 0): void {
+  #reachesMoment({ revision, reach }: Page): boolean {
+    return revision === 0 || (this.toMs >= reach.sinceMs && reach.nowMs >= reach.sinceMs);
+  }
+
+  /** Explains why the `short` groups cannot return to the moment. `hasRest` is whether other groups can. */
+  async #refusal(
+    short: readonly GroupId[],
+    reaches: readonly HistoryReach[],
+    hasRest: boolean,
+    bornMs = 0,
+  ): Promise<KvorumError> {
     const sinceMs = Math.max(bornMs, ...reaches.map((reach) => reach.sinceMs));
     const behind = reaches.find((reach) => reach.nowMs < reach.sinceMs);
-    if (this.toMs >= sinceMs && behind === undefined) return;
-    const message =
-      sinceMs === NEVER
-        ? 'the cluster is not recording a history: it is off, or a disk is nearly full; "kvorum cluster set history" shows the settings'
-        : behind !== undefined
-          ? `the leaders' clocks have stepped back from ${timeText(behind.sinceMs)}, so no moment is reliable until they pass that time again, or the earlier changes are trimmed or purged`
-          : `the history does not reach back to ${timeText(this.toMs)}; the earliest moment is ${timeText(sinceMs)}`;
-    throw new KvorumError('not-in-history', message);
+    const where = hasRest ? ` in ${partitionsText(short)}` : '';
+    const partial = hasRest ? '--partial (the option partial) reverts the other partitions, and ' : '';
+    const remedy = `${partial}"kvorum client restore BACKUP --prefix PREFIX" takes the keys from a backup`;
+    const refusal = (...clauses: (string | undefined)[]) =>
+      new KvorumError('not-in-history', clauses.filter((clause) => clause !== undefined).join('; '));
+    if (sinceMs === NEVER)
+      return refusal(
+        `the cluster is not recording a history${where}: it is off, or a disk is nearly full`,
+        '"kvorum cluster set history" shows the settings',
+        remedy,
+      );
+    if (behind !== undefined)
+      return refusal(
+        `the leaders' clocks have stepped back from ${timeText(behind.sinceMs)}${where}, so no moment is reliable until they pass that time again, or the earlier changes are trimmed or purged`,
+        remedy,
+      );
+    const cause = `the history does not reach back to ${timeText(this.toMs)}`;
+    const earliest = `the earliest moment is ${timeText(sinceMs)}`;
+    if (this.toMs < bornMs) return refusal(cause, earliest);
+    const filling = await fillingKeysText(this.#context, this.#options, short, this.range);
+    return refusal(`${cause} in ${partitionsText(short)}`, filling, remedy, earliest);
   }
 
   #parse(text: string): Goal {
     const body = text.slice(0, text.indexOf('-'));
-    const isValid = /^[\da-z]{1,10}\.[01](\.[\da-z]{1,11})+$/.test(body) && text === withChecksum(this.#subject, body);
-    const [toMs = 0, restoreTtl, ...revisions] = body.split('.').map((part) => parseInt(part, 36));
-    if (isValid && revisions.length === this.groups.length) return { toMs, restoreTtl: restoreTtl === 1, revisions };
+    const isValid = /^[\da-z]{1,10}\.[0-3](\.[\da-z]{1,11})+$/.test(body) && text === withChecksum(this.#subject, body);
+    const [toMs = 0, flags = 0, ...revisions] = body.split('.').map((part) => parseInt(part, 36));
+    if (isValid && revisions.length === this.groups.length)
+      return { toMs, restoreTtl: (flags & RESTORE_TTL) !== 0, isPartial: (flags & PARTIAL) !== 0, revisions };
     throw badArgument('the plan must be that of a revert of the same prefix in the same cluster', text);
   }
+}
+
+function partitionsText(groups: readonly GroupId[]): string {
+  const more = groups.length > NAMED_GROUPS_MAX ? ` and ${groups.length - NAMED_GROUPS_MAX} more` : '';
+  return `partition${groups.length > 1 ? 's' : ''} ${groups.slice(0, NAMED_GROUPS_MAX).join(', ')}${more}`;
 }
 
 function timeText(timeMs: number): string {

@@ -38,6 +38,7 @@ export async function revertPrefix(
     dryRun: true,
     restoreTtl: true,
     all: true,
+    partial: true,
     onKey: true,
     onProgress: true,
     ...known.call,
@@ -52,12 +53,13 @@ export async function revertPrefix(
   const plan = new RevertPlan(context, call, layout, range, goal);
   if (options.restoreTtl !== undefined && options.restoreTtl !== plan.restoreTtl)
     throw badRequest('the plan was made with another setting for restoring TTLs; omit the setting, or make a new plan');
+  plan.isPartial ||= options.partial === true;
   return new PrefixRevert(context, call, plan, options).run();
 }
 
 function goalOf(options: RevertPrefixOptions, nowMs: number): Goal | string {
   const { to, plan } = options;
-  for (const name of ['dryRun', 'restoreTtl', 'all'] as const) checkFlag(name, options[name]);
+  for (const name of ['dryRun', 'restoreTtl', 'all', 'partial'] as const) checkFlag(name, options[name]);
   for (const name of ['onKey', 'onProgress'] as const)
     if (!['function', 'undefined'].includes(typeof options[name]))
       throw badArgument(`${name} must be a function`, options[name]);
@@ -114,6 +116,7 @@ class PrefixRevert {
       keys: this.#keys,
       skippedKeys: this.#skippedKeys,
       excluded: [...this.#plan.excluded].sort().map((prefix) => textDecoder.decode(mapKeyToBytes(prefix))),
+      ...(this.#plan.isPartial && { skippedPartitions: this.#plan.skippedGroups }),
     };
   }
 
@@ -124,6 +127,7 @@ class PrefixRevert {
     let batch = new RevertBatch('ordinary', partitionsMax);
     const full: RevertBatch[] = [];
     for (const group of this.#plan.groups) {
+      if (this.#plan.skippedGroups.includes(group)) continue;
       for await (const difference of differencesIn(this.#plan, group)) {
         if ('reason' in difference) {
           await this.#report(difference);
@@ -155,7 +159,7 @@ class PrefixRevert {
   }
 
   /** Commits the writes. Returns false if they are too large for one transaction. */
-  async #tryCommit(writes: readonly Write[], commit: typeof commitWrites): Promise<boolean> {
+  async #tryCommit(writes: readonly Write[], commit: typeof commitInParts): Promise<boolean> {
     await this.#hold();
     const outcomes = this.#options.dryRun === true ? writes : await this.#write(writes, commit);
     if (outcomes === undefined) return false;
@@ -169,10 +173,10 @@ class PrefixRevert {
    * Sends one transaction, and returns the outcome for each key. Returns undefined if the writes exceed the nodes' memory, or if the
    * present values have grown or a purge has hidden their size.
    */
-  async #write(writes: readonly Write[], commit: typeof commitWrites): Promise<(Write | Skip)[] | undefined> {
+  async #write(writes: readonly Write[], commit: typeof commitInParts): Promise<(Write | Skip)[] | undefined> {
     try {
       const outcomes = await commit(this.#context, writes, this.#call);
-      this.#mayHaveWritten = true;
+      this.#mayHaveWritten ||= outcomes !== undefined;
       return outcomes;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;

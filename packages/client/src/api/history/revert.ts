@@ -1,7 +1,7 @@
 /** Implements `client.revert`: finds the version in the history, and writes it again unless the key has changed. Stateless. */
 import type { Version } from '@kvorum/common';
-import { encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
-import type { PastExpiry } from '@kvorum/common/internal';
+import { bytesToMapKey, encodeUtf8, equalBytes, groupOfKey, KvorumError } from '@kvorum/common';
+import type { HistoryPosition, PastExpiry } from '@kvorum/common/internal';
 import { linkOf } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
 import { checkFlag, checkInteger, checkVersion, keyBytes } from '../options/arguments.ts';
@@ -13,6 +13,10 @@ import { AtomicBuilder } from '../transactions/atomic-builder.ts';
 import { known, refuseUnknownOptions } from '../options/unknown-options.ts';
 import { idempotencyOf } from '../writes/idempotency-key.ts';
 import type { RevertOptions, RevertResult } from '../history-calls.ts';
+import type { CollectionHead } from './collection-head.ts';
+import { readHead, relinkSteps, rereadHead } from './collection-head.ts';
+import { isCompleteAfter } from './differences.ts';
+import { PageStore } from './page-store.ts';
 import { filterOf, GroupHistory, rangeOfKey } from './read-history.ts';
 
 const UNREACHED_VERSION = Number.MAX_SAFE_INTEGER;
@@ -62,31 +66,86 @@ export async function revert(
   const call = { signal, timeoutMs, onServed };
   const target = await lookUp(context, key, version, restoreTtl, call).catch(throwAsNotApplied);
   if (target === undefined && idempotency === undefined) throw await notInHistory(context, key, version, call);
-  if (target?.value !== undefined && linkOf(target.value) !== undefined) {
-    const cause = `version ${version} links to data without history, such as the members of a large Redis collection`;
-    throw new KvorumError('not-in-history', `${cause}; restore it from an export or a backup`);
-  }
+  const id = target?.value && linkOf(target.value);
+  const head =
+    id === undefined ? undefined : await intactHead(context, key, id, version, call).catch(throwAsNotApplied);
+  const lacksPages = id !== undefined && head === undefined;
+  if (lacksPages && idempotency === undefined) throw pagesGone(version);
   const rules = options[BUCKET_RULES];
   if (target?.value !== undefined) await rules?.check(target.value);
 
   // An earlier attempt may have found the version. A command that cannot succeed fetches the stored result of that attempt.
-  const expected = target === undefined ? UNREACHED_VERSION : (expectedVersion ?? target.currentVersion);
+  const expected = target === undefined || lacksPages ? UNREACHED_VERSION : (expectedVersion ?? target.currentVersion);
   const kept = expected === 0 && rules?.ttlMs !== undefined ? { ttlMs: rules.ttlMs } : { keepTtl: true };
-  const atomic = new AtomicBuilder(context).check(key, { version: expected });
-  if (target?.value === undefined) atomic.delete(key);
-  else atomic.put(key, target.value, target.ttlMs === 'keep' ? kept : { ttlMs: target.ttlMs });
-  const result = await atomic.commit({ ...call, idempotency });
+  const write = (linked: CollectionHead | undefined) => {
+    const atomic = new AtomicBuilder(context).check(key, { version: expected });
+    if (target?.value === undefined) atomic.delete(key);
+    else atomic.put(key, target.value, target.ttlMs === 'keep' ? kept : { ttlMs: target.ttlMs });
+    for (const step of linked === undefined ? [] : relinkSteps(linked)) {
+      atomic.check(step.key, { version: step.version });
+      if (step.operation.type === 'put') atomic.put(step.key, step.operation.value);
+      else atomic.delete(step.key);
+    }
+    return atomic.commit({ ...call, idempotency });
+  };
+  const isOfKey = (failed: { readonly key: Uint8Array }): boolean => equalBytes(failed.key, key);
+  let result = await write(head);
+  if (head !== undefined && !result.applied && !result.failed.some(isOfKey)) {
+    const moved = await rereadHead(new PageStore(context, call), head).catch(throwAsNotApplied);
+    if (moved === undefined) throw pagesGone(version);
+    result = await write(moved);
+  }
   if (result.applied) {
     const type = result.results[0]?.type === 'put' ? 'put' : 'delete';
     return { type, version: result.version, served: result.served };
   }
   if (target === undefined) throw await notInHistory(context, key, version, call);
+  if (lacksPages) throw pagesGone(version);
+  if (!result.failed.some(isOfKey))
+    throw new KvorumError(
+      'conflict',
+      'the pages of the collection have moved, so nothing was reverted; revert again, with a new idempotency key if you gave one',
+    );
   const found = result.failed[0]?.version ?? 0;
   const state = found === 0 ? 'is absent' : `has version ${found}`;
   const cause =
     expectedVersion === undefined ? `has changed and now ${state}` : `${state}, which is not the expected version`;
   const message = `the key ${cause}, so nothing was reverted; check its history, and revert again`;
   throw new KvorumError('conflict', message);
+}
+
+/** Returns the head of the collection that a version links to; undefined unless its pages are as they were then. */
+async function intactHead(
+  context: ClientContext,
+  key: Uint8Array,
+  id: string,
+  version: Version,
+  options: CallOptions,
+): Promise<CollectionHead | undefined> {
+  const store = new PageStore(context, options);
+  const head = await readHead(store, key, id);
+  if (head === undefined || (await store.get(key))?.version === version) return head;
+  const group = await store.groupOf(key);
+  let linkWrites = 0;
+  let before: HistoryPosition | undefined;
+  do {
+    const query = { ...filterOf(rangeOfKey(key), Infinity), before, isDetailed: true } as const;
+    const { reply } = await context.submit(query, options, undefined, group);
+    if (reply.type !== 'history' || reply.reach === undefined) throw unexpected(reply);
+    for (const { revision, value, previous, details } of reply.changes) {
+      if (revision > version && value !== undefined && linkOf(value) === id) linkWrites += 1;
+      if (linkWrites > head.reverts || details?.isPurged === true) return undefined;
+      if (revision === version || previous?.version === version)
+        return isCompleteAfter(reply.reach, bytesToMapKey(key), revision) ? head : undefined;
+    }
+    before = reply.next;
+  } while (before !== undefined);
+  return undefined;
+}
+
+function pagesGone(version: Version): KvorumError {
+  const cause = `version ${version} is a large Redis collection that was edited or renamed since, or is no longer retained`;
+  return new KvorumError('not-in-history', `${cause}; restore it with "kvorum client restore BACKUP --prefix KEY"`);
 }
 
 /** Finds a version of a key in the history. Returns undefined if it is not there. */

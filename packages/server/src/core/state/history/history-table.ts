@@ -8,6 +8,7 @@ import type { FloorReason, GroupId, KeyRange, LogFields, Version } from '@kvorum
 import { copyBytes, Writer } from '@kvorum/common';
 import type {
   Decision,
+  HistoryLimits,
   HistoryPolicy,
   HistoryPolicyResult,
   HistoryReach,
@@ -161,6 +162,13 @@ export class HistoryTable implements Table {
       else if (excess > (most?.excess ?? 0)) most = { span, bytes, excess };
     }
     return most;
+  }
+
+  /** The limits as of the last entry, without the holds. @internal */
+  get limits(): HistoryLimits {
+    const { policy, header, timeline } = this.#summary;
+    const bytes = budgetOf(policy, header.shares, header.spareBytes);
+    return { bytes, ageMs: policy.ageMs, sinceMs: timeline?.sinceMs ?? 0 };
   }
 
   reachOf(range: KeyRange): HistoryReach {

@@ -2,7 +2,7 @@
 import type { Command, KeyRange } from '@kvorum/common';
 import { bytesToMapKey, parseCounter, unwrapped } from '@kvorum/common';
 import type { Use } from '@kvorum/common/internal';
-import { addUse, attachmentIdOf, isOfKind, keyOfId, noUse } from '@kvorum/common/internal';
+import { addUse, attachmentIdOf, isOfKind, keyOfId, noUse, retainedHeadKeyOf } from '@kvorum/common/internal';
 import { overlap } from '../../storage/cold-read.ts';
 import type { LiveKeys } from '../key-value/key-table.ts';
 import { attachmentsOf, countedKeyOf, PageReader, useOf } from './key-use.ts';
@@ -101,14 +101,16 @@ export class Growth<T extends { readonly prefix: string }> {
     for (const { key } of writes) this.offsetting.add(bytesToMapKey(key));
   }
 
-  /** Adds the attachments that a new owner brings under its quotas. */
+  /** Adds the attachments that a new owner, or a revert, brings under its quotas. */
   #addMove(record: Uint8Array, quotas: readonly T[], page: PageReader, net: Map<T, Use>): void {
     const owner = this.#keys().get(record)?.value;
-    const entered = quotas.filter((quota) => owner !== undefined && !this.#index.covering(owner).includes(quota));
+    const entered = quotas.filter((quota) => !this.#index.covering(owner).includes(quota));
     if (entered.length === 0) return;
     const id = attachmentIdOf(record) as string;
+    const head = this.#keys().get(owner === undefined ? retainedHeadKeyOf(id) : keyOfId('attachment', id));
+    if (owner === undefined && head === undefined) return;
     // Every change of a collection writes its head.
-    const name = `${id} ${this.#keys().get(keyOfId('attachment', id))?.version ?? 0}`;
+    const name = `${id} ${head?.version ?? 0}`;
     const count = this.#moves.get(name) ?? { use: noUse(), rest: attachmentsOf(id), idleRounds: 0 };
     const next = count.rest && page.sum(count.rest);
     this.#moves.set(name, { use: addUse(count.use, next?.use ?? noUse()), rest: next?.rest, idleRounds: 0 });
