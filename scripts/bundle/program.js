@@ -13,6 +13,11 @@ const SERVER = '@kvorum/server/dist/main.js';
 /** The server has its own bundle, with the request path in one file: V8 does not inline calls through another file's exports. */
 const REQUEST_PATH =
   /packages[\\/](?:(?:common|consensus)[\\/]dist|server[\\/]dist[\\/](?:core|adapters[\\/]storage))[\\/]/;
+/** Salvage shares a few modules with the gateways, whose request paths would otherwise be split around those. */
+const GATEWAY_CHUNKS = [
+  { name: 'client', test: /packages[\\/]client[\\/]dist[\\/]/ },
+  { name: 'redis', test: /packages[\\/]redis[\\/]dist[\\/]/ },
+];
 
 export async function bundleProgram(dir) {
   const outputOf = (name) => ({
@@ -44,7 +49,7 @@ export async function bundleProgram(dir) {
         includeThread(REDIS_THREAD, '..', dir),
       ],
     },
-    { ...outputOf('server'), codeSplitting: { groups: [{ name: 'node', test: REQUEST_PATH }] } },
+    { ...outputOf('server'), codeSplitting: { groups: [{ name: 'node', test: REQUEST_PATH }, ...GATEWAY_CHUNKS] } },
   );
   return [...main, ...server];
 }
