@@ -34,6 +34,7 @@ const benchmarks = {
   'catch-up': 'latency while a server receives snapshots',
   move: 'write pauses, bytes and memory while a node is added under load',
   replace: 'time and latency while a node that lost its data is replaced under load',
+  recovery: 'time and memory of backups, a partial restore, a salvage and a full restore',
   security: 'throughput with TLS and tokens against an open cluster',
   dashboard: 'CPU time of an idle node, with and without a viewer of the dashboard',
   cli: 'run time of the command line',
