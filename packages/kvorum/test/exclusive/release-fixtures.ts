@@ -16,7 +16,7 @@ const MEMBERS = Array.from({ length: 3000 }, (_, i) => `member-${String(i).padSt
 const NUMBERED = MEMBERS.flatMap((member, i) => [member, `${i / 2}`]);
 const FEW = MEMBERS.slice(0, 300);
 
-async function start(bench: Bench) {
+export async function start(bench: Bench) {
   const cluster = await LocalCluster.start(bench.directory('.'), { firstPort: 0, redisPort: 0 });
   bench.atEnd(() => cluster.stop());
   await cluster.ready();

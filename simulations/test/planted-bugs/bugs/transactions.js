@@ -363,7 +363,7 @@ export const transactionBugs = [
   mutant(
     'snapshot-has-all-intents',
     'A snapshot counts every intent as committed.',
-    'PinnedGroup.resolveIntents',
+    'applyCommitted',
     'homes.get(revision) !== home',
     'false',
   ),

@@ -1,0 +1,20 @@
+import { createReadStream } from 'node:fs';
+import { decodeAll } from '@kvorum/common';
+import { fixturePath } from '@kvorum/test-support/fixture';
+import { expect, it } from 'vitest';
+import { checkBackup } from '../src/api/backup/backup.ts';
+import { encodeBlock, HEAD_BYTES, readBlock } from '../src/core/backup-blocks.ts';
+
+it('a stored backup of format 5 names its lost groups', async () => {
+  const facts = await checkBackup(createReadStream(fixturePath('backup-5.kvorum')));
+  expect(facts).toMatchObject({ keys: 3, kind: 'per-partition', isSalvaged: true, lostGroups: [1, 2, 4, 5] });
+});
+
+it('a trailer with lost groups keeps its quotas and tokens', () => {
+  const quotas = [{ prefix: 'shop/', keysMax: 5 }];
+  const tokens = { tokens: [], revoked: [7], seeded: [] };
+  for (const settings of [{}, { quotas }, { tokens }, { quotas, tokens }]) {
+    const block = { type: 'end', groups: 1, keys: 2, lostGroups: [2], ...settings } as const;
+    expect(decodeAll(encodeBlock(block).subarray(HEAD_BYTES), readBlock)).toEqual(block);
+  }
+});
