@@ -17,36 +17,52 @@ import { explainFileError } from '../backup/file-error.ts';
 import { KINDS, outcomeOf } from '../backup/outcome.ts';
 import type { Source } from '../backup/source.ts';
 import { parseSource, sourceFlags, withBackup } from '../backup/source.ts';
+import type { PartOptions } from '../partial-restore/options.ts';
+import { parsePart, partFlags } from '../partial-restore/options.ts';
 
 const SAMPLE_BYTES = 256;
 
 export const restore = defineCommand({
   name: 'restore',
   section: sections.cluster,
-  summary: 'restore a backup into an empty cluster',
+  summary: 'restore a backup, or a part of it',
   arguments: [{ name: 'FILE', kind: 'text' }],
-  flags: [{ name: '--no-tokens', summary: "ignore the backup's tokens and revocations" }, ...sourceFlags],
+  flags: [{ name: '--no-tokens', summary: "ignore the backup's tokens and revocations" }, ...sourceFlags, ...partFlags],
   example: 'restore friday.kvorum',
   details: [
-    'The cluster may differ from the original in size and number of partitions. Nothing is written unless the',
+    'A whole restore needs an empty cluster, of any size and number of partitions. Nothing is written unless the',
     'whole file is intact. Key versions continue above the old ones.',
     'An admin’s restore ends by merging the backup’s tokens into a secured cluster. A token that either side has revoked',
     'is revoked, even the one that runs the restore.',
+    'With --prefix or --database, it previews the differences and restores those keys into a live cluster. It skips',
+    'keys that change after the preview, and then exits with status 3.',
+    'FILE may also be a folder or s3://BUCKET/PATH, of which it takes the latest backup.',
     'With "-" as FILE the backup comes from standard input: gunzip < friday.kvorum.gz | kvorum client restore -',
     'To complete an interrupted restore, run it again with the same backup.',
   ],
   ifUnknown: ownDetail,
   parse: parseRestore,
-  run: restoreBackup,
+  run: async (command, context) =>
+    command.part === undefined
+      ? restoreBackup(command, context)
+      : (await import('../partial-restore/restore-part.ts')).restorePart(command, command.part, context),
 });
 
 interface RestoreCommand extends Source {
   /** Present for --no-tokens. */
   readonly tokens?: false;
+  /** Present for a partial restore, which prints as it goes. */
+  readonly part?: PartOptions;
+  readonly mode?: 'foreground';
 }
 
 function parseRestore(given: Given, file: Word): RestoreCommand {
-  return { ...parseSource(given, file), ...(given.flags.has('--no-tokens') && { tokens: false }) };
+  const part = parsePart(given);
+  return {
+    ...parseSource(given, file),
+    ...(part && { part, mode: 'foreground' }),
+    ...(given.flags.has('--no-tokens') && { tokens: false }),
+  };
 }
 
 async function restoreBackup(command: RestoreCommand, context: CommandContext): Promise<Report> {

@@ -1,0 +1,16 @@
+/**
+ * Whether a key's absence from a backup proves that the cluster did not have it, as --delete assumes. Stateless.
+ *
+ * 1. A client's backup has all of database 0, because servers refuse a backup to a token with prefixes.
+ * 2. It has either all hidden keys or none: a client of 0.3 got none from servers of 0.4. So any hidden key proves
+ *    that it has databases 1 to 15, and so does the mark `ALL_ATTACHMENTS_SAVED`.
+ * 3. A salvaged file proves nothing, because its replicas may have missed acknowledged writes.
+ */
+import type { Job } from './job.ts';
+
+/** Returns why the backup may lack keys of the selected part; undefined if it has them all. */
+export function coverageGap({ backup, part, options: { database } }: Job): string | undefined {
+  if (backup.isSalvaged) return 'the backup was salvaged, so it may lack keys that the cluster had';
+  if (database === 0 || backup.hasAllAttachments || part.hasHiddenKeys) return undefined;
+  return `the backup does not show that it includes database ${database}, which clients before 0.4 could leave out`;
+}

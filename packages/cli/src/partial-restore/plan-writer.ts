@@ -1,0 +1,100 @@
+/**
+ * Applies a plan, a batch at a time.
+ *
+ * Invariants: each key changes in one step, and only if it is still as the preview saw it; no batch starts after a
+ * failure. So the cluster needs no record of the restore, and a rerun plans whatever is left.
+ */
+import { setTimeout } from 'node:timers/promises';
+import { KvorumError } from '@kvorum/common';
+import { fromBytes, SavedCollection, toBytes } from '@kvorum/redis/internal';
+import { counted } from '../text/counted.ts';
+import { quote } from '../transfer/entry.ts';
+import { finishAll, inBatches } from './batches.ts';
+import type { Job } from './job.ts';
+import { nameOf } from './job.ts';
+import type { Decision, Plan, Write } from './plan.ts';
+
+/** How long a quota may go on counting a removed value, and a removed large collection. */
+const QUOTA_LAG_MS = { value: 2000, collection: 12_000 };
+const QUOTA_RETRY_MS = 250;
+
+export class PlanWriter {
+  /** Whether a key has changed, or may have. */
+  mayHaveWritten = false;
+  readonly #job: Job;
+  /** The time by which the quotas reflect all that this restore has removed. */
+  #freedByMs = 0;
+
+  constructor(job: Job) {
+    this.#job = job;
+  }
+
+  /** `onDone` gets each write that took effect, and a skip for each of the others. */
+  async apply(plan: Plan, total: number, onDone: (decision: Decision) => void): Promise<void> {
+    const bytesOf = ({ key, saved, pagedBytes }: Write): number => key.length + (pagedBytes ?? saved?.length ?? 0);
+    let done = 0;
+    for await (const batch of inBatches(plan.writes(), bytesOf)) {
+      await this.#job.progress.step(() => `wrote ${done} of ${counted(total, 'key')}`);
+      await this.#writeBatch(batch, onDone);
+      done += batch.length;
+    }
+  }
+
+  /** Repeats the writes that a quota refuses, while it may still count what the restore has removed. */
+  async #writeBatch(batch: readonly Write[], onDone: (decision: Decision) => void): Promise<void> {
+    const refused: Write[] = [];
+    let refusal: KvorumError | undefined;
+    const attempt = async (write: Write): Promise<void> => {
+      try {
+        const isApplied = await this.#write(write);
+        if (isApplied) this.#noteApplied(write);
+        onDone(isApplied ? write : { key: write.key, action: 'skip', reason: 'changed' });
+      } catch (error) {
+        if (!(error instanceof KvorumError)) throw error;
+        this.mayHaveWritten ||= error.outcome === 'unknown';
+        if (error.reason !== 'quota' || error.outcome === 'unknown') throw error;
+        refused.push(write);
+        refusal = error;
+      }
+    };
+    await finishAll(batch.map(attempt));
+    if (refusal === undefined) return;
+    if (performance.now() >= this.#freedByMs) throw refusal;
+    this.#job.progress.show(() => 'waiting for the quota to count the removed data');
+    await setTimeout(QUOTA_RETRY_MS, undefined, { signal: this.#job.target.signal });
+    await this.#writeBatch(refused, onDone);
+  }
+
+  #noteApplied({ action, head }: Write): void {
+    this.mayHaveWritten = true;
+    if (action === 'create') return;
+    const lagMs = head === undefined ? QUOTA_LAG_MS.value : QUOTA_LAG_MS.collection;
+    this.#freedByMs = Math.max(this.#freedByMs, performance.now() + lagMs);
+  }
+
+  /** Returns false if the key has changed since the preview. */
+  async #write({ key, version, head, saved, pagedBytes }: Write): Promise<boolean> {
+    const { part, target, progress } = this.#job;
+    const { client, timeoutMs } = target;
+    const value = saved && part.read(saved);
+    const ttlMs = saved?.ttlMs;
+    if (value !== undefined && pagedBytes !== undefined) {
+      const collection = SavedCollection.unchecked(fromBytes(value), part.readPage) as SavedCollection;
+      const onProgress = (pages: number): void =>
+        progress.show(() => `wrote ${counted(pages, 'page')} of ${quote(nameOf(key))}`);
+      return (await collection.stage(target, { version, head, ttlMs: () => ttlMs, onProgress })) === 'written';
+    }
+    const name = toBytes(key);
+    // The requests get no signal, because hundreds of listeners on one signal cost more than the writes.
+    if (value !== undefined && head === undefined)
+      return (await client.cas(name, { expectedVersion: version }, value, { timeoutMs, ttlMs })).applied;
+    const atomic = client.atomic().check(name, { version });
+    if (head !== undefined) atomic.check(toBytes(head.key), { version: head.version });
+    if (value === undefined) atomic.delete(name);
+    else atomic.put(name, value, { ttlMs });
+    const result = await atomic.commit({ timeoutMs });
+    if (result.applied) return true;
+    // A key that has expired meanwhile needs no delete.
+    return value === undefined && result.failed.some((check) => name.equals(check.key) && check.version === 0);
+  }
+}
