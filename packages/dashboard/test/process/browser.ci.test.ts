@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Client, TokenRequest } from '@kvorum/client';
+import { recordBackup } from '@kvorum/client/internal';
 import type { Browser, Page } from 'puppeteer-core';
 import { launch } from 'puppeteer-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -491,6 +492,16 @@ describePage('the dashboard', () => {
     await shows('.nodes [data-label=Uptime]', /^\d+ (s|min)\|/);
     await shows('.chart dl', /Failed\/s\d/);
     await shows('.health', 'Under-replicated0');
+  });
+
+  it('shows the age of the last backup, missed backups and the revert window', async () => {
+    await signIn(cluster.security.adminToken);
+    await shows('.health', 'Last backupnone');
+    await recordBackup(client, { ageMs: 3 * 3_600_000, everyMs: 1 });
+    await shows('.health dl .warn', 'Last backup3 h ago');
+    await shows(HEALTH, 'A backup is due every 1ms');
+    await shows('.health', /Revert window\d+ (s|min)/);
+    await recordBackup(client, { everyMs: 0 });
   });
 
   it('shows a killed node without a reload', async () => {
