@@ -23,6 +23,7 @@ export type { Reservation } from './core/procedures/reservation.ts';
 export { isSnapshot } from './core/procedures/snapshot-read.ts';
 export { digestOf, hasIdempotencyKeys, idempotencyKeyExpiryMs } from './api/writes/idempotency-key.ts';
 export { type FileKind, fileKindOf, FROM_CONSUL, FROM_ETCD } from './api/backup/file-kinds.ts';
+export { momentOf } from './api/history/moment.ts';
 export { type Risk, riskOf } from './api/options/risky-options.ts';
 export { IncompleteRestore, missingPagesText } from './api/backup/missing-pages.ts';
 export { openBackup, savedEntriesOf } from './api/backup/open-backup.ts';

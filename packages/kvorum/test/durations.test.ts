@@ -121,6 +121,8 @@ const settings: [string, Read, Rule][] = [
     (text) => field(command(`${line} --ttl %`, 'expiry')(text), 'ttlMs'),
     {},
   ]),
+  ['backup --every', command('backup d --every %', 'everyMs'), { min: SECOND }],
+  ['backup --keep', command('backup d --keep %', 'keepMs'), {}],
   ['touch', command('touch k %', 'ttlMs'), {}],
   ['history --since', command('history k --since %', 'sinceMs'), {}],
   ['cluster set history --age', (age) => parseHistoryChange({ age }).ageMs, { min: SECOND }],

@@ -39,7 +39,7 @@ const TEST_PARTS: readonly TestPart[] = [
     name: 'programs',
     summary: 'the other programs as processes, the dashboard and the released data',
     pattern: /\/test\/(?:process|exclusive)\//,
-    needs: ['chromium', 'busybox', 'curl', 'python3', 'etcd-server', 'etcd-client'],
+    needs: ['chromium', 'busybox', 'curl', 'python3', 'etcd-server', 'etcd-client', 'age', 'seaweedfs'],
   },
   {
     name: 'simulator',

@@ -1,8 +1,9 @@
-/** The programs besides Node.js that tests need, and the Debian packages that have them. */
+/** The programs besides Node.js that tests need, and the packages that have them. */
 import { spawnSync } from 'node:child_process';
 
 /** By package, a command that succeeds if it is installed. */
 const TEST_COMMANDS = {
+  age: ['age', '--version'],
   busybox: ['busybox', 'true'],
   chromium: [process.env['CHROMIUM'] ?? '/usr/bin/chromium', '--version'],
   curl: ['curl', '--version'],
@@ -22,6 +23,7 @@ const TEST_COMMANDS = {
   'python3-redis': ['/usr/bin/python3', '-c', 'import redis'],
   'redis-server': ['redis-server', '--version'],
   'redis-tools': ['redis-cli', '--version'],
+  seaweedfs: ['weed', 'version'],
   strace: ['strace', '-V'],
 } as const;
 
@@ -38,5 +40,10 @@ export function missingOf(packages: readonly Package[]): Package[] {
 }
 
 export function installAdvice(missing: readonly Package[]): string {
-  return `On Debian or Ubuntu, run: apt-get install --no-install-recommends ${[...new Set(missing)].join(' ')}`;
+  const ofDebian = [...new Set(missing)].filter((name) => name !== 'seaweedfs');
+  const advice: string[] = [];
+  if (missing.includes('seaweedfs')) advice.push('Install seaweedfs from conda-forge, and put its "weed" on the PATH.');
+  if (ofDebian.length > 0)
+    advice.push(`On Debian or Ubuntu, run: apt-get install --no-install-recommends ${ofDebian.join(' ')}`);
+  return advice.join(' ');
 }

@@ -17,6 +17,8 @@ export interface Given {
   readonly spec: CommandSpec;
   readonly operands: readonly Word[];
   readonly flags: Flags;
+  /** All values of each flag, for the flags that may be repeated. */
+  readonly flagValues: ReadonlyMap<string, readonly Word[]>;
   /** The number of operands before "--"; undefined without one. */
   readonly verbatimFrom: number | undefined;
 }
@@ -29,14 +31,14 @@ export class IncompleteCommand extends UsageError {
   /** The flags that were given, each followed by its value. */
   readonly flagWords: readonly Word[];
 
-  constructor({ spec, operands, flags }: Given, message: string) {
+  constructor({ spec, operands, flags, flagValues }: Given, message: string) {
     super(message);
     this.spec = spec;
     this.words = operands;
     this.flagWords = flagsOf(spec).flatMap(({ name, value }) => {
       const word = flags.get(name);
       if (word === undefined) return [];
-      return value === undefined ? [word] : [shellWord(name), word];
+      return value === undefined ? [word] : (flagValues.get(name) ?? []).flatMap((each) => [shellWord(name), each]);
     });
   }
 }
@@ -49,11 +51,12 @@ export function splitFlags(spec: CommandSpec, words: readonly Word[]): Given {
   const known = flagsOf(spec);
   const operands: Word[] = [];
   const flags = new Map<string, Word>();
+  const flagValues = new Map<string, Word[]>();
   for (let i = 0; i < words.length; i += 1) {
     const word = words[i] as Word;
     if (!word.literal && word.text === '--') {
       const rest = words.slice(i + 1).map(verbatim);
-      return { spec, operands: [...operands, ...rest], flags, verbatimFrom: operands.length };
+      return { spec, operands: [...operands, ...rest], flags, flagValues, verbatimFrom: operands.length };
     }
     if (word.literal || !word.text.startsWith('--')) {
       operands.push(word);
@@ -71,8 +74,9 @@ export function splitFlags(spec: CommandSpec, words: readonly Word[]): Given {
     const value = inline === undefined ? words[i] : withoutPrefix(word, `${name}=`);
     if (value === undefined) throw new UsageError(`${name} needs a value: ${name} ${flag.value}`);
     flags.set(name, value);
+    flagValues.set(name, [...(flagValues.get(name) ?? []), value]);
   }
-  return { spec, operands, flags, verbatimFrom: undefined };
+  return { spec, operands, flags, flagValues, verbatimFrom: undefined };
 }
 
 /** Turns the words like --ttl="5s" that name a flag of the command into flags. Undefined if there is none. */

@@ -10,3 +10,10 @@ export function explainFileError(error: unknown, what: string): unknown {
   const fault = error as NodeJS.ErrnoException;
   return new UsageError(`${what}: ${fault.code === 'EEXIST' ? 'it already exists' : fileFault(fault)}`);
 }
+
+/** Returns the text of an expected failure, and throws any other. */
+export function detailOf(error: unknown): string {
+  if (error instanceof KvorumError) return error.detail;
+  if (error instanceof UsageError) return error.message;
+  throw error;
+}

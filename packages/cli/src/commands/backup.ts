@@ -1,27 +1,33 @@
 /** The command `backup`. */
 import { lstat, stat } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
-import type { BackupKind, TokenReport } from '@kvorum/client';
 import { writeNewFile } from '@kvorum/client/new-file';
-import { tokenCounts, tokenNotices } from '../access/token-report.ts';
-import { counted } from '../text/counted.ts';
 import type { Given } from '../arguments/command-arguments.ts';
 import { sections } from '../arguments/command-spec.ts';
+import { parseDuration } from '../arguments/duration.ts';
+import { addBackup } from '../backup/add-backup.ts';
+import { readRecipients } from '../backup/age/keys.ts';
+import { Agent } from '../backup/agent.ts';
+import type { BackupSettings } from '../backup/backup-run.ts';
+import { BackupRun } from '../backup/backup-run.ts';
+import { explainFileError } from '../backup/file-error.ts';
+import { isPlace, openPlace } from '../backup/open-place.ts';
+import { Series } from '../backup/series.ts';
 import type { CommandContext } from '../command.ts';
-import { defineCommand } from '../command.ts';
+import { defineCommand, layoutOf } from '../command.ts';
+import { ownDetail } from '../explain-error.ts';
 import { fileNameOf } from '../input/file-name.ts';
-import type { Report } from '../output/report.ts';
-import { ok } from '../output/report.ts';
 import { isSpecialFile, writeSpecialFile } from '../input/special-file.ts';
-import { escapeControls } from '../text/terminal-text.ts';
+import type { Report } from '../output/report.ts';
+import { exitStatus } from '../process/exit-status.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
-import { explainFileError } from '../backup/file-error.ts';
 import { restore } from './restore.ts';
 import { verify } from './verify.ts';
 
 /** These paths cannot be opened if the stream is a socket, and look like an existing file if it is redirected to one. */
 const STANDARD_OUTPUT = new Set(['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1']);
+const INTERVALS = { minMs: 1000, maxMs: 365 * 86_400_000 };
 
 const backup = defineCommand({
   name: 'backup',
@@ -29,6 +35,13 @@ const backup = defineCommand({
   summary: 'write all keys and values to a new file, while the cluster is online',
   arguments: [{ name: 'FILE', kind: 'text' }],
   flags: [
+    { name: '--every', value: 'DURATION', summary: 'keep running, and add a backup at this interval, such as 1h' },
+    { name: '--keep', value: 'DURATION', summary: 'delete older backups, but never the last three good ones' },
+    {
+      name: '--recipient',
+      value: 'KEY',
+      summary: 'encrypt for this public key of age, or a file of them; may be repeated',
+    },
     { name: '--snapshot', summary: 'fail also on a cluster that has no snapshots' },
     { name: '--allow-per-partition', summary: 'if the snapshot fails, save the partitions one by one, and warn' },
     { name: '--no-tokens', summary: 'leave out the tokens and revocations' },
@@ -41,23 +54,38 @@ const backup = defineCommand({
     'FILE appears when the backup is complete, and only its owner can read it.',
     'An admin’s backup of a secured cluster also holds the hashes of the tokens, and the revocations.',
     'With "-" as FILE the backup goes to standard output: kvorum client backup - | gzip > friday.kvorum.gz',
+    'FILE may be a folder or s3://BUCKET/PATH, where each backup gets a new name and is read back: backup backups/ --every 1h --keep 7d',
+    'S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL.',
   ],
+  ifUnknown: ownDetail,
   parse: (given, file) => ({ ...parseBackup(given, file), ...parseSnapshot(given) }),
   run: saveBackup,
 });
 
 export const backupCommands = [backup, restore, verify];
 
-/** The file "-" is standard output or standard input. */
-interface BackupCommand {
+interface BackupCommand extends Omit<BackupSettings, 'recipients'> {
+  /** A file, a place, or "-" for standard output. */
   readonly file: string;
-  /** Present for --no-tokens. */
-  readonly tokens?: false;
-  readonly snapshot?: boolean;
+  /** Public keys, and files of them. */
+  readonly recipientValues: readonly string[] | undefined;
+  readonly mode?: 'foreground';
 }
 
-function parseBackup({ flags }: Given, file: Word): BackupCommand {
-  return { file: fileNameOf(file), ...(flags.has('--no-tokens') && { tokens: false }) };
+function parseBackup({ flags, flagValues }: Given, word: Word): BackupCommand {
+  const file = fileNameOf(word);
+  const every = flags.get('--every');
+  const keep = flags.get('--keep');
+  if ((every ?? keep) !== undefined && STANDARD_OUTPUT.has(file))
+    throw new UsageError('--every and --keep need a folder or s3://BUCKET/PATH, not standard output');
+  return {
+    file,
+    everyMs: every && parseDuration('--every', every, INTERVALS),
+    keepMs: keep && parseDuration('--keep', keep),
+    recipientValues: flagValues.get('--recipient')?.map(fileNameOf),
+    ...(every && { mode: 'foreground' }),
+    ...(flags.has('--no-tokens') && { tokens: false }),
+  };
 }
 
 function parseSnapshot({ flags }: Given): Pick<BackupCommand, 'snapshot'> {
@@ -67,43 +95,30 @@ function parseSnapshot({ flags }: Given): Pick<BackupCommand, 'snapshot'> {
   return isRequired || isOptional ? { snapshot: isRequired } : {};
 }
 
-async function saveBackup({ file, tokens, snapshot }: BackupCommand, context: CommandContext): Promise<Report> {
-  const { client, output, timeoutMs, signal } = context;
-  let keys = 0;
-  let bytes = 0;
-  let report: TokenReport | undefined;
-  const onTokens = (each: TokenReport): void => void (report = each);
-  let kind: BackupKind | undefined;
-  let warning: string | undefined;
-  const onKind = (...reported: [BackupKind, string?]): void => void ([kind, warning] = reported);
-  const onProgress = (saved: number): void => {
-    keys = saved;
-    context.onProgress(`backup: ${counted(keys, 'key')}`);
-  };
-  const onWait = (message: string): void => {
-    // With the backup on standard output, programs read the JSON result from standard error.
-    if (!context.isJson || !STANDARD_OUTPUT.has(file)) output.notice(escapeControls(message));
-  };
-  const options = { timeoutMs, signal, onProgress, tokens, onTokens, snapshot, onKind, onWait };
-  async function* chunks(): AsyncGenerator<Uint8Array, void, undefined> {
-    for await (const chunk of client.backup(options)) {
-      bytes += chunk.length;
-      yield chunk;
-    }
+async function saveBackup(command: BackupCommand, context: CommandContext): Promise<Report> {
+  const { file, everyMs, keepMs, recipientValues = [] } = command;
+  const settings = { ...command, recipients: await readRecipients(recipientValues, context) };
+  if (everyMs === undefined && keepMs === undefined && !(await isPlace(file))) return saveFile(file, settings, context);
+  const place = await openPlace(file, context);
+  if (everyMs !== undefined) {
+    await new Agent(place, { ...settings, everyMs }, context).run();
+    return { status: exitStatus.interrupted };
   }
+  const series = new Series(place, (await layoutOf(context)).clusterId);
+  return (await addBackup(series, settings, context)).report;
+}
+
+async function saveFile(file: string, settings: BackupSettings, context: CommandContext): Promise<Report> {
+  const run = new BackupRun(settings, context);
+  // With the backup on standard output, programs read the JSON result from standard error.
+  const showsWaits = !context.isJson || !STANDARD_OUTPUT.has(file);
   try {
-    await writeTo(file, chunks(), context);
+    await writeTo(file, run.encode(run.read({ showsWaits })), context);
   } catch (error) {
     throw explainFileError(error, `cannot write ${file}`);
   }
-  const place = file === '-' ? 'on standard output' : `in ${file}`;
-  return {
-    json: { command: 'backup', file, keys, bytes, kind, tokens: report },
-    ...(warning !== undefined && { warning }),
-    lines: [ok(output, `${counted(keys, 'key')}${tokenCounts(report)}, ${bytes} bytes ${place}`)],
-    hasWritten: !STANDARD_OUTPUT.has(file),
-    notices: tokenNotices(report),
-  };
+  await run.record();
+  return { ...run.report(file), hasWritten: !STANDARD_OUTPUT.has(file) };
 }
 
 async function writeTo(

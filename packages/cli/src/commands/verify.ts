@@ -7,8 +7,10 @@ import { sections } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { defineCommand } from '../command.ts';
 import { exitStatus } from '../process/exit-status.ts';
-import { fileNameOf } from '../input/file-name.ts';
-import { readOnce } from '../input/input-file.ts';
+import type { Given } from '../arguments/command-arguments.ts';
+import type { Source } from '../backup/source.ts';
+import { openBackup, parseSource, sourceFlags } from '../backup/source.ts';
+import { UsageError } from '../text/words.ts';
 import type { Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
 import { bytesToJson, showBytes } from '../text/show-bytes.ts';
@@ -21,24 +23,33 @@ export const verify = defineCommand({
   section: sections.cluster,
   summary: 'check that all replicas hold identical data, or that a backup is intact',
   arguments: [{ name: 'FILE', kind: 'text', optional: true }],
+  flags: sourceFlags,
   example: 'verify',
   details: [
     'Every member sends all of its data, while the cluster is online. Exit status 3 if keys differ: the data of a member is corrupt',
     'or belongs to another node. Run "kvorum server inspect DIR" on that machine for details.',
     'With FILE, or "-" for standard input, it checks that backup instead and shows whether it is a snapshot. That needs no server.',
+    'FILE may be a folder or s3://BUCKET/PATH, whose latest backup is checked.',
   ],
-  parse: (_given, file?: Word) => ({ file: file && fileNameOf(file) }),
-  run: ({ file }, context) => (file === undefined ? verifyReplicas(context) : verifyFile(file, context)),
+  parse: parseVerify,
+  run: (args, context) => (args.file === undefined ? verifyReplicas(context) : verifyFile(args, context)),
 });
 
-async function verifyFile(file: string, context: CommandContext): Promise<Report> {
-  const { kind, keys, clusterId, madeMs, missing } = await checkBackup(readOnce(file, context)).catch(
-    (error: unknown) => {
-      throw explainFileError(error, `cannot read ${file}`);
-    },
-  );
+function parseVerify(given: Given, file?: Word): Source | { readonly file: undefined } {
+  if (file !== undefined) return parseSource(given, file);
+  const flag = sourceFlags.find(({ name }) => given.flags.has(name));
+  if (flag !== undefined)
+    throw new UsageError(`${flag.name} applies to a backup; name its file, folder or s3:// place`);
+  return { file };
+}
+
+async function verifyFile(source: Source, context: CommandContext): Promise<Report> {
+  const { file, chunks } = await openBackup(source, context);
+  const { kind, keys, clusterId, madeMs, missing, lostGroups } = await checkBackup(chunks).catch((error: unknown) => {
+    throw explainFileError(error, `cannot read ${file}`);
+  });
   const taken = new Date(madeMs).toJSON();
-  const warning = warningOf(kind);
+  const warning = warningOf(kind, lostGroups);
   return {
     ...(warning !== undefined && { warning }),
     ...outcomeOf(

@@ -22,6 +22,12 @@ const kinds: readonly (readonly [RegExp, name: string, remedy: string])[] = [
   [/^fd377a585a00/, 'an xz file', `${DECOMPRESS}, for example with "xz -d < FILE"`],
   [/^425a683.314159265359/, 'a bzip2 file', `${DECOMPRESS}, for example with "bunzip2 < FILE"`],
   [/^04224d18/, 'an LZ4 file', `${DECOMPRESS}, for example with "lz4 -d < FILE"`],
+  // The binary form of age, and its ASCII armor.
+  [
+    /^(?:6167652d656e6372797074696f6e2e6f72672f76310a|2d2d2d2d2d424547494e2041474520)/,
+    'a file encrypted with age',
+    'decrypt it first, with "age --decrypt -i KEY FILE"',
+  ],
   [/^(?:504b0304|d0cf11e0)/, 'a spreadsheet or a zip archive', 'import the sheet as CSV, or unpack the archive'],
   // A tar archive that begins with meta.json.
   [/^6d6574612e6a736f6e00.{494}7573746172/, 'a Consul snapshot', `restore it in Consul, and run: ${FROM_CONSUL}`],

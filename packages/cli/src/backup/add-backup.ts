@@ -1,0 +1,89 @@
+/** Adds one backup to a place: checks the stream, publishes it, reads it back, records the success, and prunes. */
+import { checkBackup, missingPagesText } from '@kvorum/client/internal';
+import { KvorumError } from '@kvorum/common';
+import { viewCluster } from '../cluster/cluster-view.ts';
+import { viewRestore } from '../cluster/restore-view.ts';
+import type { CommandContext } from '../command.ts';
+import { layoutOf } from '../command.ts';
+import type { Report } from '../output/report.ts';
+import { exitStatus } from '../process/exit-status.ts';
+import { counted } from '../text/counted.ts';
+import { escapeControls } from '../text/terminal-text.ts';
+import type { BackupSettings } from './backup-run.ts';
+import { BackupRun } from './backup-run.ts';
+import { detailOf } from './file-error.ts';
+import { newName } from './names.ts';
+import type { Series } from './series.ts';
+
+export async function addBackup(
+  series: Series,
+  settings: BackupSettings,
+  context: CommandContext,
+): Promise<{ name: string; report: Report }> {
+  const { keepMs, everyMs, recipients } = settings;
+  const warn = (what: string, error: unknown): undefined => {
+    const warning = escapeControls(`${what}: ${detailOf(error)}`);
+    if (!context.signal.aborted) context.print({ warning });
+  };
+  const prune = async (): Promise<number | undefined> => {
+    if (keepMs === undefined) return 0;
+    return series.prune(keepMs, everyMs, context).catch((error: unknown) => warn('old backups were not pruned', error));
+  };
+
+  const latest = (await series.list())[0]?.sequence ?? 0;
+  await series
+    .discardLeftovers(latest)
+    .catch((error: unknown) => warn('unfinished uploads were not cleaned up', error));
+  await refuseDuringRestore(context);
+  const name = newName({
+    clusterId: series.clusterId,
+    sequence: latest + 1,
+    timeMs: Date.now(),
+    isEncrypted: recipients.length > 0,
+  });
+  const run = new BackupRun(settings, context);
+  try {
+    await series.add(name, run.encode(checked(run.read(), context)), context);
+  } catch (error) {
+    // A failed backup ages no other one. Pruning now only lets a shortened --keep make room in a full place.
+    const pruned = context.signal.aborted ? 0 : await prune();
+    if (pruned) context.print({ warning: `pruned ${counted(pruned, 'backup')} beyond --keep` });
+    throw error;
+  }
+  const refusal = await run.record();
+  if (refusal !== undefined) warn('the backup is stored, but "status" will not show it', refusal);
+  const pruned = await prune();
+  const status = pruned === undefined ? exitStatus.unknown : exitStatus.done;
+  return { name, report: { ...run.report(series.place.locate(name), pruned), status, hasWritten: true } };
+}
+
+/** Passes a backup on. If it is unfit, the stream fails in place of ending, so that nothing is published. */
+async function* checked(
+  chunks: AsyncIterable<Uint8Array>,
+  context: CommandContext,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
+  const writer = writable.getWriter();
+  const check = checkBackup(readable);
+  // A failed check also fails the next write, which then reports it.
+  check.catch(() => undefined);
+  for await (const chunk of chunks) {
+    await writer.write(chunk).catch(() => check);
+    yield chunk;
+  }
+  await writer.close().catch(() => check);
+  const { missing } = await check;
+  if (missing !== undefined) throw new KvorumError('conflict', `no backup was stored: ${missingPagesText(missing)}`);
+  await refuseDuringRestore(context);
+}
+
+/** A backup of half the keys would become the latest one of its cluster. */
+async function refuseDuringRestore(context: CommandContext): Promise<void> {
+  const { client, signal, timeoutMs } = context;
+  const { groups } = await viewCluster(client, await layoutOf(context), { signal, timeoutMs });
+  if (viewRestore(groups) !== undefined)
+    throw new KvorumError(
+      'conflict',
+      'the cluster has an unfinished restore, so backups rest until it is complete; "status" shows it',
+    );
+}

@@ -1,0 +1,98 @@
+/** One backup, wherever it goes. State: what the client has reported about it so far. */
+import type { BackupKind, TokenReport } from '@kvorum/client';
+import { recordBackup } from '@kvorum/client/internal';
+import type { KvorumError } from '@kvorum/common';
+import { tokenCounts, tokenNotices } from '../access/token-report.ts';
+import type { CommandContext } from '../command.ts';
+import type { Report } from '../output/report.ts';
+import { ok } from '../output/report.ts';
+import { counted } from '../text/counted.ts';
+import { escapeControls } from '../text/terminal-text.ts';
+import { encrypted } from './age/streams.ts';
+
+export interface BackupSettings {
+  /** Present for --no-tokens. */
+  readonly tokens?: false;
+  readonly snapshot?: boolean;
+  /** The public keys to encrypt for, if any. */
+  readonly recipients: readonly string[];
+  readonly everyMs: number | undefined;
+  readonly keepMs: number | undefined;
+}
+
+export class BackupRun {
+  readonly #settings: BackupSettings;
+  readonly #context: CommandContext;
+  readonly #startedMs = performance.now();
+  #keys = 0;
+  #bytes = 0;
+  #tokens: TokenReport | undefined;
+  #kind: BackupKind | undefined;
+  #warning: string | undefined;
+
+  constructor(settings: BackupSettings, context: CommandContext) {
+    this.#settings = settings;
+    this.#context = context;
+  }
+
+  /** Yields the plain backup. */
+  async *read({ showsWaits = true } = {}): AsyncGenerator<Uint8Array, void, undefined> {
+    const { client, output, timeoutMs, signal, onProgress } = this.#context;
+    const { tokens, snapshot } = this.#settings;
+    yield* client.backup({
+      timeoutMs,
+      signal,
+      tokens,
+      snapshot,
+      onProgress: (keys) => {
+        this.#keys = keys;
+        onProgress(`backup: ${counted(keys, 'key')}`);
+      },
+      onTokens: (report) => {
+        this.#tokens = report;
+      },
+      onKind: (kind, warning) => {
+        this.#kind = kind;
+        this.#warning = warning;
+      },
+      onWait: (message) => {
+        if (showsWaits) output.notice(escapeControls(message));
+      },
+    });
+  }
+
+  /** Turns the plain backup into the bytes to store. */
+  async *encode(plain: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
+    for await (const chunk of encrypted(plain, this.#settings.recipients)) {
+      this.#bytes += chunk.length;
+      yield chunk;
+    }
+  }
+
+  /** Tells the cluster that the backup is stored, if it is a snapshot. Resolves with the error if that fails. */
+  async record(): Promise<KvorumError | undefined> {
+    if (this.#kind !== 'snapshot') return undefined;
+    const { client, signal } = this.#context;
+    return recordBackup(client, { ageMs: performance.now() - this.#startedMs, signal });
+  }
+
+  report(file: string, pruned?: number): Report {
+    const contents = `${counted(this.#keys, 'key')}${tokenCounts(this.#tokens)}, ${this.#bytes} bytes`;
+    const place = file === '-' ? 'on standard output' : `in ${file}`;
+    const pruning = pruned ? `; pruned ${counted(pruned, 'backup')}` : '';
+    return {
+      json: {
+        command: 'backup',
+        file,
+        keys: this.#keys,
+        bytes: this.#bytes,
+        kind: this.#kind,
+        tokens: this.#tokens,
+        pruned,
+      },
+      warning: this.#warning,
+      lines: [ok(this.#context.output, `${contents} ${place}${pruning}`)],
+      notices: tokenNotices(this.#tokens),
+    };
+  }
+}

@@ -1,0 +1,101 @@
+/** A path in an S3 bucket as a place for backups. */
+import { KvorumError } from '@kvorum/common';
+import type { Environment } from '../../text/style.ts';
+import { NAME_START, parseName } from '../names.ts';
+import type { Place, StoredFile, UnfinishedWrite } from '../place.ts';
+import { MissingFile } from '../place.ts';
+import type { Patience } from './s3-client.ts';
+import { S3Client } from './s3-client.ts';
+import type { S3Settings } from './settings.ts';
+import { readS3Settings } from './settings.ts';
+import { upload } from './upload.ts';
+import { elementsOf, fieldOf } from './xml.ts';
+
+/** A listing tells only when an upload began, so this is longer than a backup takes. */
+const STALE_AFTER_MS = 86_400_000;
+const PAGES_MAX = 1000;
+
+interface Listing {
+  readonly query: Readonly<Record<string, string>>;
+  readonly result: string;
+  readonly item: string;
+  /** The parameters that ask for the next page, each with the field that holds its value. */
+  readonly markers: Readonly<Record<string, string>>;
+}
+
+const OBJECTS: Listing = {
+  query: { 'list-type': '2', delimiter: '/' },
+  result: 'ListBucketResult',
+  item: 'Contents',
+  markers: { 'continuation-token': 'NextContinuationToken' },
+};
+
+const UPLOADS: Listing = {
+  query: { uploads: '' },
+  result: 'ListMultipartUploadsResult',
+  item: 'Upload',
+  markers: { 'key-marker': 'NextKeyMarker', 'upload-id-marker': 'NextUploadIdMarker' },
+};
+
+export class Bucket implements Place {
+  readonly #settings: S3Settings;
+  readonly #client: S3Client;
+
+  constructor(url: string, env: Environment, patience: Patience) {
+    this.#settings = readS3Settings(url, env);
+    this.#client = new S3Client(this.#settings, patience);
+  }
+
+  locate(name: string): string {
+    return this.#settings.location + name;
+  }
+
+  async list(): Promise<StoredFile[]> {
+    return (await this.#items(OBJECTS)).map(([name, xml]) => ({
+      name,
+      stamp: ['Size', 'ETag', 'LastModified'].map((field) => fieldOf(xml, field)).join(' '),
+    }));
+  }
+
+  async listUnfinished(): Promise<UnfinishedWrite[]> {
+    const uploads = (await this.#items(UPLOADS)).filter(([name]) => parseName(name) !== undefined);
+    return uploads.map(([name, xml]) => ({
+      name,
+      isStale: this.#client.storeTimeMs - Date.parse(fieldOf(xml, 'Initiated')) > STALE_AFTER_MS,
+      discard: async () => {
+        await this.#client.call({ method: 'DELETE', name, query: { uploadId: fieldOf(xml, 'UploadId') } });
+      },
+    }));
+  }
+
+  read(name: string): AsyncIterable<Uint8Array> {
+    return this.#client.download(name);
+  }
+
+  write(name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    return upload(this.#client, name, chunks);
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.#client.call({ method: 'DELETE', name }).catch((error: unknown) => {
+      if (!(error instanceof MissingFile)) throw error;
+    });
+  }
+
+  /** Returns the items of all pages, each name once. */
+  async #items(listing: Listing): Promise<[name: string, xml: string][]> {
+    const { prefix, location } = this.#settings;
+    const query: Record<string, string> = { ...listing.query, prefix: prefix + NAME_START };
+    const items = new Map<string, string>();
+    for (let page = 0; page < PAGES_MAX; page += 1) {
+      const { xml } = await this.#client.call({ method: 'GET', query, result: listing.result });
+      for (const item of elementsOf(xml, listing.item)) {
+        const key = fieldOf(item, 'Key');
+        if (key.startsWith(prefix)) items.set(key.slice(prefix.length), item);
+      }
+      if (fieldOf(xml, 'IsTruncated') !== 'true') return [...items];
+      for (const [parameter, field] of Object.entries(listing.markers)) query[parameter] = fieldOf(xml, field);
+    }
+    throw new KvorumError('limit-exceeded', `the listing of ${location} has over ${PAGES_MAX} pages; use another path`);
+  }
+}

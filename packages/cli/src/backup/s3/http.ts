@@ -1,0 +1,66 @@
+/** One HTTP exchange, which fails if the server falls silent. It follows no redirect. */
+import type { IncomingHttpHeaders, IncomingMessage, RequestOptions } from 'node:http';
+import http from 'node:http';
+import https from 'node:https';
+import { showDuration } from '@kvorum/common';
+
+const TEXT_BYTES_MAX = 8 * 1024 * 1024;
+
+export interface Reply {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  /** The caller must begin to read it, which releases the connection in the end. */
+  readonly body: AsyncIterable<Buffer>;
+}
+
+export function exchange(
+  url: URL,
+  options: RequestOptions,
+  body: Uint8Array | undefined,
+  silenceMs: number,
+): Promise<Reply> {
+  return new Promise((resolve, reject) => {
+    const request = (url.protocol === 'https:' ? https : http).request(url, { ...options, timeout: silenceMs });
+    request.on('error', reject);
+    request.on('timeout', () => request.destroy(silence(silenceMs)));
+    request.on('response', (response) => {
+      request.setTimeout(0);
+      // A server that refuses an upload early may never read the rest of it.
+      response.on('close', () => {
+        if (!request.writableFinished) request.destroy();
+      });
+      resolve({ status: response.statusCode ?? 0, headers: response.headers, body: bodyOf(response, silenceMs) });
+    });
+    request.end(body);
+  });
+}
+
+export async function textOf({ body }: Reply): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of body) {
+    bytes += chunk.length;
+    if (bytes > TEXT_BYTES_MAX) throw new Error('the reply is too long');
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
+}
+
+/** The time that the consumer takes does not count as silence. */
+async function* bodyOf(response: IncomingMessage, silenceMs: number): AsyncGenerator<Buffer, void, undefined> {
+  const startTimer = () => setTimeout(() => response.destroy(silence(silenceMs)), silenceMs);
+  let timer = startTimer();
+  try {
+    for await (const chunk of response) {
+      clearTimeout(timer);
+      yield chunk as Buffer;
+      timer = startTimer();
+    }
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+function silence(silenceMs: number): Error {
+  return new Error(`no answer for ${showDuration(silenceMs)}`);
+}

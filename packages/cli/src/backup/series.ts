@@ -1,0 +1,151 @@
+/**
+ * The backups of one cluster in a place. A backup is good if its bytes match its receipt, which is written once the
+ * backup has been read back. That check needs no secret key.
+ *
+ * State: the backups that this process has found good, each with the stamp that its file had then.
+ * Invariant: a backup is pruned only if three later ones are good. This holds for any number of agents, without a lock.
+ */
+import { Readable } from 'node:stream';
+import { crc32 } from 'node:zlib';
+import { KvorumError } from '@kvorum/common';
+import type { CommandContext } from '../command.ts';
+import { ByteReader } from './byte-reader.ts';
+import { detailOf } from './file-error.ts';
+import type { StoredBackup } from './names.ts';
+import { backupsAmong, positionOf, RECEIPT } from './names.ts';
+import type { Place } from './place.ts';
+import { MissingFile } from './place.ts';
+import { withProgress } from './progress.ts';
+import { expiredAmong } from './retention.ts';
+
+const GOOD_BACKUPS_MIN = 3;
+const RECEIPT_BYTES_MAX = 256;
+
+type Observer = Pick<CommandContext, 'onProgress' | 'print'>;
+
+/** A backup was stored, but the place failed before it had a receipt. */
+export class UncheckedBackup extends KvorumError {
+  constructor(file: string, cause: unknown) {
+    const code = cause instanceof KvorumError ? cause.code : 'unavailable';
+    super(code, `${file} was written, but has not passed its check: ${detailOf(cause)}`, { cause, outcome: 'unknown' });
+  }
+}
+
+export class Series {
+  readonly place: Place;
+  readonly clusterId: string;
+  #good = new Map<string, string | undefined>();
+
+  constructor(place: Place, clusterId: string) {
+    this.place = place;
+    this.clusterId = clusterId;
+  }
+
+  /** Returns the latest first. */
+  async list(): Promise<StoredBackup[]> {
+    const backups = backupsAmong(await this.place.list()).filter(({ clusterId }) => clusterId === this.clusterId);
+    const unchanged = backups.filter(({ name, stamp }) => this.#good.get(name) === stamp);
+    this.#good = new Map(unchanged.map(({ name, stamp }) => [name, stamp]));
+    return backups;
+  }
+
+  /** Stores a backup, reads it back, and writes its receipt. */
+  async add(name: string, chunks: AsyncIterable<Uint8Array>, observer: Observer): Promise<void> {
+    const sent = new Checksum();
+    await this.place.write(name, sent.through(chunks));
+    const file = this.place.locate(name);
+    try {
+      const listed = (await this.list()).find((backup) => backup.name === name);
+      if ((await this.#measure(name, observer)) === sent.receipt) {
+        await this.place.write(name + RECEIPT, Readable.from([Buffer.from(`${sent.receipt}\n`)]));
+        this.#good.set(name, listed?.stamp);
+        return;
+      }
+      await this.place.remove(name);
+    } catch (error) {
+      throw new UncheckedBackup(file, error);
+    }
+    throw new KvorumError(
+      'unavailable',
+      `${file} was truncated or damaged when it was read back, so it was deleted; check the store`,
+    );
+  }
+
+  /** Reads the whole backup, unless this process has done so and the file is unchanged. Warns of damage. */
+  async isGood({ name, stamp }: StoredBackup, observer: Observer): Promise<boolean> {
+    if (this.#good.get(name) === stamp) return true;
+    const reader = new ByteReader(this.place.read(name + RECEIPT));
+    try {
+      const receipt = (await reader.take(RECEIPT_BYTES_MAX)).toString().trim();
+      const isGood = receipt === (await this.#measure(name, observer));
+      if (isGood) this.#good.set(name, stamp);
+      else
+        observer.print({
+          warning: `${this.place.locate(name)} is truncated or damaged; it does not count as a good backup`,
+        });
+      return isGood;
+    } catch (error) {
+      if (error instanceof MissingFile) return false;
+      throw error;
+    } finally {
+      await reader.close();
+    }
+  }
+
+  /** Returns the number of deleted backups. */
+  async prune(keepMs: number, everyMs: number | undefined, observer: Observer): Promise<number> {
+    const backups = await this.list();
+    const expired = new Set(expiredAmong(backups, keepMs, everyMs));
+    if (expired.size === 0) return 0;
+    const doomed: string[] = [];
+    let good = 0;
+    for (const backup of backups) {
+      if (good < GOOD_BACKUPS_MIN) good += Number(await this.isGood(backup, observer));
+      else if (expired.has(backup)) doomed.push(backup.name);
+    }
+    // The oldest goes first, and a receipt before its backup, so that the next run completes an interrupted one.
+    for (const [index, name] of doomed.toReversed().entries()) {
+      observer.onProgress(`pruning: ${index + 1} of ${doomed.length}`);
+      await this.place.remove(name + RECEIPT);
+      await this.place.remove(name);
+    }
+    return doomed.length;
+  }
+
+  /** Discards the unfinished writes that are stale, or that two backups have overtaken. Others may be running. */
+  async discardLeftovers(latestSequence: number): Promise<void> {
+    for (const write of await this.place.listUnfinished()) {
+      const { clusterId, sequence } = positionOf(write.name);
+      if (clusterId === this.clusterId && (write.isStale || sequence < latestSequence)) await write.discard();
+    }
+  }
+
+  /** Returns the receipt that fits the stored bytes. */
+  async #measure(name: string, { onProgress }: Observer): Promise<string> {
+    const checksum = new Checksum();
+    for await (const chunk of withProgress(this.place.read(name), 'reading back', onProgress)) checksum.add(chunk);
+    return checksum.receipt;
+  }
+}
+
+/** Detects accidents. A slower, cryptographic hash would add nothing: whoever can alter a backup can alter its receipt. */
+class Checksum {
+  #bytes = 0;
+  #crc = 0;
+
+  get receipt(): string {
+    return JSON.stringify({ bytes: this.#bytes, crc32: this.#crc });
+  }
+
+  add(chunk: Uint8Array): void {
+    this.#bytes += chunk.length;
+    this.#crc = crc32(chunk, this.#crc);
+  }
+
+  async *through(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
+    for await (const chunk of chunks) {
+      this.add(chunk);
+      yield chunk;
+    }
+  }
+}

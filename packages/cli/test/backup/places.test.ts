@@ -1,0 +1,332 @@
+/** Backups in folders and buckets: encryption, pruning, the choice of a backup, the agent, and a store's faults. */
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import timers from 'node:timers/promises';
+import { Decrypter, Encrypter, generateIdentity, identityToRecipient } from 'age-encryption';
+import fc from 'fast-check';
+import { afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { KvorumError } from '@kvorum/client';
+import { newClient, useCluster } from '@kvorum/test-support/cli/cluster-session';
+import { MockS3, refuse } from '@kvorum/test-support/cli/mock-s3';
+import { fixturePath } from '@kvorum/test-support/fixture';
+import { systemError } from '@kvorum/test-support/system-error';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
+import { until } from '@kvorum/test-support/until';
+import { decrypted, encrypted } from '../../src/backup/age/streams.ts';
+import { Folder } from '../../src/backup/folder.ts';
+import { newName, parseName } from '../../src/backup/names.ts';
+import { expiredAmong } from '../../src/backup/retention.ts';
+import { Bucket } from '../../src/backup/s3/bucket.ts';
+import { Series } from '../../src/backup/series.ts';
+
+const HOUR = 3_600_000;
+const YEAR = 8760 * HOUR;
+const FIXTURE = fixturePath('backup-folder');
+const KEY_FILE = join(FIXTURE, 'identity.txt');
+const identity = /^AGE.*/m.exec(fs.readFileSync(KEY_FILE, 'utf8'))![0];
+const recipient = await identityToRecipient(identity);
+
+const { cluster, run, begin } = useCluster();
+beforeAll(() => cluster().client.put('a', 'confidential'));
+afterEach(() => vi.restoreAllMocks());
+
+const backupsIn = (folder: string) => fs.readdirSync(folder).filter(parseName).sort();
+const sequencesIn = (folder: string) => backupsIn(folder).map((name) => parseName(name)!.sequence);
+const nameOf = (sequence: number, timeMs = 0, clusterId = cluster().client.layout!.clusterId) =>
+  newName({ clusterId, sequence, timeMs, isEncrypted: false });
+
+/** A folder with a good backup for each offset from now. */
+async function folderWith(...hours: number[]): Promise<string> {
+  const folder = temporaryDirectory();
+  await run(['backup', folder]);
+  const original = join(folder, backupsIn(folder)[0]!);
+  const names = hours.map((offset, index) => nameOf(index + 1, Date.now() + offset * HOUR));
+  for (const ending of ['', '.checked']) {
+    for (const name of names) fs.copyFileSync(original + ending, join(folder, name + ending));
+    fs.rmSync(original + ending);
+  }
+  return folder;
+}
+
+describe('encryption', () => {
+  const open = (bytes: Uint8Array) => buffer(decrypted(Readable.from([bytes]), [identity]));
+
+  test.each([0, 1, 65_536, 65_537, 131_072])(
+    '%i bytes are exchanged with the age library both ways',
+    async (length) => {
+      const plain = randomBytes(length);
+      const decrypter = new Decrypter();
+      decrypter.addIdentity(identity);
+      const ours = await buffer(encrypted(Readable.from([plain.subarray(0, 7), plain.subarray(7)]), [recipient]));
+      expect(plain.equals(await decrypter.decrypt(ours))).toBe(true);
+      const encrypter = new Encrypter();
+      encrypter.addRecipient(recipient);
+      expect(plain.equals(await open(await encrypter.encrypt(plain)))).toBe(true);
+    },
+  );
+
+  test('a file that is cut, even between chunks, or extended is refused', async () => {
+    const whole = await buffer(encrypted(Readable.from([randomBytes(65_537)]), [recipient]));
+    for (const end of [30, 170, 184, -17, -1]) await expect(open(whole.subarray(0, end))).rejects.toThrow('truncated');
+    await expect(open(Buffer.concat([whole, Buffer.of(0)]))).rejects.toThrow('damaged');
+  });
+
+  test('each of two recipients opens the file, and a wrong or missing key is named', async () => {
+    const [file, second] = ['backup', 'key'].map((name) => join(temporaryDirectory(), name));
+    const other = await generateIdentity();
+    fs.writeFileSync(second, `\ufeff# saved on Windows\r\n${other}\r\n`, 'utf16le');
+    await run(['backup', file, '--recipient', recipient, '--recipient', await identityToRecipient(other)]);
+    expect(fs.readFileSync(file, 'latin1')).not.toContain('confidential');
+    for (const key of [KEY_FILE, second])
+      expect((await run(['verify', file, '--identity', key])).out).toMatch(/^OK 1 key/);
+    expect(await run(['verify', file])).toMatchObject({ status: 1, err: expect.stringContaining('--identity FILE') });
+    expect((await run(['verify', FIXTURE, '--identity', second])).err).toContain('encrypted for another key');
+  });
+
+  test('a misplaced or mistyped key is refused and not shown', async () => {
+    const folder = temporaryDirectory();
+    const mistyped = join(folder, 'key');
+    fs.writeFileSync(mistyped, identity.slice(0, -1));
+    const commands = [
+      ...['', identity, KEY_FILE, recipient.slice(0, -1)].map((key) => ['backup', folder, '--recipient', key]),
+      ...[identity, mistyped].map((key) => ['verify', FIXTURE, '--identity', key]),
+    ];
+    for (const words of commands)
+      expect(await run(words)).toEqual({
+        status: 1,
+        out: '',
+        err: expect.not.stringContaining(identity.slice(20, 40)),
+      });
+    expect(backupsIn(folder)).toEqual([]);
+  });
+
+  test('the stored folder restores, and its receipt is accepted', async () => {
+    const client = await newClient();
+    expect((await run(['restore', FIXTURE, '--identity', KEY_FILE], { client })).status).toBe(0);
+    expect((await run(['get', 'greeting'], { client })).out).toBe('hello\n');
+    const series = new Series(
+      new Folder(FIXTURE, new AbortController().signal),
+      parseName(backupsIn(FIXTURE)[0]!)!.clusterId,
+    );
+    expect(await series.isGood((await series.list())[0]!, { onProgress: vi.fn(), print: vi.fn() })).toBe(true);
+  });
+});
+
+describe('pruning', () => {
+  test('deletes old backups and leftovers, but no foreign file and no running write', async () => {
+    const folder = await folderWith(-6, -5, -4, -3, -2, -1);
+    const part = (sequence: number) => `${nameOf(sequence).slice(0, 50)}.part-0123456789abcdef`;
+    const spared = ['notes.txt', `${nameOf(1)}.copy`, nameOf(9, 0, 'ffffffffffffffff'), part(7)];
+    for (const name of [...spared, part(2)]) fs.writeFileSync(join(folder, name), '');
+    expect((await run(['backup', folder, '--keep', '4h30m'])).out).toContain('pruned 2 backups');
+    expect(sequencesIn(folder)).toEqual([3, 4, 5, 6, 7, 9]);
+    expect(fs.readdirSync(folder)).toEqual(expect.arrayContaining(spared));
+    expect(fs.readdirSync(folder)).toHaveLength(2 * 5 + spared.length);
+  });
+
+  test('keeps three good backups besides truncated, altered and unchecked ones', async () => {
+    const folder = await folderWith(-6, -5, -4, -3, -2, -1);
+    const [truncated, altered, unchecked] = backupsIn(folder)
+      .slice(3)
+      .map((name) => join(folder, name));
+    fs.truncateSync(truncated, 20);
+    fs.writeFileSync(altered, fs.readFileSync(altered).reverse());
+    fs.rmSync(`${unchecked}.checked`);
+    expect((await run(['backup', folder, '--keep', '1s'])).err).toContain(`${truncated} is truncated`);
+    expect(sequencesIn(folder)).toEqual([2, 3, 4, 5, 6, 7]);
+  });
+
+  test('expires the same backups however the clock jumps by years', () => {
+    const jumps = fc.array(fc.record({ at: fc.nat(29), years: fc.integer({ min: -9, max: 9 }) }), { maxLength: 8 });
+    const property = fc.property(jumps, fc.constantFrom(HOUR, undefined), (jumps, everyMs) => {
+      const backups = Array.from({ length: 30 }, (_, age) => ({
+        timeMs: jumps.reduce((timeMs, { at, years }) => timeMs + (age < at ? years * YEAR : 0), -age * HOUR),
+      }));
+      expect(expiredAmong(backups, 24 * HOUR, everyMs)).toEqual(backups.slice(25));
+    });
+    fc.assert(property, { seed: 1, numRuns: 50 });
+  });
+});
+
+describe('the choice of a backup', () => {
+  test('is the last one written, or the last one before a time', async () => {
+    const folder = await folderWith(-5, -3, 90_000, -1);
+    expect((await run(['verify', folder, '--json'])).out).toContain(backupsIn(folder)[3]);
+    expect((await run(['verify', folder, '--json', '--before', '2h'])).out).toContain(backupsIn(folder)[1]);
+    expect(await run(['verify', folder, '--before', '6h'])).toMatchObject({ status: 1, out: '' });
+  });
+
+  test('fails on a truncated latest backup, and shows how to choose the previous one', async () => {
+    const folder = await folderWith(-2, -1);
+    fs.truncateSync(join(folder, backupsIn(folder)[1]!), 40);
+    const { status, err } = await run(['verify', folder]);
+    expect(status).toBe(1);
+    expect((await run(['verify', folder, '--before', /--before (\S+)/.exec(err)![1]!])).status).toBe(0);
+  });
+
+  test('is left to the user once an empty replacement has written to the place', async () => {
+    const folder = await folderWith(-4, -3, -2, -1);
+    const client = await newClient();
+    await run(['backup', folder, '--keep', '1s'], { client });
+    const { clusterId } = cluster().client.layout!;
+    expect(await run(['restore', folder], { client })).toMatchObject({
+      status: 1,
+      err: expect.stringContaining(`${clusterId}  4 backups`),
+    });
+    expect((await run(['restore', folder, '--cluster-id', clusterId], { client })).out).toMatch(/^OK 1 key/);
+  });
+});
+
+describe('the agent', () => {
+  /** Starts an hourly agent. `turn` ends its pause, if it is in one, and returns the next pause in minutes. */
+  function startAgent(folder: string, options = {}) {
+    let paused: { minutes: number; resume: () => void } | undefined;
+    vi.spyOn(timers, 'setTimeout').mockImplementation(
+      (ms) => new Promise((resume) => (paused = { minutes: Math.round(ms / 60_000), resume })),
+    );
+    const agent = begin(['backup', folder, '--every', '1h'], options);
+    onTestFinished(async () => {
+      await Promise.all([agent.stop(), paused?.resume()]);
+    });
+    async function turn(): Promise<number> {
+      paused?.resume();
+      paused = undefined;
+      await until(
+        () => paused !== undefined,
+        () => agent.streams.err,
+      );
+      return paused!.minutes;
+    }
+    return { ...agent, turn };
+  }
+
+  test('waits for a recent backup once, and stands by while another agent works', async () => {
+    const folder = await folderWith(-0.25);
+    const { turn } = startAgent(folder);
+    expect([await turn(), sequencesIn(folder)]).toEqual([45, [1]]);
+    expect([await turn(), sequencesIn(folder)]).toEqual([60, [1, 2]]);
+    await run(['backup', folder]);
+    expect([await turn(), sequencesIn(folder)]).toEqual([90, [1, 2, 3]]);
+    expect([await turn(), sequencesIn(folder)]).toEqual([60, [1, 2, 3, 4]]);
+  });
+
+  test('continues after a backup from the future, a full disk and an outage', async () => {
+    const folder = await folderWith(90_000);
+    vi.spyOn(fs.promises, 'open').mockRejectedValueOnce(systemError('ENOSPC', 'open'));
+    vi.spyOn(cluster().client, 'backup').mockImplementationOnce(async function* () {
+      yield await Promise.reject(new KvorumError('unavailable', 'no node is in reach'));
+    });
+    const { turn, streams } = startAgent(folder);
+    expect([await turn(), await turn(), await turn()]).toEqual([0, 0, 60]);
+    expect(streams.err).toMatch(/no disk space left; next attempt in 1s\n.*in reach; next attempt in 2s\n/);
+    expect(sequencesIn(folder)).toEqual([1, 2]);
+  });
+
+  test('rests until an interrupted restore is complete', async () => {
+    const client = await newClient();
+    const bytes = await buffer(cluster().client.backup());
+    const passes = [bytes, bytes.subarray(0, 50)];
+    await expect(client.restore(() => Readable.from([passes.shift()]))).rejects.toThrow();
+    const folder = temporaryDirectory();
+    const { turn, streams } = startAgent(folder, { client });
+    await turn();
+    expect([streams.err, backupsIn(folder)]).toEqual([expect.stringContaining('unfinished restore'), []]);
+    await client.restore(() => Readable.from([bytes]));
+    await turn();
+    expect(streams.out).toMatch(/^OK 1 key/);
+  });
+});
+
+describe('S3', () => {
+  const PATH = 'a b+c&d/<é>%2F?#';
+  const PLACE = `s3://bucket/${PATH}`;
+
+  async function setUp() {
+    vi.spyOn(timers, 'setTimeout').mockResolvedValue();
+    const s3 = await MockS3.start();
+    const stop = new AbortController();
+    const bucket = (timeoutMs = 5000) => new Bucket(PLACE, s3.env, { signal: stop.signal, timeoutMs });
+    return { s3, stop, bucket, command: (...words: string[]) => run(words, { env: s3.env }) };
+  }
+
+  test('a backup follows 1,001 others despite a wrong clock, and discards a killed upload', async () => {
+    const { s3, command } = await setUp();
+    s3.clockOffsetMs = 3 * YEAR;
+    for (let sequence = 1; sequence <= 1001; sequence += 1) s3.objects.set(`${PATH}/${nameOf(sequence)}`, Buffer.of());
+    s3.uploads.set('killed', { key: `${PATH}/${nameOf(5)}`, parts: [] });
+    s3.uploads.set('foreign', { key: `${PATH}/kvorum-notes`, parts: [] });
+    const { file } = JSON.parse((await command('backup', PLACE, '--json')).out);
+    expect(file).toContain('-00001002-');
+    for (const source of [PLACE, file]) expect((await command('verify', source)).out).toMatch(/^OK 1 key/);
+    expect([...s3.uploads.keys()]).toEqual(['foreign']);
+  });
+
+  test.each([
+    [403, 'AccessDenied', 5, 'check AWS_ACCESS_KEY_ID', ['--every', '1h']],
+    [404, 'NoSuchBucket', 1, 'create the bucket', ['--every', '1h']],
+    [307, 'TemporaryRedirect', 1, 'redirects are not followed', []],
+    [507, 'XMinioStorageFull', 2, 'the store is full', []],
+  ])('%i %s gives status %i, a remedy and no secret', async (http, code, status, remedy, flags) => {
+    const { s3, command } = await setUp();
+    s3.fault = (operation, response) => operation === 'PUT' && refuse(response, http, code, 'got the-token');
+    const ran = await command('backup', PLACE, ...flags);
+    expect(ran).toMatchObject({ status, err: expect.stringContaining(remedy) });
+    expect(ran.err).not.toContain('the-token');
+  });
+
+  test('an object that the store truncates is deleted, and the backup fails', async () => {
+    const { s3, command } = await setUp();
+    s3.fault = (operation, response, key) => operation === 'PUT' && s3.objects.set(key, Buffer.of(1)) && response.end();
+    expect(await command('backup', PLACE)).toMatchObject({ status: 2, err: expect.stringContaining('truncated') });
+    expect(s3.objects.size).toBe(0);
+  });
+
+  test('a corrupt stream is not published', async () => {
+    const { s3, command } = await setUp();
+    vi.spyOn(cluster().client, 'backup').mockImplementation(async function* () {
+      yield* Array(5).fill(Buffer.alloc(20, 1));
+    });
+    expect((await command('backup', PLACE)).err).toContain('corrupt backup');
+    expect(s3.objects.size).toBe(0);
+  });
+
+  test('an upload is aborted after an error with status 200, and after a signal', async () => {
+    const { s3, stop, bucket } = await setUp();
+    const write = () => bucket().write('large', Readable.from([Buffer.alloc(8 * 2 ** 20 + 1)]));
+    s3.fault = (operation, response) => operation === 'POST uploadId' && refuse(response, 200, 'InternalError');
+    await expect(write()).rejects.toThrow('InternalError');
+    s3.fault = (operation) => operation === 'PUT uploadId' && stop.abort();
+    await expect(write()).rejects.toMatchObject({ code: 'cancelled' });
+    expect([s3.uploads.size, s3.objects.size]).toEqual([0, 0]);
+  });
+
+  test('a silent store times out, before a reply and within one', async () => {
+    const { s3, bucket } = await setUp();
+    s3.fault = () => true;
+    await expect(bucket(2).list()).rejects.toThrow('no answer');
+    s3.fault = (_, response) => response.write('<List');
+    await expect(bucket(5).list()).rejects.toThrow('no answer');
+  });
+
+  test('a download that breaks off is resumed', async () => {
+    const { s3, bucket } = await setUp();
+    s3.objects.set(`${PATH}/file`, Buffer.from('first second'));
+    s3.fault = vi.fn().mockImplementationOnce((_, response) => response.write('first', () => response.destroy()));
+    expect(String(await buffer(bucket().read('file')))).toBe('first second');
+  });
+
+  test.each(['s3://id:hunter2@bucket/x', 's3:/bucket', 'gs://bucket', 's3://bucket/../x', '-', ''])(
+    '"%s" is refused as a place',
+    async (place) => {
+      const { command } = await setUp();
+      expect(await command('backup', place, '--keep', '1d')).toEqual({
+        status: 1,
+        out: '',
+        err: expect.not.stringContaining('hunter2'),
+      });
+    },
+  );
+});
