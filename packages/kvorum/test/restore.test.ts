@@ -10,7 +10,8 @@ import { b, createMachine, layoutOf, put, remove, text } from '@kvorum/test-supp
 import { runsOf } from '@kvorum/test-support/sample';
 import { encodeBlock } from '../../client/src/api/backup/backup-file.ts';
 import type { Execute } from '../../client/src/api/calls/command-scope.ts';
-import { restoreInto, openBackup } from '../../client/src/api/backup/restore.ts';
+import { openBackup } from '../../client/src/api/backup/open-backup.ts';
+import { restoreInto } from '../../client/src/api/backup/restore.ts';
 import { EntryContext } from '../../server/src/core/state/entry-context.ts';
 import { DELETED_BYTES_MAX, restoreMarkerOf } from '../../server/src/core/state/key-value/restore-table.ts';
 import type { StateMachine } from '../../server/src/core/state/state-machine.ts';

@@ -157,6 +157,15 @@ export const writingCommands: Record<string, WritingCommand> = {
     },
     read: async (client) => [await values(client), await quotas(client)],
   },
+  'restore --prefix': {
+    async prepare({ client }, file) {
+      await client.delete('k/d');
+      await writeFile(file, client.backup());
+      await client.atomic().delete('k/a').put('k/b', '2').put('k/d', '2').commit();
+      return ['restore', file, '--prefix', 'k/', '--overwrite', '--delete'];
+    },
+    read: values,
+  },
   backup: { prepare: (_cluster, file) => ['backup', file], read: (_client, file) => existsSync(file) },
   'cluster set quota': after(setQuota, (context) => runSetQuota(context, { prefix: 'k/', keys: '9' }), quotas),
   'cluster set quota off': after(setQuota, (context) => runSetQuota(context, { prefix: 'k/', state: 'off' }), quotas),

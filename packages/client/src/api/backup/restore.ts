@@ -6,18 +6,15 @@
  * Every write is conditional, so a rerun simply sends all keys again. Below cluster version 2 there are no fences, TTLs or markers: a write expects its
  * key to be absent, and a restore cannot be resumed, because a deleted key looks like one that was never written.
  */
-import { createHash } from 'node:crypto';
 import type { Command, GroupId, Layout, RestoreMarker, Version } from '@kvorum/common';
 import { groupOfKey, KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
 import { withOutcome } from '../../core/steps/errors.ts';
 import { badRequest } from '../options/arguments.ts';
 import type { BackupEntry } from './backup-file.ts';
-import { readBlocks } from './backup-file.ts';
-import type { BackupFacts } from './backup.ts';
-import { checkBackup } from './backup.ts';
-import { throwIfAborted } from '../calls/bridge.ts';
 import { isAmong } from './missing-pages.ts';
+import type { VerifiedBackup } from './open-backup.ts';
+import { savedEntriesOf } from './open-backup.ts';
 import type { Execute } from '../calls/command-scope.ts';
 import type { MarkedGroups } from './restore-markers.ts';
 import { FIRST_GROUP, RestoreMarkers } from './restore-markers.ts';
@@ -35,33 +32,7 @@ export interface RestoreTarget {
   mergeSettings?(): Promise<void>;
 }
 
-export interface VerifiedBackup extends BackupFacts {
-  readonly digest: string;
-  read(): AsyncIterable<Uint8Array>;
-}
-
 const START_OVER = 'restore into a new cluster, or delete all keys first';
-
-/** Reads the backup to its end. Rejects unless it is intact. */
-export async function openBackup(
-  open: () => AsyncIterable<Uint8Array>,
-  signal: AbortSignal | undefined,
-): Promise<VerifiedBackup> {
-  let digest: string | undefined;
-  async function* read(): AsyncGenerator<Uint8Array, void, undefined> {
-    const hash = createHash('sha256');
-    for await (const chunk of open()) {
-      throwIfAborted(signal, 'the restore');
-      hash.update(chunk);
-      yield chunk;
-    }
-    const found = hash.digest('hex');
-    digest ??= found;
-    if (found !== digest) throw badRequest('the backup changed between verification and restore');
-  }
-  const facts = await checkBackup(read());
-  return { ...facts, digest: digest as string, read };
-}
 
 export async function restoreInto(
   target: RestoreTarget,
@@ -141,7 +112,8 @@ async function admit(
   const unfinished = [...marked.values()].map(({ marker }) => marker);
   if (unfinished.length === 0 && hidden === present)
     throw notEmpty(present, 'they belong to the Redis port: send FLUSHALL there, or use a new cluster');
-  if (unfinished.length === 0) throw notEmpty(present, 'it has no unfinished restore to complete');
+  if (unfinished.length === 0)
+    throw notEmpty(present, 'it has no unfinished restore to complete. "restore --prefix" works on a live cluster');
   const other = unfinished.find((marker) => marker.digest !== digest);
   if (other !== undefined)
     throw notEmpty(present, `its unfinished restore is of ${describe(other)}: rerun that one, or ${START_OVER}`);
@@ -185,12 +157,9 @@ async function writeKeys(
     await Promise.all(writes);
     onPage(entries.length);
   };
-  let section = 0;
   let previous: Promise<void> = Promise.resolve();
-  for await (const block of readBlocks(backup.read())) {
-    if (block.type === 'group') section += 1;
-    if (block.type !== 'entries' || !backup.sections.has(section)) continue;
-    const current = writePage(block.entries);
+  for await (const entries of savedEntriesOf(backup)) {
+    const current = writePage(entries);
     // It is awaited later, unless an earlier error ends the restore.
     current.catch(() => undefined);
     await previous;
