@@ -2,8 +2,9 @@
 import { transactionPartsOf } from '@kvorum/client/internal';
 import { groupOfKey, keysWith, mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { sampleOf } from '@kvorum/test-support/sample';
+import { DiskGuard } from '../../server/src/core/admission/disk-guard.ts';
 import type { ClusterShape } from './support/simulated-gateways.ts';
 import { SimulatedGateways } from './support/simulated-gateways.ts';
 
@@ -116,5 +117,18 @@ it('a retained list outlives a restart, costs no request, and is freed at the ag
   expect(await idleRate()).toBeLessThanOrEqual(layoutPollsPerSecondMax);
   expect(await pagesBeside('list')).toBeGreaterThan(0);
   await pass(60);
+  expect(await pagesBeside('list')).toBe(0);
+});
+
+it('an idle partition frees a retained list when no disk space is left for the history', async () => {
+  const { time, redis, pass, pagesBeside, ownersBeside } = start({ nodes: 3, partitions: 2, ports: [0] });
+  await time.until(redis.rpush('list', ...ITEMS));
+  await time.until(redis.del('list'));
+  await pass(20);
+  expect(await ownersBeside('list')).toBe(0);
+  expect(await pagesBeside('list')).toBeGreaterThan(0);
+  const spare = vi.spyOn(DiskGuard.prototype, 'spareForHistory').mockReturnValue(0);
+  onTestFinished(() => spare.mockRestore());
+  await pass(7);
   expect(await pagesBeside('list')).toBe(0);
 });

@@ -125,7 +125,7 @@ it('counts retained pages only once a revert links to them, and refuses one that
   expect(await client.du({ prefix: 'undo:' })).toMatchObject({ bytes: 0 });
   await client.put('undo:text', 'x'.repeat(300_000));
   await expect(client.revert('undo:list', version)).rejects.toMatchObject({ reason: 'quota' });
-  await client.delete('undo:text');
+  await setQuota('undo:', 700_000);
   await client.revert('undo:list', version);
   expect(await run('llen undo:list')).toBe(':1000');
   expect((await useOf('undo:'))?.bytes).toBe((await client.du({ prefix: 'undo:' })).bytes);
