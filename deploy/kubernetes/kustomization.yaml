@@ -4,6 +4,8 @@ resources:
   - services.yaml
   - statefulset.yaml
   - disruption-budget.yaml
+  # The backup agent, once its Secret exists:
+  # - backup.yaml
 # No image is published. Build deploy/Dockerfile, push it to your registry, and name it here.
 images:
   - name: kvorum

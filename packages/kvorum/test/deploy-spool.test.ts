@@ -12,8 +12,12 @@ it('mounts a volume on disk at /tmp in every container', () => {
     expect(compose).toHaveProperty(`services.db-${node}.volumes`, expect.arrayContaining([`tmp-${node}:/tmp`]));
     expect(compose).toHaveProperty(`volumes.tmp-${node}`, null);
   }
-  const set: unknown = parse(read('kubernetes/statefulset.yaml'));
-  const mount = { name: 'tmp', mountPath: '/tmp' };
-  expect(set).toHaveProperty('spec.template.spec.containers.0.volumeMounts', expect.arrayContaining([mount]));
-  expect(set).toHaveProperty('spec.template.spec.volumes', expect.arrayContaining([{ name: 'tmp', emptyDir: {} }]));
+  const agent: unknown = parse(read('compose.backup.yaml'));
+  expect(agent).toHaveProperty('services.backup.volumes', expect.arrayContaining(['tmp-backup:/tmp']));
+  for (const file of ['statefulset.yaml', 'backup.yaml']) {
+    const set: unknown = parse(read(`kubernetes/${file}`));
+    const mount = { name: 'tmp', mountPath: '/tmp' };
+    expect(set).toHaveProperty('spec.template.spec.containers.0.volumeMounts', expect.arrayContaining([mount]));
+    expect(set).toHaveProperty('spec.template.spec.volumes', expect.arrayContaining([{ name: 'tmp', emptyDir: {} }]));
+  }
 });

@@ -3,6 +3,7 @@
  * directories differ from the files.
  */
 import { execFile } from 'node:child_process';
+import { cpSync, mkdirSync } from 'node:fs';
 import { get } from 'node:https';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -10,7 +11,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { freePort, testBench } from '@kvorum/test-support/servers/bench';
 import { until } from '@kvorum/test-support/servers/deadline';
-import type { DeployedNode, Deployment } from './support/deployments.ts';
+import type { DeployedAgent, DeployedNode, Deployment } from './support/deployments.ts';
 import { compose, docker, kubernetes, systemd } from './support/deployments.ts';
 
 const BINS = fileURLToPath(new URL('../../../../node_modules/.bin', import.meta.url));
@@ -75,7 +76,18 @@ async function deploy(deployment: Deployment) {
     await Promise.race([Promise.all(healthy), ...servers]);
     return servers;
   };
-  return { nodes, dns, credentials, run, status, start };
+  const operate = ([program, tool, ...words]: string[]) =>
+    run([program, tool, '-s', `${nodes[0]?.names.at(-1)}:45678`, ...words], 'operator', dns, credentials);
+  const startAgent = async ({ createToken, command, mounts }: DeployedAgent) => {
+    const security = path.join(certs, 'backup');
+    const volume = bench.directory('agent');
+    mkdirSync(volume, { recursive: true });
+    cpSync(credentials.KVORUM_CA_FILE, path.join(security, 'ca.crt'));
+    await operate(createToken.map((word) => word.replace(/^.*certs(?=\/)/, certs)));
+    const mounted = command.map((word) => word.replace(mounts.data, volume).replace(mounts.security, security));
+    return { running: run(mounted, 'agent', dns), folder: path.join(volume, 'backups') };
+  };
+  return { nodes, dns, credentials, run, status, start, operate, startAgent };
 }
 
 const systemdTemplate = () => systemd('kvorum@.service');
@@ -113,5 +125,28 @@ test.each(Object.entries({ docker, compose, systemd, systemdTemplate, kubernetes
     const gets = keys.map((key) => `get ${key}`);
     const { stdout } = await run(client(nodes[0]?.names.at(-1), gets), 'application', dns, credentials);
     expect(stdout.trim().split('\n')).toEqual(keys);
+  },
+);
+
+test.each(Object.entries({ compose, systemd, kubernetes }))(
+  '%s: the agent stores and records a backup, has no secret in its arguments, and stops on SIGTERM',
+  async (_name, read) => {
+    const deployment = read();
+    const agent = deployment.agent as DeployedAgent;
+    expect(agent.command.join(' ')).not.toMatch(/--token[= ]|AWS_|SECRET/);
+    const { start, operate, startAgent } = await deploy(deployment);
+    const query = async (...words: string[]) =>
+      JSON.parse((await operate(['kvorum', 'client', '--json', ...words])).stdout);
+    void (await start());
+    await query('put', 'a', '1');
+
+    const { running, folder } = await startAgent(agent);
+    const recorded = until('a recorded backup', 60_000, async () => (await query('status')).backup.takenMs !== null);
+    await Promise.race([recorded, running]);
+    expect((await query('status')).backup).toMatchObject({ everyMs: 3_600_000, overdue: false });
+    expect(await query('verify', folder)).toMatchObject({ keys: 1, kind: 'snapshot' });
+
+    running.child.kill('SIGTERM');
+    await expect(running).rejects.toMatchObject({ code: 143 });
   },
 );

@@ -16,10 +16,19 @@ export interface DeployedNode {
   readonly healthCommand?: readonly string[];
 }
 
+export interface DeployedAgent {
+  /** The `kvorum token create` command in the file's comment. */
+  readonly createToken: readonly string[];
+  readonly command: readonly string[];
+  /** The paths at which the agent sees its credentials and its writable volume. */
+  readonly mounts: { readonly security: string; readonly data: string };
+}
+
 export interface Deployment {
   /** The `kvorum security init` command in the file's comment. */
   readonly init: readonly string[];
   readonly nodes: readonly DeployedNode[];
+  readonly agent?: DeployedAgent;
 }
 
 type Container = Record<
@@ -53,6 +62,38 @@ function initCommand(file: string, variables: NodeJS.Dict<string> = {}): string[
     .split(' ');
 }
 
+const tokenCommand = (file: string) => find(file, /^# +(kvorum token create .*)/m).split(' ');
+
+function composeAgent(): DeployedAgent {
+  const file = 'compose.backup.yaml';
+  const { command, volumes, healthcheck } = parse(read(file)).services.backup;
+  assert(healthcheck.disable);
+  const mounts = { security: volumes[1].target, data: volumes[0].split(':')[1] };
+  return { createToken: tokenCommand(file), command: [...entrypoint, ...command], mounts };
+}
+
+function systemdAgent(): DeployedAgent {
+  const unit = 'systemd/kvorum-backup.service';
+  const settings = 'systemd/kvorum-backup.env';
+  const mounts = { security: '/run/credentials', data: `/var/lib/${find(unit, /^StateDirectory=(.*)/m)}` };
+  const variables = { ...parseEnv(read(settings)), CREDENTIALS_DIRECTORY: mounts.security };
+  const start = expand(find(unit, /^ExecStart=(.*)/m), variables);
+  return { createToken: tokenCommand(settings), command: start.trim().split(' '), mounts };
+}
+
+function kubernetesAgent(): DeployedAgent {
+  const file = 'kubernetes/backup.yaml';
+  const { metadata, spec } = parse(read(file)).spec.template;
+  assert.notEqual(metadata.labels['app.kubernetes.io/name'], 'kvorum', 'the Services would select the agent');
+  assert.equal(
+    spec.volumes[0].persistentVolumeClaim.claimName,
+    parse(read('kubernetes/backup-volume.yaml')).metadata.name,
+  );
+  const [{ args, volumeMounts }] = spec.containers as [Container];
+  const { security, data } = Object.fromEntries(volumeMounts.map(({ name, mountPath }) => [name, mountPath]));
+  return { createToken: tokenCommand(file), command: [...entrypoint, ...args], mounts: { security, data } };
+}
+
 export function docker(): Deployment {
   const command = [...entrypoint, ...execForm(/^CMD (.*)/m)];
   const [folder = '', target = ''] = find('Dockerfile', /docker run .*certs\/(\S+):ro/).split(':');
@@ -75,7 +116,7 @@ export function compose(): Deployment {
     security: { folder: volumes[1].source.replace('./certs/', ''), target: volumes[1].target },
     healthCommand,
   }));
-  return { init: initCommand('compose.yaml'), nodes };
+  return { init: initCommand('compose.yaml'), nodes, agent: composeAgent() };
 }
 
 export function systemd(unit = 'kvorum.service'): Deployment {
@@ -90,7 +131,7 @@ export function systemd(unit = 'kvorum.service'): Deployment {
     const security = { folder: name, target: settings.KVORUM_SECURITY_DIR };
     return { hostname: `machine-of-${name}`, names: [name], command, variables, security };
   });
-  return { init: initCommand('systemd/kvorum.env'), nodes };
+  return { init: initCommand('systemd/kvorum.env'), nodes, agent: systemdAgent() };
 }
 
 export function kubernetes(): Deployment {
@@ -124,5 +165,9 @@ export function kubernetes(): Deployment {
       probePaths: probes.map(({ path }) => path),
     };
   });
-  return { init: initCommand('kubernetes/statefulset.yaml', { NAMESPACE: namespace }), nodes };
+  return {
+    init: initCommand('kubernetes/statefulset.yaml', { NAMESPACE: namespace }),
+    nodes,
+    agent: kubernetesAgent(),
+  };
 }
