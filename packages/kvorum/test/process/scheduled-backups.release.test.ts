@@ -40,7 +40,14 @@ async function run(...words: string[]): Promise<string> {
 
 /** Starts the one-node cluster of this name, and returns the function that kills it. */
 async function serve(name: string): Promise<() => Promise<unknown>> {
-  const server = testBench().start('-p', String(port), '--data-dir', bench.directory(name), '--partitions', '2');
+  const server = testBench().start(
+    '-p',
+    String(port),
+    '--data-dir',
+    bench.directory(name),
+    '--cluster-size=1',
+    '--partitions=2',
+  );
   await expect.poll(async () => (await start(['get', 'absent']).done).status, { timeout: 60_000 }).toBe(3);
   return () => {
     server.signal('SIGKILL');
