@@ -48,8 +48,6 @@ it("dates a backup by the server's clock, keeps it through FLUSHALL and a crash,
   node.start();
   await cluster.healthy();
   expect(await client(node, 'count')).toMatch(/^0\b/);
-  const released = await Release.of('0.5');
-  expect(await outputOf(released.kvorum('client', '-s', node.endpoint, 'restore', file))).toMatch(/\b1 key\b/);
   expect(await (await fetch(`http://${node.endpoint}/metrics`)).text()).toMatch(/^kvorum_backup_age_seconds \d/m);
 
   await node.change('set', 'backup-interval', 'off', '--dry-run');
@@ -60,6 +58,10 @@ it("dates a backup by the server's clock, keeps it through FLUSHALL and a crash,
   expect(await recordOn(node)).toMatchObject({ takenMs, everyMs: HOUR });
   await node.change('set', 'backup-interval', 'off');
   expect(await recordOn(node)).toMatchObject({ takenMs, everyMs: null });
+
+  const released = await Release.of('0.5');
+  expect(await outputOf(released.kvorum('client', '-s', node.endpoint, 'restore', file))).toMatch(/\b1 key\b/);
+  expect(await recordOn(node)).toMatchObject({ takenMs: null });
 }, 300_000);
 
 it("refuses the record from a token with prefixes, and lets a reader's backup succeed without it", async () => {

@@ -48,6 +48,11 @@ export class BackupTable implements Table {
     });
   }
 
+  /** Keeps the schedule and its missed backups. */
+  forgetLastBackup(): void {
+    if (this.#record.value.takenMs > 0) this.#record.set({ ...this.#record.value, takenMs: 0 });
+  }
+
   /** A time in the future counts by its distance too, so that a leader's wrong clock cannot hide missed backups. */
   statusAt(wallMs: number): BackupStatus {
     const { takenMs, everyMs, waitingSinceMs } = this.#record.value;

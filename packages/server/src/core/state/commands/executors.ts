@@ -79,9 +79,11 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
     }),
   },
   'record-backup': {
-    run: ({ backups }, command, version, { header }) => {
+    run: ({ backups, keys }, command, version, { header }) => {
       if (header === undefined)
         return { type: 'not-executed', code: 'unavailable', message: 'the leader has not seen the finalize yet' };
+      if (command.ageMs !== undefined && keys.restore.marker !== undefined)
+        return { type: 'not-executed', code: 'bad-request', message: 'a restore is unfinished; back up after it' };
       backups.update(command, header.wallMs);
       return { type: 'written', version };
     },
@@ -167,6 +169,8 @@ function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyCon
   context.workBytes += FENCE_WORK_BYTES;
   if (!force && isInUse(tables, context.principal)) return failed('forbidden');
   const version = context.nextRevision(after + FENCE_REVISION_JUMP);
+  // A restore fences empty groups. No earlier backup of this cluster holds the data that it brings.
+  if (!hasKeys(tables.keys)) tables.backups.forgetLastBackup();
   tables.leases.endAll(version);
   tables.keys.changes.reset(version, 'fenced');
   tables.history.reset(version, 'fenced');

@@ -1,6 +1,7 @@
-import { NO_KEY } from '@kvorum/common';
+import { encodeRestoreMarker, NO_KEY } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { fence, GROUP, Rig, VERSION_4 } from '@kvorum/test-support/core/rig';
+import { put } from '@kvorum/test-support/core/values';
 import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
 
 const HOUR = 3_600_000;
@@ -60,11 +61,10 @@ it('treats a record from the far future as overdue, until the next backup replac
   expect(at(10)).toMatchObject({ takenMs: 10 * HOUR, missed: 0 });
 });
 
-it('stores nothing before the first record, which then survives a restart and the fence of an empty group', () => {
+it('stores nothing before the first record, which then survives a restart', () => {
   const { rig, record, at, stored } = newRig();
   expect(stored()).toEqual([]);
   record(10, { ageMs: HOUR, everyMs: HOUR });
-  expect(rig.run(fence(0, false))).toMatchObject({ type: 'fenced' });
   // Later releases must read these bytes.
   expect(
     stored()
@@ -73,4 +73,22 @@ it('stores nothing before the first record, which then survives a restart and th
   ).toMatchInlineSnapshot(`"42145c6c0180c5b90f80dddb0180a29511"`);
   rig.reopen();
   expect(at(12)).toEqual({ takenMs: 9 * HOUR, ageMs: 3 * HOUR, everyMs: HOUR, missed: 2 });
+});
+
+it('forgets the last backup when a restore begins, and records none while it is unfinished', () => {
+  const { rig, record, at } = newRig();
+  record(10, { ageMs: 0, everyMs: HOUR });
+  expect(rig.run(fence(0, false))).toMatchObject({ type: 'fenced' });
+  const next = encodeRestoreMarker({ digest: 'd', clusterId: 'c', madeMs: 1, keys: 1, restored: 0, resumable: true });
+  rig.run({ type: 'cas-version', key: NO_KEY, expectedVersion: 0, next });
+  const refused = rig.run({ type: 'record-backup', key: NO_KEY, ageMs: 0, everyMs: undefined });
+  expect(refused).toMatchObject({ code: 'bad-request' });
+  expect(at(12)).toMatchObject({ takenMs: null, everyMs: HOUR, missed: 2 });
+});
+
+it('keeps the last backup when a recovery fences a group with keys', () => {
+  const { rig, record, at } = newRig();
+  record(10, { ageMs: 0 });
+  rig.runAll([put('a', '1'), fence()]);
+  expect(at(10)?.takenMs).toBe(10 * HOUR);
 });
