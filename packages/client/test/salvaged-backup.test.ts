@@ -2,12 +2,14 @@ import { createReadStream } from 'node:fs';
 import { decodeAll } from '@kvorum/common';
 import { fixturePath } from '@kvorum/test-support/fixture';
 import { expect, it } from 'vitest';
-import { checkBackup } from '../src/api/backup/backup.ts';
+import { checkBackup, warningOf } from '../src/api/backup/backup.ts';
 import { encodeBlock, HEAD_BYTES, readBlock } from '../src/core/backup-blocks.ts';
 
 it('a stored backup of format 5 names its lost groups', async () => {
   const facts = await checkBackup(createReadStream(fixturePath('backup-5.kvorum')));
   expect(facts).toMatchObject({ keys: 3, kind: 'per-partition', isSalvaged: true, lostGroups: [1, 2, 4, 5] });
+  expect(warningOf(facts)).toContain('lacks all keys of 4');
+  expect(warningOf({ ...facts, lostGroups: undefined })).toContain('the report of');
 });
 
 it('a trailer with lost groups keeps its quotas and tokens', () => {

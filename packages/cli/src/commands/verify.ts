@@ -45,11 +45,12 @@ function parseVerify(given: Given, file?: Word): Source | { readonly file: undef
 
 async function verifyFile(source: Source, context: CommandContext): Promise<Report> {
   const { file, chunks } = await openBackup(source, context);
-  const { kind, keys, clusterId, madeMs, missing, lostGroups } = await checkBackup(chunks).catch((error: unknown) => {
+  const facts = await checkBackup(chunks).catch((error: unknown) => {
     throw explainFileError(error, `cannot read ${file}`);
   });
+  const { kind, keys, clusterId, madeMs, missing } = facts;
   const taken = new Date(madeMs).toJSON();
-  const warning = warningOf(kind, lostGroups);
+  const warning = warningOf(facts);
   return {
     ...(warning !== undefined && { warning }),
     ...outcomeOf(

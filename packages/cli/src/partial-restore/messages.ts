@@ -89,9 +89,7 @@ export function planLines({ options, backup }: Job, counts: Counts): string[] {
 /** Returns what the operator should know about the backup before confirming. */
 export function warningsOf(job: Job): string[] {
   const { options, backup, part, layout } = job;
-  const warnings = [warningOf(backup.kind, backup.lostGroups), coverageGap(job)].filter(
-    (warning) => warning !== undefined,
-  );
+  const warnings = [warningOf(backup), coverageGap(job)].filter((warning) => warning !== undefined);
   if (backup.clusterId !== layout.clusterId)
     warnings.push(escapeControls(`the backup is of cluster ${backup.clusterId}, and this is ${layout.clusterId}`));
   if (part.keyCount === 0) {

@@ -107,7 +107,7 @@ export async function restore(
   const settings = backupSettings(context, options);
   const { timeoutMs, signal, onProgress } = settings;
   const backup = await openBackup(read, signal);
-  options.onKind?.(backup.kind, warningOf(backup.kind, backup.lostGroups));
+  options.onKind?.(backup.kind, warningOf(backup));
   const layout = core.layout ?? (await context.ready(options));
   const prepare = async () => prepareTokenRestore(await clusterContext(context, options), backup.tokens, wantsTokens);
   const tokens = await retryAsync(exportRetries(settings), prepare, signal);

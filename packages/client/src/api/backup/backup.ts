@@ -244,9 +244,11 @@ function fallbackWarning({ detail }: KvorumError, layout: Layout): string {
 }
 
 /** Returns the warning for a stored backup of this kind. The file does not record whether its cluster had transactions across partitions. */
-export function warningOf(kind: BackupKind, lostGroups?: readonly GroupId[]): string | undefined {
+export function warningOf({ kind, isSalvaged, lostGroups }: BackupFacts): string | undefined {
   if (lostGroups !== undefined)
     return `the backup is a partial salvage: it lacks all keys of ${lostGroups.length} of its cluster's partitions`;
+  if (isSalvaged)
+    return 'the backup is a salvage; the report of "kvorum server salvage" says whether it may lack writes';
   return kind === 'snapshot'
     ? undefined
     : `${NO_SNAPSHOT}, and part of a transaction if the cluster had any across partitions`;
