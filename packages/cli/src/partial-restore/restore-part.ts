@@ -141,7 +141,8 @@ async function apply(job: Job, plan: Plan, planned: Counts, context: CommandCont
       ? `${done.writes} of ${counted(planned.writes, 'change')} are confirmed`
       : 'nothing was changed';
     const when = cause.reason === 'quota' ? ' when the quota has room' : '';
-    throw new KvorumError(cause.code, `${cause.detail}; ${state}: run the restore again${when} to complete it`, {
+    const remedy = `to complete the restore, run it again with the same backup${when}`;
+    throw new KvorumError(cause.code, `${cause.detail}; ${state}: ${remedy}`, {
       cause,
       outcome: mayHaveWritten ? 'unknown' : 'not-applied',
       symptom: cause.symptom,
