@@ -5,6 +5,7 @@
  * 2. It has either all hidden keys or none: a client of 0.3 got none from servers of 0.4. So any hidden key proves
  *    that it has databases 1 to 15, and so does the mark `ALL_ATTACHMENTS_SAVED`.
  * 3. A salvaged file proves nothing, because its replicas may have missed acknowledged writes.
+ * 4. Nor does another cluster's backup without any selected key: that cluster may never have had the application.
  */
 import type { Job } from './job.ts';
 
@@ -13,4 +14,10 @@ export function coverageGap({ backup, part, options: { database } }: Job): strin
   if (backup.isSalvaged) return 'the backup was salvaged, so it may lack keys that the cluster had';
   if (database === 0 || backup.hasAllAttachments || part.hasHiddenKeys) return undefined;
   return `the backup does not show that it includes database ${database}, which clients before 0.4 could leave out`;
+}
+
+/** Returns why the backup cannot justify a delete; undefined if it can. */
+export function deleteObstacle(job: Job): string | undefined {
+  const isUnrelated = job.backup.clusterId !== job.layout.clusterId && job.part.keyCount === 0;
+  return coverageGap(job) ?? (isUnrelated ? 'the backup is of another cluster, and has no selected key' : undefined);
 }

@@ -36,8 +36,9 @@ export function parsePart({ flags }: Given): PartOptions | undefined {
   }
   if (database !== undefined && database > DATABASE_MAX)
     throw new UsageError(`--database is 0 to ${DATABASE_MAX}, not ${database}`);
-  if (prefix?.length === 0 && database === undefined)
-    throw new UsageError('the prefix is empty; to restore every key of database 0, pass --database 0');
+  // An unset shell variable must not select every application's keys.
+  if (prefix?.length === 0)
+    throw new UsageError(`the prefix is empty; to restore a whole database, pass --database ${database ?? 0} alone`);
   if (prefix !== undefined && isHidden(prefix))
     throw new UsageError('the prefix is that of hidden keys; choose a Redis database with --database');
   return {

@@ -21,7 +21,7 @@ import { UsageError } from '../text/words.ts';
 import { quote } from '../transfer/entry.ts';
 import { requireHiddenKeys } from '../transfer/import-keys.ts';
 import { compare } from './compare.ts';
-import { coverageGap } from './coverage.ts';
+import { deleteObstacle } from './coverage.ts';
 import type { Job } from './job.ts';
 import { nameOf, storedPrefixOf } from './job.ts';
 import { Counts, keyMessage, planLines, summaryJson, warningsOf } from './messages.ts';
@@ -40,8 +40,8 @@ export async function restorePart(source: Source, options: PartOptions, context:
   const plan = new Plan();
   try {
     const { job, file } = await prepare(source, options, part, context);
-    const gap = coverageGap(job);
-    if (options.deletes && gap !== undefined) throw deleteRefusal(gap);
+    const obstacle = deleteObstacle(job);
+    if (options.deletes && obstacle !== undefined) throw deleteRefusal(obstacle);
 
     const planned = await preview(job, plan, context);
     for (const warning of warningsOf(job)) context.print({ warning });

@@ -86,7 +86,8 @@ test('keys with a lease are neither deleted nor overwritten', async () => {
 });
 
 test('--delete is refused unless the backup proves that it covers the prefix and database', async () => {
-  const { redis, restore, contents } = await startRig();
+  const { redis, restore, contents, backUp } = await startRig();
+  const marked = await backUp();
   await redis.pipeline([
     ['set', 'a/1', 'live'],
     ['select', '3'],
@@ -97,12 +98,12 @@ test('--delete is refused unless the backup proves that it covers the prefix and
     [await backupOf({}, attempt({ '\xff\0kvorum:n3a/x': '1' })), 3, 'includes database 3'],
     [await backupOf({ 'a/list': LINK }), 0, 'lacks the members of "a/list"'],
     [await backupOf({}, [{ type: 'group', group: SALVAGED }]), 0, 'salvaged'],
+    [await backupOf({ b: '1' }), 0, 'of another cluster'],
   ] as const;
   for (const [file, database, cause] of unproven) {
     const ran = await restore(file, `--prefix a/ --database ${database} --delete`);
     expect(ran).toMatchObject({ status: 1, err: expect.stringContaining(cause) });
   }
-  const marked = await backupOf({}, [{ type: 'group', group: ALL_ATTACHMENTS_SAVED }]);
   expect((await restore(marked, '--database 3 --delete')).out).toContain('1 deleted');
   expect(await contents()).toEqual({ 'a/1': 'live' });
 });
@@ -129,6 +130,7 @@ test('bad files and flags get their cause and a true status, and change nothing'
     [`${file}.absent`, '--prefix a/', 1, 'cannot read'],
     [file, '--dry-run', 1, '--dry-run needs --prefix'],
     [file, '--prefix ', 1, 'the prefix is empty'],
+    [file, '--database 1 --prefix ', 1, 'the prefix is empty'],
     [file, '--database 16', 1, '0 to 15'],
     [file, '--prefix a/*', 3, 'not a pattern'],
   ] as const;
