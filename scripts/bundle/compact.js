@@ -1,15 +1,16 @@
 /**
- * Shrinks the scripts of the `kvorum` package by a third: it drops comments and indentation, and shortens the names of variables.
+ * Shrinks the scripts of the `kvorum` package by a third: it drops comments and most spaces, and shortens the names of variables.
  * Functions and classes keep their names and each statement keeps a line, so that stack traces stay readable.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { minifySync } from 'rolldown/utils';
+import { minifySync, parseSync, Visitor } from 'rolldown/utils';
 import { withPlainMembers } from './plain-members.js';
 
 const OPTIONS = { compress: false, mangle: { keepNames: true }, codegen: { removeWhitespace: false } };
 /** The scripts that every write passes, also through the Redis port. */
-const HOT = /^(?:server-(?:node|server|callers|redis-port)-|(?:tree|redis)-thread)/;
+const HOT = /^(?:server-(?:node|server|callers|client|redis)-|(?:tree|redis)-thread)/;
+const NEEDLESS_SPACE = /\t+|(?<=[,:;=&|(){}]) | (?=[:=&|(){}])/g;
 
 /** Shrinks the scripts of a directory, but not those of its subdirectories. */
 export function compactScripts(directory) {
@@ -20,7 +21,23 @@ export function compactScripts(directory) {
     const source = HOT.test(name) ? withPlainMembers(text, place) : text;
     const { code, errors } = minifySync(name, source, { ...OPTIONS, module: name.endsWith('.js') });
     if (errors.length > 0) throw new AggregateError(errors, `cannot compact ${file}`);
-    // The printer indents with tabs. A template literal that needs a tab at the start of a line must spell it \t.
-    writeFileSync(file, code.replaceAll(/^\t+/gm, ''));
+    writeFileSync(file, withoutSpaces(name, code));
   }
+}
+
+/** Drops the indentation and the spaces around punctuation, except in literals. The minifier's option would also join all lines. */
+function withoutSpaces(name, code) {
+  const literals = [];
+  const keep = (node) => literals.push(node);
+  new Visitor({ Literal: keep, TemplateElement: keep }).visit(parseSync(name, code).program);
+  literals.sort((a, b) => a.start - b.start);
+  let result = '';
+  let position = 0;
+  for (const { start, end } of literals) {
+    // The visitor meets the literal of a shorthand twice.
+    if (start < position) continue;
+    result += code.slice(position, start).replaceAll(NEEDLESS_SPACE, '') + code.slice(start, end);
+    position = end;
+  }
+  return result + code.slice(position).replaceAll(NEEDLESS_SPACE, '');
 }
