@@ -9,6 +9,7 @@ import { S3Client } from './s3-client.ts';
 import type { S3Settings } from './settings.ts';
 import { readS3Settings } from './settings.ts';
 import { upload } from './upload.ts';
+import type { Xml } from './xml.ts';
 import { elementsOf, fieldOf } from './xml.ts';
 
 /** A listing tells only when an upload began, so this is longer than a backup takes. */
@@ -83,10 +84,10 @@ export class Bucket implements Place {
   }
 
   /** Returns the items of all pages, each name once. */
-  async #items(listing: Listing): Promise<[name: string, xml: string][]> {
+  async #items(listing: Listing): Promise<[name: string, xml: Xml][]> {
     const { prefix, location } = this.#settings;
     const query: Record<string, string> = { ...listing.query, prefix: prefix + NAME_START };
-    const items = new Map<string, string>();
+    const items = new Map<string, Xml>();
     for (let page = 0; page < PAGES_MAX; page += 1) {
       const { xml } = await this.#client.call({ method: 'GET', query, result: listing.result });
       for (const item of elementsOf(xml, listing.item)) {

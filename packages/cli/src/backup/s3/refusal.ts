@@ -3,11 +3,12 @@ import { KvorumError } from '@kvorum/common';
 import { MissingFile } from '../place.ts';
 import type { Reply } from './http.ts';
 import type { S3Settings } from './settings.ts';
+import type { Xml } from './xml.ts';
 import { fieldOf } from './xml.ts';
 
 const QUOTED_CHARACTERS_MAX = 300;
 
-export function refusalOf(what: string, { status, headers }: Reply, xml: string, settings: S3Settings): Error {
+export function refusalOf(what: string, { status, headers }: Reply, xml: Xml, settings: S3Settings): Error {
   const code = fieldOf(xml, 'Code');
   let quoted = [`HTTP ${status}`, code, fieldOf(xml, 'Message').replace(/\.$/, '')].filter(Boolean).join(', ');
   // Some servers repeat the request's headers.

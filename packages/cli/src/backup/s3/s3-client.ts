@@ -12,7 +12,8 @@ import type { Reply } from './http.ts';
 import { exchange, textOf } from './http.ts';
 import { refusalOf } from './refusal.ts';
 import type { S3Settings } from './settings.ts';
-import { elementsOf } from './xml.ts';
+import type { Xml } from './xml.ts';
+import { elementsOf, parseReply } from './xml.ts';
 
 const ATTEMPTS_MAX = 4;
 /** A store may be silent for this many times --timeout, since it is farther away than the cluster. */
@@ -55,7 +56,7 @@ export class S3Client {
     return Date.now() + this.#clockOffsetMs;
   }
 
-  async call(request: S3Request): Promise<{ xml: string; etag: string }> {
+  async call(request: S3Request): Promise<{ xml: Xml; etag: string }> {
     let isReplyLost = false;
     try {
       for (let attempt = 1; ; attempt += 1) {
@@ -96,9 +97,9 @@ export class S3Client {
     }
   }
 
-  async #callOnce(request: S3Request): Promise<{ xml: string; etag: string }> {
+  async #callOnce(request: S3Request): Promise<{ xml: Xml; etag: string }> {
     const reply = await this.#send(request);
-    const xml = await textOf(reply);
+    const xml = parseReply(await textOf(reply));
     // The completion of an upload can fail after its status 200 was sent.
     if (elementsOf(xml, 'Error').length > 0) throw refusalOf(this.#failed(request), reply, xml, this.#settings);
     if (request.result !== undefined && elementsOf(xml, request.result).length === 0)
@@ -126,7 +127,7 @@ export class S3Client {
     const storeTimeMs = Date.parse(reply.headers.date ?? '');
     if (!Number.isNaN(storeTimeMs)) this.#clockOffsetMs = storeTimeMs - Date.now();
     if (reply.status < 300) return reply;
-    const xml = await textOf(reply);
+    const xml = parseReply(await textOf(reply));
     if (mayCorrectClock && Math.abs(this.#clockOffsetMs - usedOffsetMs) > SKEW_MS_MAX)
       return this.#send(request, false);
     throw refusalOf(this.#failed(request), reply, xml, this.#settings);

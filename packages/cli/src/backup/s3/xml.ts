@@ -1,23 +1,28 @@
-/** Reads fields from the replies of S3, in which no element contains another of its own name. */
+/** Reads fields from the replies of S3. */
+import { parseXml, XmlDocument, XmlElement } from '@rgrove/parse-xml';
 
-const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
+export type Xml = XmlDocument | XmlElement;
 
-/** Returns the raw content of each complete element of this name. */
-export function elementsOf(xml: string, name: string): string[] {
-  const [, ...starts] = xml.split(new RegExp(`<${name}(?:\\s[^<>]*)?>`));
-  return starts.flatMap((start) => {
-    const end = start.indexOf(`</${name}>`);
-    return end < 0 ? [] : [start.slice(0, end)];
-  });
+/** A reply that is not XML, such as an empty one or a proxy's error page, has no elements. */
+export function parseReply(text: string): Xml {
+  try {
+    // S3 sends spaces to keep the connection open while it completes an upload.
+    return parseXml(text.trimStart());
+  } catch {
+    return new XmlDocument();
+  }
+}
+
+/** Returns the elements of this name, at any depth. */
+export function elementsOf(xml: Xml, name: string): XmlElement[] {
+  return [...xml.children]
+    .filter((child) => child instanceof XmlElement)
+    .flatMap((child) => (child.name === name ? [child] : elementsOf(child, name)));
 }
 
 /** Returns the text of the first element of this name, or "" if there is none. */
-export function fieldOf(xml: string, name: string): string {
-  const [content = ''] = elementsOf(xml, name);
-  return content.replaceAll(
-    /&(amp|lt|gt|quot|apos|#\d{1,6}|#x[\da-fA-F]{1,5});/g,
-    (_, entity: string) => ENTITIES[entity] ?? String.fromCodePoint(Number(entity.replace('#', '0'))),
-  );
+export function fieldOf(xml: Xml, name: string): string {
+  return elementsOf(xml, name)[0]?.text ?? '';
 }
 
 export function escapeXml(text: string): string {
