@@ -75,3 +75,15 @@ it.each([
     isWhole,
   );
 });
+
+it('names only the links whose head is in no section, whichever comes first', () => {
+  const headOf = (id: string) => keyOfId('attachment', `{${id.repeat(16)}}`);
+  const all = new MissingPages();
+  for (const [head, ...links] of ['abc', 'bad']) {
+    const section = new MissingPages();
+    for (const id of links) section.add(Buffer.from(id.repeat(200)), headOf(id));
+    section.add(headOf(head), Buffer.from('head'));
+    all.addAll(section);
+  }
+  expect(all.keys.map((key) => Buffer.from(key).toString())).toEqual(['c'.repeat(200), 'd'.repeat(200)]);
+});

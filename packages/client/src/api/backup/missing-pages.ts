@@ -1,49 +1,61 @@
 /**
  * Finds the links in a backup whose pages are not in it, as in those that a client of 0.3 took from servers of 0.4.
  *
- * State: the links and the heads seen so far. The pages of a collection lie in one partition, so a backup has all of them or none.
+ * State: the links and the heads seen so far, packed into buffers because a backup can have millions.
+ * The pages of a collection lie in one partition, so a backup has all of them or none.
  */
-import { bytesToMapKey, KvorumError } from '@kvorum/common';
+import { bytesToMapKey, KvorumError, Reader, Writer } from '@kvorum/common';
 import { ATTACHMENT_ID_BYTES, hiddenKinds, isOfKind, keyOfId, linkOf } from '@kvorum/common/internal';
 
-const HEAD_KEY_BYTES = hiddenKinds.attachment.length + ATTACHMENT_ID_BYTES;
+const ID_START = hiddenKinds.attachment.length;
+const HEAD_KEY_BYTES = ID_START + ATTACHMENT_ID_BYTES;
 const NAMED_MAX = 20;
 
 /** Reads a key's current value from the cluster. */
 export type ReadValue = (key: Uint8Array) => Promise<Uint8Array | undefined>;
 
 export class MissingPages {
-  readonly #links: { readonly id: string; readonly key: Uint8Array }[] = [];
-  readonly #heads = new Set<string>();
+  /** Each link as its id and its key. */
+  readonly #links = new Writer(new Uint8Array());
+  /** The id of each head. */
+  readonly #heads = new Writer(new Uint8Array());
 
   add(key: Uint8Array, value: Uint8Array): void {
     if (isOfKind(key, 'attachment')) {
-      if (key.length === HEAD_KEY_BYTES) this.#heads.add(linkOf(key) as string);
-      return;
-    }
-    const id = isOfKind(key, 'owner') ? undefined : linkOf(value);
-    if (id !== undefined) this.#links.push({ id, key: new Uint8Array(key) });
+      if (key.length === HEAD_KEY_BYTES) this.#heads.part(key, ID_START, HEAD_KEY_BYTES);
+    } else if (!isOfKind(key, 'owner') && linkOf(value) !== undefined)
+      this.#links.part(value, ID_START, HEAD_KEY_BYTES).bytes(key);
   }
 
   addAll(other: MissingPages): void {
-    for (const link of other.#links) this.#links.push(link);
-    for (const id of other.#heads) this.#heads.add(id);
+    this.#links.raw(other.#links.written);
+    this.#heads.raw(other.#heads.written);
   }
 
   /** The keys of the links without pages. */
   get keys(): Uint8Array[] {
-    return this.#links.filter(({ id }) => !this.#heads.has(id)).map(({ key }) => key);
+    return Array.from(this.#withoutPages(), ({ key }) => key);
   }
 
   /** Whether the cluster still has each link without pages, and no pages for it either. The backup has then lost nothing. */
   async areVoidInCluster(readValue: ReadValue): Promise<boolean> {
-    for (const { id, key } of this.#links) {
-      if (this.#heads.has(id)) continue;
+    for (const { id, key } of this.#withoutPages()) {
       const head = await readValue(keyOfId('attachment', id));
       const value = await readValue(key);
       if (head !== undefined || value === undefined || linkOf(value) !== id) return false;
     }
     return true;
+  }
+
+  *#withoutPages(): Iterable<{ readonly id: string; readonly key: Uint8Array }> {
+    const readId = (reader: Reader): string => bytesToMapKey(reader.raw(ATTACHMENT_ID_BYTES));
+    const saved = new Set<string>();
+    for (const heads = new Reader(this.#heads.written); heads.remaining > 0;) saved.add(readId(heads));
+    for (const links = new Reader(this.#links.written); links.remaining > 0;) {
+      const id = readId(links);
+      const key = links.bytes(links.remaining);
+      if (!saved.has(id)) yield { id, key: key.slice() };
+    }
   }
 }
 
