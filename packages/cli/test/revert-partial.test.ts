@@ -26,7 +26,7 @@ it('names the partition that a neighbour has filled, and reverts the other one w
     `in partition ${full};`,
     '"big\\u{9b}" (100%)',
     '--partial',
-    'restore BACKUP --prefix',
+    'restore BACKUP --prefix PREFIX --overwrite',
     'To preview',
   ])
     expect(err).toContain(part);

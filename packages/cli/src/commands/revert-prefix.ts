@@ -181,7 +181,7 @@ function planLines(
     ...(skippedPartitions.length === 0
       ? []
       : [
-          `The keys of partition${skippedPartitions.length > 1 ? 's' : ''} ${skippedPartitions.join(', ')} stay as they are: the history is too short. "restore BACKUP --prefix PREFIX" takes them from a backup.`,
+          `The keys of partition${skippedPartitions.length > 1 ? 's' : ''} ${skippedPartitions.join(', ')} stay as they are: the history is too short. "restore BACKUP --prefix PREFIX" takes the deleted ones from a backup made before that moment; --overwrite also replaces changed keys, in all partitions.`,
         ]),
     `Revert to ${to.toISOString()}: restore ${counted(restored, 'key')}, delete ${deleted} and skip ${skipped}${how}.`,
   ];

@@ -144,7 +144,7 @@ export class RevertPlan {
     const behind = reaches.find((reach) => reach.nowMs < reach.sinceMs);
     const where = hasRest ? ` in ${partitionsText(short)}` : '';
     const partial = hasRest ? '--partial (the option partial) reverts the other partitions, and ' : '';
-    const remedy = `${partial}"kvorum client restore BACKUP --prefix PREFIX" takes the keys from a backup`;
+    const remedy = `${partial}"kvorum client restore BACKUP --prefix PREFIX --overwrite" takes the keys from a backup made before that moment`;
     const refusal = (...clauses: (string | undefined)[]) =>
       new KvorumError('not-in-history', clauses.filter((clause) => clause !== undefined).join('; '));
     if (sinceMs === NEVER)
