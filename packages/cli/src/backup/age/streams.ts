@@ -19,7 +19,10 @@ type Chunks = AsyncGenerator<Uint8Array, void, undefined>;
 
 /** Without recipients, the stream passes unchanged. */
 export async function* encrypted(chunks: AsyncIterable<Uint8Array>, recipients: readonly string[]): Chunks {
-  if (recipients.length === 0) return yield* chunks;
+  if (recipients.length === 0) {
+    yield* chunks;
+    return;
+  }
   const { start, key } = await createHeader(recipients);
   const reader = new ByteReader(chunks);
   const plain = Buffer.alloc(CHUNK_BYTES);
