@@ -13,7 +13,7 @@ import { ByteReader } from './byte-reader.ts';
 import { detailOf } from './file-error.ts';
 import type { StoredBackup } from './names.ts';
 import { backupsAmong, positionOf, RECEIPT } from './names.ts';
-import type { Place } from './place.ts';
+import type { Place, UnfinishedWrite } from './place.ts';
 import { MissingFile } from './place.ts';
 import { withProgress } from './progress.ts';
 import { expiredAmong } from './retention.ts';
@@ -112,12 +112,21 @@ export class Series {
     return doomed.length;
   }
 
-  /** Discards the unfinished writes that are stale, or that two backups have overtaken. Others may be running. */
+  /**
+   * Discards the unfinished writes that are stale, or that two backups have overtaken. The others may be running, but
+   * an agent that keeps being killed would fill the place with them. So only the last two stay, and the first, which
+   * keeps many agents from discarding each other's writes forever.
+   */
   async discardLeftovers(latestSequence: number): Promise<void> {
+    const recent: UnfinishedWrite[] = [];
     for (const write of await this.place.listUnfinished()) {
       const { clusterId, sequence } = positionOf(write.name);
-      if (clusterId === this.clusterId && (write.isStale || sequence < latestSequence)) await write.discard();
+      if (clusterId !== this.clusterId) continue;
+      if (write.isStale || sequence < latestSequence) await write.discard();
+      else recent.push(write);
     }
+    recent.sort((a, b) => (a.name < b.name ? -1 : 1));
+    for (const write of recent.slice(1, -2)) await write.discard();
   }
 
   /** Returns the receipt that fits the stored bytes. */

@@ -74,7 +74,7 @@ export async function withBackup<T>(
   let passes = 0;
   const decrypt = (read: Read): AsyncIterable<Uint8Array> => {
     passes += 1;
-    return decrypted(passes === 1 ? withProgress(read(), 'checking', context.onProgress) : read(), identities);
+    return passes === 1 ? firstPass(read(), identities, context) : decrypted(read(), identities);
   };
   const useStored = (read: Read) => use(() => decrypt(read), file);
   return download === undefined ? readRepeatedly(file, context, useStored) : withSpool(download(), useStored);
@@ -88,7 +88,19 @@ export async function openBackup(
   const identities = await readIdentities(source.identityFiles ?? [], context);
   const { file, download } = await find(source, context);
   const stored = download?.() ?? readOnce(file, context);
-  return { file, chunks: decrypted(withProgress(stored, 'checking', context.onProgress), identities) };
+  return { file, chunks: firstPass(stored, identities, context) };
+}
+
+/** Shows progress, and warns a user who expects encryption if the backup has none. */
+function firstPass(
+  stored: AsyncIterable<Uint8Array>,
+  identities: readonly string[],
+  context: CommandContext,
+): AsyncIterable<Uint8Array> {
+  return decrypted(withProgress(stored, 'checking', context.onProgress), identities, () => {
+    if (identities.length > 0)
+      context.print({ warning: 'the backup is not encrypted, so --identity is unused; "backup --recipient" encrypts' });
+  });
 }
 
 async function find(source: Source, context: CommandContext): Promise<Found> {

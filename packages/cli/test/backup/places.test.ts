@@ -86,6 +86,17 @@ describe('encryption', () => {
     expect((await run(['verify', FIXTURE, '--identity', second])).err).toContain('encrypted for another key');
   });
 
+  test('verify and restore warn once if --identity meets a plain backup', async () => {
+    const folder = await folderWith(-1);
+    const client = await newClient();
+    for (const command of ['verify', 'restore']) {
+      const { status, err } = await run([command, folder, '--identity', KEY_FILE], { client });
+      expect([status, err.match(/not encrypted/g)?.length]).toEqual([0, 1]);
+    }
+    for (const words of [[folder], [FIXTURE, '--identity', KEY_FILE]])
+      expect((await run(['verify', ...words])).err).not.toContain('not encrypted');
+  });
+
   test('a misplaced or mistyped key is refused and not shown', async () => {
     const folder = temporaryDirectory();
     const mistyped = join(folder, 'key');
@@ -125,6 +136,14 @@ describe('pruning', () => {
     expect(sequencesIn(folder)).toEqual([3, 4, 5, 6, 7, 9]);
     expect(fs.readdirSync(folder)).toEqual(expect.arrayContaining(spared));
     expect(fs.readdirSync(folder)).toHaveLength(2 * 5 + spared.length);
+  });
+
+  test('keeps only the first and the last two leftovers of an agent that was killed repeatedly', async () => {
+    const folder = temporaryDirectory();
+    const parts = [0, 1, 2, 3, 4, 5].map((second) => `${nameOf(1, second * 1000).slice(0, 50)}.part-0123456789abcdef`);
+    for (const name of parts) fs.writeFileSync(join(folder, name), '');
+    await run(['backup', folder]);
+    expect(parts.filter((name) => fs.existsSync(join(folder, name)))).toEqual([parts[0], parts[4], parts[5]]);
   });
 
   test('keeps three good backups besides truncated, altered and unchecked ones', async () => {

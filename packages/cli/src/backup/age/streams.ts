@@ -40,10 +40,17 @@ export async function* encrypted(chunks: AsyncIterable<Uint8Array>, recipients: 
 }
 
 /** A stream that is not encrypted passes unchanged. Of one that is, only authenticated bytes are yielded. */
-export async function* decrypted(chunks: AsyncIterable<Uint8Array>, identities: readonly string[]): Chunks {
+export async function* decrypted(
+  chunks: AsyncIterable<Uint8Array>,
+  identities: readonly string[],
+  onPlain?: () => void,
+): Chunks {
   const reader = new ByteReader(chunks);
   try {
-    if (!(await isEncrypted(reader))) return yield* reader.rest();
+    if (!(await isEncrypted(reader))) {
+      onPlain?.();
+      return yield* reader.rest();
+    }
     const key = await openHeader(reader, identities);
     const sealed = Buffer.alloc(CHUNK_BYTES + TAG_BYTES);
     for (let index = 0, isLast = false; !isLast; index += 1) {
