@@ -107,6 +107,8 @@ function filled(): MetricsRegistry {
   metrics.gauge('disk_full').set(0);
   metrics.gauge('disk_damaged').set(0);
   metrics.gauge('disk_slow').set(0);
+  metrics.gauge('backup_age_seconds').set(60);
+  metrics.gauge('backups_missed').set(0);
   metrics.gauge('scrub_clean_timestamp_seconds').set(0);
   metrics.gauge('scrub_rebuild_timestamp_seconds').set(0);
   metrics.gauge('disk_low').set(0);
