@@ -1,7 +1,6 @@
 /** Streams the keys of a group as of one revision, at the pace of the consumer. Backup and verify share this code and its retry policy. */
 import type { Clock, GroupId, NodeId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { withoutRetainedPages } from '@kvorum/common/internal';
 import type { ClientCore, ClientTimings } from '../../core/index.ts';
 import type { RetryPolicy } from '../../core/steps/retry.ts';
 import { errorOf } from '../../core/procedures/snapshot-attachment.ts';
@@ -41,16 +40,14 @@ export async function* exportGroup(
     wake();
   };
   let keys = 0;
-  const isSaved = withoutRetainedPages();
   const stream = core.export(
     group,
     timings.backupCreditBytes,
     (body, bytes) => {
       if (body.type !== 'page') return;
-      const entries = body.entries.filter(isSaved) as readonly BackupEntry[];
-      keys += entries.length;
+      keys += body.count;
       const { revision } = body.served;
-      add({ type: 'entries', entries, revision }, bytes);
+      add({ type: 'entries', entries: body.entries as readonly BackupEntry[], revision }, bytes);
     },
     (answer) => {
       if (answer.type !== 'reply' || answer.body.type !== 'revision') add(errorOf(answer));

@@ -6,7 +6,7 @@
  */
 import type { GroupId, KeyRange, ScanQuery } from '@kvorum/common';
 import { ANY_PAGE, NO_KEY, PAGE_KEYS_MAX } from '@kvorum/common';
-import { SAVED_HIDDEN_KEYS, withoutRetainedPages } from '@kvorum/common/internal';
+import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import type { ClientCore } from '../../core/index.ts';
 import { submitting } from '../../core/procedures/requests.ts';
 import type { ClusterSnapshot, SnapshotOptions } from '../../core/procedures/snapshot.ts';
@@ -51,12 +51,12 @@ async function* readGroups(
   timeoutMs: number,
   signal: AbortSignal,
 ): AsyncGenerator<Part, void, undefined> {
-  const read = (group: GroupId, { start: key, end }: KeyRange, isSaved = withoutRetainedPages()) => {
+  const read = (group: GroupId, { start: key, end }: KeyRange) => {
     const query: ScanQuery = { type: 'scan', key, end, reverse: false, detail: 'values', keysMax: PAGE_KEYS_MAX };
     const page = toPromise(snapshot.page(group, query), signal, undefined, timeoutMs);
     // The consumer may never await this page, so its rejection must not be unhandled.
     page.catch(() => undefined);
-    return { group, end, page, isSaved };
+    return { group, end, page };
   };
   const unread = [...snapshot.groups];
   const reading: ReturnType<typeof read>[] = [];
@@ -66,14 +66,14 @@ async function* readGroups(
   };
   beginGroup();
   for (let oldest = reading.shift(); oldest !== undefined; oldest = reading.shift()) {
-    const { group, end, isSaved } = oldest;
+    const { group, end } = oldest;
     const { entries, next, served } = await oldest.page;
     if (next !== undefined) {
-      reading.push(read(group, { start: next, end }, isSaved));
+      reading.push(read(group, { start: next, end }));
       if (reading.length < CONCURRENT_GROUPS_MAX) beginGroup();
     } else if (hasHiddenKeys && end === VISIBLE_KEYS.end) reading.push(read(group, SAVED_HIDDEN_KEYS));
     else beginGroup();
     await timeSlice();
-    yield { type: 'entries', entries: entries.filter(isSaved) as readonly BackupEntry[], revision: served.revision };
+    yield { type: 'entries', entries: entries as readonly BackupEntry[], revision: served.revision };
   }
 }

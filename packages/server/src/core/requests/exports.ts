@@ -10,7 +10,7 @@
 import type { Clock, GroupId, GroupReply, GroupRequest, PageEntry, Served, Settings } from '@kvorum/common';
 import { ANY_PAGE, keysWith, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { isSaved, Holdings, unlistedAccount } from '@kvorum/common/internal';
+import { isSaved, Holdings, unlistedAccount, withoutRetainedPages } from '@kvorum/common/internal';
 import type { ReaderId } from '../reader-id.ts';
 import { readerOfClient } from '../reader-id.ts';
 import { refusal } from '../replies.ts';
@@ -44,6 +44,7 @@ interface Export {
   readonly view: StateSnapshot;
   readonly reader: ReaderId;
   readonly entryOf: (record: StateRecord) => PageEntry;
+  readonly isNotRetained: (entry: PageEntry) => boolean;
   readonly responder: Responder;
   /** The records that were read and not sent yet. */
   records: readonly StateRecord[];
@@ -196,6 +197,7 @@ export class Exports {
       view,
       reader,
       entryOf,
+      isNotRetained: withoutRetainedPages(),
       responder,
       records: [],
       idleRounds: 0,
@@ -236,7 +238,7 @@ export class Exports {
     const entries = live
       .slice(0, PAGE_KEYS_MAX)
       .map(one.entryOf)
-      .filter(({ key }) => isSaved(key));
+      .filter((entry) => isSaved(entry.key) && one.isNotRetained(entry));
     one.records = live.slice(PAGE_KEYS_MAX);
     responder.push({ type: 'page', entries, count: entries.length, next: undefined, served });
     one.isReading = false;

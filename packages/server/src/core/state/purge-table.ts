@@ -1,18 +1,22 @@
 /**
  * The purges of a group. A purge hides its values at once. A sweep then erases them from the stored history and from the idempotency
- * results, newest first, in steps that log time paces. Each node then erases them from its files (eraser.ts).
+ * results, newest first, in steps that log time paces. It also frees the retained pages of the purged keys. Each node
+ * then erases the values from its files (eraser.ts).
  *
- * State: the purges whose sweep has not ended, and its two cursors. Invariants: a new purge restarts the sweep, which serves all of
+ * State: the purges whose sweep has not ended, and its cursors. Invariants: a new purge restarts the sweep, which serves all of
  * them; a purge is completed only when no live record holds one of its values.
  */
 import type { KeyRange, Version } from '@kvorum/common';
 import { copyBytes, FRAME_BYTES_MAX } from '@kvorum/common';
+import { RETENTION_RECORDS, supports } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
+import { applyStep, planPurgeStep } from './end-retentions.ts';
 import type { HistoryTable } from './history/history-table.ts';
 import type { Purge } from './history/segment.ts';
 import { segmentsToSweep, sweepSegments } from './history/sweep.ts';
 import type { ResultPurge, ResultTable } from './idempotency/result-table.ts';
 import type { IntentTable } from './intents/intent-table.ts';
+import type { Keyspace } from './keyspace.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
 import { SIDE_RECORD, sideKinds, SingleRecord } from './side-records.ts';
 import type { ApplyContext, Table } from './state-machine.ts';
@@ -25,6 +29,8 @@ interface Sweep {
   /** The numbers below which segments and results are still to be swept. */
   readonly segment: number;
   readonly result: number;
+  /** The key from which retention records are still to be swept. It needs cluster version 6. */
+  readonly retention?: Uint8Array | undefined;
   /** The log time of the last purge or step. */
   readonly logMs: number;
   /** The revision of the last completed purge. */
@@ -35,6 +41,7 @@ interface Swept {
   readonly history: HistoryTable;
   readonly results: ResultTable;
   readonly intents: IntentTable;
+  readonly keys: Keyspace;
 }
 
 /** The most open purges. Each change of the history is compared with every one. */
@@ -46,12 +53,13 @@ const NO_SWEEP: Sweep = { purges: [], segment: 0, result: 0, logMs: 0, completed
 const sweepRecord: RecordKind<Sweep> = {
   prefix: [SIDE_RECORD, sideKinds.purges],
   what: (group) => `the purges of group ${group}`,
-  write: (writer, { purges, segment, result, logMs, completed }) => {
+  write: (writer, { purges, segment, result, logMs, completed, retention }) => {
     // An empty `end` encodes an unbounded range, because no range ends before the empty key.
     writer.list(purges, (w, { revision, resultsEnd, start, end = new Uint8Array() }) =>
       w.uint(revision).uint(resultsEnd).bytes(start).bytes(end),
     );
     writer.uint(segment).uint(result).uint(logMs).uint(completed);
+    if (retention !== undefined) writer.bytes(retention);
   },
   read: (reader) => ({
     purges: reader.list(PURGES_MAX, (r) => {
@@ -62,6 +70,7 @@ const sweepRecord: RecordKind<Sweep> = {
     result: reader.uint(),
     logMs: reader.uint(),
     completed: reader.uint(),
+    retention: reader.remaining > 0 ? copyBytes(reader.bytes(FRAME_BYTES_MAX)) : undefined,
   }),
 };
 
@@ -111,12 +120,20 @@ export class PurgeTable implements Table {
   }
 
   /** Opens a purge. Without a range, the purge covers all keys and so replaces the open ones. With a range, the table must not be full. */
-  add(range: KeyRange | undefined, revision: Version, { logMs }: ApplyContext): Purge {
+  add(range: KeyRange | undefined, revision: Version, { logMs, header }: ApplyContext): Purge {
     const { history, results } = this.#swept;
     const purge = purgeOf(range ?? { start: new Uint8Array(), end: undefined }, revision, results.end);
     const purges = range === undefined ? [purge] : [...this.open, purge];
+    const retention = supports(header, 'retainedPages') ? RETENTION_RECORDS.start : this.#record.value.retention;
     history.closeSegment();
-    this.#set({ purges, segment: history.openNumber, result: results.end, logMs, completed: this.completed });
+    this.#set({
+      purges,
+      segment: history.openNumber,
+      result: results.end,
+      retention,
+      logMs,
+      completed: this.completed,
+    });
     return purge;
   }
 
@@ -128,21 +145,27 @@ export class PurgeTable implements Table {
   /** Reads what the step of this entry reads. Throws `COLD`. */
   probeStep(context: ApplyContext): void {
     if (!this.#isStepDue(context)) return;
-    const { segment, result } = this.#record.value;
+    const { segment, result, retention, purges } = this.#record.value;
     segmentsToSweep(this.#swept.history, segment);
     this.#swept.results.resultsToSweep(result);
+    planPurgeStep(this.#swept, retention, purges);
   }
 
   /** Advances the open purges, before the commands of every entry. */
   step(context: ApplyContext): void {
     if (!this.#isStepDue(context)) return;
-    const { history, results } = this.#swept;
+    const { history, results, keys } = this.#swept;
     const { logMs } = context;
     const sweep = this.#record.value;
     const segment = sweepSegments(history, sweep.segment, context);
     const result = results.sweep(sweep.result, sweep.purges, context);
-    const isCompleted = segment === 0 && result === 0;
-    this.#set(isCompleted ? { ...NO_SWEEP, logMs, completed: this.latest } : { ...sweep, segment, result, logMs });
+    const freeing = planPurgeStep(this.#swept, sweep.retention, sweep.purges);
+    applyStep(keys, freeing, context);
+    const retention = freeing.next;
+    const isCompleted = segment === 0 && result === 0 && retention === undefined;
+    this.#set(
+      isCompleted ? { ...NO_SWEEP, logMs, completed: this.latest } : { ...sweep, segment, result, retention, logMs },
+    );
   }
 
   startFlush(): Flush {

@@ -1,7 +1,8 @@
 /** What each command and query does with the tables of a group. The compiler demands an entry for every type. Stateless. */
-import type { Answer, Command, CommandResult, FenceCommand, KeyLifetime, Query, Version } from '@kvorum/common';
+import type { Answer, Command, FenceCommand, KeyLifetime, Query, Version } from '@kvorum/common';
 import { answerQuery, applyCommand, FENCE_REVISION_JUMP } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
+import { applyStep, planFenceStep } from '../end-retentions.ts';
 import { resultName } from '../idempotency/result-records.ts';
 import type { Footprint } from './footprints.ts';
 import { onGroup, onIntents, onKey, onLease, onLock, onRange, onSteps } from './footprints.ts';
@@ -165,8 +166,15 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
 /** The work of a fence, which visits every lease. */
 const FENCE_WORK_BYTES = 1024 * 1024;
 
-function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyContext): CommandResult {
+function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyContext): Execution {
   context.workBytes += FENCE_WORK_BYTES;
+  if (supports(context.header, 'retainedPages')) {
+    // A restore skips the keys that exist, so it would mix retained pages into the backup's state of their collection.
+    const step = planFenceStep(tables);
+    applyStep(tables.keys, step, context);
+    if (step.next !== undefined)
+      return { type: 'not-executed', code: 'busy', message: 'deleted collections are still being freed; retry later' };
+  }
   if (!force && isInUse(tables, context.principal)) return failed('forbidden');
   const version = context.nextRevision(after + FENCE_REVISION_JUMP);
   // A restore fences empty groups. No earlier backup of this cluster holds the data that it brings.

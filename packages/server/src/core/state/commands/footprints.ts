@@ -5,6 +5,7 @@
 import type { BasicCommand, Command, DeleteRangeCommand, LeaseCommand, LockCommand } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
 import type { FinishCommand, Steps } from '@kvorum/common/internal';
+import { planFenceStep } from '../end-retentions.ts';
 import type { Locks } from '../intents/lock-set.ts';
 import { EVERYTHING, keyLock, leaseLock, lockedBy, rangeLock } from '../intents/lock-set.ts';
 import type { ReadProbe } from '../read-probe.ts';
@@ -90,7 +91,10 @@ export const onLock: Footprint<LockCommand> = {
 
 export const onGroup: Footprint<Command> = {
   locks: () => EVERYTHING,
-  probe: ({ keys }, _, probe) => probe.read(() => hasKeys(keys)),
+  probe: (tables, _, probe) => {
+    probe.read(() => planFenceStep(tables));
+    probe.read(() => hasKeys(tables.keys));
+  },
 };
 
 export const onIntents: Footprint<FinishCommand> = {

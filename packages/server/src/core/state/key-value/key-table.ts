@@ -20,6 +20,7 @@ import type { Change } from './overlay.ts';
 import { Overlay } from './overlay.ts';
 import type { RecordCache } from './record-cache.ts';
 import { OLDER, REMOVED } from './replaced-values.ts';
+import { readsSavedKeys, retainedPageTest } from './retained-filter.ts';
 
 /** The bytes that a scan reads from the storage at a time. */
 const READ_BYTES = 16 * 1024;
@@ -169,8 +170,13 @@ export class KeyTable implements Table {
     overdue?: OverdueKeys,
   ): Iterable<KeyAndRecord> {
     const parts = visibleParts(range);
-    if (parts[0] === range) return this.#scanPart(range, reverse, onPause, overdue);
-    return this.#scanParts(reverse ? parts.reverse() : parts, reverse, onPause, overdue);
+    if (parts[0] !== range) return this.#scanParts(reverse ? parts.reverse() : parts, reverse, onPause, overdue);
+    return this.#scanPart(range, reverse, onPause, readsSavedKeys(range) ? this.#retainedOr(overdue) : overdue);
+  }
+
+  #retainedOr(overdue: OverdueKeys | undefined): OverdueKeys {
+    const isRetained = retainedPageTest(this);
+    return { hasKey: (key, lifetime) => isRetained(key) || overdue?.hasKey(key, lifetime) === true };
   }
 
   *#scanParts(
