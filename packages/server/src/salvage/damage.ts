@@ -2,6 +2,10 @@
 import { DecodeError } from '@kvorum/common';
 import { CorruptRecord } from '../core/storage/storage-ports.ts';
 
+export function isCorruption(error: unknown): error is CorruptRecord | DecodeError {
+  return error instanceof CorruptRecord || error instanceof DecodeError;
+}
+
 export class Damage {
   readonly #findings = new Set<string>();
 
@@ -14,7 +18,7 @@ export class Damage {
     try {
       return await read();
     } catch (error) {
-      if (!(error instanceof CorruptRecord || error instanceof DecodeError)) throw error;
+      if (!isCorruption(error)) throw error;
       const finding = error.message;
       this.#findings.add(finding.includes(directory) ? finding : `${directory}: ${finding}`);
       return undefined;

@@ -19,7 +19,7 @@ export async function main(): Promise<void> {
     )
     .argument('<dir...>', 'the --data-dir of every surviving server of one cluster')
     .requiredOption('-o, --output <file>', 'the backup to write, which must not exist')
-    .option('--allow-partial', 'write the backup even if a partition has no usable replica')
+    .option('--allow-partial', 'if a partition has no intact replica, save what is still readable')
     .option('--tokens', 'include the access tokens, although recent revocations may be missing')
     .option('--json', 'print the report as one JSON object')
     .addHelpText(

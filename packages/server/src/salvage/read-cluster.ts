@@ -14,7 +14,8 @@ import type { Damage } from './damage.ts';
 import type { Pace } from './pace.ts';
 import { inPages } from './pace.ts';
 import { Refusal } from './refusal.ts';
-import { replay, ReplayedGroup } from './replayed-group.ts';
+import { replay } from './replay.ts';
+import { ReplayedGroup } from './replayed-group.ts';
 import type { Replica } from './replicas.ts';
 import { areComplete, newestOf } from './replicas.ts';
 import type { Survivor } from './survivor.ts';
@@ -29,13 +30,22 @@ export interface ClusterData {
   readonly links: ReadonlySet<string>;
 }
 
-export async function readCluster(survivors: readonly Survivor[], damage: Damage, pace: Pace): Promise<ClusterData> {
-  /** Tries the group's replicas, newest first, until `read` finds one intact. */
+export async function readCluster(
+  survivors: readonly Survivor[],
+  damage: Damage,
+  pace: Pace,
+  allowPartial: boolean,
+): Promise<ClusterData> {
+  const all = survivors.flatMap(({ replicas }) => replicas);
+  const whole = all.filter(({ isFragment }) => !isFragment);
+
+  /** Tries the group's replicas, newest first, until `read` meets no corruption. */
   async function readNewest<Result>(
     group: GroupLayout,
+    candidates: readonly Replica[],
     read: (replica: Replica, isComplete: boolean) => Result | Promise<Result>,
   ): Promise<Result | undefined> {
-    let left = survivors.flatMap(({ replicas }) => replicas).filter((replica) => replica.group === group.id);
+    let left = candidates.filter((replica) => replica.group === group.id);
     for (;;) {
       const newest = newestOf(group, left);
       if (newest === undefined) return undefined;
@@ -46,7 +56,7 @@ export async function readCluster(survivors: readonly Survivor[], damage: Damage
   }
 
   const cached = newestLayout(survivors, damage);
-  const metadata = await readNewest(cached.groups[METADATA_GROUP] as GroupLayout, (replica, isComplete) => {
+  const metadata = await readNewest(cached.groups[METADATA_GROUP] as GroupLayout, whole, (replica, isComplete) => {
     const { state } = replay(replica);
     return { layout: storedLayout(state), tokens: appliedTable(state), isComplete };
   });
@@ -55,14 +65,18 @@ export async function readCluster(survivors: readonly Survivor[], damage: Damage
   const groups = new Map<GroupId, ReplayedGroup>();
   const links = new Set<string>();
   for (const group of partitions) {
-    const intact = await readNewest(group, async (replica, isComplete) => {
-      const replayed = new ReplayedGroup(replica, isComplete);
+    const check = async (replayed: ReplayedGroup): Promise<ReplayedGroup> => {
       await findLinks(replayed, links, (keys) =>
         pace(`checking group ${group.id} of ${partitions.length}: ${keys} keys`),
       );
       return replayed;
-    });
-    if (intact !== undefined) groups.set(group.id, intact);
+    };
+    let chosen = await readNewest(group, whole, (replica, isComplete) =>
+      check(new ReplayedGroup(replica, isComplete ? 'complete' : 'intact')),
+    );
+    if (allowPartial)
+      chosen ??= await readNewest(group, all, (replica) => check(new ReplayedGroup(replica, 'damaged')));
+    if (chosen !== undefined) groups.set(group.id, chosen);
   }
   return { layout, metadata, groups, links };
 }

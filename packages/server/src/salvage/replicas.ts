@@ -2,15 +2,15 @@
 import type { GroupId, GroupLayout, NodeId } from '@kvorum/common';
 import type { Ballot, Entry } from '@kvorum/consensus';
 import { compareBallots, ZERO_BALLOT } from '@kvorum/consensus';
+import type { SalvageableState } from '../adapters/storage/databases.ts';
 import { hasQuorum, hasStarted } from '../core/layout/moves.ts';
 import { isRecoveredSince } from '../core/layout/recover.ts';
-import type { AppliedStateStorage } from '../core/storage/storage-ports.ts';
 
 export interface Replica {
   readonly group: GroupId;
   readonly directory: string;
   readonly node: NodeId;
-  readonly storage: AppliedStateStorage;
+  readonly storage: SalvageableState;
   /** The number of entries in the stored state. All of them are decided. */
   readonly appliedIndex: number;
   /** The accepted entries that follow. The stored decided index lags, so any of them may have been acknowledged. */
@@ -20,6 +20,8 @@ export interface Replica {
   readonly acceptedBallot: Ballot | undefined;
   /** Whether the replica still has all that it ever accepted, unlike a learner or one with a corrupt WAL. */
   readonly isWitness: boolean;
+  /** Whether it has neither an intact log nor a stored position, so that only a partial salvage uses it. */
+  readonly isFragment: boolean;
 }
 
 /**

@@ -1,8 +1,9 @@
 /** What a salvage has saved and what it may lack, as text and as JSON. Stateless. */
 import { isUtf8 } from 'node:buffer';
 import type { GroupId, Version } from '@kvorum/common';
-import { nameStartOf, textTable } from '@kvorum/common/internal';
+import { isHidden, nameStartOf, textTable } from '@kvorum/common/internal';
 import { counted } from '../core/counted.ts';
+import type { Unreadable } from './replayed-group.ts';
 import type { DoubtfulWrite, Share } from './transactions.ts';
 
 export interface Salvaged {
@@ -19,6 +20,8 @@ export interface Salvaged {
   }[];
   /** The data groups without a usable replica. */
   readonly lostGroups: readonly GroupId[];
+  /** An element for each group that was taken from a damaged replica. */
+  readonly unreadable: readonly Unreadable[];
   readonly isMetadataComplete: boolean;
   readonly hasUnfinishedRestore: boolean;
   readonly tokens: 'saved' | 'omitted' | 'none';
@@ -46,6 +49,7 @@ export function gapsOf(salvaged: Salvaged): string[] {
   const unproven = groups.filter(({ isComplete }) => !isComplete).map(({ group }) => group);
   const gaps: string[] = [];
   if (lostGroups.length > 0) gaps.push(`MISSING: all keys of ${groupsText(lostGroups)}, for lack of a usable replica.`);
+  gaps.push(...salvaged.unreadable.flatMap(unreadableLines));
   if (salvaged.hasUnfinishedRestore) gaps.push('MAY BE MISSING: keys of a restore that the cluster had not finished.');
   if (unproven.length > 0)
     gaps.push(
@@ -58,9 +62,7 @@ export function gapsOf(salvaged: Salvaged): string[] {
     gaps.push(`TORN: committed transactions lack their part in ${listed(shares)}.`);
   }
   if (tornCollections.length > 0)
-    gaps.push(
-      `TORN: these large Redis collections lack their members: ${listed(tornCollections.map(collectionName))}.`,
-    );
+    gaps.push(`TORN: these large Redis collections lack their members: ${listed(tornCollections.map(keyName))}.`);
   if (inDoubt.length > 0)
     gaps.push(
       `IN DOUBT: left out ${counted(inDoubt.length, 'write')} of transactions that may have committed; review ${inDoubtFileOf(salvaged.file)}.`,
@@ -68,6 +70,26 @@ export function gapsOf(salvaged: Salvaged): string[] {
   if (lostGroups.length > 0 || (unproven.length > 0 && groups.length > 1))
     gaps.push("MAY BE TORN: transactions across partitions, without a trace. Check your application's invariants.");
   return gaps;
+}
+
+function unreadableLines({ group, keys, ranges, logEntries, isPositionLost }: Unreadable): string[] {
+  const outdated = 'Its keys may have older values, and deleted ones may be back.';
+  const lines: string[] = [];
+  if (keys.length > 0) lines.push(`${counted(keys.length, 'key')} of group ${group}: ${listed(keys.map(keyName))}.`);
+  if (ranges.length > 0) {
+    const spans = ranges.map(
+      ({ start, end }) =>
+        `from ${start.length > 0 ? keyName(start) : 'the start'} to ${end ? keyName(end) : 'the end'}`,
+    );
+    lines.push(`an unknown number of keys of group ${group}: ${listed(spans)}.`);
+  }
+  if (isPositionLost)
+    lines.push(`the position of group ${group}, so its log was not replayed and its TTLs are too long. ${outdated}`);
+  else if (logEntries > 0)
+    lines.push(
+      `a record that the log of group ${group} needs, so the last ${logEntries} of its entries could not be replayed. ${outdated}`,
+    );
+  return lines.map((line) => `UNREADABLE: ${line}`);
 }
 
 export function reportLines(salvaged: Salvaged): string[] {
@@ -94,6 +116,14 @@ export function reportJson(salvaged: Salvaged): object {
     ...salvaged,
     isComplete: gapsOf(salvaged).length === 0,
     inDoubt: inDoubt.length === 0 ? undefined : { writes: inDoubt.length, file: inDoubtFileOf(file) },
+    unreadable: salvaged.unreadable.map((each) => ({
+      ...each,
+      keys: each.keys.map((key) => bytesJson('key', 'keyEncoding', key)),
+      ranges: each.ranges.map(({ start, end }) => ({
+        ...bytesJson('start', 'startEncoding', start),
+        ...(end && bytesJson('end', 'endEncoding', end)),
+      })),
+    })),
     tornCollections: tornCollections.map((key) => bytesJson('key', 'keyEncoding', key)),
   };
 }
@@ -117,8 +147,9 @@ function bytesJson(field: string, encodingField: string, bytes: Uint8Array): Rec
     : { [field]: buffer.toString('base64'), [encodingField]: 'base64' };
 }
 
-function collectionName(key: Uint8Array): string {
+function keyName(key: Uint8Array): string {
   const start = nameStartOf(key) ?? 0;
+  if (start === 0 && isHidden(key)) return 'an internal key';
   const name = JSON.stringify(Buffer.from(key.subarray(start)).toString());
   if (start === 0) return name;
   // A hexadecimal digit before the name selects the database.

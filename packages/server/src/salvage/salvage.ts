@@ -22,7 +22,7 @@ import { settleTransactions } from './transactions.ts';
 
 export interface SalvageOptions {
   readonly output: string;
-  /** Whether to write a backup although a partition has no usable replica. */
+  /** Whether to save what is readable although a partition has no intact replica. */
   readonly allowPartial?: boolean;
   /** Whether to include the tokens, although revocations may be missing. */
   readonly tokens?: boolean;
@@ -45,7 +45,7 @@ export async function salvage(given: readonly string[], options: SalvageOptions)
       await pace(`reading the log of ${survivor.directory}`);
       await survivor.read();
     }
-    const cluster = await readCluster(survivors, damage, pace);
+    const cluster = await readCluster(survivors, damage, pace, options.allowPartial === true);
     checkCoverage(cluster, damage, options);
     const unused = survivors.filter(({ replicas }) => replicas.length === 0).map(({ directory }) => directory);
     return { ...(await writeBackup(cluster, options, pace)), damage: damage.findings, unused };
@@ -79,8 +79,8 @@ function checkCoverage(cluster: ClusterData, damage: Damage, { allowPartial, tok
     throw new Refusal([`found no usable replica of ${groupsText(lost)}`, ...damage.findings, remedy].join('; '));
   };
   const lost = lostGroupsOf(cluster);
+  if (lost.length > 0 && allowPartial !== true) refuse(lost, 'save what is still readable with --allow-partial');
   if (cluster.groups.size === 0) refuse(lost, 'restore a backup');
-  if (lost.length > 0 && allowPartial !== true) refuse(lost, 'save the other groups with --allow-partial');
   if (tokens === true && cluster.metadata === undefined) refuse([METADATA_GROUP], 'leave out --tokens');
 }
 
@@ -133,6 +133,7 @@ async function writeBackup(
     keys: total,
     groups: written,
     lostGroups,
+    unreadable: [...groups.values()].flatMap((group) => group.unreadable() ?? []),
     isMetadataComplete: metadata?.isComplete === true,
     hasUnfinishedRestore: [...groups.values()].some((group) => group.hasUnfinishedRestore),
     tokens: tokens !== undefined ? 'saved' : metadata?.tokens !== undefined ? 'omitted' : 'none',

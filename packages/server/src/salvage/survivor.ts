@@ -5,7 +5,7 @@
  */
 import { statSync } from 'node:fs';
 import path from 'node:path';
-import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
+import type { GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { defaultLimits, hostsOf, METADATA_PROTOCOL } from '@kvorum/common';
 import { DirectoryInUse, lockInSystem, runningOwner } from '../adapters/storage/data-directory.ts';
 import { openRecords, openState } from '../adapters/storage/databases.ts';
@@ -16,12 +16,14 @@ import { viewFiles } from '../adapters/storage/storage-files.ts';
 import { checkState, readLogRecord } from '../adapters/storage/storages.ts';
 import type { RecoveredLog } from '../adapters/storage/write-ahead-log/recovery.ts';
 import { recoverLog } from '../adapters/storage/write-ahead-log/recovery.ts';
+import { isRecoveredSince } from '../core/layout/recover.ts';
 import { readIdentity, readStoredLayout } from '../core/membership/identity.ts';
 import { readLostData } from '../core/membership/lost-data.ts';
 import { checkFits } from '../core/replication/log-protocol.ts';
 import { storedHardState } from '../core/replication/protocols.ts';
 import { installedRecord, storedApplied } from '../core/state/group-state.ts';
-import type { AppliedStateStorage, NodeRecords, StoredLog } from '../core/storage/storage-ports.ts';
+import type { GroupLog } from '../core/storage/group-log.ts';
+import type { NodeRecords, StoredLog } from '../core/storage/storage-ports.ts';
 import { isTombstone } from '../core/storage/tombstone.ts';
 import type { Damage } from './damage.ts';
 import { Refusal } from './refusal.ts';
@@ -32,9 +34,11 @@ const BLOCK_CACHE_BYTES = 4 * 1024 * 1024;
 
 interface Parts {
   readonly node: NodeId;
-  readonly storage: AppliedStateStorage;
+  readonly storage: Replica['storage'];
   /** Undefined if the WAL is corrupt. */
   readonly wal: RecoveredLog | undefined;
+  /** The groups' logs up to the damage, if the WAL is corrupt. */
+  readonly beginnings: ReadonlyMap<GroupId, GroupLog> | undefined;
   readonly isLearner: boolean;
 }
 
@@ -82,35 +86,46 @@ export class Survivor {
       );
     const known = readLogRecord(records);
     if (known?.id === ERASED_LOG.id) return;
-    const storage = await openState(directory, this.#options);
+    const storage = await openState(directory, { ...this.#options, allowsTruncatedValues: true });
     this.#trees.push(storage);
-    checkState(directory, records, storage);
-    const wal = await this.#unlessCorrupt(() => recoverLog(viewFiles(path.join(directory, 'log')), known));
+    checkState(directory, records, { id: await this.#unlessCorrupt(() => storage.id) });
+    const logs = new Map<GroupId, GroupLog>();
+    const wal = await this.#unlessCorrupt(() => recoverLog(viewFiles(path.join(directory, 'log')), known, logs));
+    // A WAL that the records do not name may be another node's.
+    const beginnings = wal === undefined && known !== undefined ? logs : undefined;
     const node = readIdentity(records)?.node ?? 0;
     const { learning } = readLostData(records);
     for (const group of groups.filter((each) => hostsOf(each).includes(node))) {
-      const parts = { node, storage, wal, isLearner: learning.includes(group.id) };
+      const parts = { node, storage, wal, beginnings, isLearner: learning.includes(group.id) };
       const replica = await this.#unlessCorrupt(() => this.#readReplica(group, parts));
       if (replica !== undefined) this.replicas.push(replica);
     }
   }
 
-  async #readReplica(group: GroupLayout, { node, storage, wal, isLearner }: Parts): Promise<Replica | undefined> {
+  async #readReplica(group: GroupLayout, parts: Parts): Promise<Replica | undefined> {
     const { id, members, configuration = 0 } = group;
+    const { node, storage, wal, beginnings, isLearner } = parts;
+    const applied = await this.#unlessCorrupt(() => storedApplied(id, storage));
+    const appliedIndex = applied?.index ?? 0;
     const stateOnly: Replica = {
       group: id,
       directory: this.directory,
       node,
       storage,
-      appliedIndex: storedApplied(id, storage).index,
+      appliedIndex,
       tail: [],
       configuration,
       acceptedBallot: undefined,
       isWitness: false,
+      isFragment: appliedIndex === 0,
     };
     const log = await this.#unlessCorrupt(() => wal && (wal.groups.get(id)?.read() ?? EMPTY_LOG));
     if (isTombstone(log)) return undefined;
-    const replica = (await this.#unlessCorrupt(() => log && withLog(stateOnly, log, isLearner))) ?? stateOnly;
+    if (applied === undefined) return stateOnly;
+    const extended = await this.#unlessCorrupt(() =>
+      log ? withLog(stateOnly, log, isLearner) : withBeginning(stateOnly, group, beginnings?.get(id)?.read()),
+    );
+    const replica = extended ?? stateOnly;
     if (replica.appliedIndex + replica.tail.length > 0) return replica;
     // Only a founding member that has lost nothing can tell that the group is empty.
     return replica.isWitness && configuration === 0 && members.includes(node) ? replica : undefined;
@@ -136,7 +151,22 @@ function withLog(replica: Replica, log: StoredLog, isLearner: boolean): Replica 
     configuration: hardState?.configuration?.number ?? 0,
     acceptedBallot: hardState?.acceptedBallot,
     isWitness: !isLearner,
+    isFragment: false,
   };
+}
+
+/**
+ * Adds a log that ends at damage, which gives the replica as it was at an earlier time. The log must have decided all of
+ * the stored state: otherwise that state may come from a later leader, whose entries replaced these in the lost commits.
+ */
+function withBeginning(replica: Replica, group: GroupLayout, log: StoredLog | undefined): Replica {
+  const { appliedIndex } = replica;
+  if (log === undefined || isTombstone(log)) return replica;
+  const hardState = storedHardState(group.id, log);
+  if (hardState === undefined || Math.max(log.compactedIndex, hardState.decidedIndex) < appliedIndex) return replica;
+  // A recovery can give up decided entries too.
+  if (isRecoveredSince(group, hardState.configuration?.number ?? 0)) return replica;
+  return { ...withLog(replica, log, false), isWitness: false, isFragment: replica.isFragment };
 }
 
 /** Returns the function that unlocks the directory. */

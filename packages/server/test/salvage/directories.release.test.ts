@@ -1,7 +1,17 @@
 /** Salvages the directories that the killed nodes of each release left, intact and damaged. */
-import { createReadStream, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  createReadStream,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { checkBackup } from '@kvorum/client/internal';
+import { attachmentIdOf, linkOf } from '@kvorum/common/internal';
 import { extract, fingerprint, hex, unpack } from '@kvorum/test-support/fixture';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { expect, it } from 'vitest';
@@ -13,7 +23,7 @@ import { openRecords } from '../../src/adapters/storage/databases.ts';
 import { optionsForPeople } from '../../src/adapters/storage/inspection.ts';
 import { readLogRecord } from '../../src/adapters/storage/storages.ts';
 import { HEADER_BYTES } from '../../src/adapters/storage/write-ahead-log/segment-format.ts';
-import { gapsOf } from '../../src/salvage/report.ts';
+import { gapsOf, reportJson } from '../../src/salvage/report.ts';
 import { salvage } from '../../src/salvage/salvage.ts';
 
 function open(fixture: string) {
@@ -151,4 +161,105 @@ it('has only a truncated temporary file while it writes, and removes that when i
   expect(leftByKill.map(({ name }) => name)).toEqual([expect.stringContaining('.part-')]);
   await expect(checkBackup([leftByKill[0].bytes])).rejects.toThrow('truncated');
   expect(readdirSync(folder)).toEqual([]);
+});
+
+function differingKeys(contents: object, from: object): string[] {
+  return Object.keys(contents).filter(
+    (key) => contents[key].version !== from[key]?.version || contents[key].value !== from[key].value,
+  );
+}
+
+function zero(file: string, offset: number): void {
+  edit(file, (bytes) => bytes.fill(0, offset, offset + 16));
+}
+
+/** One directory of a fixture, with what it yields while it is intact. */
+async function loneSurvivor(fixture: string, directory = 'n1') {
+  const root = testBench().directory('.');
+  extract(fixture, root);
+  const node = path.join(root, directory);
+  const output = testBench().directory('salvaged');
+  const save = async (directories = [node]) => {
+    const salvaged = await salvage(directories, { output, allowPartial: true });
+    const contents = await contentsOf(output);
+    rmSync(output);
+    return { ...salvaged, contents, gaps: gapsOf(salvaged).join('\n') };
+  };
+  const intact = await save();
+  const files = (prefix: string) =>
+    readdirSync(path.join(node, 'state'))
+      .filter((name) => name.startsWith(prefix))
+      .map((name) => path.join(node, 'state', name));
+  return { root, node, output, save, intact, files };
+}
+
+it.each([
+  ['zeroed bytes', (file) => edit(file, (bytes) => bytes.fill(0, 1_000_000, 1_200_000))],
+  ['a lost end', (file) => truncateSync(file, 2_000_000)],
+])('needs allowPartial for a value file with %s, and then saves or names every key', async (_, damage) => {
+  const { root, node, output, save, intact, files } = await loneSurvivor('format-6-values');
+  damage(files('values')[0]);
+  const before = fingerprint(node);
+  await expect(salvage([node], { output })).rejects.toThrow('--allow-partial');
+  const saved = await save();
+  const named = saved.unreadable.flatMap(({ keys }) => keys.map(hex));
+  expect(saved.gaps).toMatch(/UNREADABLE: \d+ keys? of group/);
+  expect(JSON.stringify(reportJson(saved).unreadable)).toContain(`{"key":"${Buffer.from(named[0], 'hex')}"}`);
+  expect([...Object.keys(saved.contents), ...named].sort()).toEqual(Object.keys(intact.contents).sort());
+  expect(differingKeys(saved.contents, intact.contents)).toEqual([]);
+  expect(fingerprint(node)).toBe(before);
+  expect((await save(['n1', 'n2', 'n3'].map((name) => path.join(root, name)))).gaps).toBe('');
+});
+
+it('reports the keys of a corrupt block, and saves no older version of them', async () => {
+  const { node, save, intact } = await loneSurvivor('format-9');
+  zero(path.join(node, 'state', 'table-000000000020'), 355);
+  const { contents, unreadable } = await save();
+  const [{ keys, ranges }] = unreadable;
+  const [{ start, end }] = ranges;
+  // Only an older table can supply these names.
+  expect(keys.length).toBeGreaterThan(0);
+  expect(differingKeys(contents, intact.contents)).toEqual([]);
+  expect(
+    differingKeys(intact.contents, contents).filter((key) => key < hex(start) || (end && key >= hex(end))),
+  ).toEqual([]);
+});
+
+it('reports a collection with a corrupt block of pages as torn, and saves none of its pages', async () => {
+  const { node, save, intact } = await loneSurvivor('61d75fd2-killed', 'd25301');
+  zero(path.join(node, 'state', 'table-000000000039'), 336_690);
+  const { contents, tornCollections } = await save();
+  expect(tornCollections).toHaveLength(1);
+  const id = linkOf(Buffer.from(contents[hex(tornCollections[0])].value, 'hex'));
+  const isPage = (key: string) => attachmentIdOf(Buffer.from(key, 'hex')) === id;
+  expect(Object.keys(intact.contents).some(isPage)).toBe(true);
+  expect(Object.keys(contents).some(isPage)).toBe(false);
+});
+
+it.each([
+  ['a record that the log needs', 204, 1, /log of group 1 needs.*older values/],
+  ['the position of a group', 6123, 2, /position of group 2.*TTLs are too long.*older values/],
+])('saves stored keys and warns of older values if a corrupt block has %s', async (_, offset, group, warning) => {
+  const { node, output, save } = await loneSurvivor('format-6-values');
+  zero(path.join(node, 'state', 'table-000000000002'), offset);
+  await expect(salvage([node], { output })).rejects.toThrow('--allow-partial');
+  const { gaps, groups } = await save();
+  expect(gaps).toMatch(warning);
+  expect(groups.find((each) => each.group === group).keys).toBeGreaterThan(0);
+});
+
+it('replays a WAL up to a corrupt block', async () => {
+  const { node, save, intact } = await loneSurvivor('format-6-values');
+  const segment = path.join(node, 'log', segmentName(2));
+  zero(segment, readFileSync(segment).findLastIndex((byte) => byte !== 0) - 3000);
+  const late = await save();
+  zero(segment, HEADER_BYTES);
+  const early = await save();
+  expect(late.damage.join()).toContain(segmentName(2));
+  expect(late.keys).toBeGreaterThan(early.keys);
+  expect(differingKeys(intact.contents, late.contents).length).toBeLessThan(
+    differingKeys(intact.contents, early.contents).length,
+  );
+  // Only the log of group 1 has recorded that its stored state is decided.
+  expect(late.groups.slice(1)).toEqual(early.groups.slice(1));
 });

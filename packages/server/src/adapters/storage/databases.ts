@@ -52,6 +52,8 @@ export interface DatabaseOptions {
   readonly onFailure: (error: Error) => void;
   /** If true, nothing is written, and another process may be using the directory. */
   readonly readOnly?: boolean;
+  /** With `readOnly`: whether a truncated value file fails only the reads of its lost values. */
+  readonly allowsTruncatedValues?: boolean;
   /** Default: the tree does not look at the free space. */
   readonly host?: ReclaimerHost;
   /** Default: every read is synchronous. */
@@ -93,10 +95,18 @@ export interface OwnState extends AppliedStateStorage {
 }
 
 /** Rejects with CorruptRecord or UnknownFormat. */
-export async function openState(directory: string, options: DatabaseOptions): Promise<OwnState & StateUpkeep> {
+export async function openState(
+  directory: string,
+  options: DatabaseOptions,
+): Promise<OwnState & StateUpkeep & SalvageableState> {
   const generations: Generations = new Map();
   const open = (): Promise<Database> => openDatabase(path.join(directory, 'state'), options, generations);
   return new TreeStateStorage(await open(), generations, open, options.reads);
+}
+
+export interface SalvageableState extends AppliedStateStorage {
+  /** Lists the keys outside corrupt blocks, and reports the range of each such block. It needs `readOnly`. */
+  survivingKeys(group: GroupId, range: KeyRange, onLost: (range: KeyRange) => void): Iterable<Uint8Array>;
 }
 
 /** The operations with which disk space management inspects and maintains the state tree. */
@@ -125,7 +135,7 @@ interface Database {
 
 /** Opens an LSM tree. Only the state tree has `generations`, and only that tree is large enough for a thread of its own. */
 function openTree(directory: string, options: DatabaseOptions, generations?: Generations): Promise<Tree> {
-  const { limits, onFailure, readOnly = false, host, reads, hasValueFiles } = options;
+  const { limits, onFailure, readOnly = false, host, reads, hasValueFiles, allowsTruncatedValues } = options;
   const treeOptions = {
     newId: () => randomInt(1, 2 ** 32),
     memoryBytesMax: limits.memoryTableBytes,
@@ -136,7 +146,7 @@ function openTree(directory: string, options: DatabaseOptions, generations?: Gen
     space: host?.space,
     separatedBytesMin: () => (hasValueFiles?.() === true ? SEPARATED_BYTES_MIN : Infinity),
   };
-  if (readOnly) return LsmTree.view(viewFiles(directory), treeOptions);
+  if (readOnly) return LsmTree.view(viewFiles(directory), { ...treeOptions, allowsTruncatedValues });
   const files = openFiles(directory);
   if (generations === undefined) return LsmTree.open(files, treeOptions);
   return ThreadedTree.open(reads?.over(files) ?? files, {
@@ -269,7 +279,7 @@ const GENERATION_FORMAT = 1;
 const ID_FORMAT = 1;
 const idKey = Uint8Array.of(ID);
 
-class TreeStateStorage implements OwnState, StateUpkeep {
+class TreeStateStorage implements OwnState, StateUpkeep, SalvageableState {
   #database: Database;
   readonly #generations: Generations;
   readonly #open: () => Promise<Database>;
@@ -372,6 +382,21 @@ class TreeStateStorage implements OwnState, StateUpkeep {
 
   snapshot(group: GroupId, range: KeyRange = allKeys, reverse = false): StateSnapshot {
     return snapshotOf(this.#database.tree, group, this.#generation(group).current, range, reverse);
+  }
+
+  *survivingKeys(group: GroupId, range: KeyRange, onLost: (range: KeyRange) => void): Iterable<Uint8Array> {
+    const { tree } = this.#database;
+    if (!(tree instanceof LsmTree)) throw new Error('the state is open for writing');
+    const { current } = this.#generation(group);
+    const prefix = dataKey(group, current, empty);
+    const inGroup = (key: Uint8Array): Uint8Array | undefined =>
+      compareKey(prefix, key.subarray(0, prefix.length)) === 0 ? key.subarray(prefix.length) : undefined;
+    const start = dataKey(group, current, range.start);
+    const end = range.end === undefined ? keysWith(prefix).end : dataKey(group, current, range.end);
+    const keys = tree.survivingKeys({ start, end }, (lost) =>
+      onLost({ start: inGroup(lost.start) ?? empty, end: lost.end && inGroup(lost.end) }),
+    );
+    for (const key of keys) yield key.subarray(prefix.length);
   }
 
   pin(group: GroupId): PinnedState {

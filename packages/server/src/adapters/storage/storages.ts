@@ -234,7 +234,7 @@ const STATE_RECORD_FORMAT = 1;
  * Returns the state's id from the node records, if any. Throws CorruptRecord for the state of another node, and for a volume that is
  * not mounted. An empty state has no id yet.
  */
-export function checkState(directory: string, records: NodeRecords, { id }: OwnState): number | undefined {
+export function checkState(directory: string, records: NodeRecords, { id }: Pick<OwnState, 'id'>): number | undefined {
   const record = records.read(STATE_RECORD);
   const known = record && readSealed(record, 'the record of the state', STATE_RECORD_FORMAT, (reader) => reader.u32());
   if (known === undefined) return undefined;

@@ -2,8 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
 import type { KeyRange } from '@kvorum/common';
-import type { RecordSpan } from '../../../core/index.ts';
-import { CorruptRecord, countBefore } from '../../../core/index.ts';
+import { CorruptRecord, countBefore, RecordSpan } from '../../../core/index.ts';
 import type { StorageFiles, StorageView } from '../storage-files.ts';
 import { Block, u32At } from './block.ts';
 import type { BlockCache } from './block-cache.ts';
@@ -160,6 +159,22 @@ export class DiskTable extends SharedFile implements SortedTable {
         else places.from += 1;
       }
     });
+  }
+
+  /** Like `inOrder`, but skips each corrupt block and reports its range. Throws CorruptRecord for a corrupt index. */
+  *intactRecords(range: KeyRange, onLost: (range: KeyRange) => void): Iterable<RecordSpan> {
+    const index = this.#index;
+    const firstKeyOf = (place: number): Uint8Array =>
+      index.pageOf(place).show(place % PAGE_ENTRIES, new RecordSpan()).key;
+    const to = range.end === undefined ? index.length : index.countBefore(range.end);
+    for (let place = Math.max(0, index.floorOf(range.start)); place < to; place += 1) {
+      try {
+        yield* this.#read(index.passingPageOf(place), place).inOrder(range, false);
+      } catch (error) {
+        if (!(error instanceof CorruptRecord)) throw error;
+        onLost({ start: firstKeyOf(place), end: place + 1 < index.length ? firstKeyOf(place + 1) : undefined });
+      }
+    }
   }
 
   /** Yields all blocks in order, each with its index entry. A block is valid until the next one is read. */

@@ -32,6 +32,7 @@ import { scrubVersion } from './scrub-version.ts';
 import { Serial } from './serial.ts';
 import type { SortedTable } from './sorted-table.ts';
 import { allKeys, merged } from './sorted-table.ts';
+import { survivingKeys } from './surviving-keys.ts';
 import { fileBytesOf, tableName } from './table-format.ts';
 import { shortenTable } from './table-shortening.ts';
 import { trimFile, trimTable } from './table-tail.ts';
@@ -60,6 +61,8 @@ export interface TreeOptions {
   readonly space?: TreeSpace | undefined;
   /** The size from which a flush writes a value to a value file. Default: it never does. */
   readonly separatedBytesMin?: (() => number) | undefined;
+  /** Whether a truncated value file fails only the reads of its lost values. Default: the tree does not open. */
+  readonly allowsTruncatedValues?: boolean | undefined;
   /** Gets each version, from the first one on. Until it resolves, the tree makes no other version and removes no file of this one. */
   readonly onVersion?: (version: TreeVersion) => Promise<void>;
 }
@@ -151,7 +154,7 @@ export class LsmTree {
     const newest = Math.max(0, ...journalsIn(names));
     if (newest > 0) {
       const stored = await readJournal(files, newest);
-      await checkLengths(files, stored.values);
+      if (options.allowsTruncatedValues !== true) await checkLengths(files, stored.values);
       const last = Math.max(newest, ...stored.tables.map(({ number }) => number));
       return new LsmTree(files, options, last + 1, stored);
     }
@@ -193,6 +196,11 @@ export class LsmTree {
   /** Reads a range as it is now, regardless of later writes. */
   snapshot(range: KeyRange, reverse: boolean): StateSnapshot {
     return this.#version.snapshot(range, reverse);
+  }
+
+  /** Lists the keys outside corrupt blocks. The tree must not change meanwhile. */
+  survivingKeys(range: KeyRange, onLost: (range: KeyRange) => void): Iterable<Uint8Array> {
+    return survivingKeys(this.#version, range, onLost);
   }
 
   /** Like `snapshot`, for any number of reads. */

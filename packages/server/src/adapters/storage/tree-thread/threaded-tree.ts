@@ -25,7 +25,7 @@ import { ThreadDied } from './thread-died.ts';
 import { TreeMirror } from './tree-mirror.ts';
 
 /** The interface that `LsmTree` and `ThreadedTree` share. */
-export type Tree = Omit<LsmTree, 'commitInOrder' | 'seeker'>;
+export type Tree = Omit<LsmTree, 'commitInOrder' | 'seeker' | 'survivingKeys'>;
 
 export interface ThreadedTreeOptions extends Omit<TreeOptions, 'newId' | 'isObsolete' | 'onVersion'> {
   /** Compactions drop the records of other generations. The owner changes the map in place. */

@@ -45,8 +45,15 @@ export interface RecoveredLog {
   readonly free: readonly string[];
 }
 
-/** Returns undefined if the directory has no WAL and none is expected. Rejects with CorruptRecord or UnknownFormat. */
-export async function recoverLog(files: StorageFiles, known: KnownLog | undefined): Promise<RecoveredLog | undefined> {
+/**
+ * Returns undefined if the directory has no WAL and none is expected. Rejects with CorruptRecord or UnknownFormat, and
+ * then leaves the commits before the damage in `groups`.
+ */
+export async function recoverLog(
+  files: StorageFiles,
+  known: KnownLog | undefined,
+  groups = new Map<GroupId, GroupLog>(),
+): Promise<RecoveredLog | undefined> {
   const segments = segmentsIn(await files.names());
   const newest = segments.at(-1);
   const directory = files.pathOf('');
@@ -59,7 +66,6 @@ export async function recoverLog(files: StorageFiles, known: KnownLog | undefine
     throw new CorruptRecord(`the segments of the log in ${directory} belong to another node or another point in time`);
   }
   const reader = new SegmentReader(files);
-  const groups = new Map<GroupId, GroupLog>();
   let sequence: number | undefined;
   for (let segment = oldest; ; segment += 1) {
     if (!segments.includes(segment)) throw new CorruptRecord(`${files.pathOf(segmentName(segment))} is missing`);
