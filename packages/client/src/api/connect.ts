@@ -4,7 +4,7 @@
 import type { Address, Dialer, GroupId, KvorumError } from '@kvorum/common';
 import { toClientName } from '@kvorum/common/internal';
 import type { Seen } from '../core/index.ts';
-import type { BackupRecordUpdate } from './backup/backup-record.ts';
+import type { BackupRecordUpdate } from './backup-record.ts';
 import type { ClientTimings } from '../core/index.ts';
 import {
   badRequest,

@@ -54,6 +54,8 @@ const LAYERS = {
     'cluster',
     'writes',
     'access',
+    'backup',
+    'partial-restore',
     'commands',
     'command-table.ts',
     'session',

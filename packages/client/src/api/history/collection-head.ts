@@ -8,16 +8,22 @@
  * 2. A revert reads the head before the last changes of the key, so it sees every edit that the head contains.
  * 3. Its transaction checks the head's version. Freeing deletes the head first, so no page is missing.
  */
-import type { GroupId, Version } from '@kvorum/common';
+import type { GroupId, TransactionOperation, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes, NO_EXPIRY } from '@kvorum/common';
 import { keyOfId, retainedHeadKeyOf } from '@kvorum/common/internal';
 import type { PageStore } from './page-store.ts';
-import type { CheckedStep } from './revert-batch.ts';
 
 /** The most heads that are read at once. */
 export const HEAD_READS_MAX = 256;
 /** The most keys that `relinkSteps` writes. */
 export const RELINK_STEPS_MAX = 3;
+
+/** An operation, and the version that its key must have. */
+export interface CheckedStep {
+  readonly key: Uint8Array;
+  readonly version: Version;
+  readonly operation: TransactionOperation;
+}
 
 export interface CollectionHead {
   readonly id: string;

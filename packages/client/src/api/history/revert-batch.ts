@@ -1,5 +1,5 @@
 /** The writes of a revert that one transaction can hold. Each checks that its key is still as the preview found it. */
-import type { FailedCheck, GroupId, TransactionOperation, Version } from '@kvorum/common';
+import type { FailedCheck, GroupId, TransactionOperation } from '@kvorum/common';
 import {
   equalBytes,
   TRANSACTION_BYTES_MAX,
@@ -11,16 +11,10 @@ import type { CallOptions } from '../key-value.ts';
 import { unexpected } from '../calls/results.ts';
 import { atomicCommand, commit } from '../writes/commit.ts';
 import { commitLarge } from '../writes/commit-large.ts';
+import type { CheckedStep } from './collection-head.ts';
 import { HEAD_READS_MAX, RELINK_STEPS_MAX, relinkSteps, rereadHead } from './collection-head.ts';
 import type { Skip, Write } from './differences.ts';
 import { PageStore } from './page-store.ts';
-
-/** An operation, and the version that its key must have. */
-export interface CheckedStep {
-  readonly key: Uint8Array;
-  readonly version: Version;
-  readonly operation: TransactionOperation;
-}
 
 type WriteStep = CheckedStep & { readonly write: Write };
 

@@ -2,10 +2,10 @@
 import { KvorumError, NO_KEY } from '@kvorum/common';
 import type { RecordBackupCommand } from '@kvorum/common/internal';
 import { BACKUP_RECORD_GROUP } from '@kvorum/common/internal';
-import { resultIn, unexpected } from '../calls/results.ts';
-import type { ClientContext } from '../context.ts';
-import { requireFeature } from '../current-layout.ts';
-import { badRequest } from '../options/arguments.ts';
+import { resultIn, unexpected } from './calls/results.ts';
+import type { ClientContext } from './context.ts';
+import { requireFeature } from './current-layout.ts';
+import { badRequest } from './options/arguments.ts';
 
 export interface BackupRecordUpdate {
   /** How long ago, by a monotonic clock, a backup began that is now stored. It must be a snapshot of all keys. */
