@@ -137,7 +137,7 @@ export class Series {
   }
 }
 
-/** Detects accidents. A slower, cryptographic hash would add nothing: whoever can alter a backup can alter its receipt. */
+/** Detects accidental damage. A cryptographic hash would add nothing, because the receipt is as easy to alter. */
 class Checksum {
   #bytes = 0;
   #crc = 0;

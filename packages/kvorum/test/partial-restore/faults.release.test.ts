@@ -1,4 +1,4 @@
-/** Partial restores that meet a quota, lose their connection for good, or have a token with prefixes. */
+/** Partial restores that meet a quota, never regain a lost connection, or have a token with prefixes. */
 import { buffer } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
 import { start } from '@kvorum/test-support/cli/cluster-session';
