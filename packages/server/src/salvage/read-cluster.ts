@@ -17,7 +17,7 @@ import { Refusal } from './refusal.ts';
 import { replay } from './replay.ts';
 import { ReplayedGroup } from './replayed-group.ts';
 import type { Replica } from './replicas.ts';
-import { areComplete, newestOf } from './replicas.ts';
+import { areComplete, caughtUp, newestOf } from './replicas.ts';
 import type { Survivor } from './survivor.ts';
 
 export interface ClusterData {
@@ -26,6 +26,8 @@ export interface ClusterData {
   readonly metadata: { readonly tokens: TokenSet | undefined; readonly isComplete: boolean } | undefined;
   /** The data groups that have a usable replica. */
   readonly groups: ReadonlyMap<GroupId, ReplayedGroup>;
+  /** The damaged replicas that may have later writes than the replica from which their data group was taken. */
+  readonly passedOver: readonly Pick<Replica, 'group' | 'directory'>[];
   /** The keys that have a link as their value, or get one from an intent, with one character per byte. */
   readonly links: ReadonlySet<string>;
 }
@@ -38,20 +40,30 @@ export async function readCluster(
 ): Promise<ClusterData> {
   const all = survivors.flatMap(({ replicas }) => replicas);
   const whole = all.filter(({ isFragment }) => !isFragment);
+  const passedOver: Pick<Replica, 'group' | 'directory'>[] = [];
 
-  /** Tries the group's replicas, newest first, until `read` meets no corruption. */
+  /** Tries the group's states, newest first, until `read` meets no corruption. Each gets the newest log if it fits. */
   async function readNewest<Result>(
     group: GroupLayout,
     candidates: readonly Replica[],
     read: (replica: Replica, isComplete: boolean) => Result | Promise<Result>,
   ): Promise<Result | undefined> {
-    let left = candidates.filter((replica) => replica.group === group.id);
+    const replicas = candidates.filter((replica) => replica.group === group.id);
+    const newest = newestOf(group, replicas);
+    if (newest === undefined) return undefined;
+    let left = replicas;
     for (;;) {
-      const newest = newestOf(group, left);
-      if (newest === undefined) return undefined;
-      const result = await damage.unlessCorrupt(newest.directory, () => read(newest, areComplete(group, left)));
-      if (result !== undefined) return result;
-      left = left.filter((replica) => replica !== newest);
+      const next = newestOf(group, left);
+      if (next === undefined) return undefined;
+      const current = next === newest ? next : caughtUp(group, next, newest);
+      const isComplete = areComplete(group, current === undefined ? left : replicas);
+      const result = await damage.unlessCorrupt(next.directory, () => read(current ?? next, isComplete));
+      if (result !== undefined) {
+        if (current === undefined && !isComplete && group.id !== METADATA_GROUP)
+          passedOver.push({ group: group.id, directory: newest.directory });
+        return result;
+      }
+      left = left.filter((replica) => replica !== next);
     }
   }
 
@@ -78,7 +90,7 @@ export async function readCluster(
       chosen ??= await readNewest(group, all, (replica) => check(new ReplayedGroup(replica, 'damaged')));
     if (chosen !== undefined) groups.set(group.id, chosen);
   }
-  return { layout, metadata, groups, links };
+  return { layout, metadata, groups, passedOver, links };
 }
 
 async function findLinks(

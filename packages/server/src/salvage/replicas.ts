@@ -13,6 +13,8 @@ export interface Replica {
   readonly storage: SalvageableState;
   /** The number of entries in the stored state. All of them are decided. */
   readonly appliedIndex: number;
+  /** The last of those entries, as far as the log still has them. */
+  readonly appliedEntries: readonly Entry[];
   /** The accepted entries that follow. The stored decided index lags, so any of them may have been acknowledged. */
   readonly tail: readonly Entry[];
   readonly configuration: number;
@@ -33,6 +35,16 @@ export function newestOf(group: GroupLayout, replicas: readonly Replica[]): Repl
   const current = replicas.filter((replica) => !isRecoveredSince({ ...group, configuration }, replica.configuration));
   const decidedIndex = Math.max(...current.map(({ appliedIndex }) => appliedIndex));
   return current.filter((replica) => lengthOf(replica) >= decidedIndex).sort((a, b) => compareLogs(b, a))[0];
+}
+
+/** Continues a replica's stored state with the log of the newest one. Returns undefined if that log does not fit. */
+export function caughtUp(group: GroupLayout, replica: Replica, newest: Replica): Replica | undefined {
+  const { appliedIndex, appliedEntries, tail, configuration } = newest;
+  // A state without its log may be of any configuration, and a recovery can give up decided entries.
+  const earliest = replica.acceptedBallot === undefined ? 0 : replica.configuration;
+  if (isRecoveredSince({ ...group, configuration }, earliest)) return undefined;
+  const start = replica.appliedIndex - (appliedIndex - appliedEntries.length);
+  return start < 0 ? undefined : { ...replica, tail: [...appliedEntries, ...tail].slice(start) };
 }
 
 /** Whether the newest of the replicas has every acknowledged write, because the absent members form no quorum. */

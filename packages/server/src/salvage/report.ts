@@ -20,6 +20,8 @@ export interface Salvaged {
   }[];
   /** The data groups without a usable replica. */
   readonly lostGroups: readonly GroupId[];
+  /** The damaged replicas that may have later writes than the file. */
+  readonly passedOver: readonly { readonly group: GroupId; readonly directory: string }[];
   /** An element for each group that was taken from a damaged replica. */
   readonly unreadable: readonly Unreadable[];
   readonly isMetadataComplete: boolean;
@@ -49,6 +51,11 @@ export function gapsOf(salvaged: Salvaged): string[] {
   const unproven = groups.filter(({ isComplete }) => !isComplete).map(({ group }) => group);
   const gaps: string[] = [];
   if (lostGroups.length > 0) gaps.push(`MISSING: all keys of ${groupsText(lostGroups)}, for lack of a usable replica.`);
+  for (const { group, directory } of salvaged.passedOver)
+    gaps.push(
+      `OUTDATED: group ${group} comes from an older replica than the damaged one in ${directory}. ` +
+        'To get its later writes, salvage that directory alone with --allow-partial.',
+    );
   gaps.push(...salvaged.unreadable.flatMap(unreadableLines));
   if (salvaged.hasUnfinishedRestore) gaps.push('MAY BE MISSING: keys of a restore that the cluster had not finished.');
   if (unproven.length > 0)

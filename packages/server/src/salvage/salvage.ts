@@ -133,6 +133,7 @@ async function writeBackup(
     keys: total,
     groups: written,
     lostGroups,
+    passedOver: cluster.passedOver,
     unreadable: [...groups.values()].flatMap((group) => group.unreadable() ?? []),
     isMetadataComplete: metadata?.isComplete === true,
     hasUnfinishedRestore: [...groups.values()].some((group) => group.hasUnfinishedRestore),

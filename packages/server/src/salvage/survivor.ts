@@ -113,6 +113,7 @@ export class Survivor {
       node,
       storage,
       appliedIndex,
+      appliedEntries: [],
       tail: [],
       configuration,
       acceptedBallot: undefined,
@@ -147,6 +148,7 @@ function withLog(replica: Replica, log: StoredLog, isLearner: boolean): Replica 
   checkFits(group, appliedIndex, log);
   return {
     ...replica,
+    appliedEntries: log.entries.slice(0, appliedIndex - log.compactedIndex),
     tail: log.entries.slice(appliedIndex - log.compactedIndex),
     configuration: hardState?.configuration?.number ?? 0,
     acceptedBallot: hardState?.acceptedBallot,

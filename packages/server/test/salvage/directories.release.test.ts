@@ -263,3 +263,27 @@ it('replays a WAL up to a corrupt block', async () => {
   // Only the log of group 1 has recorded that its stored state is decided.
   expect(late.groups.slice(1)).toEqual(early.groups.slice(1));
 });
+
+it('saves every key if one survivor has only an intact WAL, and the other only an intact state', async () => {
+  const { expected, nodes, output } = open('format-6-values');
+  corrupt(nodes[0], 'state', 'values');
+  corrupt(nodes[1], 'log', 'segment');
+  const { passedOver } = await salvage(nodes.slice(0, 2), { output });
+  expect(differingKeys(expected, await contentsOf(output))).toEqual([]);
+  expect(passedOver).toEqual([]);
+});
+
+it('reports no gap if two of three survive, and one has corrupt values', async () => {
+  const { expected, nodes, output } = open('format-6-values');
+  corrupt(nodes[0], 'state', 'values');
+  expect(gapsOf(await salvage(nodes.slice(0, 2), { output }))).toEqual([]);
+  expect(await contentsOf(output)).toEqual(expected);
+});
+
+it('names a damaged replica that is newer than the intact one, if no log closes the gap', async () => {
+  const { nodes, output } = open('format-6-values');
+  const survivors = nodes.slice(0, 2);
+  for (const node of survivors) corrupt(node, 'log', 'segment');
+  corrupt(nodes[0], 'state', 'values');
+  expect(gapsOf(await salvage(survivors, { output }))[0]).toMatch(/^OUTDATED: group 1 .*n1\. .*--allow-partial/);
+});

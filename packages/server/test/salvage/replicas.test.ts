@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Replica } from '../../src/salvage/replicas.ts';
-import { areComplete, newestOf } from '../../src/salvage/replicas.ts';
+import { areComplete, caughtUp, newestOf } from '../../src/salvage/replicas.ts';
 
 const group = { id: 1, members: [1, 2, 3], protocol: 'sequence-paxos' };
 
@@ -37,4 +37,20 @@ it.each([
   ],
 ])('completeness is %s with %s', (expected, _, layout, replicas) => {
   expect(areComplete(layout, replicas)).toBe(expected);
+});
+
+it.each([
+  ['all entries to a state at its start', { appliedIndex: 8 }, 0, [8, 9, 10, 11]],
+  ['the rest to a later state', { appliedIndex: 11 }, 0, [11]],
+  ['nothing to a state before its start', { appliedIndex: 7 }, 0, undefined],
+  ['nothing to a state from before a recovery', {}, 2 ** 20, undefined],
+  [
+    'nothing to a state that may precede a recovery',
+    { acceptedBallot: undefined, configuration: 2 ** 20 },
+    2 ** 20,
+    undefined,
+  ],
+])('the newest log adds %s', (_, older, configuration, tail) => {
+  const newest = { ...replica(1, { configuration }), appliedEntries: [8, 9], tail: [10, 11] };
+  expect(caughtUp(group, replica(2, { tail: 1, ...older }), newest)?.tail).toEqual(tail);
 });
