@@ -10,6 +10,7 @@ import { recordBackup } from '@kvorum/client/internal';
 import { KvorumError, showDuration } from '@kvorum/common';
 import type { CommandContext } from '../command.ts';
 import { layoutOf } from '../command.ts';
+import { progressLog } from '../output/progress-log.ts';
 import { withSpinner } from '../output/spinner.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import { addBackup } from './add-backup.ts';
@@ -63,8 +64,11 @@ export class Agent {
     await recordBackup(client, { everyMs, signal });
     const postponedMs = await this.#postponement(series);
     if (postponedMs > 0) return postponedMs;
-    const { name, report } = await withSpinner(output, 'backup ...', (onProgress) =>
-      addBackup(series, this.#settings, { ...this.#context, onProgress }),
+    const { name, report } = await withSpinner(
+      output,
+      'backup ...',
+      (onProgress) => addBackup(series, this.#settings, { ...this.#context, onProgress }),
+      progressLog(this.#context),
     );
     print(report);
     this.#known = name;
@@ -84,7 +88,8 @@ export class Agent {
     const intervals = this.#known === undefined ? 1 : TAKEOVER_INTERVALS;
     const dueMs = performance.now() + intervals * everyMs - ageMs;
     this.#known = latest.name;
-    if (!(await series.isGood(latest, this.#context))) return 0;
+    const observer = { ...this.#context, onProgress: progressLog(this.#context) };
+    if (!(await series.isGood(latest, observer))) return 0;
     const leftMs = dueMs - performance.now();
     const left = showDuration(Math.max(1, Math.round(leftMs / 1000)) * 1000);
     this.#context.output.notice(`${this.#place.locate(latest.name)} is recent; the next turn is in ${left}`);

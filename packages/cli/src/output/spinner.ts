@@ -1,5 +1,6 @@
 /**
  * Shows that something is going on, once it takes long enough for somebody to wonder; `work` may tell how far it is.
+ * Without a terminal, `log` gets that progress.
  */
 import yoctoSpinner from 'yocto-spinner';
 import type { Output } from './output.ts';
@@ -12,8 +13,9 @@ export async function withSpinner<T>(
   output: Output,
   text: string,
   work: (tell: (text: string) => void) => Promise<T>,
+  log: (text: string) => void = () => undefined,
 ): Promise<T> {
-  if (!isCapable(output.notices, output.env) || output.env['CI'] !== undefined) return work(() => undefined);
+  if (!isCapable(output.notices, output.env) || output.env['CI'] !== undefined) return work(log);
   const spinner = yoctoSpinner({ stream: output.notices, handleSignals: false });
   let latest = text;
   const timer = setTimeout(() => spinner.start(latest), SPINNER_AFTER_MS);

@@ -19,6 +19,7 @@ import type { LinePosition } from './overlap.ts';
 import type { Report, Timing } from '../output/report.ts';
 import { printError, printMessage } from '../output/report.ts';
 import { showBytes } from '../text/show-bytes.ts';
+import { progressLog } from '../output/progress-log.ts';
 import { withSpinner } from '../output/spinner.ts';
 import { TransactionBlock } from './transaction-block.ts';
 import type { ValueSource } from '../input/value-source.ts';
@@ -216,7 +217,9 @@ export class Session {
     };
     const work = async (onProgress = context.onProgress) => command.run({ ...context, onServed, onProgress });
     // Of several lines at a time none says that it takes long.
-    const report = await (position?.mayPrint === undefined ? withSpinner(output, `${command.name} ...`, work) : work());
+    const report = await (position?.mayPrint === undefined
+      ? withSpinner(output, `${command.name} ...`, work, progressLog(context))
+      : work());
     await position?.mayPrint;
     if (isWeaker) output.notice('no leader is reachable: this value comes from another member and may be stale');
     // Who asks for a level is told what came of it, where that disturbs nobody.
