@@ -9,7 +9,7 @@ export { surveyMembers } from './api/cluster/survey.ts';
 export { revisionSeenBy } from './core/state/group-channel.ts';
 export type { TransactionView } from './api/cluster/transaction-view.ts';
 export { stuckIntentText, viewTransactions } from './api/cluster/transaction-view.ts';
-export { checkBackup, warningOf } from './api/backup/backup.ts';
+export { checkBackup, TAKEN_DURING_RESTORE, warningOf } from './api/backup/backup.ts';
 export type { Caller, PooledClient } from './gateway/client-pool.ts';
 export { ClientPool } from './gateway/client-pool.ts';
 export type { Slot } from './gateway/gate.ts';

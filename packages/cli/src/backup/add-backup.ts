@@ -1,5 +1,5 @@
 /** Adds one backup to a place: checks the stream, publishes it, reads it back, records the success, and prunes. */
-import { checkBackup, missingPagesText } from '@kvorum/client/internal';
+import { checkBackup, missingPagesText, TAKEN_DURING_RESTORE } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { viewCluster } from '../cluster/cluster-view.ts';
 import { viewRestore } from '../cluster/restore-view.ts';
@@ -35,15 +35,20 @@ export async function addBackup(
     .discardLeftovers(latest)
     .catch((error: unknown) => warn('unfinished uploads were not cleaned up', error));
   await refuseDuringRestore(context);
+  const timeMs = Date.now();
   const name = newName({
     clusterId: series.clusterId,
     sequence: latest + 1,
-    timeMs: Date.now(),
+    timeMs,
     isEncrypted: recipients.length > 0,
   });
   const run = new BackupRun(settings, context);
+  let delayMs = 0;
+  const onInstant = (): void => {
+    delayMs = Math.max(delayMs, Date.now() - timeMs);
+  };
   try {
-    await series.add(name, run.encode(checked(run.read(), context)), context);
+    await series.add(name, run.encode(checked(run.read(), onInstant, context)), () => delayMs, context);
   } catch (error) {
     // A failed backup ages no other one. Pruning now only lets a shortened --keep make room in a full place.
     const pruned = context.signal.aborted ? 0 : await prune();
@@ -60,11 +65,12 @@ export async function addBackup(
 /** Passes a backup on. If it is unfit, the stream fails in place of ending, so that nothing is published. */
 async function* checked(
   chunks: AsyncIterable<Uint8Array>,
+  onInstant: () => void,
   context: CommandContext,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
   const writer = writable.getWriter();
-  const check = checkBackup(readable);
+  const check = checkBackup(readable, undefined, onInstant);
   // A failed check also fails the next write, which then reports it.
   check.catch(() => undefined);
   for await (const chunk of chunks) {
@@ -72,7 +78,8 @@ async function* checked(
     yield chunk;
   }
   await writer.close().catch(() => check);
-  const { missing } = await check;
+  const { missing, isDuringRestore } = await check;
+  if (isDuringRestore) throw new KvorumError('conflict', `no backup was stored: ${TAKEN_DURING_RESTORE}`);
   if (missing !== undefined) throw new KvorumError('conflict', `no backup was stored: ${missingPagesText(missing)}`);
   await refuseDuringRestore(context);
 }

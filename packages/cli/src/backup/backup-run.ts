@@ -69,9 +69,9 @@ export class BackupRun {
     }
   }
 
-  /** Tells the cluster that the backup is stored, if it is a snapshot. Resolves with the error if that fails. */
+  /** Tells the cluster that the backup is stored, if it is a whole snapshot. Resolves with the error if that fails. */
   async record(): Promise<KvorumError | undefined> {
-    if (this.#kind !== 'snapshot') return undefined;
+    if (this.#kind !== 'snapshot' || this.#warning !== undefined) return undefined;
     const { client, signal } = this.#context;
     return recordBackup(client, { ageMs: performance.now() - this.#startedMs, signal });
   }
@@ -80,6 +80,8 @@ export class BackupRun {
     const contents = `${counted(this.#keys, 'key')}${tokenCounts(this.#tokens)}, ${this.#bytes} bytes`;
     const place = file === '-' ? 'on standard output' : `in ${file}`;
     const pruning = pruned ? `; pruned ${counted(pruned, 'backup')}` : '';
+    // The JSON of a snapshot on standard output must stay alone on standard error, where programs parse it.
+    const isJsonOnly = this.#context.isJson && this.#kind === 'snapshot';
     return {
       json: {
         command: 'backup',
@@ -89,8 +91,9 @@ export class BackupRun {
         kind: this.#kind,
         tokens: this.#tokens,
         pruned,
+        warning: isJsonOnly ? this.#warning : undefined,
       },
-      warning: this.#warning,
+      warning: isJsonOnly ? undefined : this.#warning,
       lines: [ok(this.#context.output, `${contents} ${place}${pruning}`)],
       notices: tokenNotices(this.#tokens),
     };

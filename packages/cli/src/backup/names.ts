@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import type { StoredFile } from './place.ts';
 
 export const NAME_START = 'kvorum-';
-/** The ending of the file beside a backup that holds its size and checksum. */
+/** The ending of a backup's receipt. */
 export const RECEIPT = '.checked';
 
 const SERIES = String.raw`^${NAME_START}(\w+)-(\d{8,15})-`;
@@ -17,7 +17,7 @@ export const PART_NAME = new RegExp(String.raw`${SERIES}[\dTZ.]+\.part-[0-9a-f]{
 export interface BackupName {
   readonly clusterId: string;
   readonly sequence: number;
-  /** When the backup began, by the clock of its client. */
+  /** When the backup began, by the clock of its client. Its receipt says how much later its snapshot was taken. */
   readonly timeMs: number;
   readonly isEncrypted: boolean;
 }

@@ -5,21 +5,20 @@
  * State: the backups that this process has found good, each with the stamp that its file had then.
  * Invariant: a backup is pruned only if three later ones are good. This holds for any number of agents, without a lock.
  */
-import { Readable } from 'node:stream';
 import { crc32 } from 'node:zlib';
 import { KvorumError } from '@kvorum/common';
 import type { CommandContext } from '../command.ts';
-import { ByteReader } from './byte-reader.ts';
 import { detailOf } from './file-error.ts';
 import type { StoredBackup } from './names.ts';
 import { backupsAmong, positionOf, RECEIPT } from './names.ts';
 import type { Place, UnfinishedWrite } from './place.ts';
 import { MissingFile } from './place.ts';
 import { withProgress } from './progress.ts';
+import type { Receipt } from './receipt.ts';
+import { readReceipt, writeReceipt } from './receipt.ts';
 import { expiredAmong } from './retention.ts';
 
 const GOOD_BACKUPS_MIN = 3;
-const RECEIPT_BYTES_MAX = 256;
 
 type Observer = Pick<CommandContext, 'onProgress' | 'print'>;
 
@@ -49,15 +48,15 @@ export class Series {
     return backups;
   }
 
-  /** Stores a backup, reads it back, and writes its receipt. */
-  async add(name: string, chunks: AsyncIterable<Uint8Array>, observer: Observer): Promise<void> {
+  /** Stores a backup, reads it back, and writes its receipt. `delayMs` is called after the last chunk. */
+  async add(name: string, chunks: AsyncIterable<Uint8Array>, delayMs: () => number, observer: Observer): Promise<void> {
     const sent = new Checksum();
     await this.place.write(name, sent.through(chunks));
     const file = this.place.locate(name);
     try {
       const listed = (await this.list()).find((backup) => backup.name === name);
-      if ((await this.#measure(name, observer)) === sent.receipt) {
-        await this.place.write(name + RECEIPT, Readable.from([Buffer.from(`${sent.receipt}\n`)]));
+      if ((await this.#measure(name, observer)).matches(sent)) {
+        await writeReceipt(this.place, name, { bytes: sent.bytes, crc32: sent.crc32, delayMs: delayMs() });
         this.#good.set(name, listed?.stamp);
         return;
       }
@@ -74,10 +73,10 @@ export class Series {
   /** Reads the whole backup, unless this process has done so and the file is unchanged. Warns of damage. */
   async isGood({ name, stamp }: StoredBackup, observer: Observer): Promise<boolean> {
     if (this.#good.get(name) === stamp) return true;
-    const reader = new ByteReader(this.place.read(name + RECEIPT));
+    const receipt = await readReceipt(this.place, name);
+    if (receipt === 'missing') return false;
     try {
-      const receipt = (await reader.take(RECEIPT_BYTES_MAX)).toString().trim();
-      const isGood = receipt === (await this.#measure(name, observer));
+      const isGood = receipt !== 'damaged' && (await this.#measure(name, observer)).matches(receipt);
       if (isGood) this.#good.set(name, stamp);
       else
         observer.print({
@@ -87,8 +86,6 @@ export class Series {
     } catch (error) {
       if (error instanceof MissingFile) return false;
       throw error;
-    } finally {
-      await reader.close();
     }
   }
 
@@ -129,26 +126,26 @@ export class Series {
     for (const write of recent.slice(1, -2)) await write.discard();
   }
 
-  /** Returns the receipt that fits the stored bytes. */
-  async #measure(name: string, { onProgress }: Observer): Promise<string> {
+  /** Returns the checksum of the stored bytes. */
+  async #measure(name: string, { onProgress }: Observer): Promise<Checksum> {
     const checksum = new Checksum();
     for await (const chunk of withProgress(this.place.read(name), 'reading back', onProgress)) checksum.add(chunk);
-    return checksum.receipt;
+    return checksum;
   }
 }
 
 /** Detects accidental damage. A cryptographic hash would add nothing, because the receipt is as easy to alter. */
 class Checksum {
-  #bytes = 0;
-  #crc = 0;
+  bytes = 0;
+  crc32 = 0;
 
-  get receipt(): string {
-    return JSON.stringify({ bytes: this.#bytes, crc32: this.#crc });
+  matches(other: Pick<Receipt, 'bytes' | 'crc32'>): boolean {
+    return this.bytes === other.bytes && this.crc32 === other.crc32;
   }
 
   add(chunk: Uint8Array): void {
-    this.#bytes += chunk.length;
-    this.#crc = crc32(chunk, this.#crc);
+    this.bytes += chunk.length;
+    this.crc32 = crc32(chunk, this.crc32);
   }
 
   async *through(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {

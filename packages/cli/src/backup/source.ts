@@ -117,9 +117,9 @@ async function find(source: Source, context: CommandContext): Promise<Found> {
   const backups = backupsAmong(await place.list());
   const object = backups.length === 0 && !hasChoice ? await findObject(file, context) : undefined;
   if (object !== undefined) return object;
-  const [{ name }, previous] = chooseBackup(file, backups, source);
-  const alternative =
-    previous === undefined ? '' : `; --before ${new Date(previous.timeMs + 1).toJSON()} chooses the previous one`;
+  const { name, clusterId, timeMs } = await chooseBackup(file, place, backups, source, context);
+  const hasPrevious = backups.some((other) => other.clusterId === clusterId && other.timeMs < timeMs);
+  const alternative = hasPrevious ? `; --before ${new Date(timeMs).toJSON()} chooses the previous one` : '';
   if (!context.isJson) context.output.notice(`reading ${place.locate(name)}${alternative}`);
   return { file: place.locate(name), ...(isS3Url(file) && { download: () => place.read(name) }) };
 }

@@ -6,7 +6,9 @@
  *    that it has databases 1 to 15, and so does the mark `ALL_ATTACHMENTS_SAVED`.
  * 3. A salvaged file proves nothing, because its replicas may have missed acknowledged writes.
  * 4. Nor does another cluster's backup without any selected key: that cluster may never have had the application.
+ * 5. Nor does a backup that was taken during an unfinished restore, which had yet to write some keys.
  */
+import { TAKEN_DURING_RESTORE } from '@kvorum/client/internal';
 import type { Job } from './job.ts';
 
 /** Returns why the backup may lack keys of the selected part; undefined if it has them all. */
@@ -18,6 +20,7 @@ export function coverageGap({ backup, part, options: { database } }: Job): strin
 
 /** Returns why the backup cannot justify a delete; undefined if it can. */
 export function deleteObstacle(job: Job): string | undefined {
+  if (job.backup.isDuringRestore) return TAKEN_DURING_RESTORE;
   const isUnrelated = job.backup.clusterId !== job.layout.clusterId && job.part.keyCount === 0;
   return coverageGap(job) ?? (isUnrelated ? 'the backup is of another cluster, and has no selected key' : undefined);
 }

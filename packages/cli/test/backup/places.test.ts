@@ -8,7 +8,7 @@ import timers from 'node:timers/promises';
 import { Decrypter, Encrypter, generateIdentity, identityToRecipient } from 'age-encryption';
 import fc from 'fast-check';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { KvorumError } from '@kvorum/client';
+import { KvorumError, verifyBackup } from '@kvorum/client';
 import { newClient, useCluster } from '@kvorum/test-support/cli/cluster-session';
 import { MockS3, refuse } from '@kvorum/test-support/cli/mock-s3';
 import { fixturePath } from '@kvorum/test-support/fixture';
@@ -178,6 +178,38 @@ describe('the choice of a backup', () => {
     expect(await run(['verify', folder, '--before', '6h'])).toMatchObject({ status: 1, out: '' });
   });
 
+  test.each([
+    ['skips a backup that took a new snapshot after the time', true, 0],
+    ['takes a backup that only kept reading its snapshot after the time', false, 1],
+  ])('%s', async (_, isRetried, chosen) => {
+    const folder = await folderWith(-5);
+    const blocks: Uint8Array[] = await Readable.from(cluster().client.backup()).toArray();
+    const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() - 3 * HOUR);
+    vi.spyOn(cluster().client, 'backup').mockImplementation(async function* () {
+      // The header, the start of the section, and its first page.
+      yield* blocks.slice(0, 3);
+      await timers.setImmediate();
+      now.mockRestore();
+      yield* blocks.slice(isRetried ? 1 : 3);
+    });
+    expect((await run(['backup', folder])).status).toBe(0);
+    const { err } = await run(['verify', folder, '--before', '2h']);
+    expect(err).toContain(`reading ${join(folder, backupsIn(folder)[chosen]!)}`);
+    expect(err.includes('may hold writes up to')).toBe(isRetried);
+  });
+
+  test('needs a readable receipt only for --before', async () => {
+    const folder = await folderWith(-5, -4, -3, -2);
+    const [good, empty, other, missing] = backupsIn(folder).map((name) => join(folder, name));
+    fs.writeFileSync(`${empty}.checked`, '');
+    fs.writeFileSync(`${other}.checked`, 'null');
+    fs.rmSync(`${missing}.checked`);
+    const { err } = await run(['verify', folder, '--before', '1h']);
+    expect(err).toMatch(/receipt is missing.*\n.*receipt is damaged.*\n.*receipt is damaged/);
+    expect(err).toContain(`reading ${good}`);
+    expect((await run(['verify', folder])).err).toContain(`reading ${missing}`);
+  });
+
   test('fails on a truncated latest backup, and shows how to choose the previous one', async () => {
     const folder = await folderWith(-2, -1);
     fs.truncateSync(join(folder, backupsIn(folder)[1]!), 40);
@@ -197,6 +229,75 @@ describe('the choice of a backup', () => {
     });
     expect((await run(['restore', folder, '--cluster-id', clusterId], { client })).out).toMatch(/^OK 1 key/);
   });
+});
+
+describe('a backup during an unfinished restore', () => {
+  const warned = expect.stringContaining('taken during an unfinished restore');
+
+  async function setUp() {
+    const client = await newClient();
+    const bytes = await buffer(cluster().client.backup());
+    const passes = [bytes, bytes.subarray(0, 50)];
+    const interrupt = () => expect(client.restore(() => Readable.from([passes.shift()]))).rejects.toThrow();
+    return { client, interrupt, complete: () => client.restore(() => Readable.from([bytes])) };
+  }
+
+  test('succeeds, verifies and restores with a warning, but justifies no --delete', async () => {
+    const { client, interrupt, complete } = await setUp();
+    const file = join(temporaryDirectory(), 'backup');
+    await interrupt();
+    expect(await run(['backup', file], { client })).toMatchObject({ status: 0, err: warned });
+    const piped = await run(['backup', '-', '--json'], { client });
+    expect(JSON.parse(piped.err)).toMatchObject({ kind: 'snapshot', warning: warned });
+    await complete();
+    expect(await run(['restore', file, '--prefix', 'a', '--delete'], { client })).toMatchObject({
+      status: 1,
+      err: warned,
+    });
+    expect(await client.get('a')).toBeDefined();
+    expect(await run(['verify', file])).toMatchObject({ status: 0, err: warned });
+    expect(await run(['restore', file], { client: await newClient() })).toMatchObject({ status: 0, err: warned });
+  });
+
+  test('is recognized in the stored fixture', async () => {
+    expect(await verifyBackup(fixturePath('during-restore.backup'))).toMatchObject({ warning: warned });
+  });
+
+  test('is marked even if the restore begins and ends within it, and the next backup is not', async () => {
+    const { client, interrupt, complete } = await setUp();
+    const blocks: Uint8Array[] = [];
+    for await (const block of client.backup({ onKind: vi.fn() })) {
+      blocks.push(block);
+      if (blocks.length === 2) await interrupt();
+      if (blocks.length === 3) await complete();
+    }
+    expect(await verifyBackup(Buffer.concat(blocks))).toMatchObject({ keys: 0, warning: warned });
+    expect(await verifyBackup(client.backup())).not.toHaveProperty('warning');
+  });
+});
+
+/** Makes each backup end with 25 more keys, at one a second. */
+function slowBackups(): void {
+  const { client } = cluster();
+  const backup = client.backup.bind(client);
+  vi.spyOn(client, 'backup').mockImplementation(async function* (options) {
+    yield* backup(options);
+    const startMs = Math.ceil(performance.now());
+    const now = vi.spyOn(performance, 'now');
+    for (let keys = 1; keys <= 25; keys += 1) {
+      now.mockReturnValue(startMs + keys * 1000);
+      options?.onProgress?.(keys);
+    }
+    now.mockRestore();
+  });
+}
+
+const PROGRESS_LINES = /^(backup: \d+ keys\n){2}$/;
+
+test('without a terminal, a long backup prints a line every ten seconds, but none with --json', async () => {
+  slowBackups();
+  expect((await run(['backup', temporaryDirectory()])).err).toMatch(PROGRESS_LINES);
+  expect(JSON.parse((await run(['backup', '-', '--json'])).err)).toMatchObject({ command: 'backup' });
 });
 
 describe('the agent', () => {
@@ -242,6 +343,13 @@ describe('the agent', () => {
     expect([await turn(), await turn(), await turn()]).toEqual([0, 0, 60]);
     expect(streams.err).toMatch(/no disk space left; next attempt in 1s\n.*in reach; next attempt in 2s\n/);
     expect(sequencesIn(folder)).toEqual([1, 2]);
+  });
+
+  test('logs the progress of a long backup', async () => {
+    slowBackups();
+    const { turn, streams } = startAgent(temporaryDirectory());
+    await turn();
+    expect(streams.err).toMatch(PROGRESS_LINES);
   });
 
   test('rests until an interrupted restore is complete', async () => {

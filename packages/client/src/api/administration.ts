@@ -32,6 +32,7 @@ import { countKeys } from './reads/range-reads.ts';
 import { fenceForRestore } from './backup/restore-fence.ts';
 import type { RestoreTarget } from './backup/restore.ts';
 import { openBackup } from './backup/open-backup.ts';
+import { RestoreProbe } from './backup/restore-probe.ts';
 import { restoreInto } from './backup/restore.ts';
 import type { BackupSource } from './backup/verify-backup.ts';
 import { isMeantAsBackup, verifyBackup } from './backup/verify-backup.ts';
@@ -86,6 +87,13 @@ export async function* backUp(
     ...backupSettings(context, options),
     needsSnapshot,
     readValue,
+    restoreProbe: new RestoreProbe({
+      core: context.core,
+      seeds: [],
+      layout,
+      timeoutMs: context.timeoutOf(options),
+      signal,
+    }),
     notices: new WaitNotices(context.clock, onWait),
     onKind: options.onKind ?? warnOfKind,
   };
@@ -137,8 +145,9 @@ export async function restore(
   return backup.keys;
 }
 
-function warnOfKind(_kind: BackupKind, warning?: string): void {
-  if (warning !== undefined) process.emitWarning(warning, { type: 'KvorumWarning', code: 'KVORUM_BACKUP_NO_SNAPSHOT' });
+function warnOfKind(kind: BackupKind, warning?: string): void {
+  const code = kind === 'snapshot' ? 'KVORUM_BACKUP_DURING_RESTORE' : 'KVORUM_BACKUP_NO_SNAPSHOT';
+  if (warning !== undefined) process.emitWarning(warning, { type: 'KvorumWarning', code });
 }
 
 function warnOfWait(message: string): void {

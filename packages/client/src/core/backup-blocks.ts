@@ -55,6 +55,9 @@ export const ALL_ATTACHMENTS_SAVED: GroupId = 0xffff;
 /** The id of another such section. It marks a salvage, in which the absence of a key proves nothing. */
 export const SALVAGED: GroupId = 0xfffe;
 
+/** The id of a third such section. The cluster had an unfinished restore, so an absent key proves nothing either. */
+export const DURING_RESTORE: GroupId = 0xfffd;
+
 const MAGIC = 'kvorum backup';
 const HEADER_FORMAT = 1;
 const TTL_FORMAT = 2;

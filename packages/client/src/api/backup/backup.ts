@@ -7,7 +7,7 @@ import type { GroupId, Layout, Version } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import type { Quota, TokenSet } from '@kvorum/common/internal';
 import { dataGroups, isHidden, supports } from '@kvorum/common/internal';
-import { SALVAGED } from '../../core/backup-blocks.ts';
+import { DURING_RESTORE, SALVAGED } from '../../core/backup-blocks.ts';
 import { hasDistributed } from '../../core/data-path/admission.ts';
 import type { ClientCore } from '../../core/index.ts';
 import type { RetryPolicy } from '../../core/steps/retry.ts';
@@ -23,6 +23,7 @@ import { exportGroup, exportRetries } from './export-group.ts';
 import { exportSnapshot } from './export-snapshot.ts';
 import type { ReadValue } from './missing-pages.ts';
 import { MissingPages } from './missing-pages.ts';
+import type { RestoreProbe } from './restore-probe.ts';
 import type { WaitNotices } from './wait-notices.ts';
 
 /**
@@ -51,8 +52,8 @@ export interface BackupTokenOptions extends BackupOptions {
    */
   readonly onTokens?: ((report: TokenReport) => void) | undefined;
   /**
-   * Called once with the kind of the backup, and with a warning unless that is `snapshot`. Default: `backup` emits the warning as a
-   * process warning.
+   * Called once with the kind of the backup, and with a warning if it is no snapshot or may lack keys, as during an
+   * unfinished restore. Default: `backup` emits the warning as a process warning.
    */
   readonly onKind?: ((kind: BackupKind, warning?: string) => void) | undefined;
 }
@@ -78,6 +79,7 @@ interface Settings extends ExportSettings {
   readonly onKind: (kind: BackupKind, warning?: string) => void;
   readonly readValue: ReadValue;
   readonly notices: WaitNotices;
+  readonly restoreProbe: RestoreProbe;
 }
 
 /** Yields encoded blocks. */
@@ -91,6 +93,9 @@ const CONFLICTS_MAX = 3;
 
 const NO_SNAPSHOT =
   'the backup is not a snapshot: its partitions are of different moments, so it may hold a later write without an earlier one';
+
+export const TAKEN_DURING_RESTORE =
+  'the backup was taken during an unfinished restore, so it may lack keys that were restored later';
 
 export async function* backupOf(
   core: ClientCore,
@@ -118,10 +123,13 @@ export async function* backupOf(
   const checkLinks = () => pages.areVoidInCluster(settings.readValue);
   const isWhole = obstacle === undefined || (await retryAsync(retries(settings), checkLinks, settings.signal));
   if (isWhole && supports(layout, 'hiddenKeys')) yield encodeBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
+  const { hasSeenRestore } = settings.restoreProbe;
+  if (hasSeenRestore) yield encodeBlock({ type: 'group', group: DURING_RESTORE });
   const tokens = await retryAsync(retries(settings), readTokens, settings.signal);
   yield encodeBlock({ type: 'end', ...totals, tokens, quotas: layout.quotas });
-  if (obstacle === undefined) settings.onKind('snapshot');
-  else settings.onKind('per-partition', fallbackWarning(obstacle, core.layout ?? layout));
+  const warning = withRestoreWarning(obstacle && fallbackWarning(obstacle, core.layout ?? layout), hasSeenRestore);
+  if (warning === undefined) settings.onKind('snapshot');
+  else settings.onKind(obstacle === undefined ? 'snapshot' : 'per-partition', warning);
 }
 
 /** The export of a single data group is consistent too, whatever the server's release, but it cannot be resumed. */
@@ -193,7 +201,7 @@ async function* section(
   group: GroupId,
   read: (attempt: number) => AsyncIterable<Part>,
   policy: RetryPolicy,
-  { signal, onProgress, notices }: Settings,
+  { signal, onProgress, notices, restoreProbe }: Settings,
 ): Blocks<number> {
   // `retry` cannot run an attempt that yields blocks, so this loop calls its `backOff`.
   for (let attempt = 1; ; attempt += 1) {
@@ -201,7 +209,7 @@ async function* section(
     let revision = 0;
     try {
       yield encodeBlock({ type: 'group', group });
-      for await (const part of read(attempt)) {
+      for await (const part of restoreProbe.around(read(attempt))) {
         notices.onProgress();
         revision = Math.max(revision, part.revision);
         if (part.type === 'entries') {
@@ -243,8 +251,18 @@ function fallbackWarning({ detail }: KvorumError, layout: Layout): string {
   return `${NO_SNAPSHOT}${hasDistributed(layout) ? ', and part of a transaction' : ''}. Cause: ${detail}`;
 }
 
-/** Returns the warning for a stored backup of this kind. The file does not record whether its cluster had transactions across partitions. */
-export function warningOf({ kind, isSalvaged, lostGroups }: BackupFacts): string | undefined {
+function withRestoreWarning(warning: string | undefined, isDuringRestore: boolean): string | undefined {
+  if (!isDuringRestore) return warning;
+  return warning === undefined ? TAKEN_DURING_RESTORE : `${TAKEN_DURING_RESTORE}; ${warning}`;
+}
+
+/** Returns the warning for a stored backup. */
+export function warningOf(facts: BackupFacts): string | undefined {
+  return withRestoreWarning(kindWarning(facts), facts.isDuringRestore === true);
+}
+
+/** The file does not record whether its cluster had transactions across partitions. */
+function kindWarning({ kind, isSalvaged, lostGroups }: BackupFacts): string | undefined {
   if (lostGroups !== undefined)
     return `the backup is a partial salvage: it lacks all keys of ${lostGroups.length} of its cluster's partitions`;
   if (isSalvaged)
@@ -275,6 +293,8 @@ export interface BackupFacts {
   readonly missing?: readonly Uint8Array[];
   /** Present if `kvorum server salvage` wrote the backup, which may then lack acknowledged writes. */
   readonly isSalvaged?: true;
+  /** Present if the cluster had an unfinished restore. */
+  readonly isDuringRestore?: true;
   /** The data groups of which a salvage found no replica. Present if there is one. */
   readonly lostGroups?: readonly GroupId[];
   readonly tokens?: TokenSet;
@@ -290,9 +310,14 @@ export type OnEntries = (entries: readonly BackupEntry[]) => void;
 
 /**
  * Reads a backup to its end. Throws a KvorumError unless it is intact. `onEntries` replaces the search for `missing`
- * pages, which keeps every link in memory.
+ * pages, which keeps every link in memory. `onInstant` is called at each section's first data: in a backup that is being
+ * taken, that section holds no later write.
  */
-export async function checkBackup(chunks: AsyncIterable<Uint8Array>, onEntries?: OnEntries): Promise<BackupFacts> {
+export async function checkBackup(
+  chunks: AsyncIterable<Uint8Array>,
+  onEntries?: OnEntries,
+  onInstant?: () => void,
+): Promise<BackupFacts> {
   const refuse = (why: string): never => {
     throw badRequest(`invalid or corrupt backup: ${why}; use another backup`);
   };
@@ -304,6 +329,8 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>, onEntries?:
   let ofSection = 0;
   let revision = 0;
   let isSalvaged = false;
+  let isDuringRestore = false;
+  let isSectionNew = false;
   let hasTtls = false;
   let hasHiddenKeys = false;
   let hasAllAttachments = false;
@@ -312,6 +339,8 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>, onEntries?:
   for await (const block of readBlocks(chunks)) {
     if (end !== undefined) refuse('data after the end marker');
     if (begin === undefined && block.type !== 'begin') refuse('missing header');
+    if (isSectionNew && (block.type === 'entries' || block.type === 'group-end')) onInstant?.();
+    isSectionNew = block.type === 'group';
     switch (block.type) {
       case 'begin':
         begin = begin === undefined ? block : refuse('duplicate header');
@@ -319,6 +348,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>, onEntries?:
       case 'group':
         hasAllAttachments ||= block.group === ALL_ATTACHMENTS_SAVED;
         isSalvaged ||= block.group === SALVAGED;
+        isDuringRestore ||= block.group === DURING_RESTORE;
         section += 1;
         ofSection = 0;
         ofAttempt = new MissingPages();
@@ -360,6 +390,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>, onEntries?:
     ...(hasAllAttachments && { hasAllAttachments }),
     ...(missing.length > 0 && { missing }),
     ...(isSalvaged && { isSalvaged }),
+    ...(isDuringRestore && { isDuringRestore }),
     ...(end.lostGroups && { lostGroups: end.lostGroups }),
     ...(end.tokens && { tokens: end.tokens }),
     ...(end.quotas && { quotas: end.quotas }),

@@ -5,7 +5,7 @@ import { throwIfAborted } from '../calls/bridge.ts';
 import { badRequest, checkSignal, describe } from '../options/arguments.ts';
 import { refuseUnknownOptions } from '../options/unknown-options.ts';
 import type { BackupKind, BackupOptions } from './backup.ts';
-import { checkBackup } from './backup.ts';
+import { checkBackup, warningOf } from './backup.ts';
 import { missingPagesText } from './missing-pages.ts';
 
 /** A backup: the path of its file, its bytes, a stream of them, or a function that opens such a stream, as for `restore`. */
@@ -21,6 +21,8 @@ export interface BackupSummary {
   readonly kind: BackupKind;
   /** The number of keys in the backup. */
   readonly keys: number;
+  /** Present if the backup is no snapshot, is a salvage, or was taken during an unfinished restore. */
+  readonly warning?: string;
 }
 
 /** The names under which a caller may put a backup among the options of `client.verify`. */
@@ -38,9 +40,11 @@ export async function verifyBackup(
   options: Pick<BackupOptions, 'signal'> = {},
 ): Promise<BackupSummary> {
   refuseUnknownOptions('verifyBackup', options, { signal: true });
-  const { clusterId, madeMs, kind, keys, missing } = await checkBackup(chunksOf(backup, checkSignal(options)));
+  const facts = await checkBackup(chunksOf(backup, checkSignal(options)));
+  const { clusterId, madeMs, kind, keys, missing } = facts;
   if (missing !== undefined) throw new KvorumError('invalid-value', missingPagesText(missing));
-  return { clusterId, madeMs, kind, keys };
+  const warning = warningOf(facts);
+  return { clusterId, madeMs, kind, keys, ...(warning !== undefined && { warning }) };
 }
 
 /** Whether the argument of `client.verify` is meant as a backup, and not as options. */
