@@ -52,7 +52,7 @@ function corrupt(node: string, part: string, prefix: string): void {
     edit(path.join(node, part, name), (bytes) => bytes.fill(0x55, 40));
 }
 
-it.each(['4', '5-moved', '6-drained', '6-intents', '7-undo', '8-parts', '9'])(
+it.each(['4', '5-moved', '6-drained', '6-intents', '7-undo', '8-parts', '9', '9-recovery'])(
   'saves every acknowledged key of format-%s, and changes no directory',
   async (format) => {
     const { root, expected, nodes, output } = open(`format-${format}`);
