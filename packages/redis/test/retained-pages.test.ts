@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { transactionPartsOf } from '@kvorum/client/internal';
-import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
+import { bytesToMapKey, groupOfKey, mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
@@ -155,6 +155,29 @@ it('retains nothing under an excluded prefix or in another database', async () =
   await run('flushall');
   await collect();
   expect(await count('attachment')).toBe(0);
+});
+
+it('ends the retentions under a prefix when it is excluded', async () => {
+  const past = await fill('list');
+  const pages = await count('attachment');
+  await fill('cache/list');
+  await run('flushdb');
+  await collect();
+  await client.cluster.setHistory({ exclude: ['cache/'] });
+  await collect();
+  expect([await count('attachment'), await revertKey(past)]).toEqual([pages, true]);
+});
+
+it('retains a list that was renamed into another partition, unless an older client has purged its key', async () => {
+  const groupOf = (key: string) => groupOfKey(client.layout!, mapKeyToBytes(key));
+  const [kept, purged] = [...'abcdefghij'].filter((key) => groupOf(key) !== groupOf('list'));
+  for (const key of [kept, purged]) await fill('list').then(() => run(`rename list ${key}, del ${key}`));
+  const pages = await count('attachment');
+  // A client of 0.5 frees no pages itself.
+  const free = vi.spyOn(store, 'free').mockResolvedValue(true);
+  await client.cluster.purgeHistory({ key: purged }).finally(() => free.mockRestore());
+  await collect();
+  expect(await count('attachment')).toBe(pages / 2);
 });
 
 it('frees the oldest list beyond the size of the history, and the rest after an hour', async () => {

@@ -75,12 +75,16 @@ export function decodeRetention(entry: {
   return { id, version, timeMs: Number(timeMs), bytes: Number(bytes), owner: mapKeyToBytes(owner) };
 }
 
-/** Returns a filter that drops retained pages. It must see the entries of one group, in key order. @internal */
-export function withoutRetainedPages(): (entry: { readonly key: Uint8Array }) => boolean {
+/**
+ * Returns a filter that drops retained pages, and those that a fence has discarded. It must see the entries of one
+ * group, in key order. @internal
+ */
+export function withoutRetainedPages(discardedBefore: Version): (entry: KeyVersion) => boolean {
   let currentId: string | undefined;
   let isRetained = false;
-  return ({ key }) => {
+  return ({ key, version }) => {
     if (!isOfKind(key, 'attachment')) return true;
+    if (version < discardedBefore) return false;
     const id = attachmentIdOf(key);
     if (id !== currentId) isRetained = bytesToMapKey(key.subarray(HEAD_KEY_BYTES)) === HEAD_PAGE;
     currentId = id;

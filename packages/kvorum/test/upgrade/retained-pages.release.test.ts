@@ -33,7 +33,7 @@ it('a client of 0.5 backs up no retained page, and restores a list over its edit
   using redis = await RespClient.open(port);
   await fill(redis, 'kept');
   const [items, pages] = [await redis.call('lrange', 'kept', 0, -1), await count('attachment')];
-  await fill(redis, 'deleted', 100);
+  await fill(redis, 'deleted', 400);
   await redis.call('del', 'deleted');
   await awaitOwners(1);
   const file = bench.directory('backup.kvorum');
@@ -45,7 +45,9 @@ it('a client of 0.5 backs up no retained page, and restores a list over its edit
   await redis.call('flushall');
   await awaitOwners(0);
   expect(await count('attachment')).toBeGreaterThan(50 * pages);
-  await released('client', 'restore', file);
+  // Freeing the pages takes longer than this timeout.
+  await released('client', 'restore', file, '--timeout', '2s');
+  await released('client', 'verify');
   expect(await redis.call('lrange', 'kept', 0, -1)).toBe(items);
   expect(await count('attachment')).toBe(pages);
   await released('client', 'verify');
@@ -67,8 +69,11 @@ it('a purge by a client of 0.5 erases the retained pages of its keys, and spares
   await redis.call('flushall');
   await awaitOwners(0);
 
+  // No gateway finds this one before the purge.
+  await fill(redis, 'secret/{fresh}');
+  await redis.call('del', 'secret/{fresh}');
   await released('cluster', 'purge', 'history', '--prefix', 'secret/', '--wait', '--yes');
-  await vi.waitFor(() => expect(['secret/list', 'other'].map(isStored)).toEqual([false, true]));
+  await vi.waitFor(() => expect(['secret/', 'other'].map(isStored)).toEqual([false, true]));
   expect(await client.revertPrefix('reverted', { to })).toMatchObject({ restored: 1, skipped: 0 });
   await released('cluster', 'purge', 'history', '--wait', '--yes');
   await vi.waitFor(() => expect(['other', 'reverted'].map(isStored)).toEqual([false, true]));

@@ -6,8 +6,9 @@
  */
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId } from '@kvorum/common';
-import type { HistoryLimits, RetentionRecord } from '@kvorum/common/internal';
-import { decodeRetention, RETENTION_RECORDS, supports } from '@kvorum/common/internal';
+import type { HistoryLimits, HistoryReach, RetentionRecord } from '@kvorum/common/internal';
+import { decodeRetention, NEVER, RETENTION_RECORDS, supports } from '@kvorum/common/internal';
+import { fromBytes } from '../resp/reply.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import type { Candidate, CandidateSource } from './page-collector.ts';
 import type { Revisions } from './revisions.ts';
@@ -28,6 +29,14 @@ interface Totals {
 /** The most collections that one partition retains. */
 export function retainedCountMax({ shape }: OwnCluster): number {
   return Math.ceil(COLLECTIONS_MAX / (shape?.partitions ?? 1));
+}
+
+/** Whether the history is on, and does not exclude the key. */
+export function isRecorded({ sinceMs, gaps }: HistoryReach, key: Uint8Array): boolean {
+  const name = fromBytes(key);
+  return (
+    sinceMs !== NEVER && !gaps.some(({ prefix, through }) => through === NEVER && name.startsWith(fromBytes(prefix)))
+  );
 }
 
 export class RetainedPages implements CandidateSource {
@@ -58,11 +67,19 @@ export class RetainedPages implements CandidateSource {
   }
 
   async *candidatesIn(group: GroupId): AsyncGenerator<Candidate> {
-    const { pages } = transactionPartsOf(this.#cluster.client);
+    const parts = transactionPartsOf(this.#cluster.client);
+    const { pages } = parts;
+    const ending = (record: Pick<RetentionRecord, 'id' | 'version'>): Candidate => ({
+      id: record.id,
+      settle: async () => ((await pages.endRetention(record)) ? 'done' : 'later'),
+    });
+    let reach: HistoryReach | undefined;
     const records: Omit<RetentionRecord, 'owner'>[] = [];
     for await (const entry of pages.scanIn(group, RETENTION_RECORDS)) {
-      const { id, version, timeMs, bytes } = decodeRetention(entry);
-      records.push({ id, version, timeMs, bytes });
+      const { id, version, timeMs, bytes, owner } = decodeRetention(entry);
+      reach ??= await parts.historyReach(group);
+      if (isRecorded(reach, owner)) records.push({ id, version, timeMs, bytes });
+      else yield ending({ id, version });
     }
     const limits = this.#revisions.historyLimitsOf(group);
     this.#totals.delete(group);
@@ -71,7 +88,7 @@ export class RetainedPages implements CandidateSource {
       const totals = { count: count + 1, bytes: bytes + record.bytes, oldestMs: Math.min(oldestMs, record.timeMs) };
       const isFromWrongClock = record.timeMs > Date.now() + RETENTION_MS;
       if (this.#fits(totals, limits) && !isFromWrongClock) this.#totals.set(group, totals);
-      else yield { id: record.id, settle: async () => ((await pages.endRetention(record)) ? 'done' : 'later') };
+      else yield ending(record);
     }
   }
 

@@ -12,7 +12,7 @@ import {
   encodeRetention,
   isHidden,
   keyOfId,
-  NEVER,
+  linkOf,
   retainedHeadKeyOf,
   retentionKeyOf,
   supports,
@@ -21,7 +21,7 @@ import { parseItems } from '../data/items.ts';
 import { fromBytes } from '../resp/reply.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import type { Outcome } from './page-collector.ts';
-import { retainedCountMax } from './retained-pages.ts';
+import { isRecorded, retainedCountMax } from './retained-pages.ts';
 import type { Revisions } from './revisions.ts';
 
 export class Retainer {
@@ -49,7 +49,7 @@ export class Retainer {
     const parts = transactionPartsOf(client);
     this.#reach ??= parts.historyReach(this.#group);
     const reach = await this.#reach;
-    if (!isRecorded(reach, fromBytes(owner))) return undefined;
+    if (!isRecorded(reach, owner) || (await this.#isPurgedElsewhere(id, owner))) return undefined;
 
     const headKey = keyOfId('attachment', id);
     let head: Versioned | undefined;
@@ -72,16 +72,28 @@ export class Retainer {
       { type: 'put', key: retainedHeadKeyOf(id), value: head.value, expiry: NO_EXPIRY },
       { type: 'put', key: retentionKeyOf(id), value: retention, expiry: NO_EXPIRY },
     ]);
-    return isRetained ? 'done' : 'later';
+    if (!isRetained) return 'later';
+    // A purge may have run since the first check, and found no retention record yet.
+    if (await this.#isPurgedElsewhere(id, owner)) {
+      const written = await parts.pages.get(retentionKeyOf(id));
+      if (written !== undefined) await parts.pages.endRetention({ id, version: written.version });
+    }
+    return 'done';
+  }
+
+  /**
+   * Whether the owner is in another partition, whose history no longer has the link. A purge cannot free such pages,
+   * because their partition does not know that the key is deleted.
+   */
+  async #isPurgedElsewhere(id: string, owner: Uint8Array): Promise<boolean> {
+    const { client } = this.#cluster;
+    if ((await transactionPartsOf(client).pages.groupOf(owner)) === this.#group) return false;
+    for await (const { value, previous } of client.history({ key: owner }))
+      if ([value, previous?.value].some((link) => link !== undefined && linkOf(link) === id)) return false;
+    return true;
   }
 
   #fits(bytes: number, bytesMax: number): boolean {
     return this.#bytes + bytes <= bytesMax && this.#count < retainedCountMax(this.#cluster);
   }
-}
-
-function isRecorded({ sinceMs, gaps }: HistoryReach, key: string): boolean {
-  return (
-    sinceMs !== NEVER && !gaps.some(({ prefix, through }) => through === NEVER && key.startsWith(fromBytes(prefix)))
-  );
 }

@@ -368,7 +368,8 @@ export class HostedGroups implements Member {
     const limits = clusterVersion === undefined ? undefined : this.#parts.budgets.limitsOf(group);
     const { keptReplyBytesMax, sessionBytesMax } = limits ?? {};
     const deferred = clusterVersion === undefined ? undefined : logState?.coordination?.history.uncounted;
-    return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, deferred, sessionBytesMax };
+    const ignoresTags = layout.routing === 'key' ? supports(layout, 'retainedPages') : undefined;
+    return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, deferred, sessionBytesMax, ignoresTags };
   }
 
   #onClosed(group: GroupId): void {

@@ -14,6 +14,7 @@ import { isSaved, Holdings, unlistedAccount, withoutRetainedPages } from '@kvoru
 import type { ReaderId } from '../reader-id.ts';
 import { readerOfClient } from '../reader-id.ts';
 import { refusal } from '../replies.ts';
+import { storedDiscardFence } from '../state/discard-table.ts';
 import type { LogState } from '../replication/applied-view.ts';
 import type { Waiter } from '../replication/group-replica.ts';
 import type { ReadScheduler, ReadSource } from '../replication/reads/read-scheduler.ts';
@@ -191,13 +192,14 @@ export class Exports {
       const entry = applied.entryOf(record);
       return entry.deadlineMs === undefined ? entry : withLifetime(entry, { deadlineMs: entry.deadlineMs }, logMs);
     };
+    const discardedBefore = storedDiscardFence({ group, storage: this.#storage });
     const one: Export = {
       group,
       served: { node, ballot, revision },
       view,
       reader,
       entryOf,
-      isNotRetained: withoutRetainedPages(),
+      isNotRetained: withoutRetainedPages(discardedBefore),
       responder,
       records: [],
       idleRounds: 0,

@@ -46,8 +46,10 @@ export interface EntryHeader {
   readonly isBusy?: boolean | undefined;
   /** The size of the deferred previous values of the span that begins with this segment. It needs cluster version 5. */
   readonly deferred?: { readonly span: number; readonly bytes: number } | undefined;
-  /** The group's share of memory for sessions, while they take too much of a host's. It needs cluster version 5, and ends the entry. */
+  /** The group's share of memory for sessions, while they take too much of a host's. It needs cluster version 5. */
   readonly sessionBytesMax?: number | undefined;
+  /** Set if the cluster routes by whole keys. It needs cluster version 6, and ends the entry. */
+  readonly ignoresTags?: boolean | undefined;
 }
 
 export interface Batch extends Elapsed {
@@ -84,6 +86,8 @@ const NO_EXPIRY_LIMIT = 2 ** 14 - 1;
 const NO_REPLY_LIMIT = 2 ** 34;
 /** Stands for the span of an absent `deferred` before `sessionBytesMax`. */
 const NO_SPAN = Number.MAX_SAFE_INTEGER;
+/** Stands for an absent `sessionBytesMax` before `ignoresTags`. */
+const NO_SESSION_LIMIT = Number.MAX_SAFE_INTEGER;
 /** The largest size of a span's deferred values. It exceeds every budget of the history. @internal */
 export const DEFERRED_BYTES_MAX = 2 ** 46;
 /** The latest time that a `Date` can hold. */
@@ -115,8 +119,20 @@ function readFullEntryHeader(reader: Reader): EntryHeader {
   const isBusy = reader.remaining === 0 ? undefined : reader.bool();
   const span = reader.remaining === 0 ? NO_SPAN : reader.uint();
   const deferred = span === NO_SPAN ? undefined : { span, bytes: reader.uint(DEFERRED_BYTES_MAX) };
-  const sessionBytesMax = reader.remaining === 0 ? undefined : reader.uint();
-  return { wallMs, shares, spareBytes, clusterVersion, keptReplyBytesMax, isBusy, deferred, sessionBytesMax };
+  const sessionBytes = reader.remaining === 0 ? NO_SESSION_LIMIT : reader.uint();
+  const sessionBytesMax = sessionBytes === NO_SESSION_LIMIT ? undefined : sessionBytes;
+  const ignoresTags = reader.remaining === 0 ? undefined : reader.bool();
+  return {
+    wallMs,
+    shares,
+    spareBytes,
+    clusterVersion,
+    keptReplyBytesMax,
+    isBusy,
+    deferred,
+    sessionBytesMax,
+    ignoresTags,
+  };
 }
 
 function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Version): void {
@@ -169,14 +185,21 @@ export function encodeBatch(
     );
   else if (expiredKeysMax !== undefined) writer.uint(tombstoneBytesMax ?? NO_TOMBSTONE_LIMIT).uint(expiredKeysMax);
   else if (tombstoneBytesMax !== undefined) writer.uint(tombstoneBytesMax);
-  if (header?.clusterVersion !== undefined) writer.uint(header.clusterVersion);
-  if (header?.isBusy === true || header?.deferred !== undefined || header?.sessionBytesMax !== undefined)
-    writer.uint(header.keptReplyBytesMax ?? NO_REPLY_LIMIT).bool(header.isBusy === true);
-  else if (header?.keptReplyBytesMax !== undefined) writer.uint(header.keptReplyBytesMax);
-  if (header?.deferred !== undefined) writer.uint(header.deferred.span).uint(header.deferred.bytes);
-  else if (header?.sessionBytesMax !== undefined) writer.uint(NO_SPAN);
-  if (header?.sessionBytesMax !== undefined) writer.uint(header.sessionBytesMax);
+  if (header !== undefined) writeOptionalFields(writer, header);
   return writer.finish(arena);
+}
+
+function writeOptionalFields(writer: Writer, header: EntryHeader): void {
+  const { clusterVersion, keptReplyBytesMax, isBusy, deferred, ignoresTags } = header;
+  const sessionBytes = header.sessionBytesMax ?? (ignoresTags === true ? NO_SESSION_LIMIT : undefined);
+  if (clusterVersion !== undefined) writer.uint(clusterVersion);
+  if (isBusy === true || deferred !== undefined || sessionBytes !== undefined)
+    writer.uint(keptReplyBytesMax ?? NO_REPLY_LIMIT).bool(isBusy === true);
+  else if (keptReplyBytesMax !== undefined) writer.uint(keptReplyBytesMax);
+  if (deferred !== undefined) writer.uint(deferred.span).uint(deferred.bytes);
+  else if (sessionBytes !== undefined) writer.uint(NO_SPAN);
+  if (sessionBytes !== undefined) writer.uint(sessionBytes);
+  if (ignoresTags === true) writer.bool(true);
 }
 
 /** Whether the entry has neither commands nor time. @internal */

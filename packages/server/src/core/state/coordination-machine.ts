@@ -27,6 +27,7 @@ import { unwatched } from './change-sink.ts';
 import type { Blocked } from './commands/conflicts.ts';
 import { conflictOfRead, locksOfSteps } from './commands/conflicts.ts';
 import { answer, execute, executorOf } from './commands/executors.ts';
+import { DiscardTable } from './discard-table.ts';
 import { OverdueTable } from './overdue.ts';
 import { HistoryTable } from './history/history-table.ts';
 import { PreviousValues } from './history/previous-values.ts';
@@ -81,7 +82,8 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
   const decisions = new DecisionTable(place);
   const results = new ResultTable(place);
   const overdue = new OverdueTable(place, keys.timers, leases, intents);
-  const purges = new PurgeTable(place, { history, results, intents, keys });
+  const discards = new DiscardTable(place, keys);
+  const purges = new PurgeTable(place, { group: place.group, history, results, intents, keys, discards });
   const usage = new UsageTable(place, table, intents);
   const largeCommits = new LargeCommitTable(place);
   const backups = new BackupTable(place);
@@ -101,6 +103,7 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
     usage,
     largeCommits,
     backups,
+    discards,
   ];
   const timed = all.filter((table) => 'expire' in table);
   return {
@@ -116,6 +119,7 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
     usage,
     largeCommits,
     backups,
+    discards,
     all,
     timed,
   };
@@ -142,6 +146,7 @@ export type CoordinationView = Pick<
   | 'decisions'
   | 'history'
   | 'purges'
+  | 'discards'
   | 'leases'
   | 'usage'
   | 'largeCommits'
@@ -196,6 +201,10 @@ export class CoordinationMachine implements StateMachine {
 
   get purges(): Pick<PurgeTable, 'isSweeping' | 'latest' | 'completed' | 'logMs' | 'tickInMs'> {
     return this.#tables.purges;
+  }
+
+  get discards(): Pick<DiscardTable, 'tickInMs'> {
+    return this.#tables.discards;
   }
 
   get usage(): Pick<UsageTable, 'tallies' | 'track' | 'unlinked'> {
@@ -299,7 +308,8 @@ export class CoordinationMachine implements StateMachine {
   }
 
   probeExpiry(context: ApplyContext, probe: ReadProbe): void {
-    const { keys, results, purges } = this.#tables;
+    const { keys, results, purges, discards } = this.#tables;
+    if (discards.isSweeping) probe.read(() => discards.planStep(context));
     if (purges.isSweeping) probe.read(() => purges.probeStep(context));
     if (keys.timers.size > 0) probe.read(() => keys.probeExpiry(context, probe));
     if (results.size > 0) probe.read(() => results.probeExpiry(context));
@@ -323,12 +333,13 @@ export class CoordinationMachine implements StateMachine {
   }
 
   expire(context: ApplyContext): void {
-    const { history, purges, overdue, timed } = this.#tables;
+    const { history, purges, discards, overdue, timed } = this.#tables;
     const { revision } = context;
     this.#unflushedBytes = undefined;
     this.#mismatchBytes = 0;
     history.begin(context);
     purges.step(context);
+    discards.step(context);
     overdue.begin(context);
     for (const table of timed) table.expire?.(context);
     // Keys may have become absent without a change. Replicas at one revision must give the same answers.

@@ -1,88 +1,82 @@
 /**
- * Frees the retained pages of deleted collections in bounded steps, for purges and restores. Stateless.
+ * Frees the pages of deleted collections for a purge, in bounded steps. Stateless.
  *
- * Invariants: the retained head goes first, so no revert links to a part of the pages; the retention record goes last,
+ * Invariants: the head goes first, so no revert links to a part of the pages; the owner or retention record goes last,
  * so a later step or a gateway finds the rest.
  */
-import type { KeyRange } from '@kvorum/common';
-import { keysWith, mapKeyToBytes, NO_KEY } from '@kvorum/common';
-import type { RetentionRecord } from '@kvorum/common/internal';
+import type { GroupId, KeyRange } from '@kvorum/common';
+import { groupOfHash, keyHash, keysWith, mapKeyToBytes } from '@kvorum/common';
 import {
   ATTACHMENT_ID_BYTES,
+  attachmentIdOf,
   decodeRetention,
   hiddenKinds,
   keyOfId,
+  linkOf,
   RETENTION_RECORDS,
-  SAVED_HIDDEN_KEYS,
 } from '@kvorum/common/internal';
 import { isInRange } from '../storage/key-order.ts';
+import type { EntryHeader } from './batch.ts';
 import type { Purge } from './history/segment.ts';
 import type { IntentTable } from './intents/intent-table.ts';
 import { keyLock } from './intents/lock-set.ts';
+import type { KeyAndRecord } from './key-value/key-table.ts';
 import { isInUse } from './key-value/retained-filter.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { ApplyContext } from './state-machine.ts';
 import { KEY_WORK_BYTES } from './state-machine.ts';
 
 interface Holders {
+  readonly group: GroupId;
+  readonly discards: { readonly isSweeping: boolean };
   readonly keys: Keyspace;
   readonly intents: IntentTable;
 }
 
-interface Step {
+export interface Step {
   readonly freed: readonly Uint8Array[];
   readonly workBytes: number;
-  /** The key of the retention record at which the next step begins; undefined after the last step. */
+  /** The key at which the next step begins; undefined after the last step. */
   readonly next: Uint8Array | undefined;
 }
 
 /** A much larger step delays the heartbeats of a busy node. */
-const STEP_WORK_BYTES = 1024 * 1024;
-const NO_STEP: Step = { freed: [], workBytes: 0, next: undefined };
-const SAVED_EXCEPT_PAGES: readonly KeyRange[] = [
-  { start: NO_KEY, end: undefined },
-  { start: mapKeyToBytes(hiddenKinds.owner), end: SAVED_HIDDEN_KEYS.end },
-];
+export const STEP_WORK_BYTES = 1024 * 1024;
+export const STEP_MS = 25;
+export const OWNER_RECORDS: KeyRange = keysWith(mapKeyToBytes(hiddenKinds.owner));
 
-/** Plans to end the retentions that began before a purge of their key. Throws `COLD`. */
-export function planPurgeStep(holders: Holders, start: Uint8Array | undefined, purges: readonly Purge[]): Step {
-  if (start === undefined) return NO_STEP;
-  return planStep(holders, start, ({ version, owner }) =>
-    purges.some((purge) => version < purge.revision && isInRange(purge, owner)),
-  );
+/** The stored keys of ascending ranges, from a cursor that lies in one of them. */
+export function* recordsFrom(keys: Keyspace, cursor: Uint8Array, ranges: readonly KeyRange[]): Iterable<KeyAndRecord> {
+  const first = ranges.findIndex((range) => isInRange(range, cursor));
+  for (const range of ranges.slice(first))
+    yield* keys.inOrder(isInRange(range, cursor) ? { start: cursor, end: range.end } : range);
 }
 
-/** Plans to end all retentions, if the group holds only pages. Throws `COLD`. */
-export function planFenceStep(holders: Holders): Step {
-  for (const range of SAVED_EXCEPT_PAGES) {
-    const [first] = holders.keys.inOrder(range);
-    if (first !== undefined) return NO_STEP;
-  }
-  return planStep(holders, RETENTION_RECORDS.start, () => true);
-}
-
-/** Deletes the keys of a step at a revision of their own. */
-export function applyStep(keys: Keyspace, { freed, workBytes }: Step, context: ApplyContext): void {
-  context.workBytes += workBytes;
-  if (freed.length === 0) return;
-  const revision = context.nextRevision();
-  for (const key of freed) keys.remove(key, 'delete', revision);
-}
-
-/** A step ends early at a key that an intent has locked, because a revert may be about to commit. */
-function planStep(
-  { keys, intents }: Holders,
-  start: Uint8Array,
-  isEnding: (retention: RetentionRecord) => boolean,
+/**
+ * Plans to free the deleted collections of purged keys. Owner records come first, because a gateway may turn one into a
+ * retention record meanwhile. A step ends early at a key that an intent has locked, because a revert may be about to
+ * commit. Throws `COLD`.
+ */
+export function planPurgeStep(
+  holders: Holders,
+  start: Uint8Array | undefined,
+  purges: readonly Purge[],
+  { header }: ApplyContext,
 ): Step {
+  const { keys, intents, discards } = holders;
   const freed: Uint8Array[] = [];
   let workBytes = 0;
+  // Discarded pages may belong to the purged keys, so the purge waits until they are removed.
+  if (start === undefined || header === undefined || discards.isSweeping) return { freed, workBytes, next: start };
   const mustStopAt = (key: Uint8Array) => workBytes >= STEP_WORK_BYTES || intents.isLocked(keyLock(key));
-  for (const record of keys.inOrder({ start, end: RETENTION_RECORDS.end })) {
-    if (mustStopAt(record.key)) return { freed, workBytes, next: record.key };
-    const retention = decodeRetention(record);
-    if (isEnding(retention)) {
-      for (const { key, value } of retainedPagesOf(keys, retention.id)) {
+  for (const record of recordsFrom(keys, start, [OWNER_RECORDS, RETENTION_RECORDS])) {
+    const isOwnerRecord = isInRange(OWNER_RECORDS, record.key);
+    if (workBytes >= STEP_WORK_BYTES) return { freed, workBytes, next: record.key };
+    const pages = isOwnerRecord ? unlinkedPages(holders, record, purges, header) : retainedPages(keys, record, purges);
+    if (pages !== undefined) {
+      if (mustStopAt(record.key) || (isOwnerRecord && mustStopAt(record.value)))
+        return { freed, workBytes, next: record.key };
+      for (const { key, value } of pages) {
         if (mustStopAt(key)) return { freed, workBytes, next: record.key };
         freed.push(key);
         workBytes += KEY_WORK_BYTES + value.length;
@@ -94,8 +88,51 @@ function planStep(
   return { freed, workBytes, next: undefined };
 }
 
-function retainedPagesOf(keys: Keyspace, id: string): ReturnType<Keyspace['inOrder']> {
+/** Deletes the keys of a step at a revision of their own. */
+export function applyStep(keys: Keyspace, { freed, workBytes }: Step, context: ApplyContext): void {
+  context.workBytes += workBytes;
+  if (freed.length === 0) return;
+  const revision = context.nextRevision();
+  for (const key of freed) keys.remove(key, 'delete', revision);
+}
+
+/** The pages to free with an owner record that no gateway has settled yet; undefined if the record stays. */
+function unlinkedPages(
+  { group, keys }: Holders,
+  { key, version, value: owner }: KeyAndRecord,
+  purges: readonly Purge[],
+  header: EntryHeader,
+): Iterable<KeyAndRecord> | undefined {
+  const id = attachmentIdOf(key);
+  if (id === undefined || key.length !== hiddenKinds.owner.length + ATTACHMENT_ID_BYTES) return undefined;
+  if (!purges.some((purge) => version < purge.revision && isInRange(purge, owner))) return undefined;
+  // A restore may write pages before their key, and after a RENAME the key may be in another group.
+  if (keys.restore.marker !== undefined || !isRoutedTo(group, owner, header)) return undefined;
+  const found = keys.get(owner);
+  return found !== undefined && linkOf(found.value) === id ? undefined : pagesOf(keys, id);
+}
+
+function isRoutedTo(group: GroupId, key: Uint8Array, { shares, ignoresTags }: EntryHeader): boolean {
+  return groupOfHash(keyHash({ routing: ignoresTags === true ? 'key' : 'tag' }, key), shares) === group;
+}
+
+/** The pages to free with a retention record; undefined if the record stays. */
+function retainedPages(
+  keys: Keyspace,
+  record: KeyAndRecord,
+  purges: readonly Purge[],
+): Iterable<KeyAndRecord> | undefined {
+  const { id, owner } = decodeRetention(record);
+  const purge = purges.findLast((each) => isInRange(each, owner));
+  if (purge === undefined) return undefined;
   // A shorter id would name the pages of other collections too.
   if (id.length !== ATTACHMENT_ID_BYTES || isInUse(keys, id)) return [];
+  if (record.version < purge.revision) return pagesOf(keys, id);
+  // A gateway may retain an earlier deletion after the purge. It then writes only the record and the retained head.
+  const [first = record, second = first] = pagesOf(keys, id);
+  return second.version < purge.revision ? pagesOf(keys, id) : undefined;
+}
+
+function pagesOf(keys: Keyspace, id: string): Iterable<KeyAndRecord> {
   return keys.inOrder(keysWith(keyOfId('attachment', id)));
 }

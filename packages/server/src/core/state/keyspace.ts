@@ -97,6 +97,21 @@ export class Keyspace implements Records {
     for (const part of this.#history.hidesKeys ? visibleParts(range) : [range]) yield* this.table.inOrder(part);
   }
 
+  hasAnyIn(range: KeyRange): boolean {
+    const [first] = this.inOrder(range);
+    return first !== undefined;
+  }
+
+  /** Makes the gateways visit the group's pages again, as a change of a hidden key does. */
+  markHiddenChanged(): void {
+    this.#unchangedAfter.hidden = undefined;
+  }
+
+  /** Removes a key that has been absent since a fence. That is no deletion, so a restore may still write it. */
+  removeDiscarded(key: Uint8Array): void {
+    this.table.remove(key);
+  }
+
   /** Reads what a change of the key reads, unless it is a plain put. */
   probe(key: Uint8Array, readsRecord: boolean, probe: ReadProbe): void {
     if (readsRecord || this.#history.willKeepPrevious(key, false)) probe.read(() => this.get(key));

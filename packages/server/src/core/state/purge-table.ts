@@ -6,11 +6,12 @@
  * State: the purges whose sweep has not ended, and its cursors. Invariants: a new purge restarts the sweep, which serves all of
  * them; a purge is completed only when no live record holds one of its values.
  */
-import type { KeyRange, Version } from '@kvorum/common';
+import type { GroupId, KeyRange, Version } from '@kvorum/common';
 import { copyBytes, FRAME_BYTES_MAX } from '@kvorum/common';
-import { RETENTION_RECORDS, supports } from '@kvorum/common/internal';
+import { supports } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
-import { applyStep, planPurgeStep } from './end-retentions.ts';
+import type { DiscardTable } from './discard-table.ts';
+import { applyStep, OWNER_RECORDS, planPurgeStep, STEP_MS } from './end-retentions.ts';
 import type { HistoryTable } from './history/history-table.ts';
 import type { Purge } from './history/segment.ts';
 import { segmentsToSweep, sweepSegments } from './history/sweep.ts';
@@ -29,7 +30,7 @@ interface Sweep {
   /** The numbers below which segments and results are still to be swept. */
   readonly segment: number;
   readonly result: number;
-  /** The key from which retention records are still to be swept. It needs cluster version 6. */
+  /** The key from which owner and retention records are still to be swept. It needs cluster version 6. */
   readonly retention?: Uint8Array | undefined;
   /** The log time of the last purge or step. */
   readonly logMs: number;
@@ -42,11 +43,12 @@ interface Swept {
   readonly results: ResultTable;
   readonly intents: IntentTable;
   readonly keys: Keyspace;
+  readonly group: GroupId;
+  readonly discards: DiscardTable;
 }
 
 /** The most open purges. Each change of the history is compared with every one. */
 const PURGES_MAX = 64;
-const STEP_MS = 25;
 
 const NO_SWEEP: Sweep = { purges: [], segment: 0, result: 0, logMs: 0, completed: 0 };
 
@@ -124,7 +126,7 @@ export class PurgeTable implements Table {
     const { history, results } = this.#swept;
     const purge = purgeOf(range ?? { start: new Uint8Array(), end: undefined }, revision, results.end);
     const purges = range === undefined ? [purge] : [...this.open, purge];
-    const retention = supports(header, 'retainedPages') ? RETENTION_RECORDS.start : this.#record.value.retention;
+    const retention = supports(header, 'retainedPages') ? OWNER_RECORDS.start : this.#record.value.retention;
     history.closeSegment();
     this.#set({
       purges,
@@ -148,7 +150,7 @@ export class PurgeTable implements Table {
     const { segment, result, retention, purges } = this.#record.value;
     segmentsToSweep(this.#swept.history, segment);
     this.#swept.results.resultsToSweep(result);
-    planPurgeStep(this.#swept, retention, purges);
+    planPurgeStep(this.#swept, retention, purges, context);
   }
 
   /** Advances the open purges, before the commands of every entry. */
@@ -159,7 +161,7 @@ export class PurgeTable implements Table {
     const sweep = this.#record.value;
     const segment = sweepSegments(history, sweep.segment, context);
     const result = results.sweep(sweep.result, sweep.purges, context);
-    const freeing = planPurgeStep(this.#swept, sweep.retention, sweep.purges);
+    const freeing = planPurgeStep(this.#swept, sweep.retention, sweep.purges, context);
     applyStep(keys, freeing, context);
     const retention = freeing.next;
     const isCompleted = segment === 0 && result === 0 && retention === undefined;

@@ -36,6 +36,7 @@ export const sideKinds = {
   usage: 17,
   largeCommits: 18,
   backups: 19,
+  discards: 20,
 } as const;
 
 const readOnDemand: readonly unknown[] = [

@@ -1,6 +1,7 @@
 /** The tables of a group with a log, as commands and queries see them. */
 import type { GroupId } from '@kvorum/common';
 import type { BackupTable } from './backup-table.ts';
+import type { DiscardTable } from './discard-table.ts';
 import type { Overdue, OverdueTable } from './overdue.ts';
 import type { HistoryTable } from './history/history-table.ts';
 import type { ResultTable } from './idempotency/result-table.ts';
@@ -27,6 +28,7 @@ export interface Tables {
   readonly usage: UsageTable;
   readonly largeCommits: LargeCommitTable;
   readonly backups: BackupTable;
+  readonly discards: DiscardTable;
 }
 
 /** A copy of the tables for a cluster snapshot, which later entries do not change. */

@@ -63,7 +63,13 @@ export class TickSchedule<T extends LogTypes> {
     const shares = applied.revision === 0 ? 0 : this.#services.historyShares();
     const historyMs = coordination?.history.tickInMs(applied.logMs, passed.elapsedMs, spareBytes, shares);
     const purgeMs = coordination?.purges.tickInMs(passed.elapsedMs);
-    return Math.min(tickInMs(machine, applied, passed, this.expiryPacer), historyMs ?? Infinity, purgeMs ?? Infinity);
+    const discardMs = coordination?.discards.tickInMs(passed.elapsedMs);
+    return Math.min(
+      tickInMs(machine, applied, passed, this.expiryPacer),
+      historyMs ?? Infinity,
+      purgeMs ?? Infinity,
+      discardMs ?? Infinity,
+    );
   }
 
   tickNeed(nowMs: number): TickNeed {

@@ -2,7 +2,6 @@
 import type { Answer, Command, FenceCommand, KeyLifetime, Query, Version } from '@kvorum/common';
 import { answerQuery, applyCommand, FENCE_REVISION_JUMP } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
-import { applyStep, planFenceStep } from '../end-retentions.ts';
 import { resultName } from '../idempotency/result-records.ts';
 import type { Footprint } from './footprints.ts';
 import { onGroup, onIntents, onKey, onLease, onLock, onRange, onSteps } from './footprints.ts';
@@ -96,9 +95,11 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
     },
   },
   'history-set': {
-    run: ({ history, purges }, command, revision, context) => {
+    run: ({ history, purges, keys }, command, revision, context) => {
       const result = history.configure(command, revision);
       if (command.purges && supports(context.header, 'erasure')) purges.add(undefined, revision, context);
+      // The gateways end the retentions of excluded keys.
+      if (command.excluded !== undefined) keys.markHiddenChanged();
       return result;
     },
   },
@@ -168,26 +169,21 @@ const FENCE_WORK_BYTES = 1024 * 1024;
 
 function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyContext): Execution {
   context.workBytes += FENCE_WORK_BYTES;
-  if (supports(context.header, 'retainedPages')) {
-    // A restore skips the keys that exist, so it would mix retained pages into the backup's state of their collection.
-    const step = planFenceStep(tables);
-    applyStep(tables.keys, step, context);
-    if (step.next !== undefined)
-      return { type: 'not-executed', code: 'busy', message: 'deleted collections are still being freed; retry later' };
-  }
-  if (!force && isInUse(tables, context.principal)) return failed('forbidden');
+  const discardsPages = supports(context.header, 'retainedPages') && tables.discards.canDiscard();
+  const isEmpty = !hasKeys(tables.keys, discardsPages);
+  if (!force && (!isEmpty || hasLeasesOfOthers(tables, context.principal))) return failed('forbidden');
   const version = context.nextRevision(after + FENCE_REVISION_JUMP);
   // A restore fences empty groups. No earlier backup of this cluster holds the data that it brings.
-  if (!hasKeys(tables.keys)) tables.backups.forgetLastBackup();
+  if (isEmpty) tables.backups.forgetLastBackup();
+  if (discardsPages) tables.discards.discardBefore(version, context);
   tables.leases.endAll(version);
   tables.keys.changes.reset(version, 'fenced');
   tables.history.reset(version, 'fenced');
   return { type: 'fenced', version };
 }
 
-/** Whether the group has keys, or leases of other principals. */
-function isInUse({ keys, leases }: Tables, sender: number): boolean {
-  return hasKeys(keys) || leases.inOrder(({ principal }) => principal !== sender).length > 0;
+function hasLeasesOfOthers({ leases }: Tables, sender: number): boolean {
+  return leases.inOrder(({ principal }) => principal !== sender).length > 0;
 }
 
 function lifetimeOf(

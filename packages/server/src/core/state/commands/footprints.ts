@@ -5,7 +5,6 @@
 import type { BasicCommand, Command, DeleteRangeCommand, LeaseCommand, LockCommand } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
 import type { FinishCommand, Steps } from '@kvorum/common/internal';
-import { planFenceStep } from '../end-retentions.ts';
 import type { Locks } from '../intents/lock-set.ts';
 import { EVERYTHING, keyLock, leaseLock, lockedBy, rangeLock } from '../intents/lock-set.ts';
 import type { ReadProbe } from '../read-probe.ts';
@@ -91,10 +90,7 @@ export const onLock: Footprint<LockCommand> = {
 
 export const onGroup: Footprint<Command> = {
   locks: () => EVERYTHING,
-  probe: (tables, _, probe) => {
-    probe.read(() => planFenceStep(tables));
-    probe.read(() => hasKeys(tables.keys));
-  },
+  probe: ({ keys, discards }, _, probe) => probe.read(() => hasKeys(keys, discards.canDiscard())),
 };
 
 export const onIntents: Footprint<FinishCommand> = {

@@ -2,6 +2,7 @@
 import type { BasicCommand, CommandResult, DeleteRangeCommand, RangeDeleted, Version, Versioned } from '@kvorum/common';
 import { applyCommand, DELETE_RANGE_BYTES_MAX, DELETE_RANGE_KEYS_MAX, NO_KEY } from '@kvorum/common';
 import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import { OWNER_RECORDS } from '../end-retentions.ts';
 import type { Overdue } from '../overdue.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
@@ -70,11 +71,9 @@ export function deleteRange(
   return { type: 'range-deleted', count, next };
 }
 
-export function hasKeys(keys: Keyspace): boolean {
-  return [{ start: NO_KEY, end: undefined }, SAVED_HIDDEN_KEYS].some((range) => {
-    const [first] = keys.inOrder(range);
-    return first !== undefined;
-  });
+export function hasKeys(keys: Keyspace, ignoresPages: boolean): boolean {
+  const hidden = ignoresPages ? { start: OWNER_RECORDS.start, end: SAVED_HIDDEN_KEYS.end } : SAVED_HIDDEN_KEYS;
+  return keys.hasAnyIn({ start: NO_KEY, end: undefined }) || keys.hasAnyIn(hidden);
 }
 
 /** The keys that one command deletes, their size with their values, and the key that follows them. */

@@ -20,7 +20,7 @@ import type { Change } from './overlay.ts';
 import { Overlay } from './overlay.ts';
 import type { RecordCache } from './record-cache.ts';
 import { OLDER, REMOVED } from './replaced-values.ts';
-import { readsSavedKeys, retainedPageTest } from './retained-filter.ts';
+import { readsSavedKeys, retainedPageTest, retentionVersionOf } from './retained-filter.ts';
 
 /** The bytes that a scan reads from the storage at a time. */
 const READ_BYTES = 16 * 1024;
@@ -36,12 +36,18 @@ export interface OverdueKeys {
   hasKey(key: Uint8Array, lifetime: Lifetime): boolean;
 }
 
+interface SkippedKeys {
+  hasKey(key: Uint8Array, found: KeyRecord): boolean;
+}
+
 export interface LiveKeys extends OrderedRecords {
   get(key: Uint8Array): KeyRecord | undefined;
   inOrder(range: KeyRange, reverse: boolean, onPause?: (next: Uint8Array) => void): Iterable<KeyAndRecord>;
 }
 
 export class KeyTable implements Table {
+  /** The retentions below this revision and their pages are absent, except for `inOrder`. `DiscardTable` stores it. */
+  discardedBefore: Version = 0;
   readonly #group: GroupId;
   readonly #storage: GroupStorage['storage'];
   #overlay = new Overlay();
@@ -57,7 +63,7 @@ export class KeyTable implements Table {
   readonly forQueries: OrderedRecords = {
     get: (key) => {
       const change = this.#changeOf(key);
-      return change === undefined ? this.#cached(key) : change.found;
+      return this.#unlessDiscarded(key, change === undefined ? this.#cached(key) : change.found);
     },
     inOrder: (range, reverse, onPause) => this.scan(range, reverse, onPause),
   };
@@ -73,6 +79,20 @@ export class KeyTable implements Table {
   }
 
   get(key: Uint8Array): KeyRecord | undefined {
+    return this.#unlessDiscarded(key, this.#latest(key));
+  }
+
+  isDiscarded(key: Uint8Array, version: Version): boolean {
+    if (version >= this.discardedBefore) return false;
+    const retention = retentionVersionOf({ get: this.#latest.bind(this) }, key, version);
+    return retention !== undefined && retention < this.discardedBefore;
+  }
+
+  #unlessDiscarded<T extends Versioned>(key: Uint8Array, found: T | undefined): T | undefined {
+    return found !== undefined && this.isDiscarded(key, found.version) ? undefined : found;
+  }
+
+  #latest(key: Uint8Array): KeyRecord | undefined {
     const change = this.#changeOf(key);
     return change === undefined ? this.#stored(key) : change.found;
   }
@@ -141,6 +161,7 @@ export class KeyTable implements Table {
     copy.#overlay = this.#overlay.copy();
     copy.#flushing = this.#flushing;
     copy.#overlayBytes = this.unflushed.bytes;
+    copy.discardedBefore = this.discardedBefore;
     return copy;
   }
 
@@ -171,12 +192,16 @@ export class KeyTable implements Table {
   ): Iterable<KeyAndRecord> {
     const parts = visibleParts(range);
     if (parts[0] !== range) return this.#scanParts(reverse ? parts.reverse() : parts, reverse, onPause, overdue);
-    return this.#scanPart(range, reverse, onPause, readsSavedKeys(range) ? this.#retainedOr(overdue) : overdue);
+    return this.#scanPart(range, reverse, onPause, this.#skippedIn(range, overdue));
   }
 
-  #retainedOr(overdue: OverdueKeys | undefined): OverdueKeys {
-    const isRetained = retainedPageTest(this);
-    return { hasKey: (key, lifetime) => isRetained(key) || overdue?.hasKey(key, lifetime) === true };
+  #skippedIn(range: KeyRange, overdue: OverdueKeys | undefined): SkippedKeys | undefined {
+    const isRetained = readsSavedKeys(range) ? retainedPageTest(this) : undefined;
+    if (isRetained === undefined && this.discardedBefore === 0) return overdue;
+    return {
+      hasKey: (key, found) =>
+        this.isDiscarded(key, found.version) || isRetained?.(key) === true || overdue?.hasKey(key, found) === true,
+    };
   }
 
   *#scanParts(
@@ -196,7 +221,7 @@ export class KeyTable implements Table {
     asked: KeyRange,
     reverse: boolean,
     onPause?: (next: Uint8Array) => void,
-    overdue?: OverdueKeys,
+    skipped?: SkippedKeys,
   ): Iterable<KeyAndRecord> {
     const range = this.#emptyRanges.narrow(asked, reverse);
     if (range === undefined) return;
@@ -211,9 +236,9 @@ export class KeyTable implements Table {
       } else {
         if (!hasFound && tombstones >= EMPTY_RANGE_TOMBSTONES_MIN)
           this.#emptyRanges.add(upTo(range, reverse ? keyAfter(key) : key, reverse), reverse);
-        // An overdue key ends an empty range too, because commands must still find it.
+        // A skipped key ends an empty range too, because commands must still find it.
         hasFound = true;
-        if (overdue?.hasKey(key, found) === true) budget.charge(key.length + found.value.length);
+        if (skipped?.hasKey(key, found) === true) budget.charge(key.length + found.value.length);
         else yield { key, ...found };
       }
       if (budget.isSpent && onPause !== undefined) {

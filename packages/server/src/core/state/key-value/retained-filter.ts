@@ -1,7 +1,15 @@
 /** Hides the retained pages of deleted collections from backups, and from the count before a restore. Stateless. */
-import type { KeyRange, OrderedRecords } from '@kvorum/common';
+import type { KeyRange, OrderedRecords, Version } from '@kvorum/common';
 import { equalBytes } from '@kvorum/common';
-import { attachmentIdOf, isOfKind, keyOfId, retentionKeyOf, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import {
+  attachmentIdOf,
+  isOfKind,
+  keyOfId,
+  RETENTION_RECORDS,
+  retentionKeyOf,
+  SAVED_HIDDEN_KEYS,
+} from '@kvorum/common/internal';
+import { isInRange } from '../../storage/key-order.ts';
 
 type Keys = Pick<OrderedRecords, 'get'>;
 
@@ -13,6 +21,14 @@ export function readsSavedKeys({ end }: KeyRange): boolean {
 /** Whether a collection has a head or an owner. A revert brings both back, and leaves the retention record behind. */
 export function isInUse(keys: Keys, id: string): boolean {
   return keys.get(keyOfId('attachment', id)) !== undefined || keys.get(keyOfId('owner', id)) !== undefined;
+}
+
+/** The version of the retention record that the key is, or that has retained this version of a page. */
+export function retentionVersionOf(keys: Keys, key: Uint8Array, version: Version): Version | undefined {
+  if (isInRange(RETENTION_RECORDS, key)) return version;
+  const id = isOfKind(key, 'attachment') ? attachmentIdOf(key) : undefined;
+  const record = id === undefined ? undefined : keys.get(retentionKeyOf(id));
+  return record !== undefined && version <= record.version ? record.version : undefined;
 }
 
 /** Returns a test for the keys of one scan. It reads nothing for a collection whose head it sees first. */
