@@ -19,6 +19,12 @@ const GATEWAY_CHUNKS = [
   { name: 'redis', test: /packages[\\/]redis[\\/]dist[\\/]/ },
 ];
 
+/** Leaves out inquirer's editor prompt. The REPL does not use it, and its tables of character sets take 375 KB. */
+const WITHOUT_EDITOR_PROMPT = {
+  name: 'without-editor-prompt',
+  load: { filter: { id: /@inquirer[\\/]editor[\\/]/ }, handler: () => 'export default undefined;' },
+};
+
 export async function bundleProgram(dir) {
   const outputOf = (name) => ({
     dir,
@@ -34,6 +40,7 @@ export async function bundleProgram(dir) {
       input: fromRoot('packages/kvorum/dist/main.js'),
       external: [SERVER],
       plugins: [
+        WITHOUT_EDITOR_PROMPT,
         relocate('@kvorum/server/bin/server.js', '../bin/server.js'),
         ...Object.values(otherPages).map((page) => includePage(page, dir)),
       ],
