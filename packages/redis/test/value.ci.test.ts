@@ -9,7 +9,8 @@ import { SortedSet } from '../src/data/sorted-set.ts';
 import type { Entry } from '../src/data/tree.ts';
 import { nodeOf, Tree } from '../src/data/tree.ts';
 import type { Value } from '../src/data/value.ts';
-import { decodeLink, decodeValue, encodeValue, STREAM_ID_BYTES } from '../src/data/value.ts';
+import { decodeLink, decodeValue, encodeValue } from '../src/data/value.ts';
+import { STREAM_ID_BYTES, streamOf } from '../src/data/stream.ts';
 import { encodeReply } from '../src/resp/encode-reply.ts';
 import { fromBytes, toBytes } from '../src/resp/reply.ts';
 import { FIXTURE_COMMANDS } from './support/fixture-commands.ts';
@@ -63,7 +64,9 @@ const values = fc.oneof<fc.Arbitrary<Value>[]>(
   some(bytes).map(setOf),
   some(fc.tuple(bytes, bytes)).map(hashOf),
   some(fc.tuple(bytes, score)).map(sortedSetOf),
-  fc.record({ type: fc.constant('stream'), entries: fc.array(fc.tuple(id, bytes)).map(treeOf), lastId: id }),
+  fc
+    .tuple(id, fc.array(fc.array(fc.tuple(id, bytes)).map(treeOf), { maxLength: 4 }))
+    .map((parts) => streamOf(...parts)),
 );
 
 describe('stored values', () => {

@@ -1,5 +1,5 @@
 /** The ids of stream entries: 64 bits of milliseconds and 64 of a sequence number, as one number. Stateless. */
-import { STREAM_ID_BYTES } from '../data/value.ts';
+import { STREAM_ID_BYTES } from '../data/stream.ts';
 import { fail } from '../resp/reply.ts';
 
 export const SEQUENCE_MAX = 2n ** 64n - 1n;

@@ -12,6 +12,7 @@ import { Dictionary } from './dictionary.ts';
 import { encodeItems, parseItems } from './items.ts';
 import { queryOf } from './names.ts';
 import { SortedSet } from './sorted-set.ts';
+import { headerOf, spendReserve, streamOf, treeCountOf, treesOfStream } from './stream.ts';
 import type { Entry, Node, NodeSource } from './tree.ts';
 import { bytesOfEntry, nodeOf, shortestBetween, Tree } from './tree.ts';
 import type { Collection, Link } from './value.ts';
@@ -29,6 +30,7 @@ export interface PageHost {
   /** The stamp of the pages that the transaction writes. */
   readonly stamp: string;
   readonly bytesMax: number;
+  readonly hasQuotas: boolean;
   loadedBytes: number;
   /** The text of each page, or undefined unless it has that stamp. */
   readPages(pages: readonly (readonly [key: string, stamp: string])[]): (string | undefined)[];
@@ -65,6 +67,13 @@ export class Pages implements NodeSource {
   #owner: string | undefined;
   #lastPage = 0;
   readonly #freed: number[] = [];
+  /** The head as it was read, and a stream's header in it. */
+  #head = '';
+  #header = '';
+  /** The size of each page that was read, with its key. */
+  readonly #pageBytes = new Map<number, number>();
+  /** An upper bound on what the writes so far add to the size of the pages. */
+  #growthBytes = 0;
 
   constructor(id: string, host: PageHost) {
     this.id = id;
@@ -77,14 +86,17 @@ export class Pages implements NodeSource {
 
   /** Opens a collection from its head. Returns undefined if the head belongs to another key, as it does for a copy of the link. */
   open({ type }: Link, owner: string, head: string): Collection | undefined {
-    const [storedOwner, lastPage, lastId = '', ...tops] = parseItems(head) ?? incomplete();
+    const [storedOwner, lastPage, header = '', ...tops] = parseItems(head) ?? incomplete();
     if (storedOwner !== owner) return undefined;
     [this.#owner, this.#lastPage] = [owner, Number(lastPage)];
+    this.#head = head;
+    this.#header = header;
     const trees = inPairs(tops).map(([height, text]) => new Tree(nodeOf(+height, decodeNode(+height, text, 0)), this));
     const [first = incomplete(), second] = trees;
     if (type === 'zset') return new SortedSet(new Dictionary(first), second ?? incomplete());
     if (type === 'hash' || type === 'set') return { type, fields: new Dictionary(first) };
-    return type === 'list' ? { type, entries: first } : { type, entries: first, lastId };
+    if (type === 'list') return { type, entries: first };
+    return trees.length === treeCountOf(header) ? streamOf(header, trees) : incomplete();
   }
 
   /** Writes the head and the changed pages. */
@@ -96,9 +108,12 @@ export class Pages implements NodeSource {
         nodes = split(nodeOf((nodes[0] as Node).height + 1, nodes.map(this.#write)));
       return [String(nodes[0]?.height), encodeNode(nodes[0] as Node)];
     });
-    for (const page of this.#freed) this.#host.writePage(pageKeyOf(this.id, page), undefined);
-    const lastId = collection.type === 'stream' ? collection.lastId : '';
-    this.#host.writePage(headKeyOf(this.id), encodeItems([owner, String(this.#lastPage), lastId, ...tops]));
+    for (const page of this.#freed) this.#writePage(page, undefined);
+    const headWith = (header: string): string => encodeItems([owner, String(this.#lastPage), header, ...tops]);
+    let header = collection.type === 'stream' ? headerOf(collection) : '';
+    if (collection.type === 'stream' && this.#host.hasQuotas)
+      header = spendReserve(header, this.#header, this.#growthBytes + headWith(header).length - this.#head.length);
+    this.#host.writePage(headKeyOf(this.id), headWith(header));
     if (owner !== this.#owner) this.#host.writePage(ownerKeyOf(this.id), owner);
   }
 
@@ -134,7 +149,17 @@ export class Pages implements NodeSource {
 
   #read(nodes: readonly Node[]): (Entry[] | Node[])[] {
     const texts = this.#host.readPages(nodes.map(({ page, stamp }) => [pageKeyOf(this.id, page), stamp]));
+    if (this.#host.hasQuotas) nodes.forEach(({ page }, at) => this.#pageBytes.set(page, this.#sizeOf(page, texts[at])));
     return nodes.map(({ height }, at) => decodeNode(height, texts[at] ?? incomplete(), STAMP_BYTES));
+  }
+
+  #writePage(page: number, text: string | undefined): void {
+    if (this.#host.hasQuotas) this.#growthBytes += this.#sizeOf(page, text) - (this.#pageBytes.get(page) ?? 0);
+    this.#host.writePage(pageKeyOf(this.id, page), text);
+  }
+
+  #sizeOf(page: number, text: string | undefined): number {
+    return text === undefined ? 0 : pageKeyOf(this.id, page).length + text.length;
   }
 
   /** Writes the changed nodes below this one, and returns the nodes that take its place. */
@@ -149,13 +174,14 @@ export class Pages implements NodeSource {
   readonly #write = (node: Node): Node => {
     const { stamp } = this.#host;
     const page = node.page || (this.#lastPage += 1);
-    this.#host.writePage(pageKeyOf(this.id, page), stamp + encodeNode(node));
+    this.#writePage(page, stamp + encodeNode(node));
     return { ...node, page, stamp };
   };
 }
 
 export function treesOf(collection: Collection): Tree[] {
   if (collection.type === 'zset') return [collection.scores.tree, collection.order];
+  if (collection.type === 'stream') return treesOfStream(collection);
   return ['fields' in collection ? collection.fields.tree : collection.entries];
 }
 

@@ -8,6 +8,8 @@ import { inPairs, unpaired } from '../resp/encode-reply.ts';
 import { Dictionary } from './dictionary.ts';
 import { encodeItems, parseItems } from './items.ts';
 import { encodeScore, SortedSet } from './sorted-set.ts';
+import type { Stream } from './stream.ts';
+import { hasGroups, headerOf, STREAM_ID_BYTES, streamOf, treeCountOf, treesOfStream } from './stream.ts';
 import type { Entry } from './tree.ts';
 import { nodeOf, Tree } from './tree.ts';
 
@@ -19,8 +21,7 @@ export interface Values {
   zset: SortedSet;
   /** A list, as a tree with empty keys. */
   list: { readonly type: 'list'; readonly entries: Tree };
-  /** A stream, as a tree by id. An id has `STREAM_ID_BYTES`, and compares as a string. A value is an encoded list of fields and values. */
-  stream: { readonly type: 'stream'; readonly entries: Tree; lastId: string };
+  stream: Stream;
 }
 
 export type ValueType = keyof Values;
@@ -31,14 +32,16 @@ export type Collection = Exclude<Value, string>;
 export interface Link {
   readonly id: string;
   readonly type: Collection['type'];
+  /** Whether the link has format 3, because a reader of format 2 would lose a part of the value. */
+  readonly isExtended?: boolean;
 }
-
-export const STREAM_ID_BYTES = 16;
 
 /** No UTF-8 text begins with it. The number is the version of the format. */
 const MARKER = '\xff\0kvorum-redis-1:';
+const STREAM_MARKER = `${MARKER}stream:`;
 const LINK_END = hiddenKinds.attachment.length + ATTACHMENT_ID_BYTES;
 const LINK_FORMAT = 'redis-2:';
+const EXTENDED_LINK_FORMAT = 'redis-3:';
 
 export function typeOf(value: Value): ValueType {
   return typeof value === 'string' ? 'string' : value.type;
@@ -57,15 +60,26 @@ export function sizeOf(collection: Collection): number {
 export function emptyCollection<Type extends Collection['type']>(type: Type): Values[Type] {
   if (type === 'zset') return new SortedSet() as Values[Type];
   if (type === 'hash' || type === 'set') return { type, fields: new Dictionary() } as Values[Type];
-  const entries = new Tree();
-  return (
-    type === 'list' ? { type, entries } : { type, entries, lastId: '\0'.repeat(STREAM_ID_BYTES) }
-  ) as Values[Type];
+  return (type === 'list' ? { type, entries: new Tree() } : streamOf()) as Values[Type];
+}
+
+export function isStreamWithGroups(value: Value): boolean {
+  return typeof value !== 'string' && value.type === 'stream' && hasGroups(value);
 }
 
 export function encodeValue(value: Value): string {
   if (typeof value === 'string' && !value.startsWith(MARKER) && !value.startsWith(hiddenKinds.attachment)) return value;
   return `${MARKER}${typeOf(value)}:${encodeItems(itemsOf(value))}`;
+}
+
+/** Returns the header of a stream that is stored whole; empty for any other value. */
+export function storedHeaderOf(stored: string): string {
+  return (stored.startsWith(STREAM_MARKER) && parseItems(stored, STREAM_MARKER.length)?.[0]) || '';
+}
+
+/** Encodes a stream whole, with the given header. */
+export function encodeStream(stream: Stream, header: string): string {
+  return STREAM_MARKER + encodeItems(itemsOfStream(stream, header));
 }
 
 /** Decodes a value that is stored whole. A link decodes as a string. */
@@ -76,15 +90,17 @@ export function decodeValue(stored: string): Value {
   return (items && valueOf(stored.slice(MARKER.length, start - 1), items)) ?? stored;
 }
 
-export function encodeLink({ id, type }: Link): string {
-  return hiddenKinds.attachment + id + LINK_FORMAT + type;
+export function encodeLink({ id, type, isExtended }: Link): string {
+  return hiddenKinds.attachment + id + (isExtended === true ? EXTENDED_LINK_FORMAT : LINK_FORMAT) + type;
 }
 
 export function decodeLink(stored: string): Link | undefined {
-  if (!stored.startsWith(hiddenKinds.attachment) || !stored.startsWith(LINK_FORMAT, LINK_END)) return undefined;
+  if (!stored.startsWith(hiddenKinds.attachment)) return undefined;
+  const isExtended = stored.startsWith(EXTENDED_LINK_FORMAT, LINK_END);
+  if (!isExtended && !stored.startsWith(LINK_FORMAT, LINK_END)) return undefined;
   const type = stored.slice(LINK_END + LINK_FORMAT.length);
   if (!/^(?:hash|z?set|list|stream)$/.test(type)) return undefined;
-  return { id: stored.slice(hiddenKinds.attachment.length, LINK_END), type: type as Link['type'] };
+  return { id: stored.slice(hiddenKinds.attachment.length, LINK_END), type: type as Link['type'], isExtended };
 }
 
 function itemsOf(value: Value): string[] {
@@ -99,21 +115,37 @@ function itemsOf(value: Value): string[] {
     case 'list':
       return value.entries.slice().map(([, item]) => item);
     case 'stream':
-      return [value.lastId, ...unpaired(value.entries.slice())];
+      return itemsOfStream(value, headerOf(value));
   }
 }
 
+function itemsOfStream(stream: Stream, header: string): string[] {
+  const [entries = [], ...groupTrees] = treesOfStream(stream).map((tree) => unpaired(tree.slice()));
+  return [header, ...groupTrees.map(encodeItems), ...entries];
+}
+
+function treeOf(entries: Entry[]): Tree {
+  return new Tree(nodeOf(0, entries));
+}
+
+function streamOfItems(items: string[]): Stream | undefined {
+  const [header = ''] = items;
+  const treeCount = treeCountOf(header);
+  if (treeCount === undefined || items.length < treeCount) return undefined;
+  const lists = [items.slice(treeCount), ...items.slice(1, treeCount).map((text) => parseItems(text))];
+  if (!lists.every((list): list is string[] => list !== undefined && list.length % 2 === 0)) return undefined;
+  const trees = lists.map((list) => inPairs(list));
+  return trees[0]?.every(([id]) => id.length === STREAM_ID_BYTES) ? streamOf(header, trees.map(treeOf)) : undefined;
+}
+
 function valueOf(type: string, items: string[]): Value | undefined {
-  const treeOf = (entries: Entry[]): Tree => new Tree(nodeOf(0, entries));
   if (type === 'string') return items.length === 1 ? items[0] : undefined;
   if (type === 'list') return { type, entries: treeOf(items.map((item) => ['', item])) };
   if (type === 'set') return { type, fields: new Dictionary(new Map(items.map((item) => [item, '']))) };
-  const lastId = type === 'stream' ? items.shift() : undefined;
+  if (type === 'stream') return streamOfItems(items);
   if (items.length % 2 !== 0) return undefined;
   const pairs = inPairs(items);
   if (type === 'hash') return { type, fields: new Dictionary(new Map(pairs)) };
-  if (type === 'stream' && lastId?.length === STREAM_ID_BYTES && pairs.every(([id]) => id.length === STREAM_ID_BYTES))
-    return { type, entries: treeOf(pairs), lastId };
   if (type !== 'zset' || pairs.some(([, score]) => Number.isNaN(Number(score)))) return undefined;
   return new SortedSet(new Dictionary(new Map(pairs.map(([member, score]) => [member, encodeScore(Number(score))]))));
 }

@@ -17,8 +17,18 @@ import { parseItems } from './items.ts';
 import { eventKeyOf, isHiddenKey, KEPT_PREFIXES, queryOf } from './names.ts';
 import type { PageHost } from './pages.ts';
 import { PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from './pages.ts';
+import type { Stream } from './stream.ts';
+import { headerOf, spendReserve } from './stream.ts';
 import type { Collection, Link, Value } from './value.ts';
-import { decodeValue, encodeLink, encodeValue, typeOf } from './value.ts';
+import {
+  decodeValue,
+  encodeLink,
+  encodeStream,
+  encodeValue,
+  isStreamWithGroups,
+  storedHeaderOf,
+  typeOf,
+} from './value.ts';
 
 /** The most fields of a hash that keeps its order of insertion. Redis keeps it in a small hash, and programs come to rely on that. */
 const ORDERED_FIELDS_MAX = 128;
@@ -55,6 +65,10 @@ export class Writes implements PageHost {
 
   get bytesMax(): number {
     return this.#host.resultBytesMax;
+  }
+
+  get hasQuotas(): boolean {
+    return this.#host.layout.hasQuotas === true;
   }
 
   open(link: Link, key: string, head: string): Collection | undefined {
@@ -104,15 +118,15 @@ export class Writes implements PageHost {
   add(key: string, value: Value | undefined, ttl: Ttl): void {
     if (value === undefined) return void this.changes.push({ type: 'delete', key });
     const stored = this.#asOneValue(key, value) ?? this.#withoutTrimmedPages(value as Collection);
-    if (stored !== value && this.#host.layout.hasQuotas === true)
-      this.#pages.get(value as Collection)?.abandon(value as Collection);
+    if (stored !== value && this.hasQuotas) this.#pages.get(value as Collection)?.abandon(value as Collection);
     if (typeof stored === 'string') this.#put(key, stored, ttl, `the ${typeOf(value)}`);
     else this.addAsPages(key, stored, ttl);
   }
 
   addAsPages(key: string, collection: Collection, ttl: Ttl): void {
     const pages = this.#pages.get(collection) ?? new Pages(newIdBeside(key, this.#host.layout), this);
-    this.#put(key, encodeLink({ id: pages.id, type: collection.type }), ttl, 'the link');
+    const link = { id: pages.id, type: collection.type, isExtended: isStreamWithGroups(collection) };
+    this.#put(key, encodeLink(link), ttl, 'the link');
     pages.store(collection, key);
   }
 
@@ -134,11 +148,11 @@ export class Writes implements PageHost {
   /** Encodes the value whole; undefined if it belongs in pages. */
   #asOneValue(key: string, value: Value): string | undefined {
     if (typeof value === 'string') return encodeValue(value);
-    const { layout, reads } = this.#host;
-    if (this.#pages.has(value))
-      return treesOf(value).some(({ top }) => top.bytes > PAGE_BYTES / 2) ? undefined : encodeValue(value);
-    const encoded = encodeValue(value);
-    if (layout.hasQuotas === true && encoded.length <= (reads.get(key)?.value.length ?? 0)) return encoded;
+    if (this.#pages.has(value)) return this.#leavesPages(value) ? encodeValue(value) : undefined;
+    const stored = this.#host.reads.get(key)?.value ?? '';
+    const encoded =
+      this.hasQuotas && isStreamWithGroups(value) ? withinSizeOf(stored, value as Stream) : encodeValue(value);
+    if (this.hasQuotas && encoded.length <= stored.length) return encoded;
     if (!this.#isLarge(value, encoded)) return encoded;
     if (encoded.length <= VALUE_BYTES_MAX && this.#isKept(key)) {
       if (!('fields' in value) || value.fields.isInByteOrder) return encoded;
@@ -148,6 +162,12 @@ export class Writes implements PageHost {
     this.#movedBytes += bytesOf(value);
     const isCrowded = this.#movedBytes > MOVED_BYTES_MAX || this.changes.length > CHANGES_BEFORE_MOVE_MAX;
     return isCrowded && encoded.length <= VALUE_BYTES_MAX ? encoded : undefined;
+  }
+
+  /** Whether a collection in pages has shrunk enough for one value. A stream would refill its reserve there, and so might grow. */
+  #leavesPages(collection: Collection): boolean {
+    if (isStreamWithGroups(collection)) return !this.hasQuotas && bytesOf(collection) <= PAGE_BYTES / 4;
+    return treesOf(collection).every(({ top }) => top.bytes <= PAGE_BYTES / 2);
   }
 
   /** Whether the collection belongs in pages, unless its prefix keeps it whole. */
@@ -175,6 +195,12 @@ export class Writes implements PageHost {
 export function largeCollectionIn(stored: string): Collection | undefined {
   const value = stored.length > PAGE_BYTES ? decodeValue(stored) : '';
   return typeof value === 'string' || keepsOrder(value) ? undefined : value;
+}
+
+/** Encodes a stream whole, and no larger than its stored value if its reserve allows that. */
+function withinSizeOf(stored: string, stream: Stream): string {
+  const growthBytes = encodeValue(stream).length - stored.length;
+  return encodeStream(stream, spendReserve(headerOf(stream), storedHeaderOf(stored), growthBytes));
 }
 
 function bytesOf(collection: Collection): number {

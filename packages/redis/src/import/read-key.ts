@@ -4,6 +4,7 @@ import { Dictionary } from '../data/dictionary.ts';
 import { encodeItems } from '../data/items.ts';
 import { readDouble } from '../data/numbers.ts';
 import { encodeScore, SortedSet } from '../data/sorted-set.ts';
+import { streamOf } from '../data/stream.ts';
 import type { Entry } from '../data/tree.ts';
 import { bytesOfEntry, nodeOf, Tree } from '../data/tree.ts';
 import type { Collection, ValueType } from '../data/value.ts';
@@ -156,7 +157,8 @@ async function* piecesOf(call: Call, { name, type, length, bytes, lastId }: Desc
 }
 
 function collectionOf(type: Collection['type'], items: Entry[], lastId: string): Collection {
-  if (type === 'list' || type === 'stream') return { type, entries: new Tree(nodeOf(0, items)), lastId };
+  if (type === 'list') return { type, entries: new Tree(nodeOf(0, items)) };
+  if (type === 'stream') return streamOf(lastId, [new Tree(nodeOf(0, items))]);
   const fields = new Dictionary(new Map(items));
   return type === 'zset' ? new SortedSet(fields) : { type, fields };
 }
