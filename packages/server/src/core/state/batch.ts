@@ -34,7 +34,7 @@ export interface Elapsed {
 export interface EntryHeader {
   /** Annotates the entry's changes in the history, and decides nothing. */
   readonly wallMs: number;
-  /** The number of groups that share the history's budget. */
+  /** The number of partitions. They share the history's budget, and a purge routes the owners of pages by it. */
   readonly shares: number;
   /** The disk space that the fullest member can spare for history; undefined if all have ample space. */
   readonly spareBytes: number | undefined;
