@@ -3,6 +3,7 @@ import type { Draft } from '../data/draft.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail } from '../resp/reply.ts';
 import type { Words } from '../resp/request-parser.ts';
+import { withAlternative } from './alternatives.ts';
 
 /** The words after the name. The arity guarantees those that a command reads without a check. */
 export type Arguments = readonly [string, string, string, ...string[]];
@@ -55,6 +56,7 @@ export function hasArity(words: Words, arity: number): boolean {
   return arity < 0 ? words.length >= -arity : words.length === arity;
 }
 
-export function unknownSubcommand(name: string): never {
-  return fail(`ERR unknown subcommand '${name.slice(0, 128)}': it is unsupported in Kvorum`);
+export function unknownSubcommand(name: string, command: string): never {
+  const shown = name.slice(0, 128);
+  return fail(withAlternative(`ERR unknown subcommand '${shown}': it is unsupported in Kvorum`, `${command} ${shown}`));
 }

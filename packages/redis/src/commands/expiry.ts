@@ -23,8 +23,10 @@ export const expiryCommands: Commands = {
   pexpire: writing(-3, expire('pexpire', 'px')),
   expireat: writing(-3, expire('expireat', 'exat')),
   pexpireat: writing(-3, expire('pexpireat', 'pxat')),
-  ttl: reading(2, (draft, [key]) => remaining(draft, key, 1000)),
-  pttl: reading(2, (draft, [key]) => remaining(draft, key, 1)),
+  ttl: reading(2, (draft, [key]) => expiryOf(draft, key, 1000)),
+  pttl: reading(2, (draft, [key]) => expiryOf(draft, key, 1)),
+  expiretime: reading(2, (draft, [key]) => expiryOf(draft, key, 1000, draft.host.nowMs)),
+  pexpiretime: reading(2, (draft, [key]) => expiryOf(draft, key, 1, draft.host.nowMs)),
   persist: writing(2, (draft, [key]) => {
     if (!draft.has(key) || draft.ttlOf(key) === Infinity) return 0;
     draft.expire(key, 'none');
@@ -68,8 +70,9 @@ function expire(name: string, unit: TimeUnit): Command['run'] {
   };
 }
 
-function remaining(draft: Draft, key: string, unitMs: number): number {
+/** When the key expires, on a clock that shows `nowMs`. */
+function expiryOf(draft: Draft, key: string, unitMs: number, nowMs = 0): number {
   if (!draft.has(key)) return -2;
   const ms = draft.reportTtl(key);
-  return ms === Infinity ? -1 : Math.round(ms / unitMs);
+  return ms === Infinity ? -1 : Math.round((nowMs + ms) / unitMs);
 }

@@ -79,7 +79,7 @@ function copy(draft: Draft, [from, to, ...words]: Arguments): Reply {
 /** MEMORY USAGE. A tree knows its size, so no page is read and SAMPLES has no effect. */
 function memoryUsage(draft: Draft, args: Arguments): Reply {
   const [subcommand, key, ...words] = args;
-  if (subcommand.toLowerCase() !== 'usage') unknownSubcommand(subcommand);
+  if (subcommand.toLowerCase() !== 'usage') unknownSubcommand(subcommand, 'memory');
   if (args.length < 2) arityError('memory|usage');
   for (let at = 0; at < words.length; at += 2)
     if (words[at]?.toLowerCase() !== 'samples' || parseInteger(words[at + 1] ?? syntaxError()) < 0) syntaxError();

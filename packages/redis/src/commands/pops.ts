@@ -1,6 +1,6 @@
 /** The forms of a pop that lists and sorted sets share: over several keys, and blocking. Stateless. */
 import type { Draft } from '../data/draft.ts';
-import { parseInteger, readDouble } from '../data/numbers.ts';
+import { parsePositive, readDouble } from '../data/numbers.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail, NO_ARRAY, syntaxError } from '../resp/reply.ts';
 import type { Arguments, Command, Wait } from './command.ts';
@@ -63,11 +63,6 @@ function parseMultiPop([given, ...words]: Arguments, ends: Readonly<Record<strin
   if (option !== undefined && (option !== 'count' || amount === undefined)) syntaxError();
   const count = parsePositive(amount ?? '1', 'ERR count should be greater than 0');
   return more.length > 0 ? syntaxError() : { names: words.slice(0, keys), pop, count };
-}
-
-function parsePositive(text: string, problem: string): number {
-  const value = parseInteger(text, problem);
-  return value > 0 ? value : fail(problem);
 }
 
 function popFirst(draft: Draft, keys: readonly string[], pop: Pop, count: number): [string, Reply[]] | undefined {

@@ -4,20 +4,14 @@ import type { Dictionary } from '../data/dictionary.ts';
 import type { Draft } from '../data/draft.ts';
 import { parseCount } from '../data/numbers.ts';
 import { syntaxError } from '../resp/reply.ts';
-import type { Commands } from './command.ts';
+import type { Arguments, Commands } from './command.ts';
 import { reading, writing } from './command.ts';
 import { collectionScan } from './scan-options.ts';
 
 const membersAt = (draft: Draft, key: string): Dictionary => draft.collection(key, 'set').fields;
 
 export const setCommands: Commands = {
-  sadd: writing(-3, (draft, [key, ...members]) => {
-    const set = draft.collection(key, 'set');
-    const { size } = set.fields.prefetch(members);
-    for (const member of members) if (set.fields.get(member) === undefined) set.fields.set(member, '');
-    if (set.fields.size > size) draft.save(key, set);
-    return set.fields.size - size;
-  }),
+  sadd: writing(-3, (draft, [key, ...members]) => add(draft, key, members)),
   srem: writing(-3, (draft, [key, ...members]) => remove(draft, key, members)),
   sismember: reading(3, (draft, [key, member]) => Number(membersAt(draft, key).get(member) !== undefined)),
   smismember: reading(-3, (draft, [key, ...asked]) => {
@@ -33,6 +27,7 @@ export const setCommands: Commands = {
     remove(draft, key, items);
     return rest.length > 0 ? { type: 'set', items } : (items[0] ?? null);
   }),
+  smove: writing(4, move, (args) => args.slice(0, 2)),
   sscan: collectionScan(
     'set',
     ({ fields }) => fields,
@@ -42,6 +37,26 @@ export const setCommands: Commands = {
 
 function namesIn(members: Dictionary, start?: number, end?: number): string[] {
   return members.slice(start, end).map(([member]) => member);
+}
+
+function add(draft: Draft, key: string, members: readonly string[]): number {
+  const set = draft.collection(key, 'set');
+  const { size } = set.fields.prefetch(members);
+  for (const member of members) if (set.fields.get(member) === undefined) set.fields.set(member, '');
+  if (set.fields.size > size) draft.save(key, set);
+  return set.fields.size - size;
+}
+
+function move(draft: Draft, [from, to, member]: Arguments): number {
+  const source = draft.get(from, 'set');
+  if (source === undefined) return 0;
+  const target = draft.get(to, 'set');
+  if (source.fields.get(member) === undefined) return 0;
+  if (source !== target) {
+    add(draft, to, [member]);
+    remove(draft, from, [member]);
+  }
+  return 1;
 }
 
 function remove(draft: Draft, key: string, members: readonly string[]): number {

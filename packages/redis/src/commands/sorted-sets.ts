@@ -8,12 +8,13 @@ import { formatDouble } from '../resp/format-double.ts';
 import type { Reply } from '../resp/reply.ts';
 import { double, fail, syntaxError } from '../resp/reply.ts';
 import type { Arguments, Command, Commands } from './command.ts';
-import { reading, writing } from './command.ts';
+import { argumentsOf, reading, writing } from './command.ts';
 import type { Pop } from './pops.ts';
 import { blockingMultiPop, blockingPop, multiPop } from './pops.ts';
 import { collectionScan } from './scan-options.ts';
 import type { Range } from './sorted-ranges.ts';
 import { byMember, byRank, byScore } from './sorted-ranges.ts';
+import { storeResult } from './store-result.ts';
 
 const sortedAt = (draft: Draft, key: string): SortedSet => draft.collection(key, 'zset');
 const pops = {
@@ -48,6 +49,7 @@ export const sortedSetCommands: Commands = {
     return rank === undefined ? null : sorted.size - 1 - rank;
   }),
   zrange: reading(-4, (draft, args) => select(draft, args)),
+  zrangestore: writing(-5, storeRange, (args) => args.slice(0, 2)),
   zrevrange: reading(-4, (draft, args) => select(draft, args, 'byrank', true)),
   zrangebyscore: reading(-4, (draft, args) => select(draft, args, 'byscore')),
   zrevrangebyscore: reading(-4, (draft, args) => select(draft, args, 'byscore', true)),
@@ -148,11 +150,16 @@ interface Selection {
 }
 
 /** A command that implies the kind of range takes no `BYSCORE`, `BYLEX` or `REV`. */
-function parseSelection(words: readonly string[], implied: string | undefined, isReversed: boolean): Selection {
+function parseSelection(
+  words: readonly string[],
+  implied: string | undefined,
+  isReversed: boolean,
+  takesScores = true,
+): Selection {
   const selection = { by: implied, isReversed, hasScores: false, offset: 0, count: -1 };
   for (let at = 0; at < words.length; at += 1) {
     const word = words[at]?.toLowerCase();
-    if (word === 'withscores') selection.hasScores = true;
+    if (word === 'withscores' && takesScores) selection.hasScores = true;
     else if (word === 'rev' && implied === undefined && !selection.isReversed) selection.isReversed = true;
     else if ((word === 'byscore' || word === 'bylex') && selection.by === undefined) selection.by = word;
     else if (word === 'limit' && at + 2 < words.length) {
@@ -167,8 +174,26 @@ function parseSelection(words: readonly string[], implied: string | undefined, i
   return selection;
 }
 
-function select(draft: Draft, [key, from, to, ...words]: Arguments, implied?: string, reverses = false): Reply {
-  const { by = 'byrank', isReversed, hasScores, offset, count } = parseSelection(words, implied, reverses);
+export function rangeReply(entries: readonly Scored[], hasScores: boolean): Reply {
+  return hasScores ? { type: 'pairs', items: withScores(entries) } : entries.map(({ member }) => member);
+}
+
+function select(draft: Draft, args: Arguments, implied?: string, reverses = false): Reply {
+  const selection = parseSelection(args.slice(3), implied, reverses);
+  const entries = selectedEntries(draft, args, selection);
+  return rangeReply(selection.isReversed ? entries.reverse() : entries, selection.hasScores);
+}
+
+function storeRange(draft: Draft, args: Arguments): Reply {
+  const selection = parseSelection(args.slice(4), undefined, false, false);
+  const entries = selectedEntries(draft, argumentsOf(args), selection);
+  draft.host.expectWork?.(entries.length);
+  return storeResult(draft, args[0], 'zset', entries);
+}
+
+/** Returns the entries of the range, the lowest first. */
+function selectedEntries(draft: Draft, [key, from, to]: Arguments, selection: Selection): Scored[] {
+  const { by = 'byrank', isReversed, offset, count } = selection;
   const [min, max] = isReversed ? [to, from] : [from, to];
   const range = by === 'byrank' ? byRank(from, to, isReversed) : (by === 'bylex' ? byMember : byScore)(min, max);
   const sorted = sortedAt(draft, key);
@@ -176,7 +201,5 @@ function select(draft: Draft, [key, from, to, ...words]: Arguments, implied?: st
   const skipped = by === 'byrank' ? 0 : offset < 0 ? end - start : Math.min(offset, end - start);
   const length = Math.min(end - start - skipped, count < 0 ? Infinity : count);
   const first = isReversed ? end - skipped - length : start + skipped;
-  const entries = sorted.slice(first, first + length);
-  if (isReversed) entries.reverse();
-  return hasScores ? { type: 'pairs', items: withScores(entries) } : entries.map(({ member }) => member);
+  return sorted.slice(first, first + length);
 }

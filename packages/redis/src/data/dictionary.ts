@@ -63,6 +63,12 @@ export class Dictionary {
     return this;
   }
 
+  atRanks(ranks: readonly number[]): Entry[] {
+    if (this.#content instanceof Tree) return this.#content.atRanks(ranks);
+    const entries = this.slice();
+    return ranks.map((rank) => entries[rank] as Entry);
+  }
+
   slice(start = 0, end = this.size): Entry[] {
     if (this.#content instanceof Tree) return this.#content.slice(start, end);
     const entries = [...this.#content];

@@ -29,6 +29,8 @@ export interface Shape {
   readonly partitions: number;
   readonly clusterVersion: number;
   readonly hasQuotas?: boolean;
+  /** The fewest replicas that have stored an acknowledged write, in any partition. */
+  readonly quorum?: number;
 }
 
 export interface DraftHost {
@@ -43,6 +45,8 @@ export interface DraftHost {
   readonly pageCache: { get(key: string): string | undefined; set(key: string, text: string): unknown };
   /** Returns once `reads` has these keys and queries. Otherwise it throws, and the draft is of no further use. */
   fetch(needs: readonly string[]): void;
+  /** Called before a command handles so many elements. If that is too slow for the event loop, it throws like `fetch`. */
+  expectWork?(elements: number): void;
 }
 
 /** Fails unless the cluster version has hidden keys. A node of an earlier release would misread what the feature stores. */

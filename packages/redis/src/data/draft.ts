@@ -6,6 +6,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { KEY_TTL_MS_MAX } from '@kvorum/common';
+import { checkResultBytes } from '../resp/encode-reply.ts';
 import { fail } from '../resp/reply.ts';
 import { cursorOf } from './cursor.ts';
 import type { Change, DraftHost, Stored, Ttl } from './draft-host.ts';
@@ -45,6 +46,9 @@ export class Draft {
   readonly #changed = new Map<string, { readonly isWritten: boolean; readonly ttl: Ttl }>();
   /** What `reportTtl` has returned for the keys whose stored TTL was unchanged. */
   readonly #reportedTtls = new Map<string, number>();
+  /** The latest size that `countComputed` got for each key, and their sum. */
+  #computed: Map<string, number> | undefined;
+  #computedBytes = 0;
 
   constructor(host: DraftHost) {
     this.host = host;
@@ -137,6 +141,15 @@ export class Draft {
   save(name: string, value: Value): void {
     if (typeof value !== 'string' && value.type !== 'stream' && sizeOf(value) === 0) this.delete(name);
     else this.set(name, value, 'keep');
+  }
+
+  /** Counts the memory of a key's next value, which a short command can make large. Throws `too-large`. */
+  countComputed(name: string, bytes: number): void {
+    const key = this.keyOf(name);
+    this.#computed ??= new Map();
+    this.#computedBytes += bytes - (this.#computed.get(key) ?? 0);
+    this.#computed.set(key, bytes);
+    checkResultBytes(this.#computedBytes, this.host.resultBytesMax);
   }
 
   /** The key must exist. */

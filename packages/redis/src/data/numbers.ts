@@ -18,10 +18,14 @@ export function parseInteger(text: string, problem = NOT_AN_INTEGER): number {
   return Number(/^[1-9]\d{0,14}$/.test(text) ? text : parseInt64(text, problem));
 }
 
-export function parseCount(text: string): number {
-  const problem = 'ERR value is out of range, must be positive';
+export function parseCount(text: string, problem = 'ERR value is out of range, must be positive'): number {
   const count = parseInteger(text, problem);
   return count >= 0 ? count : fail(problem);
+}
+
+export function parsePositive(text: string, problem: string): number {
+  const value = parseInteger(text, problem);
+  return value > 0 ? value : fail(problem);
 }
 
 export function addInt64(value: bigint, delta: bigint): bigint {
@@ -48,8 +52,8 @@ export function readDouble(text: string): number {
 }
 
 /** Also refuses a number that overflows or underflows. */
-export function parseDouble(text: string): number {
+export function parseDouble(text: string, problem = NOT_A_FLOAT): number {
   const value = readDouble(text);
   const isExact = value === 0 ? !/^[+-]?[0.]*[1-9]/.test(text) : Number.isFinite(value) || INFINITY.test(text);
-  return isExact ? value : fail(NOT_A_FLOAT);
+  return isExact ? value : fail(problem);
 }

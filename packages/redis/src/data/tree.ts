@@ -124,11 +124,8 @@ export class Tree {
     const path = [this.top];
     let index = rank;
     for (let node = this.top; node.height > 0;) {
-      const children = childrenOf(node);
-      let at = 0;
-      for (; at < children.length - 1 && index >= (children[at] as Node).count; at += 1)
-        index -= (children[at] as Node).count;
-      path.push((node = children[at] as Node));
+      ({ node, index } = childAt(node, index));
+      path.push(node);
       this.#load([node]);
     }
     splice({ path, entries: entriesOf(path.at(-1) as Node), index, rank }, Number(replaces), added);
@@ -145,6 +142,16 @@ export class Tree {
     for (const [at, { rank }] of leaves.entries())
       for (const entry of (all[at] as Entry[]).slice(Math.max(0, start - rank), end - rank)) slice.push(entry);
     return slice;
+  }
+
+  /** The entries at these ranks, which must exist. Loads the paths to them in one round of reads for each level. */
+  atRanks(ranks: readonly number[]): Entry[] {
+    let places = ranks.map((index) => ({ node: this.top, index }));
+    for (let { height } = this.top; height > 0; height -= 1) {
+      places = places.map(({ node, index }) => childAt(node, index));
+      this.#load(places.map(({ node }) => node));
+    }
+    return places.map(({ node, index }) => entriesOf(node)[index] as Entry);
   }
 
   /** The end of a slice from `start` with up to `count` entries. It stops after the leaf that reaches `bytesMax`. */
@@ -238,6 +245,16 @@ function divided(leaf: Node): Node[] {
   const [low, high] = [entriesOf(leaf).slice(0, leaf.count >> 1), entriesOf(leaf).slice(leaf.count >> 1)];
   const between = shortestBetween((low.at(-1) as Entry)[0], (high[0] as Entry)[0]);
   return [nodeOf(0, low, leaf.separator, leaf.page), nodeOf(0, high, between)].flatMap(divided);
+}
+
+/** The child with the parent's entry of this rank, or else the last child, and the entry's rank in that child. */
+function childAt(parent: Node, rank: number): { node: Node; index: number } {
+  const children = childrenOf(parent);
+  let index = rank;
+  let at = 0;
+  for (; at < children.length - 1 && index >= (children[at] as Node).count; at += 1)
+    index -= (children[at] as Node).count;
+  return { node: children[at] as Node, index };
 }
 
 function childIndex(node: Node, key: string): number {

@@ -14,7 +14,7 @@ import { checkResultBytes, encodeReply } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { NO_ARRAY, replyOf } from '../resp/reply.ts';
 
-export interface Batch extends Omit<DraftHost, 'fetch' | 'pageCache'>, RunLimits {
+export interface Batch extends Omit<DraftHost, 'fetch' | 'expectWork' | 'pageCache'>, RunLimits {
   readonly steps: readonly Step[];
 }
 
@@ -50,6 +50,9 @@ export interface Runner {
 
 /** The fraction of the reply limit at which a batch of several steps is split, because all connections may get such replies in one turn. */
 const JOINED_SHARE = 1 / 4;
+/** The most elements that one command handles on the event loop, where nothing can interrupt it. */
+const ELEMENTS_ON_LOOP_MAX = 5000;
+const TOO_SLOW = new Error('the command needs a thread');
 const UNREAD = new Error('the draft lacks a read');
 
 /**
@@ -65,7 +68,10 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
     for (const need of needs) unread.add(need);
     throw UNREAD;
   };
-  const draft = new Draft({ ...batch, pageCache: runner.pageCache, fetch });
+  const expectWork = (elements: number): void => {
+    if (runner.read === undefined && elements > ELEMENTS_ON_LOOP_MAX) throw TOO_SLOW;
+  };
+  const draft = new Draft({ ...batch, pageCache: runner.pageCache, fetch, expectWork });
   const replies: string[] = [];
   let bytes = 0;
   try {
@@ -90,6 +96,7 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
     };
   } catch (error) {
     if (unread.size > 0) return { type: 'unread', needs: [...unread] };
+    if (error === TOO_SLOW) return { type: 'out-of-time' };
     if (!(error instanceof KvorumError)) throw error;
     return { type: 'failed', code: error.code, message: error.message, used: [...draft.used] };
   }

@@ -133,13 +133,25 @@ export class OwnCluster {
   }
 }
 
+/** Every transaction asks for the shape, and its quorum takes a pass over all partitions. */
+const shapes = new WeakMap<Layout, Shape>();
+
 function shapeOf(layout: Layout): Shape {
-  return {
+  const known = shapes.get(layout);
+  if (known !== undefined) return known;
+  // A move takes effect before the layout shows its end.
+  const sizes = layout.groups
+    .slice(1)
+    .map(({ members, move }) => Math.min(members.length, move?.members.length ?? Infinity));
+  const shape = {
     routing: layout.routing,
     partitions: layout.groups.length - 1,
     clusterVersion: clusterVersionOf(layout),
     hasQuotas: layout.quotas !== undefined,
+    quorum: Math.floor(Math.min(...sizes) / 2) + 1,
   };
+  shapes.set(layout, shape);
+  return shape;
 }
 
 /** Swallows a `KvorumError`, for work that the gateway can do without, or does again later. Any other error is a bug. */

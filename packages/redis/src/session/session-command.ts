@@ -1,4 +1,5 @@
 /** The shape of a command that is no function over a draft. It runs alone, after the connection's earlier commands. */
+import { withAlternative } from '../commands/alternatives.ts';
 import type { Arguments } from '../commands/command.ts';
 import { argumentsOf, hasArity, unknownSubcommand } from '../commands/command.ts';
 import type { Reply } from '../resp/reply.ts';
@@ -17,9 +18,9 @@ export interface SessionCommand {
 export type SessionCommands = Readonly<Record<string, SessionCommand>>;
 
 export function unsupported(name: string): never {
-  return fail(
-    `ERR unknown command '${name.slice(0, 128)}': it is unsupported in Kvorum; COMMAND LIST shows the others`,
-  );
+  const shown = name.slice(0, 128);
+  const error = `ERR unknown command '${shown}': it is unsupported in Kvorum`;
+  return fail(withAlternative(error, shown, 'COMMAND LIST shows the others'));
 }
 
 /** The arity of a subcommand counts the command's own name too. `bare` serves the command without a subcommand. */
@@ -31,7 +32,7 @@ export function withSubcommands(name: string, table: SessionCommands, bare?: Ses
       if (bare !== undefined && args.length === 0) return bare(session, args);
       const sub = args[0].toLowerCase();
       const command = Object.hasOwn(table, sub) ? table[sub] : undefined;
-      if (command === undefined) return unknownSubcommand(args[0]);
+      if (command === undefined) return unknownSubcommand(args[0], name);
       return hasArity([name, ...args], command.arity)
         ? command.run(session, argumentsOf(args))
         : arityError(`${name}|${sub}`);

@@ -77,9 +77,10 @@ function describe(given: string): Reply {
 
 /** The first key, the last and the step, found by asking the command for the keys among its own positions. */
 function keyPositions(data: Command | undefined): number[] {
-  const positions = ['1', '2', '3', '4'].slice(0, data && data.arity > 0 ? data.arity - 1 : undefined);
-  const [first = 0, ...more] = data?.keys(positions as never).map(Number) ?? [];
+  // The words are no numbers, so keys that follow their count are left out, as in Redis.
+  const positions = ['a', 'b', 'c', 'd'].slice(0, data && data.arity > 0 ? data.arity - 1 : undefined);
+  const [first = 0, ...more] = data?.keys(positions as never).map((word) => positions.indexOf(word) + 1) ?? [];
   if (data === undefined || more[0] === undefined) return [first, first, Math.sign(first)];
   const takesMore = data.arity < 0 && more.at(-1) !== 2;
-  return [first, takesMore ? -1 : Math.abs(data.arity) - 1, more[0] - first];
+  return [first, takesMore ? -1 : Math.max(...more), more[0] - first];
 }

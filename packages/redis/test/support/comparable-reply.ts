@@ -21,12 +21,23 @@ function withItems(reply: string, change: (items: string[]) => string[]): string
 const sorted = (reply: string): string => withItems(reply, (items) => items.sort());
 const sortedPairs = (reply: string): string =>
   withItems(reply, (items) => Array.from(inPairs(items), (pair) => pair.join('')).sort());
-const masked = (reply: string): string => (/^\$\d/.test(reply) ? '$?' : withItems(reply, (items) => items.map(masked)));
-const inSteps = (step: number) => (reply: string) =>
-  reply.replace(/^:(\d+)/, (_, left: string) => `:${Math.round(Number(left) / step)} steps`);
+const masked = (reply: string): string =>
+  /^(?:\$\d|,)/.test(reply) ? `${reply[0]}?` : withItems(reply, (items) => items.map(masked));
+const inSteps =
+  (step: number, now = () => 0) =>
+  (reply: string) =>
+    reply.replace(/^:(\d+)/, (_, left: string) => `:${Math.round((Number(left) - now()) / step)} steps`);
 
 const OPEN: Partial<Record<string, (reply: string) => string>> = {
   smembers: sorted,
+  sunion: sorted,
+  sinter: sorted,
+  sdiff: sorted,
+  srandmember: masked,
+  zrandmember: masked,
+  hrandfield: masked,
+  expiretime: inSteps(TTL_STEP_S, () => Date.now() / 1000),
+  pexpiretime: inSteps(1000 * TTL_STEP_S, Date.now),
   keys: sorted,
   sscan: (reply) => withItems(reply, (items) => items.map(sorted)),
   spop: masked,

@@ -24,8 +24,8 @@ export const SHAPES = [
 ];
 type Shape = (typeof SHAPES)[number];
 
-/** The replies of these are open, or they run at set points. */
-const LEFT_OUT = /scan|spop|trim|remrange|xadd/;
+/** The replies of these are open, or they run at set points, or would replace the collection. */
+const LEFT_OUT = /scan|spop|store|trim|remrange|xadd/;
 const BY_MEMBER = 'zrange <equal> <lex> <lex> bylex [rev] [limit <integer> <integer>]';
 const REMOVALS: Readonly<Record<Type, readonly string[]>> = {
   hash: [],

@@ -1,4 +1,5 @@
 /** The commands as `redis.call` offers them. Stateless. */
+import { withAlternative } from '../../commands/alternatives.ts';
 import { argumentsOf, hasArity } from '../../commands/command.ts';
 import { checkDatabase } from '../../commands/databases.ts';
 import { parseCursor, parseScanOptions } from '../../commands/scan-options.ts';
@@ -27,7 +28,7 @@ export function callFromScript(caller: Caller, words: readonly string[]): Reply 
   const name = words[0]?.toLowerCase() ?? fail('ERR Please specify at least one argument for this redis lib call');
   const command = name === 'scan' ? undefined : (dataCommands.get(name) ?? unsupported(name));
   if (!hasArity(words, command?.arity ?? -2)) fail('ERR Wrong number of args calling Redis command from script');
-  if (name.startsWith('eval')) notInScripts();
+  if (name.startsWith('eval') || name === 'wait') notInScripts();
   if (caller.script.isReadOnly && command?.writes) fail('ERR Write commands are not allowed from read-only scripts.');
   if (name === 'select') caller.database = words[1] as string;
   if (caller.database !== undefined && usesDatabase(name)) checkDatabase(caller.database);
@@ -40,9 +41,9 @@ export function callFromScript(caller: Caller, words: readonly string[]): Reply 
 
 function unsupported(name: string): never {
   if (NOT_IN_SCRIPTS.test(name)) notInScripts();
-  return fail(
-    `ERR Unknown Redis command called from script: '${name.slice(0, 128)}' is unsupported in Kvorum's scripts`,
-  );
+  const shown = name.slice(0, 128);
+  const error = `ERR Unknown Redis command called from script: '${shown}' is unsupported in Kvorum's scripts`;
+  return fail(withAlternative(error, shown));
 }
 
 /** Returns all keys in one page. */

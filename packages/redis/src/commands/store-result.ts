@@ -1,0 +1,23 @@
+/** The last step of the STORE commands. Stateless. */
+import { MEMBER_BYTES } from '../data/algebra.ts';
+import { Dictionary } from '../data/dictionary.ts';
+import type { Draft } from '../data/draft.ts';
+import type { Scored } from '../data/sorted-set.ts';
+import { encodeScore, SortedSet } from '../data/sorted-set.ts';
+
+/**
+ * Replaces the key's value and TTL, or deletes the key for an empty result. Returns the number of members. The result
+ * gets its pages only when the draft ends, so one that is deleted before then has none.
+ */
+export function storeResult(draft: Draft, key: string, type: 'set' | 'zset', entries: readonly Scored[]): number {
+  if (entries.length === 0) {
+    if (draft.has(key)) draft.delete(key);
+    return 0;
+  }
+  const bytes = entries.reduce((sum, { member }) => sum + MEMBER_BYTES + member.length, 0);
+  draft.countComputed(key, bytes);
+  const fields = new Dictionary();
+  for (const { member, score } of entries) fields.set(member, type === 'set' ? '' : encodeScore(score));
+  draft.set(key, type === 'set' ? { type, fields } : new SortedSet(fields), 'none');
+  return entries.length;
+}
