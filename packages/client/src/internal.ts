@@ -31,6 +31,7 @@ export type { BackupFacts } from './api/backup/backup.ts';
 export type { BackupEntry } from './api/backup/backup-file.ts';
 export type { WholeResult } from './api/reads/whole-scan.ts';
 export type { KeyStep } from './core/procedures/large-transaction.ts';
+export { formOf } from './core/procedures/transaction-form.ts';
 export { forEachInSlices } from './api/calls/time-slices.ts';
 export { KeyQueue } from './api/key-queue.ts';
 export { nextAction } from './core/procedures/contention.ts';

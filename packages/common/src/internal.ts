@@ -110,7 +110,7 @@ export type { BackupStatus, RevertReach } from './status.ts';
 export { definitionOfAnswer, isAnswer } from './key-value/queries.ts';
 export { keyAfter } from './key-value/records.ts';
 export type { Steps } from './key-value/transactions.ts';
-export { groupsOfSteps } from './key-value/transactions.ts';
+export { extendedOverheadOf, groupsOfSteps } from './key-value/transactions.ts';
 export type {
   DecideCommand,
   Decision,
@@ -148,8 +148,8 @@ export {
   KEPT_PREFIXES_MS,
   HISTORY_SKEW_MS_MAX,
   INTENT_BYTES_PER_GROUP_MAX,
-  LARGE_TRANSACTION_BYTES_MAX,
-  LARGE_TRANSACTION_STEPS_MAX,
+  EXTENDED_TRANSACTION_BYTES_MAX,
+  EXTENDED_TRANSACTION_STEPS_MAX,
   INTENTS_PER_GROUP_MAX,
   RESERVATION_MS,
   LOCK_LABEL_BYTES_MAX,

@@ -32,10 +32,10 @@ export const TRANSACTION_CHECKS_MAX = 1000;
 export const TRANSACTION_OPERATIONS_MAX = 1000;
 /** Keys and values in one transaction, and in its reply. @internal */
 export const TRANSACTION_BYTES_MAX = 1024 * 1024 + 64 * 1024;
-/** Checks, and likewise operations, in a transaction of a gateway that names a hidden key. @internal */
-export const LARGE_TRANSACTION_STEPS_MAX = 16_000;
+/** Checks, and likewise operations, in an extended transaction. @internal */
+export const EXTENDED_TRANSACTION_STEPS_MAX = 16_000;
 /** Values, twice the keys, and 72 bytes for each step of such a transaction. With the replies of other partitions it must fit into half a frame. @internal */
-export const LARGE_TRANSACTION_BYTES_MAX = 2944 * 1024;
+export const EXTENDED_TRANSACTION_BYTES_MAX = 2944 * 1024;
 /** Values that the checks and operations of one transaction look at. @internal */
 export const TRANSACTION_READ_BYTES_MAX = 32 * 1024 * 1024;
 /** Partitions in one transaction: all, or 64 before cluster version 6 and for clients up to 0.5. @internal */

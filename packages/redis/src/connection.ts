@@ -12,7 +12,6 @@ import { isRequest } from './commands/request.ts';
 import type { Replies } from './execution/failures.ts';
 import { isRetryable } from './execution/failures.ts';
 import { InputSlot } from './input-slot.ts';
-import { LargeInput } from './large-input.ts';
 import {
   ANONYMOUS_REQUEST_BYTES_MAX,
   BATCH_BYTES_MAX,
@@ -42,7 +41,6 @@ export class Connection implements Holder, Outlet {
   readonly #slot: InputSlot;
   readonly #closed: Promise<unknown>;
   readonly #parser: RequestParser;
-  readonly #large: LargeInput;
   #inbox: Received[] = [];
   #inboxBytes = 0;
   #steps: Step[] = [];
@@ -61,15 +59,14 @@ export class Connection implements Holder, Outlet {
     this.#session = session;
     session.outlet = this;
     this.#outbox = new Outbox(socket);
-    const isExecuting = (): boolean => this.#isWorking && this.#stepBytes > 0;
-    this.#slot = new InputSlot(session.shared.inputGate, () => this.#advance(), isExecuting);
     this.#parser = new RequestParser(
       (received) => this.#receive(received),
       session.shared.large.limits.requestBytesMax,
     );
-    this.#large = new LargeInput(session.shared.largeInputGate, {
+    const gates = { crowded: session.shared.inputGate, large: session.shared.largeInputGate };
+    this.#slot = new InputSlot(gates, {
       inputBytes: () => this.#inputBytes + session.multi.heldBytes,
-      isExecuting,
+      isExecuting: () => this.#isWorking && this.#stepBytes > 0,
       onStart: () => this.#advance(),
       onProgress: () => session.shared.services.cluster.announceLargeRequest(),
       onStalled: () => this.evict('stalled'),
@@ -143,11 +140,10 @@ export class Connection implements Holder, Outlet {
   destroy(): void {
     this.#socket.destroy();
     clearTimeout(this.#stallTimer);
-    this.#slot.end();
     this.#session.onSocketClosed();
-    if (this.#isWorking && !this.#large.hasSlot) this.#session.abandon(this.#stepBytes);
+    if (this.#isWorking && !this.#slot.has('large')) this.#session.abandon(this.#stepBytes);
     // Only a running job keeps the slot. One that is still awaited would start, and hold up the other senders.
-    if (!this.#isWorking || !this.#large.hasSlot) this.#large.end();
+    if (!this.#isWorking || !this.#slot.has('large')) this.#slot.end();
     this.#dropCommands();
     this.#outbox.clear();
     this.#session.shared.remove(this);
@@ -223,7 +219,7 @@ export class Connection implements Holder, Outlet {
 
   #account(): void {
     const session = this.#session;
-    const largeBytes = this.#large.hasSlot ? this.#inputBytes + session.multi.heldBytes : 0;
+    const largeBytes = this.#slot.has('large') ? this.#inputBytes + session.multi.heldBytes : 0;
     const heldBytes = this.#inputBytes + session.heldBytes + this.#outbox.bytes - largeBytes;
     if (session.account !== undefined) session.account.heldBytes = heldBytes;
     session.shared.hold(this, heldBytes);
@@ -235,14 +231,13 @@ export class Connection implements Holder, Outlet {
    */
   #isSlowed(inputBytes: number, isIdle: boolean): boolean {
     const unfinishedBytes = this.#parser.bufferedBytes + this.#session.multi.heldBytes;
-    if ((this.#large.hasSlot ? inputBytes : unfinishedBytes) > REQUEST_BYTES_MAX) {
-      this.#slot.end();
+    if ((this.#slot.has('large') ? inputBytes : unfinishedBytes) > REQUEST_BYTES_MAX) {
       // The next request waits until this one has run, and then for a slot of its own.
-      return !this.#large.request(this.account?.holder ?? ['']) || this.#stepBytes > 0;
+      return !this.#slot.request('large', this.account?.holder ?? ['']) || this.#stepBytes > 0;
     }
-    this.#large.end();
+    this.#slot.end('large');
     if (inputBytes > SMALL_INPUT_BYTES && this.#session.shared.isCrowded && !this.#isEnding)
-      return !isIdle || !this.#slot.request(this.account?.holder ?? ['']);
+      return !isIdle || !this.#slot.request('crowded', this.account?.holder ?? ['']);
     this.#slot.end();
     return false;
   }
@@ -277,7 +272,7 @@ export class Connection implements Holder, Outlet {
       this.#window = isSplit ? replies.length : Math.min(2 * this.#window, STEPS_MAX);
       for (const step of this.#steps.splice(0, replies.length)) this.#stepBytes -= isRequest(step) ? step.bytes : 0;
       // A MULTI keeps the slot until its EXEC.
-      if (job.some(isRequest)) this.#slot.end();
+      if (job.some(isRequest)) this.#slot.end('crowded');
       this.#onReplies(replies, false);
     });
   }

@@ -1,40 +1,92 @@
 /**
- * A connection's slot for reading a large command while the gateway is short of memory. Only a complete command can run and free its
- * memory, so a few connections read at a time, and the others are paused.
+ * A connection's turn to send much input. Only a complete request can run and free its memory, so a few connections
+ * are read at a time, and the others are paused. There are two kinds of slots:
  *
- * State: the slot. Invariant: a slot that has started has a timer, which ends it if the client is slow to send.
+ * - `crowded`, while the gateway is short of memory. A slow sender loses the slot, and queues again.
+ * - `large`, for the one large request that a gateway holds outside its other buffers. The input cannot outlast this
+ *   slot, so a sender that stalls while others wait loses its connection.
+ *
+ * State: at most one slot, and the sender's progress in it. Invariant: a slot that has started has a timer.
  */
 import type { Gate, Slot } from '@kvorum/client/internal';
 import type { Holder } from '@kvorum/common/internal';
+import { STALL_MS_MAX } from './limits.ts';
 
-const SEND_MS_MAX = 1000;
+type Kind = 'crowded' | 'large';
+
+const CHECK_INTERVAL_MS = { crowded: 1000, large: STALL_MS_MAX };
+/** The growth of a large request between two checks below which its sender counts as stalled. */
+const PROGRESS_BYTES_MIN = 256 * 1024;
+
+interface Sender {
+  inputBytes(): number;
+  isExecuting(): boolean;
+  onStart(): void;
+  /** Called whenever a large request has grown by `PROGRESS_BYTES_MIN`. */
+  onProgress(): void;
+  onStalled(): void;
+}
 
 export class InputSlot {
-  readonly #gate: Gate;
-  readonly #onStart: () => void;
-  readonly #isExecuting: () => boolean;
+  readonly #gates: Readonly<Record<Kind, Gate>>;
+  readonly #sender: Sender;
+  #kind: Kind = 'crowded';
   #slot: Slot | undefined;
   #timer: NodeJS.Timeout | undefined;
+  #checkedBytes = 0;
+  #reportedBytes = 0;
+  /** Whether the gateway has paused the sender since the last check, to execute its commands. */
+  #hasExecuted = false;
 
-  constructor(gate: Gate, onStart: () => void, isExecuting: () => boolean) {
-    this.#gate = gate;
-    this.#onStart = onStart;
-    this.#isExecuting = isExecuting;
+  constructor(gates: Readonly<Record<Kind, Gate>>, sender: Sender) {
+    this.#gates = gates;
+    this.#sender = sender;
   }
 
-  /** Asks for the slot, and returns whether the connection has it. */
-  request(holder: Holder): boolean {
-    this.#slot ??= this.#gate.enter(holder, () => {
-      this.#timer = setInterval(() => this.#isExecuting() || this.end(), SEND_MS_MAX);
-      queueMicrotask(this.#onStart);
-    });
-    return this.#slot.startMs !== undefined;
+  has(kind: Kind): boolean {
+    return this.#kind === kind && this.#slot?.startMs !== undefined;
   }
 
-  end(): void {
-    if (this.#slot === undefined) return;
+  /** Asks for a slot in place of any of the other kind, and returns whether the connection has it. */
+  request(kind: Kind, holder: Holder): boolean {
+    if (kind !== this.#kind) this.end();
+    this.#kind = kind;
+    this.#slot ??= this.#gates[kind].enter(holder, () => this.#start());
+    if (kind === 'large') this.#recordProgress();
+    return this.has(kind);
+  }
+
+  /** Gives up the slot, or the place in its queue. With `kind`, a slot of the other kind stays. */
+  end(kind = this.#kind): void {
+    if (this.#slot === undefined || kind !== this.#kind) return;
     clearInterval(this.#timer);
-    this.#gate.leave(this.#slot);
+    this.#gates[kind].leave(this.#slot);
     this.#slot = undefined;
+    this.#reportedBytes = 0;
+  }
+
+  #start(): void {
+    this.#checkedBytes = this.#sender.inputBytes();
+    this.#hasExecuted = false;
+    this.#timer = setInterval(() => {
+      if (this.#kind === 'large') this.#checkProgress();
+      else if (!this.#sender.isExecuting()) this.end();
+    }, CHECK_INTERVAL_MS[this.#kind]);
+    queueMicrotask(() => this.#sender.onStart());
+  }
+
+  #recordProgress(): void {
+    this.#hasExecuted ||= this.has('large') && this.#sender.isExecuting();
+    if (this.#sender.inputBytes() - this.#reportedBytes < PROGRESS_BYTES_MIN) return;
+    this.#reportedBytes = this.#sender.inputBytes();
+    this.#sender.onProgress();
+  }
+
+  #checkProgress(): void {
+    const bytes = this.#sender.inputBytes();
+    const isStalled = bytes - this.#checkedBytes < PROGRESS_BYTES_MIN && !this.#hasExecuted;
+    this.#checkedBytes = bytes;
+    this.#hasExecuted = this.#sender.isExecuting();
+    if (isStalled && this.#gates.large.isAwaited) this.#sender.onStalled();
   }
 }

@@ -1,5 +1,6 @@
 /** The gateway's limits. docs/guide/redis.md lists those that users meet. Those that follow the memory budget are in the settings. */
-import { defaultLimits } from '@kvorum/common';
+import { defaultLimits, TRANSACTION_OPERATIONS_MAX } from '@kvorum/common';
+import { EXTENDED_TRANSACTION_STEPS_MAX } from '@kvorum/common/internal';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -23,11 +24,9 @@ export const PATTERN_BYTES_MAX = 4 * KIB;
 export const RESULT_BYTES_MAX = 32 * MIB;
 /** About the memory of a page of keys from every partition. A reply of SCAN also ends with the key that reaches this size. */
 export const LISTING_BYTES = MIB;
-/** Requests join a transaction up to these sizes, which the cluster accepts. */
-export const BATCH_KEYS_MAX = 1000;
+/** Requests join a transaction up to these sizes, which the ordinary form holds. */
+export const BATCH_KEYS_MAX = TRANSACTION_OPERATIONS_MAX;
 export const BATCH_BYTES_MAX = MIB;
-/** The most keys of a DEL that does not commit in parts. A longer log entry would delay a replica's heartbeats. */
-export const UNDIVIDED_DELETES_MAX = 8000;
 /** The checks and changes above which a commit can pause its replicas, and is announced as a large request is. */
 export const UNANNOUNCED_STEPS_MAX = 4000;
 /** A transaction is retried for so long. */
@@ -60,10 +59,8 @@ export interface RunLimits {
   readonly retryMs: number;
 }
 
-const KEYS_MAX = 16_000;
-
 export function ordinaryLimits(resultBytesMax: number): RunLimits {
-  const sizes = { requestBytesMax: REQUEST_BYTES_MAX, keysMax: KEYS_MAX, resultBytesMax };
+  const sizes = { requestBytesMax: REQUEST_BYTES_MAX, keysMax: EXTENDED_TRANSACTION_STEPS_MAX, resultBytesMax };
   return { isLarge: false, ...sizes, runMs: 2000, retryMs: RETRY_MS_MAX };
 }
 
@@ -74,7 +71,7 @@ export function largeLimits(resultBytesMax: number): RunLimits {
     isLarge: true,
     requestBytesMax: Math.max(REQUEST_BYTES_MAX, Math.floor(48 * MIB * share)),
     // Release 0.4 took as many blind writes as reads at any budget.
-    keysMax: Math.max(2 * KEYS_MAX, Math.floor(132_000 * share)),
+    keysMax: Math.max(2 * EXTENDED_TRANSACTION_STEPS_MAX, Math.floor(132_000 * share)),
     resultBytesMax: Math.floor(resultBytesMax * (1 + 2 * share)),
     runMs: 30_000,
     retryMs: LARGE_RETRY_MS_MAX,

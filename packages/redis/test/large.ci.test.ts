@@ -1,5 +1,6 @@
 /** Requests beyond the ordinary limits. The release check has them at full size, through the queue libraries. */
 import { transactionPartsOf } from '@kvorum/client/internal';
+import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
@@ -87,7 +88,8 @@ it('keeps to parts once the cluster has refused an undivided commit', async () =
   const undivided = vi.spyOn(Store.prototype, 'commit');
   vi.spyOn(Store.prototype, 'commitLarge').mockResolvedValueOnce(['z0']);
   onTestFinished(() => vi.restoreAllMocks());
-  expect(await redis.call('mset', ...times(2100, (at) => [`z${at}`.padEnd(1000), 1]).flat())).toBe('+OK\r\n');
+  undivided.mockRejectedValueOnce(new KvorumError('too-large', 'the transaction looks at too many bytes'));
+  expect(await redis.call('mset', ...times(2100, (at) => [`z${at}`, 'v'.repeat(1000)]).flat())).toBe('+OK\r\n');
   expect([undivided.mock.calls.length, await count('z')]).toEqual([1, 2100]);
 });
 

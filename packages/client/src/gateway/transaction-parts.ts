@@ -1,8 +1,16 @@
 /** The reads and the commit of an optimistic transaction, for a gateway that decides itself what to batch and when to retry. Stateless. */
-import type { GroupId, KeyRange, ScanDetail, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
+import type {
+  AtomicCommand,
+  GroupId,
+  KeyRange,
+  ScanDetail,
+  TransactionCheck,
+  TransactionOperation,
+  Version,
+} from '@kvorum/common';
 import { groupOfKey, keysWith, KvorumError, NO_KEY } from '@kvorum/common';
 import type { HistoryReach } from '@kvorum/common/internal';
-import { NEVER, READ_HISTORY_POLICY } from '@kvorum/common/internal';
+import { NEVER, READ_HISTORY_POLICY, supports } from '@kvorum/common/internal';
 import type { WriteFilter } from '../core/data-path/deadlines.ts';
 import type { KeyStep, LargeOutcome } from '../core/procedures/large-transaction.ts';
 import type { PinnedRead } from '../core/procedures/read-host.ts';
@@ -10,9 +18,11 @@ import { readHost } from '../core/procedures/read-host.ts';
 import { Reservation } from '../core/procedures/reservation.ts';
 import type { KeyRead, ReadHost } from '../core/procedures/snapshot-read.ts';
 import { readSnapshot } from '../core/procedures/snapshot-read.ts';
+import { extensionCheck, formOf } from '../core/procedures/transaction-form.ts';
 import { awaiting } from '../api/calls/bridge.ts';
 import type { Client } from '../api/client.ts';
 import type { ClientContext } from '../api/context.ts';
+import { currentLayout } from '../api/current-layout.ts';
 import type { Lease } from '../api/leases/leases.ts';
 import type { NetworkClient } from '../api/network-client.ts';
 import { sourceOf } from '../api/reads/range-reads.ts';
@@ -172,17 +182,20 @@ export class TransactionParts {
     return runReads(this.#context, reservation.widen(keys), NO_OPTIONS);
   }
 
+  /** Commits in the multi-part form. */
   commitLarge(steps: Iterable<KeyStep>): Promise<LargeOutcome> {
     return commitLarge(this.#context, steps, NO_OPTIONS);
   }
 
+  /** Commits in the ordinary or the extended form. Rejects with `too-large` if neither holds the steps. */
   async commit(
     checks: readonly TransactionCheck[],
     operations: readonly TransactionOperation[],
     reservation: Reservation,
     yields = false,
   ): Promise<Verdict> {
-    const command = reservation.within(atomicCommand(checks, operations, NO_OPTIONS));
+    const plain = atomicCommand(checks, operations, NO_OPTIONS);
+    const command = reservation.within(formOf(checks, operations) === 'ordinary' ? plain : await this.#extend(plain));
     const verdict = await commit(
       this.#context,
       yields ? reservation.yielding(command) : command,
@@ -191,5 +204,14 @@ export class TransactionParts {
     );
     reservation.onCommit(command);
     return verdict;
+  }
+
+  /** Gives the command the extended form, if the cluster has it. */
+  async #extend(command: AtomicCommand): Promise<AtomicCommand> {
+    const context = this.#context;
+    const layout = await currentLayout(context, await context.ready(NO_OPTIONS), NO_OPTIONS, 'hiddenKeys');
+    if (!supports(layout, 'hiddenKeys')) return command;
+    const check = extensionCheck((command.operations[0] ?? command).key, layout, context.random);
+    return atomicCommand([...command.checks, check], command.operations, NO_OPTIONS);
   }
 }

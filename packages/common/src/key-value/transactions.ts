@@ -9,8 +9,8 @@ import type { Layout } from '../layout/layout.ts';
 import { groupOfKey } from '../layout/partitions.ts';
 import {
   KEY_TTL_MS_MIN,
-  LARGE_TRANSACTION_BYTES_MAX,
-  LARGE_TRANSACTION_STEPS_MAX,
+  EXTENDED_TRANSACTION_BYTES_MAX,
+  EXTENDED_TRANSACTION_STEPS_MAX,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_CHECKS_MAX,
   TRANSACTION_OPERATIONS_MAX,
@@ -161,15 +161,15 @@ function newerUseOf(step: TransactionOperation | undefined): string | undefined 
 
 export function readSteps(reader: Reader): Omit<Steps, 'key'> {
   return {
-    checks: reader.list(LARGE_TRANSACTION_STEPS_MAX, readCheck),
-    operations: reader.list(LARGE_TRANSACTION_STEPS_MAX, readOperation),
+    checks: reader.list(EXTENDED_TRANSACTION_STEPS_MAX, readCheck),
+    operations: reader.list(EXTENDED_TRANSACTION_STEPS_MAX, readOperation),
   };
 }
 
 export function skipSteps(reader: Reader): number {
   return (
-    skipList(reader, LARGE_TRANSACTION_STEPS_MAX, skipCheck) +
-    skipList(reader, LARGE_TRANSACTION_STEPS_MAX, skipOperation)
+    skipList(reader, EXTENDED_TRANSACTION_STEPS_MAX, skipCheck) +
+    skipList(reader, EXTENDED_TRANSACTION_STEPS_MAX, skipOperation)
   );
 }
 
@@ -188,7 +188,7 @@ export const transactionResults: ResultDefinitions<Committed | Rejected> = {
     read: (reader) => ({
       type: 'committed',
       version: reader.uint(),
-      results: reader.list(LARGE_TRANSACTION_STEPS_MAX, (r) => stepResults[readKind(r, stepResultTypes)].read(r)),
+      results: reader.list(EXTENDED_TRANSACTION_STEPS_MAX, (r) => stepResults[readKind(r, stepResultTypes)].read(r)),
     }),
   },
   rejected: {
@@ -198,8 +198,8 @@ export const transactionResults: ResultDefinitions<Committed | Rejected> = {
         writeOptionalBytes(w.uint(index).uint(version), value),
       ),
     read: (reader) => {
-      const failed = reader.list(LARGE_TRANSACTION_STEPS_MAX, (r) => ({
-        index: r.uint(LARGE_TRANSACTION_STEPS_MAX - 1),
+      const failed = reader.list(EXTENDED_TRANSACTION_STEPS_MAX, (r) => ({
+        index: r.uint(EXTENDED_TRANSACTION_STEPS_MAX - 1),
         version: r.uint(),
         value: readOptionalBytes(r),
       }));
@@ -326,16 +326,23 @@ function transactionProblem(command: Steps, limits: KeyLimits): Problem | undefi
 }
 
 /**
- * Returns why a group's share is invalid, if it is. Applies the limits of a large transaction, because a group's share of one need
- * not contain the hidden key that qualifies it.
+ * Returns why a group's share is invalid, if it is. Applies the limits of an extended transaction, because a group's
+ * share of one need not contain the hidden key that qualifies it.
  */
 export function shareProblem(command: Steps, limits: KeyLimits): Problem | undefined {
-  // An intent stores each key twice, and a decision weighs each step more.
   const bytes = stepsDefinition
     .scope(command)
-    .reduce((sum, { length }) => sum + length + STEP_BYTES + 32, dataBytes(command));
-  const stepsMax = LARGE_TRANSACTION_STEPS_MAX;
-  return stepsProblem(command, limits) ?? excessOf(command, bytes, stepsMax, stepsMax, LARGE_TRANSACTION_BYTES_MAX);
+    .reduce((sum, { length }) => sum + extendedOverheadOf(length), dataBytes(command));
+  const stepsMax = EXTENDED_TRANSACTION_STEPS_MAX;
+  return stepsProblem(command, limits) ?? excessOf(command, bytes, stepsMax, stepsMax, EXTENDED_TRANSACTION_BYTES_MAX);
+}
+
+/**
+ * What a step counts in an extended transaction besides its key and value. An intent stores each key twice, and a
+ * decision weighs each step more. @internal
+ */
+export function extendedOverheadOf(keyBytes: number): number {
+  return keyBytes + STEP_BYTES + 32;
 }
 
 function ordinaryExcess(command: Steps): Problem | undefined {

@@ -8,7 +8,7 @@ import type { GroupId } from '../ids.ts';
 import { METADATA_GROUP } from '../ids.ts';
 import {
   INTENTS_PER_GROUP_MAX,
-  LARGE_TRANSACTION_STEPS_MAX,
+  EXTENDED_TRANSACTION_STEPS_MAX,
   PARTITIONS_MAX,
   TRANSACTION_PARTITIONS_MAX,
 } from '../limits.ts';
@@ -219,8 +219,8 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
     },
     read: (reader, key) => {
       const [base, others] = [reader.uint(), twoPhaseResults.verdict.read(reader)];
-      const [otherKeys, ofChecks] = readExtendedList(reader, readKeys, LARGE_TRANSACTION_STEPS_MAX, readOwner);
-      const owners = { checks: ofChecks, operations: reader.list(LARGE_TRANSACTION_STEPS_MAX, readOwner) };
+      const [otherKeys, ofChecks] = readExtendedList(reader, readKeys, EXTENDED_TRANSACTION_STEPS_MAX, readOwner);
+      const owners = { checks: ofChecks, operations: reader.list(EXTENDED_TRANSACTION_STEPS_MAX, readOwner) };
       const { checks, operations } = readSteps(reader);
       return { type: 'decide', key, base, others, owners, otherKeys, checks, operations };
     },
@@ -341,7 +341,7 @@ function readDecisions(reader: Reader): Decision[] {
 }
 
 function readKeys(reader: Reader): Uint8Array[] {
-  return reader.list(2 * LARGE_TRANSACTION_STEPS_MAX, (r) => r.bytes(anyBytes));
+  return reader.list(2 * EXTENDED_TRANSACTION_STEPS_MAX, (r) => r.bytes(anyBytes));
 }
 
 function readOwner(reader: Reader): number {

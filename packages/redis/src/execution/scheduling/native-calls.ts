@@ -1,16 +1,17 @@
 /** The commands that, when they come alone, are one call of the client and need no transaction. Stateless. */
 import type { Client } from '@kvorum/client';
 import type { KeyStep } from '@kvorum/client/internal';
-import { forEachInSlices } from '@kvorum/client/internal';
+import { forEachInSlices, formOf } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import type { Arguments } from '../../commands/command.ts';
 import { argumentsOf } from '../../commands/command.ts';
 import type { Request } from '../../commands/request.ts';
 import { deltas } from '../../commands/strings.ts';
+import type { Change } from '../../data/draft-host.ts';
 import { checkKeyCount } from '../../data/draft-host.ts';
 import { WRONG_TYPE } from '../../data/draft.ts';
 import { decodeLink, decodeValue, encodeValue } from '../../data/value.ts';
-import { BATCH_KEYS_MAX, REQUEST_BYTES_MAX, UNDIVIDED_DELETES_MAX } from '../../limits.ts';
+import { BATCH_KEYS_MAX, REQUEST_BYTES_MAX } from '../../limits.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { error, fromBytes, OK, toBytes } from '../../resp/reply.ts';
 import { failAfterDeleting } from '../failures.ts';
@@ -74,8 +75,9 @@ function add(client: Client, key: string, delta: bigint): Promise<Reply | undefi
  * no transaction can hold runs in several.
  */
 async function removeMany(host: Host, { keys, bytes }: Request): Promise<number> {
+  const changes = keys.map((key) => ({ type: 'delete', key }) as const);
   try {
-    if (keys.length <= UNDIVIDED_DELETES_MAX && bytes <= REQUEST_BYTES_MAX) return await removeAtOnce(host.store, keys);
+    if (formOf([], changes) !== 'multi-part') return await removeAtOnce(host.store, changes);
   } catch (cause) {
     if (!hasCode(cause, 'too-large')) throw cause;
   }
@@ -96,11 +98,10 @@ function removeInParts(host: Host, keys: readonly string[]): Promise<number> {
   });
 }
 
-async function removeAtOnce(store: Host['store'], keys: readonly string[]): Promise<number> {
-  const changes = keys.map((key) => ({ type: 'delete', key }) as const);
+async function removeAtOnce(store: Host['store'], changes: readonly Change[]): Promise<number> {
   let removed = 0;
   await store.services.cluster.announceCommit(changes.length);
-  await store.commit([], changes, store.parts.newReservation(), await store.services.cluster.ready(), ({ results }) => {
+  await store.commit([], changes, store.parts.newReservation(), ({ results }) => {
     removed = results.filter((step) => step.type === 'deleted' && step.existed).length;
   });
   return removed;

@@ -6,20 +6,14 @@
  * 3. Commit the changes, with a version check for each key that was used.
  * 4. Any other ending, an error or a stopped script too, counts only if the leaders had all its reads at one instant.
  * 5. A commit includes no withdrawn request, and ends with the first step that fills a key for which a client of this node waits.
- * 6. A large request commits in parts only if it does not fit one transaction, because the watches of release 0.4 cannot join parts.
+ * 6. A large request commits in parts only if `formOf` says so, or the cluster has refused it as one command.
  *
  * State: what was read and changed. Invariant: only an outcome `done` or an error with an unknown outcome can have written.
  */
-import { forEachInSlices } from '@kvorum/client/internal';
+import { forEachInSlices, formOf } from '@kvorum/client/internal';
 import type { Committed } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import {
-  hasPhrase,
-  isSpaceRefusal,
-  LARGE_TRANSACTION_BYTES_MAX,
-  LARGE_TRANSACTION_STEPS_MAX,
-  supports,
-} from '@kvorum/common/internal';
+import { hasPhrase, isSpaceRefusal, supports } from '@kvorum/common/internal';
 import type { Step } from '../../commands/request.ts';
 import { isRequest, neededBy } from '../../commands/request.ts';
 import type { Change, Shape } from '../../data/draft-host.ts';
@@ -121,7 +115,7 @@ export class Attempt {
     const { store, runners, residents } = this.#host;
     const [{ used, changes }, { values, expectedAbsent }] = [done, this.reader];
     const mayDivide = runners.limits.isLarge && supports(layout, 'largeTransactions');
-    if (mayDivide && (this.needsParts || exceedsOneEntry(done))) return undefined;
+    if (mayDivide && (this.needsParts || isMultiPart(done))) return undefined;
     const versions = used.map((key) => [key, values.get(key)?.version ?? 0] as const);
     const { reservation, lock, mayYield } = this.#claims;
     const onCommitted = (committed: Committed): void => {
@@ -131,7 +125,7 @@ export class Attempt {
       residents.keep(store, values, keys, changes, committed);
     };
     try {
-      return await store.commit(versions, changes, reservation, layout, onCommitted, mayYield);
+      return await store.commit(versions, changes, reservation, onCommitted, mayYield);
     } catch (cause) {
       if (!mayDivide || !isTooLarge(cause)) throw cause;
       this.needsParts = true;
@@ -192,11 +186,9 @@ export function isTooLarge(cause: unknown): cause is KvorumError {
   );
 }
 
-/** Whether an undivided commit is certain to be refused. To encode it nevertheless would block the event loop. */
-function exceedsOneEntry({ used, changes }: Done): boolean {
-  if (Math.max(used.length, changes.length) > LARGE_TRANSACTION_STEPS_MAX) return true;
-  const bytes = changes.reduce((sum, each) => sum + each.key.length + ('value' in each ? each.value.length : 0), 0);
-  return bytes > LARGE_TRANSACTION_BYTES_MAX;
+function isMultiPart({ used, changes }: Done): boolean {
+  const checks = used.map((key) => ({ key }));
+  return formOf(checks, changes) === 'multi-part';
 }
 
 function isWithdrawn(step: Step): boolean {

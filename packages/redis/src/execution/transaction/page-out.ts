@@ -4,7 +4,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { TRANSACTION_READ_BYTES_MAX } from '@kvorum/common';
-import { LARGE_TRANSACTION_BYTES_MAX, supports } from '@kvorum/common/internal';
+import { EXTENDED_TRANSACTION_BYTES_MAX, supports } from '@kvorum/common/internal';
 import type { Change, Reads } from '../../data/draft-host.ts';
 import { isHiddenKey } from '../../data/names.ts';
 import type { Collection } from '../../data/value.ts';
@@ -37,16 +37,10 @@ export async function pageOut(
   for (const { key, value, version } of obstaclesIn(reads, changes, store.budget.bytesMax)) {
     const writes = new Writes({ ...host, pageCache: new Map() });
     writes.addAsPages(key, largeCollectionIn(value) as Collection, 'keep');
-    await store.commit(
-      [[key, version]],
-      writes.finish(),
-      store.parts.newReservation(),
-      layout,
-      ({ version: after }) => {
-        hasMoved = true;
-        onMoved(key, version, after);
-      },
-    );
+    await store.commit([[key, version]], writes.finish(), store.parts.newReservation(), ({ version: after }) => {
+      hasMoved = true;
+      onMoved(key, version, after);
+    });
   }
   return hasMoved;
 }
@@ -65,7 +59,7 @@ function obstaclesIn(reads: Reads, changes: readonly Change[], budgetBytes: numb
   const written = whole.filter(({ key }) => rewritten.has(key));
   // A collection that outgrows its value writes its pages, which are up to three times as large.
   const hasOutgrown = written.some(({ key }) => puts.some((put) => put.key === key && decodeLink(put.value)));
-  return hasOutgrown || bytesOf(puts) - bytesOf(written) <= LARGE_TRANSACTION_BYTES_MAX ? written : [];
+  return hasOutgrown || bytesOf(puts) - bytesOf(written) <= EXTENDED_TRANSACTION_BYTES_MAX ? written : [];
 }
 
 function bytesOf(entries: readonly Pick<Whole, 'key' | 'value'>[]): number {

@@ -6,14 +6,11 @@ import type { Committed, Expiry, TransactionOperation, Version } from '@kvorum/c
 import { KEEP_EXPIRY, KEY_TTL_MS_MIN, KvorumError, NO_EXPIRY } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { LRUCache } from 'lru-cache';
-import { supports } from '@kvorum/common/internal';
-import type { Change, Reads, Shape, Ttl } from '../../data/draft-host.ts';
+import type { Change, Reads, Ttl } from '../../data/draft-host.ts';
 import { Glob, matches, TOO_SLOW } from '../../data/glob.ts';
 import { encodeItems } from '../../data/items.ts';
 import { databasePrefix, isHiddenKey } from '../../data/names.ts';
-import { headKeyOf } from '../../data/pages.ts';
-import { newIdBeside } from '../../data/writes.ts';
-import { ARGUMENT_BYTES, BATCH_BYTES_MAX, BATCH_KEYS_MAX, KEY_BYTES_MAX, LISTING_BYTES } from '../../limits.ts';
+import { ARGUMENT_BYTES, KEY_BYTES_MAX, LISTING_BYTES } from '../../limits.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
 import type { Services } from '../../services/services.ts';
 import { HotKeys } from './hot-keys.ts';
@@ -97,12 +94,10 @@ export class Store {
     versions: readonly (readonly [string, Version])[],
     changes: readonly Change[],
     reservation: Reservation,
-    layout: Shape,
     onCommitted?: (committed: Committed) => void,
     mayYield = false,
   ): Promise<string[]> {
-    const checked = [...versions, ...largeMarker(versions.length, changes, layout)];
-    const checks = checked.map(([key, version]) => ({ type: 'version', key: toBytes(key), version }) as const);
+    const checks = versions.map(([key, version]) => ({ type: 'version', key: toBytes(key), version }) as const);
     try {
       const verdict = await this.parts.commit(
         checks,
@@ -116,11 +111,11 @@ export class Store {
     } catch (cause) {
       if (!changes.some(hasShortTtl) || !mayRefuseShortTtl(cause)) throw cause;
       const lengthened = changes.map((change) => (hasShortTtl(change) ? { ...change, ttl: KEY_TTL_MS_MIN } : change));
-      return this.commit(versions, lengthened, reservation, layout, onCommitted);
+      return this.commit(versions, lengthened, reservation, onCommitted);
     }
   }
 
-  /** Like `commit`, for a transaction of any size. It may return only some of the keys that have changed. */
+  /** Like `commit`, in the multi-part form. It may return only some of the keys that have changed. */
   async commitLarge(used: readonly string[], reads: Reads, changes: readonly Change[]): Promise<string[]> {
     const unwritten = new Set<string>();
     const written: KeyStep[] = [];
@@ -165,14 +160,6 @@ export class Store {
 export function listedPrefix(database: number, { prefix }: Glob): Buffer {
   if (database === 0 && isHiddenKey(prefix)) return toBytes(prefix.slice(0, 1));
   return toBytes((databasePrefix(database) + prefix).slice(0, KEY_BYTES_MAX));
-}
-
-/** Returns a check of an absent hidden key if the transaction may need the larger limits. Only one that names a hidden key gets them. */
-function largeMarker(checks: number, changes: readonly Change[], layout: Shape): [string, Version][] {
-  const bytes = changes.reduce((sum, each) => sum + 2 * each.key.length + ('value' in each ? each.value.length : 0), 0);
-  const isLarge = Math.max(checks, changes.length) > BATCH_KEYS_MAX || bytes + checks * KEY_BYTES_MAX > BATCH_BYTES_MAX;
-  if (!isLarge || !supports(layout, 'hiddenKeys')) return [];
-  return [[headKeyOf(newIdBeside((changes[0] as Change).key, layout)), 0]];
 }
 
 function hasShortTtl(change: Change): boolean {

@@ -53,8 +53,8 @@ import { UsageTable } from './usage/usage-table.ts';
 
 /** A longer command may name many keys. */
 const SHORT_COMMAND_BYTES = 512;
-/** The size above which a command counts as large. Only a large transaction writes more. */
-const LARGE_COMMAND_BYTES = 1.5 * 1024 * 1024;
+/** Only an extended transaction has a longer encoding. Replicas must agree on this bound, so it never changes. */
+const ORDINARY_COMMAND_BYTES_MAX = 1.5 * 1024 * 1024;
 
 export interface MachineOptions {
   readonly cache: RecordCache;
@@ -279,7 +279,7 @@ export class CoordinationMachine implements StateMachine {
     if (cursor.type === 'put' && (intents.size === 0 || !intents.isLocked(keyLock(keyOf(cursor)))))
       return applyEncodedCommand(keys, cursor, version);
     if (context.workBytes > workBytesMax(cursor.type)) return { type: 'not-executed', ...tooMuchWork };
-    history.isLarge = cursor.end - cursor.start > LARGE_COMMAND_BYTES && !isBasicType(cursor.type);
+    history.isLarge = cursor.end - cursor.start > ORDINARY_COMMAND_BYTES_MAX && !isBasicType(cursor.type);
     const execution = execute(this.#tables, cursor.decode(), version, context);
     if (execution.type === 'mismatch') this.#mismatchBytes += execution.value?.length ?? 0;
     return execution;

@@ -1,7 +1,7 @@
 /** An intent: a prepared share of a transaction across groups, whose fate this group does not know yet. Also its stored record. */
 import type { GroupId, Reader, Version, Writer } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, FRAME_BYTES_MAX, mapKeyToBytes } from '@kvorum/common';
-import { LARGE_TRANSACTION_STEPS_MAX, readKindAndGroup, writeKindAndGroup } from '@kvorum/common/internal';
+import { EXTENDED_TRANSACTION_STEPS_MAX, readKindAndGroup, writeKindAndGroup } from '@kvorum/common/internal';
 import type { KeyRecord } from '../key-value/key-record.ts';
 import type { RecordKind } from '../side-records.ts';
 import { SIDE_RECORD, sideKinds } from '../side-records.ts';
@@ -30,7 +30,7 @@ export interface Intent extends NamedLocks {
 }
 
 /** Each step locks its key, that key's lease, and the lease that it names. */
-const NAMES_MAX = 3 * 2 * LARGE_TRANSACTION_STEPS_MAX;
+const NAMES_MAX = 3 * 2 * EXTENDED_TRANSACTION_STEPS_MAX;
 
 /** Named by the revision. */
 export const intentRecords: RecordKind<Intent> = {
@@ -76,7 +76,7 @@ function writeWrite(writer: Writer, { key, record }: Write): void {
 }
 
 function readWrites(reader: Reader): Write[] {
-  const writes = reader.list(LARGE_TRANSACTION_STEPS_MAX, readWrite);
+  const writes = reader.list(EXTENDED_TRANSACTION_STEPS_MAX, readWrite);
   if (reader.remaining === 0) return writes;
   return writes.map(({ key, record }) => {
     const ttlMs = reader.uint();
