@@ -5,6 +5,7 @@ import { bitCommands } from './bits.ts';
 import type { Arguments, Command } from './command.ts';
 import { expiryCommands } from './expiry.ts';
 import { hashCommands } from './hashes.ts';
+import { hyperLogLogCommands } from './hyperloglogs.ts';
 import { keylessCommands, publish } from './keyless.ts';
 import { keyCommands } from './keys.ts';
 import { listCommands } from './lists.ts';
@@ -17,6 +18,7 @@ import { stringCommands } from './strings.ts';
 export const dataCommandGroups = {
   Strings: stringCommands,
   Bits: bitCommands,
+  HyperLogLogs: hyperLogLogCommands,
   Keys: keyCommands,
   TTLs: expiryCommands,
   Hashes: hashCommands,

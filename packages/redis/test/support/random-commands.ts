@@ -72,6 +72,9 @@ export const GRAMMAR: Readonly<Record<string, string>> = {
   bitop: '<operator> <string> <string> {<string>}',
   bitfield: '<string> [overflow <overflow>] {<field>} {<field>|overflow <overflow>}',
   bitfield_ro: '<string> {get <width> <offset>|get <width> <offset>|<field>}',
+  pfadd: '<counter> {<member>} {<score>}',
+  pfcount: '<counter> {<counter>|<key>}',
+  pfmerge: '<counter> {<counter>|<key>}',
   keys: '<glob>',
   del: '<key> [<key>]',
   unlink: '<key> [<key>]',
@@ -294,9 +297,11 @@ export class RandomCommands {
     const form = random.chance(0.2) ? random.pick(FILLING) : random.pick(Object.entries(GRAMMAR)).join(' ');
     const words = this.#mangled(this.expand(form));
     const keys = random.chance(0.7) ? words.filter((word) => KEYS.includes(word)) : [];
+    // Redis refuses PFCOUNT in a read-only script.
+    const evals = form.startsWith('pfcount') ? ['eval'] : ['eval', 'eval', 'eval_ro'];
     const command =
       random.chance(0.15) && !mayBlock(words)
-        ? [random.pick(['eval', 'eval', 'eval_ro']), random.pick(CALLING_SCRIPTS), `${keys.length}`, ...keys, ...words]
+        ? [random.pick(evals), random.pick(CALLING_SCRIPTS), `${keys.length}`, ...keys, ...words]
         : words;
     // After SPOP the two sets have different members.
     const key = form.startsWith('spop') ? words[1] : undefined;
@@ -358,6 +363,8 @@ export class RandomCommands {
       // Near -2^63, Redis's own check for an overflow overflows.
       amount: () =>
         mostly(`${random.int(-140, 260)}`, [INT64_MAX, '-4611686018427387904', '4294967296', '1', '-1', 'x']),
+      // Redis's PFCOUNT writes, which GET and WATCH would show. So HyperLogLogs have keys of their own.
+      counter: () => random.pick(['visits', '{t}visits']),
       equal: () => 'lex',
       database: () => random.pick(DATABASES),
       increment: () => mostly(`${random.int(-30, 30) / 10}`, INCREMENTS, INCREMENTS, LARGE, NO_INTEGERS),
