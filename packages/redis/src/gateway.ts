@@ -27,6 +27,7 @@ export class RedisGateway {
   serve(socket: Socket, peer: Peer): void {
     try {
       new Connection(socket, new Session((this.#lastId += 1), this.#shared, peer));
+      this.#shared.metrics.connectionsTotal += 1;
     } catch (cause) {
       socket.on('error', () => undefined).resume();
       socket.end(failureReply(cause, false), 'latin1');

@@ -4,6 +4,9 @@ import type { Counter, Gauge, Metrics } from '@kvorum/common';
 const ERROR_CODE = /^-(TRYAGAIN|UNKNOWN|NOAUTH|NOPERM|WRONGPASS|OOM) /;
 
 export class RedisMetrics {
+  /** The totals since the start, for INFO, which cannot read a `Counter`. */
+  connectionsTotal = 0;
+  commandsTotal = 0;
   readonly connections: Gauge;
   readonly stopped: Counter;
   readonly commits: Readonly<Record<'committed' | 'conflict', Counter>>;
@@ -24,6 +27,7 @@ export class RedisMetrics {
     if (counter === undefined)
       this.#commands.set(command, (counter = this.#metrics.counter('redis_commands_total', { command })));
     counter.add(1);
+    this.commandsTotal += 1;
   }
 
   onError(encoded: string): void {

@@ -3,12 +3,10 @@ import { checkPattern, Glob } from '../data/glob.ts';
 import { DATABASES } from '../data/names.ts';
 import type { Reply } from '../resp/reply.ts';
 import { map } from '../resp/reply.ts';
+import { info } from './info.ts';
 import type { SessionCommands } from './session-command.ts';
 import { withSubcommands } from './session-command.ts';
 import type { SessionContext } from './session-context.ts';
-
-/** The version whose replies the gateway gives. */
-export const REDIS_VERSION = '7.0.0';
 
 const SETTINGS = {
   save: '',
@@ -36,34 +34,6 @@ export const serverCommands: SessionCommands = {
     },
   }),
 };
-
-function info({ shared, seesAllKeys }: SessionContext, names: readonly string[]): Reply {
-  const counts = seesAllKeys ? shared.services.keyCounts.read() : [];
-  // Keys with a TTL are not counted apart, but exporters skip a line without those fields.
-  const databases = counts.flatMap((keys, at) =>
-    keys > 0 ? [[`db${at}`, `keys=${keys},expires=0,avg_ttl=0`] as const] : [],
-  );
-  const sections = {
-    Server: {
-      redis_version: REDIS_VERSION,
-      kvorum_version: shared.release,
-      redis_mode: 'standalone',
-      uptime_in_seconds: Math.floor(process.uptime()),
-    },
-    Clients: { connected_clients: shared.connections.size },
-    Memory: { used_memory: process.memoryUsage.rss(), maxmemory: 0, maxmemory_policy: 'noeviction' },
-    Persistence: { loading: 0, aof_enabled: 1 },
-    Replication: { role: 'master', connected_slaves: 0 },
-    Cluster: { cluster_enabled: 0 },
-    Keyspace: Object.fromEntries(databases),
-  };
-  const wanted = names.map((name) => name.toLowerCase());
-  const wantsAll = wanted.length === 0 || wanted.some((name) => ['all', 'default', 'everything'].includes(name));
-  const texts = Object.entries(sections)
-    .filter(([title]) => wantsAll || wanted.includes(title.toLowerCase()))
-    .map(([title, fields]) => [`# ${title}`, ...Object.entries(fields).map((pair) => pair.join(':')), ''].join('\r\n'));
-  return { type: 'verbatim', text: `txt:${texts.join('\r\n')}` };
-}
 
 /** CLIENT INFO. It has every field of Redis 7.0, because libraries require them. Those about its buffers are 0. */
 export function clientInfo({

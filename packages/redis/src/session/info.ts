@@ -1,0 +1,65 @@
+/** INFO. It computes only the sections that are asked for, and never waits for the cluster. */
+import os from 'node:os';
+import type { Reply } from '../resp/reply.ts';
+import { memoryFields } from './info-memory.ts';
+import type { SessionContext } from './session-context.ts';
+
+type Fields = Readonly<Record<string, string | number>>;
+
+/** The version whose replies the gateway gives. */
+export const REDIS_VERSION = '7.0.0';
+
+const DAY_S = 24 * 60 * 60;
+const ALL_SECTIONS = ['all', 'default', 'everything'];
+
+/** The sections, in Redis's order. */
+const SECTIONS: Readonly<Record<string, (session: SessionContext) => Fields>> = {
+  Server: serverFields,
+  Clients: ({ shared }) => ({
+    connected_clients: shared.connections.size,
+  }),
+  Memory: memoryFields,
+  Persistence: () => ({ loading: 0, rdb_bgsave_in_progress: 0, aof_enabled: 1, aof_rewrite_in_progress: 0 }),
+  Stats: ({ shared }) => ({
+    total_connections_received: shared.metrics.connectionsTotal,
+    total_commands_processed: shared.metrics.commandsTotal,
+  }),
+  Replication: () => ({ role: 'master', connected_slaves: 0 }),
+  Cluster: () => ({ cluster_enabled: 0 }),
+  Keyspace: keyspaceFields,
+};
+
+export function info(session: SessionContext, names: readonly string[]): Reply {
+  const wanted = new Set(names.map((name) => name.toLowerCase()));
+  const wantsAll = wanted.size === 0 || ALL_SECTIONS.some((name) => wanted.has(name));
+  const texts = Object.entries(SECTIONS)
+    .filter(([title]) => wantsAll || wanted.has(title.toLowerCase()))
+    .map(([title, fieldsOf]) => formatSection(title, fieldsOf(session)));
+  return { type: 'verbatim', text: `txt:${texts.join('\r\n')}` };
+}
+
+function formatSection(title: string, fields: Fields): string {
+  const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
+  return `# ${title}\r\n${lines.join('')}`;
+}
+
+function serverFields({ shared, peer }: SessionContext): Fields {
+  const uptimeS = Math.floor(process.uptime());
+  return {
+    redis_version: REDIS_VERSION,
+    kvorum_version: shared.release,
+    redis_mode: 'standalone',
+    os: `${os.type()} ${os.release()} ${os.machine()}`,
+    tcp_port: peer.localAddress.slice(peer.localAddress.lastIndexOf(':') + 1),
+    uptime_in_seconds: uptimeS,
+    uptime_in_days: Math.floor(uptimeS / DAY_S),
+  };
+}
+
+function keyspaceFields({ shared, seesAllKeys }: SessionContext): Fields {
+  const counts = seesAllKeys ? shared.services.keyCounts.read() : [];
+  // Keys with a TTL are not counted apart, but exporters skip a line without those fields.
+  return Object.fromEntries(
+    counts.flatMap((keys, at) => (keys > 0 ? [[`db${at}`, `keys=${keys},expires=0,avg_ttl=0`] as const] : [])),
+  );
+}
