@@ -9,21 +9,24 @@ import { hyperLogLogCommands } from './hyperloglogs.ts';
 import { keylessCommands, publish } from './keyless.ts';
 import { keyCommands } from './keys.ts';
 import { listCommands } from './lists.ts';
+import { hrandfield, srandmember, zrandmember } from './random-members.ts';
 import { scriptCommands } from './scripts.ts';
+import { setAlgebraCommands, sortedAlgebraCommands } from './set-algebra.ts';
 import { setCommands } from './sets.ts';
 import { sortedSetCommands } from './sorted-sets.ts';
 import { streamCommands } from './streams.ts';
+import { stringRangeCommands } from './string-ranges.ts';
 import { stringCommands } from './strings.ts';
 
 export const dataCommandGroups = {
-  Strings: stringCommands,
+  Strings: { ...stringCommands, ...stringRangeCommands },
   Bits: bitCommands,
   HyperLogLogs: hyperLogLogCommands,
   Keys: keyCommands,
   TTLs: expiryCommands,
-  Hashes: hashCommands,
-  Sets: setCommands,
-  'Sorted sets': sortedSetCommands,
+  Hashes: { ...hashCommands, hrandfield },
+  Sets: { ...setCommands, srandmember, ...setAlgebraCommands },
+  'Sorted sets': { ...sortedSetCommands, zrandmember, ...sortedAlgebraCommands },
   Lists: listCommands,
   Streams: streamCommands,
   'Pub/sub': { publish },

@@ -1,5 +1,6 @@
 /** Seeded commands for two connections. They avoid only what depends on timing, and the differences that the guide lists. */
 import { RandomStream } from '../../../../simulations/src/world/random-stream.ts';
+import { ALGEBRA_GRAMMAR, ALGEBRA_PHRASES } from './algebra-grammar.ts';
 
 export type Words = readonly string[];
 
@@ -170,6 +171,7 @@ export const GRAMMAR: Readonly<Record<string, string>> = {
   xrange: '<stream> <from> <to> [count <integer>]',
   xrevrange: '<stream> <to> <from> [count <integer>]',
   xread: '[count <integer>] [block <ms>] streams <streams>',
+  ...ALGEBRA_GRAMMAR,
   publish: '<member> <value>',
   ping: '[<value>]',
   echo: '<value>',
@@ -179,6 +181,7 @@ export const GRAMMAR: Readonly<Record<string, string>> = {
 
 /** The placeholders for several words, which may contain others. */
 const PHRASES: Readonly<Record<string, Words>> = {
+  ...ALGEBRA_PHRASES,
   field: ['get <width> <offset>', 'set <width> <offset> <amount>', 'incrby <width> <offset> <amount>'],
   range: ['<integer> <integer>', '<bound> <bound> byscore'],
   'some list': ['1 <list>', '1 <list>', '2 <list> <list>', '<integer> <list>'],
