@@ -68,6 +68,7 @@ export {
   visibleParts,
 } from './key-value/hidden-keys.ts';
 export type { KeyScope } from './key-value/hidden-keys.ts';
+export { hasRedisFormat3, REDIS_FORMAT_3 } from './key-value/redis-formats.ts';
 export type { HistoryLimits, KeyVersion, RetentionRecord } from './key-value/retained-pages.ts';
 export {
   decodeRetention,
