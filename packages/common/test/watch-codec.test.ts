@@ -24,6 +24,7 @@ const is = <const T>(type: T): fc.Arbitrary<T> => fc.constant(type);
 
 const target: fc.Arbitrary<WatchTarget> = fc.oneof(
   fc.record({ type: is('key'), key: bytes }),
+  fc.record({ type: is('expiries') }),
   fc.record({ type: is('range'), start: bytes, end: optional(bytes) }),
   fc.record({ type: is('lock'), name: bytes, token: optional(revision) }),
 );

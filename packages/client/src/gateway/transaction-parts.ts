@@ -37,6 +37,8 @@ import type { Verdict } from '../api/writes/commit.ts';
 import { atomicCommand, commit } from '../api/writes/commit.ts';
 import { commitLarge } from '../api/writes/commit-large.ts';
 import { reserve } from '../api/transactions/reserve.ts';
+import { OpenWatch } from '../api/watch/open-watch.ts';
+import type { Watch, WatchStartOptions } from '../api/watch/watch.ts';
 
 export interface RecordRead extends KeyRead {
   /** Undefined if the key never expires, or if its TTL was not read. */
@@ -127,6 +129,16 @@ export class TransactionParts {
   /** The current versions of ascending keys that have few others between them; undefined for an absent key. */
   versions(keys: readonly Uint8Array[]): Promise<(Version | undefined)[]> {
     return readVersions(this.#context, keys);
+  }
+
+  /** Watches a prefix only in the group of the key `beside`. */
+  watchBeside(prefix: Uint8Array, beside: Uint8Array): Watch {
+    return new OpenWatch(this.#context, { prefix }, { beside });
+  }
+
+  /** Follows the expiry feed of all partitions. The caller must close the watch at a reset, which loads all keys. */
+  watchExpiries(options: Omit<WatchStartOptions, 'start'>): Watch {
+    return new OpenWatch(this.#context, { ...options, prefix: NO_KEY }, { isExpiryFeed: true });
   }
 
   /** Like `Client.lease`, with a chosen home group. */

@@ -11,7 +11,7 @@ import { checkChanges } from './changes.ts';
 import type { LargeCommit, WatchEnd, WatchPart, WatchReply, WatchRequest, WatchTarget } from './watch-protocol.ts';
 import { floorReasons, LARGE_COMMITS_MAX } from './watch-protocol.ts';
 
-const targetKinds = ['key', 'range', 'lock'] as const;
+const targetKinds = ['key', 'range', 'lock', 'expiries'] as const;
 const partKinds = ['progress', 'ended', 'large-progress'] as const;
 const endKinds = ['compacted', 'future', 'moved', 'unavailable'] as const;
 
@@ -60,12 +60,15 @@ function writeTarget(writer: Writer, target: WatchTarget): void {
     case 'lock':
       writeOptionalUint(writer.bytes(target.name), target.token);
       return;
+    case 'expiries':
+      return;
   }
 }
 
 /** Copies the keys: a watch lasts long, and must not keep its frame in memory. */
 function readTarget(reader: Reader): WatchTarget {
   const type = readKind(reader, targetKinds);
+  if (type === 'expiries') return { type };
   const key = reader.keptBytes(FRAME_BYTES_MAX);
   switch (type) {
     case 'key':

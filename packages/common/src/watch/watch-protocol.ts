@@ -32,7 +32,9 @@ export type WatchTarget =
    * From cluster version 3 on, the empty name is the group's lease feed. Its tokens are the revisions that created lease parts, which
    * for a claim is its fencing token. It has `released` when a part ends, and `granted`, without a value, when a waiter gets its lock.
    */
-  | { readonly type: 'lock'; readonly name: Uint8Array; readonly token: Version | undefined };
+  | { readonly type: 'lock'; readonly name: Uint8Array; readonly token: Version | undefined }
+  /** The expiry feed: only the `expired` changes, of ordinary and named keys. From protocol 15 on. */
+  | { readonly type: 'expiries' };
 
 /** @internal */
 export interface WatchStart {

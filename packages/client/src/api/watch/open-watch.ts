@@ -52,25 +52,32 @@ export class OpenWatch extends WatchIterator implements Watch {
   #isEnded = false;
   #isScheduled = false;
 
-  constructor(context: ClientContext, options: WatchOptions) {
+  constructor(
+    context: ClientContext,
+    options: WatchOptions,
+    narrowing?: Pick<KeySelection, 'isExpiryFeed' | 'beside'>,
+  ) {
     super();
     const signal = checkSignal(options);
     const spec = specOf(options);
-    const { keys } = spec;
+    const keys = { ...spec.keys, ...narrowing };
     this.#keys = keys;
     this.#format = ({ cursor }) => formatCursor(cursor, keys);
     this.#subject = options.key ?? options.prefix;
     this.ready = new Promise((resolve) => {
       this.#readiness = { resolve, reject: (error) => resolve(this.#failReady(error)) };
     });
-    this.#watcher = context.core.watches.watch(spec, {
-      onReady: () => {
-        this.#readiness.resolve();
-        this.#readiness = SETTLED;
+    this.#watcher = context.core.watches.watch(
+      { ...spec, keys },
+      {
+        onReady: () => {
+          this.#readiness.resolve();
+          this.#readiness = SETTLED;
+        },
+        onItems: () => this.#schedule(),
+        onError: (error) => this.#end(error),
       },
-      onItems: () => this.#schedule(),
-      onError: (error) => this.#end(error),
-    });
+    );
     if (signal?.aborted === true) this.#discard(cancelled(signal, 'the watch'));
     else if (context.calls.isDraining) this.#discard(clientClosed());
     if (!this.#isEnded) this.#listenForEnd(context, signal);

@@ -9,9 +9,8 @@
  * only a cohort with one watcher is paused, so a slow consumer delays no other.
  */
 import type { Clock, GroupId, WatchStart, WatchTarget } from '@kvorum/common';
-import { bytesToMapKey } from '@kvorum/common';
 import type { KeySelection } from './key-selection.ts';
-import { targetOf } from './key-selection.ts';
+import { nameOf, targetOf } from './key-selection.ts';
 import type { ChangeListener, Subscription } from './subscription.ts';
 
 /** A watcher's handle on a subscription that may be shared. */
@@ -50,7 +49,7 @@ export class SharedSubscriptions {
   }
 
   join(keys: KeySelection, starts: readonly WatchStart[], listener: ChangeListener): Seat {
-    const name = `${keys.type} ${bytesToMapKey(keys.bytes)}`;
+    const name = nameOf(keys);
     const topic = this.#topics.get(name) ?? { name, target: targetOf(keys), cohorts: new Set() };
     this.#topics.set(name, topic);
     const member: Member = { listener, cohort: undefined };

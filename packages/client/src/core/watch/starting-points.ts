@@ -5,7 +5,7 @@
  * State: the read in flight of each group.
  */
 import type { GroupId } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
+import { KvorumError, NO_KEY } from '@kvorum/common';
 import type { Subscription } from './subscription.ts';
 import type { WatchHost } from './watch-host.ts';
 
@@ -25,7 +25,7 @@ export class StartingPoints {
     const target = waiting[this.#host.random.nextUint32() % waiting.length]?.target;
     if (target === undefined || target.type === 'lock') return;
     // A token that may watch a key may also read there. The range is empty, so that no intent delays the read.
-    const key = target.type === 'key' ? target.key : target.start;
+    const key = target.type === 'key' ? target.key : target.type === 'range' ? target.start : NO_KEY;
     const query = { type: 'scan', key, end: key, reverse: false, detail: 'keys', keysMax: 1 } as const;
     this.#reading.add(group);
     this.#host.read(group, query, (page) => {

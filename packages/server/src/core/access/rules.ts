@@ -85,6 +85,7 @@ const requestRules: Rules<RequestBody> = {
     isWithin: ({ target }, prefixes) => {
       // The lease feed reveals only revisions.
       if (isLeaseFeed(target)) return true;
+      if (target.type === 'expiries') return false;
       if (target.type === 'range') return hasRange(prefixes, target.start, target.end);
       const key = target.type === 'key' ? target.key : target.name;
       return hasKey(prefixes, key, 0, key.length);

@@ -8,7 +8,7 @@
  */
 import type { FloorReason, KeyRange, Version, WatchTarget, Writer } from '@kvorum/common';
 import { Arena, changeKinds } from '@kvorum/common';
-import { isEvent } from '@kvorum/common/internal';
+import { isEvent, nameStartOf } from '@kvorum/common/internal';
 import { BufferRuns } from '../storage/buffer-runs.ts';
 import { compareKey, countBefore, isVisibleIn } from '../storage/key-order.ts';
 import type { ChangeSink, PreparedChange } from '../state/change-sink.ts';
@@ -50,6 +50,7 @@ export interface KeyVisitor {
 
 export class ChangeRing implements ChangeSink {
   readonly #onReset: () => void;
+  readonly #expiries: ChangeRing | undefined;
   /** Both are circular, with a capacity that is a power of two. `#head` is the slot of `start`. */
   #numbers = new Float64Array(CAPACITY_MIN * FIELDS);
   #sources = new Array<Uint8Array>(CAPACITY_MIN).fill(NOTHING);
@@ -65,7 +66,9 @@ export class ChangeRing implements ChangeSink {
   #floor: Version = 0;
   #floorReason: FloorReason = 'restarted';
 
-  constructor(onReset: () => void) {
+  /** `expiries` also gets the changes of the expiry feed. Writes cannot push them out of that ring. */
+  constructor(onReset: () => void, expiries?: ChangeRing) {
+    this.#expiries = expiries;
     this.#onReset = onReset;
   }
 
@@ -109,6 +112,7 @@ export class ChangeRing implements ChangeSink {
 
   expired(key: Uint8Array, revision: Version): void {
     this.#copy(EXPIRED, revision, key, NOTHING, 0);
+    if (nameStartOf(key) !== undefined) this.#expiries?.expired(key, revision);
   }
 
   granted(name: Uint8Array, revision: Version, token: Version, value: Uint8Array): void {
@@ -134,6 +138,7 @@ export class ChangeRing implements ChangeSink {
   }
 
   purged(range: KeyRange): void {
+    this.#expiries?.purged(range);
     for (let position = this.#start; position < this.end; position += 1) {
       const slot = this.#slotOf(position);
       const kind = this.#field(slot, KIND);
@@ -143,6 +148,7 @@ export class ChangeRing implements ChangeSink {
   }
 
   reset(revision: Version, reason: FloorReason): void {
+    this.#expiries?.reset(revision, reason);
     this.trim(0);
     this.#floor = revision;
     this.#floorReason = reason;
@@ -203,6 +209,8 @@ export class ChangeRing implements ChangeSink {
         return this.#compare(target.key, slot) === 0;
       case 'range':
         return this.#isIn(target, slot);
+      case 'expiries':
+        return (this.#field(slot, KIND) & ~PURGED) === EXPIRED;
       case 'lock':
         return (
           (target.token === undefined || target.token === this.#field(slot, TOKEN)) &&

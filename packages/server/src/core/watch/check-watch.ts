@@ -28,8 +28,7 @@ export function checkWatch(
   if (groups.length === 0 || new Set(groups.map(({ group }) => group)).size < groups.length) {
     return refusal('bad-request', 'a watch must name at least one group, and no group twice');
   }
-  const key =
-    target.type === 'range' || isLeaseFeed(target) ? undefined : target.type === 'key' ? target.key : target.name;
+  const key = routingKeyOf(target);
   for (const { group } of groups) {
     if (group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
     if (group >= layout.groups.length) return wrongGroup(layout, `there is no group ${group}`);
@@ -43,8 +42,15 @@ export function isLeaseFeed(target: WatchTarget): boolean {
   return target.type === 'lock' && target.name.length === 0;
 }
 
+/** Undefined for a target that every group has. */
+function routingKeyOf(target: WatchTarget): Uint8Array | undefined {
+  if (target.type === 'key') return target.key;
+  return target.type === 'lock' && !isLeaseFeed(target) ? target.name : undefined;
+}
+
 /** The bounds of a range may be empty, and so is the name of the lease feed. */
 function keyBytesOf(target: WatchTarget): number {
+  if (target.type === 'expiries') return 1;
   if (target.type === 'range') return Math.max(1, target.start.length, target.end?.length ?? 0);
   return target.type === 'key' ? target.key.length : Math.max(1, target.name.length);
 }

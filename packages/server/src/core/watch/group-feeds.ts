@@ -6,7 +6,7 @@
  * there are feeds, each has been told of its matches up to `matchedThrough`, or that it missed some.
  */
 import type { KeyRange, Version, WatchTarget } from '@kvorum/common';
-import { bytesToMapKey } from '@kvorum/common';
+import { bytesToMapKey, NO_KEY } from '@kvorum/common';
 import { isHidden } from '@kvorum/common/internal';
 import { keyAfter } from '../storage/key-order.ts';
 import type { ChangeRing, KeyVisitor } from './change-ring.ts';
@@ -123,6 +123,7 @@ export class GroupFeeds implements FeedSource, KeyVisitor {
 }
 
 export function rangeOf(target: KeyTarget): KeyRange {
+  if (target.type === 'expiries') return { start: NO_KEY, end: undefined };
   return target.type === 'key' ? { start: target.key, end: keyAfter(target.key) } : target;
 }
 

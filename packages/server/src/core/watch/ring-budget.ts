@@ -22,10 +22,10 @@ export class RingBudget {
     this.#gauge = gauge;
   }
 
-  /** To be called after the ring has changed. */
-  charge(ring: ChangeRing): void {
+  /** To be called after the ring has changed. The ring may use `share` of the limit for a group. */
+  charge(ring: ChangeRing, share = 1): void {
     const { watchHistoryBytesPerGroupMax, watchHistoryBytesPerNodeMax } = this.#limits;
-    this.#trim(ring, watchHistoryBytesPerGroupMax);
+    this.#trim(ring, share * watchHistoryBytesPerGroupMax);
     if (this.#bytes > watchHistoryBytesPerNodeMax) this.#share(watchHistoryBytesPerNodeMax * LOW_WATER_SHARE);
     this.#gauge.set(this.#bytes);
   }

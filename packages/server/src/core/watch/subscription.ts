@@ -31,6 +31,7 @@ export interface Turn {
 export interface SubscribedGroup {
   readonly id: GroupId;
   readonly feeds: GroupFeeds;
+  readonly expiryFeeds: GroupFeeds;
   readonly confirmations: Confirmations;
   readonly history: HistoryTable | undefined;
   readonly historyReader: HistoryReader;
@@ -43,6 +44,7 @@ const NO_CHANGES = new Uint8Array(0);
 
 export class Subscription implements FeedReader {
   readonly #group: SubscribedGroup;
+  readonly #feeds: GroupFeeds;
   readonly #feed: Feed;
   readonly #onDue: (subscription: Subscription) => void;
   #sent: Version;
@@ -58,7 +60,8 @@ export class Subscription implements FeedReader {
   /** Creates a subscription that is due at once. The member must have applied `from`. */
   constructor(group: SubscribedGroup, target: WatchTarget, from: Version, onDue: (subscription: Subscription) => void) {
     this.#group = group;
-    this.#feed = group.feeds.join(target);
+    this.#feeds = target.type === 'expiries' ? group.expiryFeeds : group.feeds;
+    this.#feed = this.#feeds.join(target);
     this.#onDue = onDue;
     this.#sent = from;
     this.#scanned = from;
@@ -100,7 +103,7 @@ export class Subscription implements FeedReader {
     if ('type' in batch) return batch;
     this.#scanned = batch.to;
     this.#isHeld = batch.isHeld;
-    if (batch.isHeld) this.#group.feeds.hold(this, batch.to + 1);
+    if (batch.isHeld) this.#feeds.hold(this, batch.to + 1);
     else if (!this.#isBehind) this.#feed.rest(this);
     turn.sentChanges += batch.count;
     const endsWait = this.#sent < this.#awaited && this.#awaited <= batch.to;
@@ -110,12 +113,12 @@ export class Subscription implements FeedReader {
   /** Undefined before the first part, which tells the client that this member can serve its cursor. */
   progress(turn: Turn): WatchProgress | undefined {
     if (!this.#hasSent) return undefined;
-    if (!this.#isBehind) this.#scanned = Math.max(this.#scanned, this.#group.feeds.matchedThrough);
+    if (!this.#isBehind) this.#scanned = Math.max(this.#scanned, this.#feeds.matchedThrough);
     return this.#part(turn, NO_CHANGES);
   }
 
   close(): void {
-    this.#group.feeds.leave(this.#feed, this);
+    this.#feeds.leave(this.#feed, this);
     this.#group.historyReader.leave(this);
   }
 
@@ -133,11 +136,12 @@ export class Subscription implements FeedReader {
     return batch;
   }
 
-  /** Reads from the durable history, which has no changes of locks. */
+  /** Reads from the durable history, which has no changes of locks, and no expiries of named keys. */
   #catchUp(turn: Turn, bytesMax: number): Batch | WatchEnd | 'cold' {
-    const { history, historyReader, feeds, isBeingReplaced } = this.#group;
-    const { ring } = feeds;
+    const { history, historyReader, isBeingReplaced } = this.#group;
+    const { ring } = this.#feeds;
     const { target } = this.#feed;
+    if (target.type === 'expiries') return compactedAt(ring);
     if (history === undefined || target.type === 'lock' || history.floor >= ring.floor) return compactedAt(ring);
     if (isBeingReplaced) return { type: 'unavailable' };
     this.#place ??= { low: 0, high: Infinity };

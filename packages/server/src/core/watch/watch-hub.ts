@@ -47,6 +47,8 @@ import { WatchedGroup } from './watched-group.ts';
 const POLL_MS = { min: 1, max: 64 };
 /** How often a node that trails its leaders sends its watchers to other members. */
 const SHED_INTERVAL_MS = 5000;
+/** The share of a group's limit for a ring of expiries that nobody reads. It only bridges a move from another member. */
+const UNREAD_EXPIRIES_SHARE = 1 / 8;
 const REMEDY = 'close some, or watch a common prefix';
 
 export interface WatchHost {
@@ -80,7 +82,7 @@ export class WatchHub implements WatchOwner {
   readonly #arena = new Arena();
   /** The watched groups that have something to do, and all groups whose ring has changed. */
   readonly #awake = new Set<WatchedGroup>();
-  readonly #unchargedRings = new Set<ChangeRing>();
+  readonly #uncharged = new Set<WatchedGroup>();
   #round: ProgressRound | undefined;
   #cancelTick: CancelTimer | undefined;
   #cancelPoll: CancelTimer | undefined;
@@ -103,13 +105,18 @@ export class WatchHub implements WatchOwner {
     id: GroupId,
     create: (changes: ChangeSink) => Replica,
   ): Replica {
-    const ring = new ChangeRing(() => this.onApplied(id));
+    const onReset = (): void => this.onApplied(id);
+    const expiries = new ChangeRing(onReset);
+    const ring = new ChangeRing(onReset, expiries);
     const replica = create(ring);
     if (replica.applied === undefined) return replica;
     ring.reset(replica.applied.revision, 'restarted');
     const reader = new HistoryReader(this.#host.stateStorage);
     const query: RevisionQuery = (done) => this.#queryRevision(id, done);
-    this.#groups.set(id, new WatchedGroup(id, ring, reader, replica.applied, replica.logState?.coordination, query));
+    this.#groups.set(
+      id,
+      new WatchedGroup(id, ring, expiries, reader, replica.applied, replica.logState?.coordination, query),
+    );
     return replica;
   }
 
@@ -118,7 +125,8 @@ export class WatchHub implements WatchOwner {
     if (group === undefined) return;
     this.#groups.delete(id);
     this.#awake.delete(group);
-    this.#unchargedRings.delete(group.feeds.ring);
+    this.#uncharged.delete(group);
+    this.#budget.forget(group.expiryFeeds.ring);
     this.#budget.forget(group.feeds.ring);
     group.endAll(this.#whyNotServed(id));
   }
@@ -132,7 +140,7 @@ export class WatchHub implements WatchOwner {
   onApplied(id: GroupId): void {
     const group = this.#groups.get(id);
     if (group === undefined) return;
-    this.#unchargedRings.add(group.feeds.ring);
+    this.#uncharged.add(group);
     if (group.isWatched) this.#awake.add(group);
   }
 
@@ -169,10 +177,13 @@ export class WatchHub implements WatchOwner {
     if (this.#queue.hasCongested) this.#queue.retryCongested();
     if (this.#hasWork) this.#work();
     if (this.#queue.hasCongested) this.#pollLater();
-    if (this.#unchargedRings.size === 0) return;
-    for (const ring of this.#unchargedRings) {
-      this.#unchargedRings.delete(ring);
-      this.#budget.charge(ring);
+    if (this.#uncharged.size === 0) return;
+    for (const group of this.#uncharged) {
+      const { feeds, expiryFeeds } = group;
+      this.#uncharged.delete(group);
+      this.#budget.charge(feeds.ring);
+      const hasHadExpiries = expiryFeeds.ring.end > 0;
+      if (hasHadExpiries) this.#budget.charge(expiryFeeds.ring, expiryFeeds.isEmpty ? UNREAD_EXPIRIES_SHARE : 1);
     }
   }
 
@@ -294,8 +305,9 @@ export class WatchHub implements WatchOwner {
       if (turn.cost >= costMax) return;
       this.#awake.delete(group);
       group.step(turn.now);
+      turn.cost += group.expiryFeeds.match(costMax - turn.cost);
       turn.cost += group.feeds.match(costMax - turn.cost);
-      if (group.feeds.isBehind) this.#awake.add(group);
+      if (group.feeds.isBehind || group.expiryFeeds.isBehind) this.#awake.add(group);
     }
   }
 

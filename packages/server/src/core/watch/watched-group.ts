@@ -33,6 +33,8 @@ interface Start {
 export class WatchedGroup implements SubscribedGroup {
   readonly id: GroupId;
   readonly feeds: GroupFeeds;
+  /** The expiry feed, which has a ring of its own. */
+  readonly expiryFeeds: GroupFeeds;
   readonly confirmations: Confirmations;
   readonly historyReader: HistoryReader;
   readonly #applied: WatchedState;
@@ -44,6 +46,7 @@ export class WatchedGroup implements SubscribedGroup {
   constructor(
     id: GroupId,
     ring: ChangeRing,
+    expiries: ChangeRing,
     historyReader: HistoryReader,
     applied: WatchedState,
     coordination: CoordinationView | undefined,
@@ -51,6 +54,7 @@ export class WatchedGroup implements SubscribedGroup {
   ) {
     this.id = id;
     this.feeds = new GroupFeeds(ring, applied);
+    this.expiryFeeds = new GroupFeeds(expiries, applied);
     this.confirmations = new Confirmations(query);
     this.historyReader = historyReader;
     this.#applied = applied;
@@ -133,6 +137,8 @@ export class WatchedGroup implements SubscribedGroup {
    */
   #canStart(target: WatchTarget, from: Version): boolean {
     if (from > this.#applied.revision) return false;
+    // An expiry is never part of an intent.
+    if (target.type === 'expiries') return true;
     const intents = this.#coordination?.intents;
     return target.type === 'lock' || from < (intents?.blockerOf(rangeLock(rangeOf(target), false)) ?? Infinity);
   }

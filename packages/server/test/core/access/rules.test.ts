@@ -319,19 +319,22 @@ const table: Record<Exclude<RequestBody['type'], 'credit' | 'cancel'>, readonly 
   ],
   snapshot: [['snapshot', { type: 'snapshot' }, READERS]],
   export: [['export', { type: 'export', group: 1 }, ALL_READERS]],
-  watch: [...INSIDE, ...OUTSIDE].flatMap((name) => {
-    const targets = [
-      { type: 'key', key: b(name) },
-      { type: 'range', ...keysWith(b(name)) },
-      { type: 'lock', name: b(name), token: undefined },
-    ] as const;
-    return targets.map((target): Row => [
-      `watch ${target.type} "${name}"`,
-      { type: 'watch', target, groups: [{ group: 1, from: 0 }] },
-      // The empty lock name is the lease feed.
-      INSIDE.includes(name) || (target.type === 'lock' && name === '') ? READERS : ALL_READERS,
-    ]);
-  }),
+  watch: [
+    ...[...INSIDE, ...OUTSIDE].flatMap((name) => {
+      const targets = [
+        { type: 'key', key: b(name) },
+        { type: 'range', ...keysWith(b(name)) },
+        { type: 'lock', name: b(name), token: undefined },
+      ] as const;
+      return targets.map((target): Row => [
+        `watch ${target.type} "${name}"`,
+        { type: 'watch', target, groups: [{ group: 1, from: 0 }] },
+        // The empty lock name is the lease feed.
+        INSIDE.includes(name) || (target.type === 'lock' && name === '') ? READERS : ALL_READERS,
+      ]);
+    }),
+    ['watch expiries', { type: 'watch', target: { type: 'expiries' }, groups: [{ group: 1, from: 0 }] }, ALL_READERS],
+  ],
   scrub: [['scrub', { type: 'scrub' }, ADMINS]],
   finalize: [['finalize', { type: 'finalize' }, ADMINS]],
   change: Object.values(changes).map((change) => [change.type, { type: 'change', change, dryRun: true }, ADMINS]),
