@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { frame } from '@kvorum/test-support/redis/resp-client';
 import { seedsUpTo } from '@kvorum/test-support/sample';
 import { RandomStream } from '../../../simulations/src/world/random-stream.ts';
+import { TEXT_BYTES_MAX } from '../src/data/chunks.ts';
 import { ARGUMENT_BYTES, INLINE_BYTES_MAX, REQUEST_BYTES_MAX, VALUE_BYTES_MAX } from '../src/limits.ts';
 import { ReplyError, toBytes } from '../src/resp/reply.ts';
 import type { Words } from '../src/resp/request-parser.ts';
@@ -81,12 +82,12 @@ describe('the request parser', () => {
     expect(leftBytes).toBe(0);
   });
 
-  const tooLong = (): string => PING.repeat(VALUE_BYTES_MAX / 8).slice(0, VALUE_BYTES_MAX + 1);
+  const tooLong = (): string => PING.repeat(TEXT_BYTES_MAX / 8).slice(0, TEXT_BYTES_MAX + 1);
   it.each([
     [
       'long arguments',
       () => ['mset', tooLong(), tooLong(), 'a'],
-      /^skipped: ERR an argument has 1048577 bytes/,
+      /^skipped: ERR an argument has 8388609 bytes/,
       SOCKET_CHUNK_BYTES,
     ],
     [

@@ -4,7 +4,7 @@ import { parseInt64, parseInteger } from '../data/numbers.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail, fromBytes, syntaxError, toBytes } from '../resp/reply.ts';
 import type { Command } from './command.ts';
-import { checkStringBytes } from './strings.ts';
+import { checkStringBytes, overwrite } from './strings.ts';
 
 interface Field {
   readonly offset: number;
@@ -39,14 +39,18 @@ export function bitField(mayWrite: boolean): Command['run'] {
 
 /** Returns one reply per operation. As in Redis, a write that fails by overflow still lengthens the string. */
 export function runFields(draft: Draft, key: string, operations: readonly Operation[]): Reply[] {
-  const before = draft.get(key, 'string') ?? '';
+  const text = draft.text(key) ?? '';
   const end = operations.filter(isWrite).reduce((most, { offset, bits }) => Math.max(most, offset + bits), 0);
   const length = Math.ceil(end / 8);
-  checkStringBytes(length);
-  const bytes = toBytes(before.padEnd(length, '\0'));
-  const replies = operations.map((operation) => apply(bytes, operation));
+  checkStringBytes(draft, length);
+  // Only the bytes from the first field to the last are read, and so only their chunks.
+  const start = operations.reduce((least, { offset }) => Math.min(least, offset >>> 3), Infinity);
+  const lastBit = operations.reduce((most, { offset, bits }) => Math.max(most, offset + bits), 0);
+  const before = text.slice(start, Math.ceil(lastBit / 8));
+  const bytes = toBytes(before.padEnd(length - start, '\0'));
+  const replies = operations.map((operation) => apply(bytes, { ...operation, offset: operation.offset - 8 * start }));
   const after = fromBytes(bytes);
-  if (after !== before) draft.save(key, after);
+  if (after !== before) overwrite(draft, key, start, after);
   return replies;
 }
 

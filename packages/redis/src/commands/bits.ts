@@ -11,7 +11,8 @@ import { reading, writing } from './command.ts';
 export const bitCommands: Commands = {
   getbit: reading(3, (draft, [key, given]) => {
     const offset = parseBitOffset(given);
-    return Math.sign(bitsWithin(draft.get(key, 'string') ?? '', offset >>> 3, offset, offset));
+    const byte = draft.text(key)?.slice(offset >>> 3, (offset >>> 3) + 1) ?? '';
+    return Math.sign(bitsWithin(byte, 0, offset & 7, offset & 7));
   }),
   setbit: writing(4, (draft, [key, given, bit]) => {
     const field = { offset: parseBitOffset(given), bits: 1, isSigned: false };

@@ -14,7 +14,7 @@ const fieldsAt = (draft: Draft, key: string): Dictionary => draft.collection(key
 export const hashCommands: Commands = {
   hset: writing(-4, (draft, args) => setFields(draft, 'hset', args)),
   hsetnx: writing(4, (draft, args) =>
-    fieldsAt(draft, args[0]).get(args[1]) === undefined ? setFields(draft, 'hsetnx', args) : 0,
+    fieldsAt(draft, args[0]).lengthOf(args[1]) === undefined ? setFields(draft, 'hsetnx', args) : 0,
   ),
   hmset: writing(-4, (draft, args) => {
     setFields(draft, 'hmset', args);
@@ -33,8 +33,8 @@ export const hashCommands: Commands = {
     if (removed > 0) draft.save(key, hash);
     return removed;
   }),
-  hexists: reading(3, (draft, [key, name]) => Number(fieldsAt(draft, key).get(name) !== undefined)),
-  hstrlen: reading(3, (draft, [key, name]) => fieldsAt(draft, key).get(name)?.length ?? 0),
+  hexists: reading(3, (draft, [key, name]) => Number(fieldsAt(draft, key).lengthOf(name) !== undefined)),
+  hstrlen: reading(3, (draft, [key, name]) => fieldsAt(draft, key).lengthOf(name) ?? 0),
   hlen: reading(2, (draft, [key]) => fieldsAt(draft, key).size),
   hkeys: reading(2, (draft, [key]) => Array.from(fieldsAt(draft, key).slice(), ([name]) => name)),
   hvals: reading(2, (draft, [key]) => Array.from(fieldsAt(draft, key).slice(), ([, value]) => value)),

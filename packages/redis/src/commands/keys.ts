@@ -1,5 +1,6 @@
 /** The commands on keys of any type. */
 import type { Draft } from '../data/draft.ts';
+import { LongText } from '../data/long-text.ts';
 import { parseInteger } from '../data/numbers.ts';
 import type { Value } from '../data/value.ts';
 import { decodeValue, encodeValue, typeOf } from '../data/value.ts';
@@ -69,7 +70,7 @@ function copy(draft: Draft, [from, to, ...words]: Arguments): Reply {
   try {
     if (!replaces && draft.has(to)) return 0;
     // The copy must share neither entries nor pages with its source.
-    draft.set(to, decodeValue(encodeValue(value)), ttl);
+    draft.set(to, value instanceof LongText ? value.slice() : decodeValue(encodeValue(value)), ttl);
     return 1;
   } finally {
     draft.database = selected;
@@ -87,8 +88,8 @@ function memoryUsage(draft: Draft, args: Arguments): Reply {
   return value === undefined ? null : key.length + bytesOf(value);
 }
 
-function bytesOf(value: Value): number {
-  if (typeof value === 'string') return value.length;
+function bytesOf(value: Value | LongText): number {
+  if (typeof value === 'string' || value instanceof LongText) return value.length;
   if (value.type === 'zset') return value.scores.bytes + value.order.top.bytes;
   return 'fields' in value ? value.fields.bytes : value.entries.top.bytes;
 }

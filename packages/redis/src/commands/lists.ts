@@ -2,6 +2,7 @@
 import type { Draft } from '../data/draft.ts';
 import { parseCount, parseInteger, sliceBounds } from '../data/numbers.ts';
 import type { Entry, Tree } from '../data/tree.ts';
+import { lengthOfValue } from '../data/tree.ts';
 import type { Reply } from '../resp/reply.ts';
 import { arityError, fail, NO_ARRAY, OK, syntaxError } from '../resp/reply.ts';
 import type { Arguments, Command, Commands } from './command.ts';
@@ -156,12 +157,13 @@ function search(entries: Tree, wanted: string, from: End, countMax: number, leng
   const { size } = entries;
   const length = Math.min(size, lengthMax);
   const ranks: number[] = [];
+  const isWanted = (entry: Entry): boolean => lengthOfValue(entry) === wanted.length && entry[1] === wanted;
   const stepMax = Math.min(SEARCHED_MAX, Math.ceil((size * SEARCHED_MAX * SEARCHED_MIN) / entries.top.bytes));
   for (let [done, step] = [0, SEARCHED_MIN]; done < length && ranks.length < countMax; step *= 4) {
     const count = Math.min(step, stepMax, length - done);
     const start = from === 'left' ? done : size - done - count;
     const found: number[] = [];
-    entries.slice(start, start + count).forEach((entry, at) => entry[1] === wanted && found.push(start + at));
+    entries.slice(start, start + count).forEach((entry, at) => isWanted(entry) && found.push(start + at));
     ranks.push(...(from === 'left' ? found : found.reverse()));
     done += count;
   }

@@ -1,7 +1,10 @@
 /** The commands on strings and counters. */
+import { CHUNK_BYTES, TEXT_BYTES_MAX } from '../data/chunks.ts';
 import type { Draft } from '../data/draft.ts';
+import { missingLongValues } from '../data/draft-chunks.ts';
 import type { Ttl } from '../data/draft-host.ts';
 import { addLongDoubles } from '../data/long-double.ts';
+import { LongText, overwritten } from '../data/long-text.ts';
 import { addInt64, isInt64, NOT_A_FLOAT, parseInt64 } from '../data/numbers.ts';
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import { inPairs } from '../resp/encode-reply.ts';
@@ -41,18 +44,20 @@ export const stringCommands: Commands = {
   getex: writing(-2, getWithTtl),
   mget: reading(
     -2,
-    (draft, keys) => keys.map((key) => draft.value(key)).map((value) => (typeof value === 'string' ? value : null)),
+    (draft, keys) =>
+      keys
+        .map((key) => draft.value(key))
+        .map((value) => (typeof value === 'string' || value instanceof LongText ? value.slice() : null)),
     allKeys,
   ),
   mset: { ...writing(-3, (draft, args) => setAll(draft, pairsOf('mset', args)), everyOtherKey), isBlind: always },
   msetnx: writing(-3, (draft, args) => setAllIfAbsent(draft, pairsOf('msetnx', args)), everyOtherKey),
   append: writing(3, (draft, [key, suffix]) => {
-    const value = (draft.get(key, 'string') ?? '') + suffix;
-    checkStringBytes(value.length);
-    draft.save(key, value);
-    return value.length;
+    const { length } = draft.text(key) ?? '';
+    checkStringBytes(draft, length + suffix.length);
+    return overwrite(draft, key, length, suffix);
   }),
-  strlen: reading(2, (draft, [key]) => draft.get(key, 'string')?.length ?? 0),
+  strlen: reading(2, (draft, [key]) => draft.text(key)?.length ?? 0),
   incr: writing(2, add(deltas.incr)),
   decr: writing(2, add(deltas.decr)),
   incrby: writing(3, add(deltas.incrby)),
@@ -64,8 +69,21 @@ export const stringCommands: Commands = {
   }),
 };
 
-export function checkStringBytes(bytes: number): void {
-  if (bytes > VALUE_BYTES_MAX) fail(`ERR string exceeds maximum allowed size (${VALUE_BYTES_MAX} bytes)`);
+export function checkStringBytes(draft: Draft, bytes: number): void {
+  if (bytes <= VALUE_BYTES_MAX) return;
+  const problem = missingLongValues(draft.host.layout);
+  if (problem !== undefined) fail(`ERR string exceeds maximum allowed size (${VALUE_BYTES_MAX} bytes); ${problem}`);
+  if (bytes > TEXT_BYTES_MAX) fail(`ERR string exceeds maximum allowed size (${TEXT_BYTES_MAX} bytes)`);
+}
+
+/** Writes the bytes into the key's string, and returns its new length. Throws `too-large`. */
+export function overwrite(draft: Draft, key: string, offset: number, bytes: string): number {
+  const text = overwritten(draft.text(key) ?? '', offset, bytes);
+  const heldBytes = typeof text === 'string' ? text.length : text.changed.size * CHUNK_BYTES;
+  // One string of any length fits every budget.
+  if (text.length > VALUE_BYTES_MAX) draft.countComputed(key, Math.min(heldBytes, draft.host.resultBytesMax));
+  draft.save(key, text);
+  return text.length;
 }
 
 interface Options {

@@ -4,7 +4,7 @@
  * State: a map while the collection is one value, so that it can keep the order of insertion; otherwise a tree.
  */
 import type { Entry } from './tree.ts';
-import { bytesOfEntry, nodeOf, Tree } from './tree.ts';
+import { bytesOfEntry, lengthOfValue, nodeOf, Tree } from './tree.ts';
 
 export class Dictionary {
   #content: Map<string, string> | Tree;
@@ -47,6 +47,13 @@ export class Dictionary {
 
   get(name: string): string | undefined {
     return this.#content.get(name);
+  }
+
+  /** The length of the value, if there is one. It reads no chunk. */
+  lengthOf(name: string): number | undefined {
+    if (!(this.#content instanceof Tree)) return this.#content.get(name)?.length;
+    const entry = this.#content.find(name);
+    return entry && lengthOfValue(entry);
   }
 
   set(name: string, value: string): void {

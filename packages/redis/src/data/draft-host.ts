@@ -20,7 +20,7 @@ export type Ttl = number | 'none' | 'keep';
 
 export type Change =
   | { readonly type: 'put'; readonly key: string; readonly value: string; readonly ttl: Ttl }
-  | { readonly type: 'expire'; readonly key: string; readonly ttl: Ttl }
+  | { readonly type: 'expire' | 'touch'; readonly key: string; readonly ttl: Ttl }
   | { readonly type: 'delete'; readonly key: string };
 
 /** The part of the layout that passes to a thread. */
@@ -33,6 +33,13 @@ export interface Shape {
   readonly quorum?: number;
 }
 
+/** The names under which an earlier attempt of the transaction has staged its chunks. */
+export interface StagedNames {
+  readonly nonce: string;
+  /** The ids that no key links to yet, in the order of their writes. */
+  readonly newIds: readonly string[];
+}
+
 export interface DraftHost {
   readonly reads: Reads;
   /** The wall-clock time for absolute deadlines, which is the same for all commands of a transaction. */
@@ -41,6 +48,7 @@ export interface DraftHost {
   readonly layout: Shape;
   readonly resultBytesMax: number;
   readonly keysMax: number;
+  readonly staged?: StagedNames | undefined;
   /** The latest text of some pages, by key. */
   readonly pageCache: { get(key: string): string | undefined; set(key: string, text: string): unknown };
   /** Returns once `reads` has these keys and queries. Otherwise it throws, and the draft is of no further use. */

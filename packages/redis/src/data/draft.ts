@@ -7,17 +7,19 @@
 import type { Version } from '@kvorum/common';
 import { KEY_TTL_MS_MAX } from '@kvorum/common';
 import { checkResultBytes } from '../resp/encode-reply.ts';
+import { VALUE_BYTES_MAX } from '../limits.ts';
 import { fail } from '../resp/reply.ts';
 import { cursorOf } from './cursor.ts';
 import type { Change, DraftHost, Stored, Ttl } from './draft-host.ts';
 import { checkKeyCount, requireHiddenKeys } from './draft-host.ts';
 import { Glob } from './glob.ts';
 import { parseItems } from './items.ts';
+import { LongText } from './long-text.ts';
 import { checkChannel, databasePrefix, isHiddenKey, keyOf, queryOf } from './names.ts';
 import { headKeyOf } from './pages.ts';
 import type { Collection, Value, Values, ValueType } from './value.ts';
 import { decodeLink, emptyCollection, sizeOf, typeOf } from './value.ts';
-import { Writes } from './writes.ts';
+import { needsChunks, Writes } from './writes.ts';
 
 export const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong kind of value';
 
@@ -42,7 +44,7 @@ export class Draft {
   readonly #touched = new Set<string>();
   readonly #writes: Writes;
   /** The current values of the keys that were decoded or written. */
-  readonly #values = new Map<string, Value | undefined>();
+  readonly #values = new Map<string, Value | LongText | undefined>();
   readonly #changed = new Map<string, { readonly isWritten: boolean; readonly ttl: Ttl }>();
   /** What `reportTtl` has returned for the keys whose stored TTL was unchanged. */
   readonly #reportedTtls = new Map<string, number>();
@@ -75,7 +77,7 @@ export class Draft {
   }
 
   /** A command may change a collection in place, and must then `save` it. */
-  value(name: string): Value | undefined {
+  value(name: string): Value | LongText | undefined {
     const key = this.keyOf(name);
     if (!this.#values.has(key)) this.#values.set(key, this.#decode(key));
     return this.#values.get(key);
@@ -84,7 +86,14 @@ export class Draft {
   /** Fails if the key has another type. */
   get<Type extends ValueType>(name: string, type: Type): Values[Type] | undefined {
     const value = this.value(name);
-    return value === undefined || typeOf(value) === type ? (value as Values[Type]) : fail(WRONG_TYPE);
+    if (value !== undefined && typeOf(value) !== type) fail(WRONG_TYPE);
+    return (value instanceof LongText ? value.slice() : value) as Values[Type] | undefined;
+  }
+
+  /** Like `get` for a string, but it reads no chunk of a long one. */
+  text(name: string): string | LongText | undefined {
+    const value = this.value(name);
+    return value instanceof LongText ? value : this.get(name, 'string');
   }
 
   /** Whether a blocking command must take the key for absent. */
@@ -128,7 +137,7 @@ export class Draft {
   }
 
   /** A TTL that has run out deletes the key. */
-  set(name: string, value: Value, ttl: Ttl): void {
+  set(name: string, value: Value | LongText, ttl: Ttl): void {
     if (typeof ttl === 'number' && ttl <= 0) return this.delete(name);
     const key = this.keyOf(name);
     if (this.#values.get(key) !== value && POPPED.includes(typeOf(value)) && !this.filled.has(key))
@@ -138,8 +147,9 @@ export class Draft {
   }
 
   /** Writes the value, and keeps the TTL. An empty collection is deleted, unless it is a stream. */
-  save(name: string, value: Value): void {
-    if (typeof value !== 'string' && value.type !== 'stream' && sizeOf(value) === 0) this.delete(name);
+  save(name: string, value: Value | LongText): void {
+    if (typeof value !== 'string' && value.type !== 'string' && value.type !== 'stream' && sizeOf(value) === 0)
+      this.delete(name);
     else this.set(name, value, 'keep');
   }
 
@@ -169,6 +179,8 @@ export class Draft {
   publish(channel: string, message: string): number {
     requireHiddenKeys(this.host.layout, 'pub/sub');
     checkChannel(channel);
+    if (message.length > VALUE_BYTES_MAX)
+      fail(`ERR a message has ${message.length} bytes, the limit is ${VALUE_BYTES_MAX}; store it, and publish its key`);
     const query = queryOf('receivers', channel);
     this.trace?.add(query);
     const receivers = Number(this.#read(query)?.value);
@@ -206,10 +218,21 @@ export class Draft {
   /** Ends the draft, and returns the changes to commit. Throws `too-large`. */
   changes(): Change[] {
     for (const [key, { isWritten, ttl }] of this.#changed) {
-      if (isWritten) this.#writes.add(key, this.#values.get(key), ttl);
+      const value = this.#values.get(key);
+      if (isWritten && typeof value === 'string' && needsChunks(value)) this.#freeLongString(key);
+      if (isWritten) this.#writes.add(key, value, ttl);
       else this.#writes.changes.push({ type: 'expire', key, ttl });
     }
     return this.#writes.finish();
+  }
+
+  /** Frees the long string that a new one replaces. The sweeper would let the chunks of a hot key pile up for seconds. */
+  #freeLongString(key: string): void {
+    if (decodeLink(this.#stored(key)?.value ?? '')?.type !== 'string') return;
+    const replaced = this.#decode(key);
+    if (!(replaced instanceof LongText)) return;
+    const isRenamed = [...this.#values.values()].some((value) => value instanceof LongText && value.id === replaced.id);
+    if (!isRenamed) this.#writes.free(replaced);
   }
 
   #read(need: string): Stored | undefined {
@@ -231,7 +254,7 @@ export class Draft {
   }
 
   /** Returns the key's stored value, decoded. A link without its head counts as absent. */
-  #decode(key: string): Value | undefined {
+  #decode(key: string): Value | LongText | undefined {
     const stored = this.#stored(key);
     const link = stored && decodeLink(stored.value);
     if (link === undefined) return stored && this.#writes.openWhole(key, stored.value);

@@ -50,7 +50,7 @@ export function eventKeyOf(nonce: string, channel: string): string {
 }
 
 /** What a draft can ask for besides a key. A query looks like a hidden key, and is never checked at the commit. */
-export type QueryKind = 'page' | 'ttl' | 'keys' | 'receivers' | 'cursor' | 'kept';
+export type QueryKind = 'page' | 'chunk' | 'ttl' | 'keys' | 'receivers' | 'cursor' | 'kept';
 
 export function queryOf(kind: QueryKind, argument: string): string {
   return `${HIDDEN}?${kind} ${argument}`;

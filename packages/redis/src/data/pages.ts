@@ -7,14 +7,18 @@
  */
 import { KvorumError } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
+import { VALUE_BYTES_MAX } from '../limits.ts';
 import { checkResultBytes, inPairs } from '../resp/encode-reply.ts';
+import { encodeReference } from './chunks.ts';
 import { Dictionary } from './dictionary.ts';
+import type { DraftChunks } from './draft-chunks.ts';
 import { encodeItems, parseItems } from './items.ts';
+import type { LongText } from './long-text.ts';
 import { queryOf } from './names.ts';
 import { SortedSet } from './sorted-set.ts';
 import { headerOf, spendReserve, streamOf, treeCountOf, treesOfStream } from './stream.ts';
 import type { Entry, Node, NodeSource } from './tree.ts';
-import { bytesOfEntry, nodeOf, shortestBetween, Tree } from './tree.ts';
+import { bytesOfEntry, longEntry, mayHaveChunks, nodeOf, shortestBetween, Tree } from './tree.ts';
 import type { Collection, Link } from './value.ts';
 
 export const PAGE_BYTES = 2048;
@@ -24,6 +28,9 @@ const CHILD_BYTES = 28;
 /** About the memory of a decoded entry, besides its text. */
 const DECODED_ENTRY_BYTES = 48;
 const FEW_PAGES = 4;
+/** What a commit deletes itself at most, if it can leave the rest to the sweeper. A delete reads the stored value. */
+const FREED_PAGES_MAX = 2048;
+const FREED_CHUNKS_MAX = 64;
 
 /** What the collections of one transaction share. */
 export interface PageHost {
@@ -31,6 +38,7 @@ export interface PageHost {
   readonly stamp: string;
   readonly bytesMax: number;
   readonly hasQuotas: boolean;
+  readonly chunks: DraftChunks;
   loadedBytes: number;
   /** The text of each page, or undefined unless it has that stamp. */
   readPages(pages: readonly (readonly [key: string, stamp: string])[]): (string | undefined)[];
@@ -62,11 +70,15 @@ export function pageKeyOf(id: string, page: number): string {
 
 export class Pages implements NodeSource {
   readonly id: string;
+  /** Whether the link needs format 3. It keeps that format, because a leaf that was not read may name chunks. */
+  isExtended = false;
   readonly #host: PageHost;
   /** The key that links to the pages. Undefined until they are stored. */
   #owner: string | undefined;
   #lastPage = 0;
   readonly #freed: number[] = [];
+  /** The long values that were loaded and not written again, each with the leaf that it came from. */
+  readonly #longValues = new Map<LongText, Node>();
   /** The head as it was read, and a stream's header in it. */
   #head = '';
   #header = '';
@@ -80,15 +92,16 @@ export class Pages implements NodeSource {
     this.#host = host;
   }
 
-  get freedCount(): number {
-    return this.#freed.length;
+  get hasFreedMuch(): boolean {
+    return this.#freed.length > FREED_PAGES_MAX || this.#chunksOfChangedLeaves().length > FREED_CHUNKS_MAX;
   }
 
   /** Opens a collection from its head. Returns undefined if the head belongs to another key, as it does for a copy of the link. */
-  open({ type }: Link, owner: string, head: string): Collection | undefined {
+  open({ type, isExtended = false }: Link, owner: string, head: string): Collection | undefined {
     const [storedOwner, lastPage, header = '', ...tops] = parseItems(head) ?? incomplete();
     if (storedOwner !== owner) return undefined;
     [this.#owner, this.#lastPage] = [owner, Number(lastPage)];
+    this.isExtended = isExtended;
     this.#head = head;
     this.#header = header;
     const trees = inPairs(tops).map(([height, text]) => new Tree(nodeOf(+height, decodeNode(+height, text, 0)), this));
@@ -109,6 +122,7 @@ export class Pages implements NodeSource {
       return [String(nodes[0]?.height), encodeNode(nodes[0] as Node)];
     });
     for (const page of this.#freed) this.#writePage(page, undefined);
+    if (this.#longValues.size > 0) this.#host.chunks.delete(this.#chunksOfChangedLeaves());
     const headWith = (header: string): string => encodeItems([owner, String(this.#lastPage), header, ...tops]);
     let header = collection.type === 'stream' ? headerOf(collection) : '';
     if (collection.type === 'stream' && this.#host.hasQuotas)
@@ -123,6 +137,7 @@ export class Pages implements NodeSource {
       height === 0 ? [] : (items as Node[]).flatMap((child) => [child.page, ...pagesBelow(child)]);
     const left = treesOf(collection).flatMap(({ top }) => pagesBelow(top));
     this.#host.writePage(headKeyOf(this.id), undefined);
+    if (this.#longValues.size > 0) this.#host.chunks.delete(this.#chunksOfChangedLeaves().slice(0, FREED_CHUNKS_MAX));
     for (const page of [...left, ...this.#freed.slice(0, left.length / 2 + FEW_PAGES)])
       if (page > 0) this.#host.writePage(pageKeyOf(this.id, page), undefined);
   }
@@ -131,13 +146,17 @@ export class Pages implements NodeSource {
     const all = this.#read(nodes);
     nodes.forEach((node, at) => {
       const items = (node.items = all[at] as Entry[] | Node[]);
+      const long = node.height === 0 ? (items as Entry[])[0]?.long : undefined;
+      if (long !== undefined) this.#longValues.set(long, node);
       this.#host.loadedBytes += DECODED_ENTRY_BYTES * items.length;
     });
     checkResultBytes(this.#host.loadedBytes, this.#host.bytesMax);
   }
 
   peek(leaves: readonly Node[]): Entry[][] {
-    const bytes = leaves.reduce((sum, leaf) => sum + leaf.bytes + DECODED_ENTRY_BYTES * leaf.count, 0);
+    // Chunks count when they are read.
+    const textBytesOf = (leaf: Node): number => (leaf.bytes > VALUE_BYTES_MAX ? PAGE_BYTES : leaf.bytes);
+    const bytes = leaves.reduce((sum, leaf) => sum + textBytesOf(leaf) + DECODED_ENTRY_BYTES * leaf.count, 0);
     checkResultBytes(bytes, this.#host.bytesMax);
     const read = this.#read(leaves.filter(({ items }) => items === undefined)).reverse();
     return leaves.map(({ items }) => (items ?? read.pop()) as Entry[]);
@@ -150,7 +169,27 @@ export class Pages implements NodeSource {
   #read(nodes: readonly Node[]): (Entry[] | Node[])[] {
     const texts = this.#host.readPages(nodes.map(({ page, stamp }) => [pageKeyOf(this.id, page), stamp]));
     if (this.#host.hasQuotas) nodes.forEach(({ page }, at) => this.#pageBytes.set(page, this.#sizeOf(page, texts[at])));
-    return nodes.map(({ height }, at) => decodeNode(height, texts[at] ?? incomplete(), STAMP_BYTES));
+    return nodes.map((node, at) => this.#decode(node, texts[at] ?? incomplete()));
+  }
+
+  #decode(node: Node, text: string): Entry[] | Node[] {
+    const items = node.height === 0 && mayHaveChunks(node) ? parseItems(text, STAMP_BYTES) : undefined;
+    if (items?.length !== 3) return decodeNode(node.height, text, STAMP_BYTES);
+    return [longEntry(items[0] as string, this.#host.chunks.open(this.id, items[2] as string))];
+  }
+
+  /** Encodes a node, and writes the chunks of a new value that its page cannot hold. Such an entry is alone in its leaf. */
+  #encode(node: Node): string {
+    if (node.height > 0 || !mayHaveChunks(node)) return encodeNode(node);
+    const [entry] = node.items as [Entry];
+    if (entry.long !== undefined) this.#longValues.delete(entry.long);
+    else if (entry[1] === '' || STAMP_BYTES + encodeNode(node).length <= VALUE_BYTES_MAX) return encodeNode(node);
+    this.isExtended = true;
+    return encodeItems([entry[0], '', encodeReference(this.#host.chunks.write(this.id, entry.long ?? entry[1]))]);
+  }
+
+  #chunksOfChangedLeaves(): string[] {
+    return [...this.#longValues].flatMap(([long, leaf]) => (leaf.stamp === '' ? long.keys : []));
   }
 
   #writePage(page: number, text: string | undefined): void {
@@ -174,7 +213,7 @@ export class Pages implements NodeSource {
   readonly #write = (node: Node): Node => {
     const { stamp } = this.#host;
     const page = node.page || (this.#lastPage += 1);
-    this.#writePage(page, stamp + encodeNode(node));
+    this.#writePage(page, stamp + this.#encode(node));
     return { ...node, page, stamp };
   };
 }

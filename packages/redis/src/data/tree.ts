@@ -5,8 +5,11 @@
  * Invariants: only the top can be empty; the ancestors of a changed node are changed too; no key of a child is below its separator,
  * except in the first child.
  */
+import { VALUE_BYTES_MAX } from '../limits.ts';
+import type { LongText } from './long-text.ts';
 
-export type Entry = readonly [key: string, value: string];
+/** An entry has `long` if its value is stored in chunks. To look at that value reads them. */
+export type Entry = readonly [key: string, value: string] & { readonly long?: LongText };
 
 export interface Node {
   /** The number of levels below the node; 0 for a leaf. */
@@ -54,8 +57,26 @@ const ENTRY_BYTES = 4;
  */
 const LEAF_ENTRIES_MAX = 2048;
 
-export function bytesOfEntry([key, value]: Entry): number {
-  return ENTRY_BYTES + key.length + value.length;
+/** The size up to which an entry certainly fits a page, with its lengths and a stamp. */
+const FITTING_BYTES_MAX = VALUE_BYTES_MAX - 32;
+
+export function longEntry(key: string, long: LongText): Entry {
+  const entry: Entry = [key, ''];
+  return Object.defineProperties(entry, { 1: { get: () => long.slice() }, long: { value: long } });
+}
+
+/** The length of the entry's value. It reads no chunk. */
+export function lengthOfValue(entry: Entry): number {
+  return (entry.long ?? entry[1]).length;
+}
+
+export function bytesOfEntry(entry: Entry): number {
+  return ENTRY_BYTES + entry[0].length + lengthOfValue(entry);
+}
+
+/** Whether the node is large enough for an entry that needs chunks. */
+export function mayHaveChunks({ bytes }: Node): boolean {
+  return bytes > FITTING_BYTES_MAX;
 }
 
 export function nodeOf(height: number, items: Entry[] | Node[], separator = '', page = 0): Node {
@@ -88,8 +109,12 @@ export class Tree {
   }
 
   get(key: string): string | undefined {
+    return this.find(key)?.[1];
+  }
+
+  find(key: string): Entry | undefined {
     const { entries, index } = this.#placeOf(key);
-    return entries[index]?.[0] === key ? entries[index][1] : undefined;
+    return entries[index]?.[0] === key ? entries[index] : undefined;
   }
 
   /** The number of entries with a lower key. */
@@ -161,10 +186,12 @@ export class Tree {
     return Math.min(start + count, last === undefined ? this.size : last.rank + last.node.count);
   }
 
-  /** Deletes the entries from rank `start` up to `end`. Reads only the leaves at the two ends. */
+  /** Deletes the entries from rank `start` up to `end`. Reads only the leaves at the ends, and those that name chunks. */
   deleteRanks(start: number, end: number): void {
     if (start >= end) return;
-    const cutLeaves = this.#leavesIn(start, end).filter(({ node, rank }) => rank < start || rank + node.count > end);
+    const cutLeaves = this.#leavesIn(start, end).filter(
+      ({ node, rank }) => rank < start || rank + node.count > end || mayHaveChunks(node),
+    );
     this.#load(cutLeaves.map(({ node }) => node));
     this.#cut(this.top, start, end);
     if (this.size === 0) this.top = nodeOf(0, []);

@@ -7,6 +7,7 @@ import { ATTACHMENT_ID_BYTES, hiddenKinds } from '@kvorum/common/internal';
 import { inPairs, unpaired } from '../resp/encode-reply.ts';
 import { Dictionary } from './dictionary.ts';
 import { encodeItems, parseItems } from './items.ts';
+import type { LongText } from './long-text.ts';
 import { encodeScore, SortedSet } from './sorted-set.ts';
 import type { Stream } from './stream.ts';
 import { hasGroups, headerOf, STREAM_ID_BYTES, streamOf, treeCountOf, treesOfStream } from './stream.ts';
@@ -28,10 +29,10 @@ export type ValueType = keyof Values;
 export type Value = Values[ValueType];
 export type Collection = Exclude<Value, string>;
 
-/** The stored value of a collection that lies in pages. */
+/** The stored value of a collection that lies in pages, or of a string that lies in chunks. */
 export interface Link {
   readonly id: string;
-  readonly type: Collection['type'];
+  readonly type: ValueType;
   /** Whether the link has format 3, because a reader of format 2 would lose a part of the value. */
   readonly isExtended?: boolean;
 }
@@ -43,7 +44,7 @@ const LINK_END = hiddenKinds.attachment.length + ATTACHMENT_ID_BYTES;
 const LINK_FORMAT = 'redis-2:';
 const EXTENDED_LINK_FORMAT = 'redis-3:';
 
-export function typeOf(value: Value): ValueType {
+export function typeOf(value: Value | LongText): ValueType {
   return typeof value === 'string' ? 'string' : value.type;
 }
 
@@ -99,7 +100,7 @@ export function decodeLink(stored: string): Link | undefined {
   const isExtended = stored.startsWith(EXTENDED_LINK_FORMAT, LINK_END);
   if (!isExtended && !stored.startsWith(LINK_FORMAT, LINK_END)) return undefined;
   const type = stored.slice(LINK_END + LINK_FORMAT.length);
-  if (!/^(?:hash|z?set|list|stream)$/.test(type)) return undefined;
+  if (!/^(?:hash|z?set|list|stream)$/.test(type) && !(isExtended && type === 'string')) return undefined;
   return { id: stored.slice(hiddenKinds.attachment.length, LINK_END), type: type as Link['type'], isExtended };
 }
 

@@ -12,13 +12,17 @@ import { groupOfHash, keyHash, KvorumError } from '@kvorum/common';
 import { ATTACHMENT_ID_BYTES, attachmentIdBeside, supports } from '@kvorum/common/internal';
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import { toBytes } from '../resp/reply.ts';
+import { CHUNK_NONCE_BYTES, encodeReference } from './chunks.ts';
+import { DraftChunks } from './draft-chunks.ts';
 import type { Change, DraftHost, Shape, Ttl } from './draft-host.ts';
-import { parseItems } from './items.ts';
+import { encodeItems, parseItems } from './items.ts';
+import { LongText } from './long-text.ts';
 import { eventKeyOf, isHiddenKey, KEPT_PREFIXES, queryOf } from './names.ts';
 import type { PageHost } from './pages.ts';
-import { PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from './pages.ts';
+import { headKeyOf, ownerKeyOf, PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from './pages.ts';
 import type { Stream } from './stream.ts';
 import { headerOf, spendReserve } from './stream.ts';
+import { mayHaveChunks } from './tree.ts';
 import type { Collection, Link, Value } from './value.ts';
 import {
   decodeValue,
@@ -39,7 +43,6 @@ const ORDERED_ITEM_BYTES_MAX = 64;
  */
 const MOVED_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 const CHANGES_BEFORE_MOVE_MAX = 2000;
-const FREED_PAGES_MAX = 2048;
 
 type Host = Omit<DraftHost, 'nowMs' | 'clock' | 'keysMax'>;
 
@@ -50,6 +53,7 @@ export class Writes implements PageHost {
   readonly #pages = new Map<Collection, Pages>();
   readonly #messages: Change[] = [];
   #stamp: string | undefined;
+  #chunks: DraftChunks | undefined;
   /** The nonce in the keys of the messages, to which each adds a counter of two bytes. */
   #nonce = '';
   /** The size in pages of the collections that were one value and are due to move. */
@@ -71,7 +75,16 @@ export class Writes implements PageHost {
     return this.#host.layout.hasQuotas === true;
   }
 
-  open(link: Link, key: string, head: string): Collection | undefined {
+  get chunks(): DraftChunks {
+    return (this.#chunks ??= new DraftChunks(this.#host, this.changes, randomText(CHUNK_NONCE_BYTES)));
+  }
+
+  /** Returns undefined if the head belongs to another key. */
+  open(link: Link, key: string, head: string): Collection | LongText | undefined {
+    if (link.type === 'string') {
+      const [owner, , reference = ''] = parseItems(head) ?? [];
+      return owner === key ? this.chunks.open(link.id, reference) : undefined;
+    }
     const pages = new Pages(link.id, this);
     const collection = pages.open(link, key, head);
     if (collection !== undefined) this.#pages.set(collection, pages);
@@ -115,8 +128,10 @@ export class Writes implements PageHost {
     this.#messages.push({ type: 'put', key, value, ttl: 'none' });
   }
 
-  add(key: string, value: Value | undefined, ttl: Ttl): void {
+  add(key: string, value: Value | LongText | undefined, ttl: Ttl): void {
     if (value === undefined) return void this.changes.push({ type: 'delete', key });
+    if (value instanceof LongText || (typeof value === 'string' && needsChunks(value)))
+      return this.#addLongString(key, value, ttl);
     const stored = this.#asOneValue(key, value) ?? this.#withoutTrimmedPages(value as Collection);
     if (stored !== value && this.hasQuotas) this.#pages.get(value as Collection)?.abandon(value as Collection);
     if (typeof stored === 'string') this.#put(key, stored, ttl, `the ${typeOf(value)}`);
@@ -124,14 +139,45 @@ export class Writes implements PageHost {
   }
 
   addAsPages(key: string, collection: Collection, ttl: Ttl): void {
-    const pages = this.#pages.get(collection) ?? new Pages(newIdBeside(key, this.#host.layout), this);
-    const link = { id: pages.id, type: collection.type, isExtended: isStreamWithGroups(collection) };
-    this.#put(key, encodeLink(link), ttl, 'the link');
+    const pages =
+      this.#pages.get(collection) ??
+      new Pages(
+        this.#newId(
+          key,
+          treesOf(collection).some(({ top }) => mayHaveChunks(top)),
+        ),
+        this,
+      );
+    const start = this.changes.length;
     pages.store(collection, key);
+    const link: Link = {
+      id: pages.id,
+      type: collection.type,
+      isExtended: pages.isExtended || isStreamWithGroups(collection),
+    };
+    this.changes.splice(start, 0, { type: 'put', key, value: encodeLink(link), ttl });
+  }
+
+  /** Deletes the head and the chunks of a long string that no key links to any more. The sweeper deletes its record. */
+  free(text: LongText): void {
+    this.chunks.delete([headKeyOf(text.id), ...text.keys]);
   }
 
   finish(): Change[] {
     return this.changes.concat(this.#messages);
+  }
+
+  #addLongString(key: string, text: string | LongText, ttl: Ttl): void {
+    const id = typeof text === 'string' ? this.#newId(key, true) : text.id;
+    const link = encodeLink({ id, type: 'string', isExtended: true });
+    this.#put(key, link, ttl, 'the link');
+    this.writePage(headKeyOf(id), encodeItems([key, '0', encodeReference(this.chunks.write(id, text))]));
+    this.writePage(ownerKeyOf(id), key);
+  }
+
+  /** A value with chunks takes the id that it had in an earlier attempt, even under another key, such as a new job's. */
+  #newId(key: string, hasChunks: boolean): string {
+    return (hasChunks ? this.chunks.takeStagedId() : undefined) ?? newIdBeside(key, this.#host.layout);
   }
 
   /**
@@ -139,7 +185,7 @@ export class Writes implements PageHost {
    * the old ones.
    */
   #withoutTrimmedPages(collection: Collection): Collection {
-    const isTrimmed = (this.#pages.get(collection)?.freedCount ?? 0) > FREED_PAGES_MAX;
+    const isTrimmed = this.#pages.get(collection)?.hasFreedMuch === true;
     return isTrimmed && bytesOf(collection) <= MOVED_BYTES_MAX
       ? (decodeValue(encodeValue(collection)) as Collection)
       : collection;
@@ -189,6 +235,10 @@ export class Writes implements PageHost {
     }
     this.changes.push({ type: 'put', key, value, ttl });
   }
+}
+
+export function needsChunks(text: string): boolean {
+  return text.length > PAGE_BYTES && encodeValue(text).length > VALUE_BYTES_MAX;
 }
 
 /** The collection in a stored value, if only its history or its age keeps it out of pages. */

@@ -6,6 +6,7 @@
  * State: the unparsed bytes, and the command that is partly read. Invariants: what is emitted does not depend on how the input is cut
  * into chunks; the memory is bounded by the limits, whatever lengths the input announces.
  */
+import { TEXT_BYTES_MAX } from '../data/chunks.ts';
 import { ARGUMENT_BYTES, INLINE_BYTES_MAX, REQUEST_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts';
 import { splitInline } from './inline-command.ts';
 import { fail, ReplyError } from './reply.ts';
@@ -107,7 +108,9 @@ export class RequestParser {
   #beginWord(length: number): void {
     if (!(length >= 0 && length <= ANNOUNCED_BYTES_MAX)) malformed('invalid bulk length');
     this.#bulkBytes = length + 2;
-    if (length > VALUE_BYTES_MAX) this.#refuse(`an argument has ${length} bytes, the limit is ${VALUE_BYTES_MAX}`);
+    if (length > TEXT_BYTES_MAX) this.#refuse(`an argument has ${length} bytes, the limit is ${TEXT_BYTES_MAX}`);
+    else if (length > VALUE_BYTES_MAX && precedesScript(this.#words ?? []))
+      this.#refuse(`a script has ${length} bytes, the limit is ${VALUE_BYTES_MAX}; pass its data as arguments`);
     this.#count(length);
   }
 
@@ -139,6 +142,11 @@ export class RequestParser {
     this.#emit(words);
     return end;
   }
+}
+
+/** Whether the next word is the source of a script, which is stored as one value. */
+function precedesScript({ 0: name = '', length }: Words): boolean {
+  return length === 1 ? /^eval(?:_ro)?$/i.test(name) : /^script$/i.test(name);
 }
 
 function malformed(reason: string): never {

@@ -6,6 +6,7 @@ import { parseCursor, parseScanOptions } from '../../commands/scan-options.ts';
 import type { Script } from '../../commands/scripts.ts';
 import { notInScripts } from '../../commands/scripts.ts';
 import { dataCommands, runCommand, usesDatabase } from '../../commands/table.ts';
+import { TEXT_BYTES_MAX } from '../../data/chunks.ts';
 import type { Draft } from '../../data/draft.ts';
 import { typeOf } from '../../data/value.ts';
 import type { Reply } from '../../resp/reply.ts';
@@ -30,6 +31,8 @@ export function callFromScript(caller: Caller, words: readonly string[]): Reply 
   if (!hasArity(words, command?.arity ?? -2)) fail('ERR Wrong number of args calling Redis command from script');
   if (name.startsWith('eval') || name === 'wait') notInScripts();
   if (caller.script.isReadOnly && command?.writes) fail('ERR Write commands are not allowed from read-only scripts.');
+  for (const { length } of words)
+    if (length > TEXT_BYTES_MAX) fail(`ERR an argument has ${length} bytes, the limit is ${TEXT_BYTES_MAX}`);
   if (name === 'select') caller.database = words[1] as string;
   if (caller.database !== undefined && usesDatabase(name)) checkDatabase(caller.database);
   const { draft } = caller;

@@ -11,6 +11,7 @@ import type { Change } from '../../data/draft-host.ts';
 import { checkKeyCount } from '../../data/draft-host.ts';
 import { WRONG_TYPE } from '../../data/draft.ts';
 import { decodeLink, decodeValue, encodeValue } from '../../data/value.ts';
+import { needsChunks } from '../../data/writes.ts';
 import { BATCH_KEYS_MAX, REQUEST_BYTES_MAX } from '../../limits.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { error, fromBytes, OK, toBytes } from '../../resp/reply.ts';
@@ -42,7 +43,7 @@ export function callNatively(host: Host, request: Request): Promise<Reply | unde
   const { store } = host;
   const words = request.commands[0];
   if (words === undefined || request.watched !== undefined || request.keys.length === 0) return undefined;
-  if (words[0] === 'set' && words.length > 3) return undefined;
+  if (words[0] === 'set' && (words.length > 3 || needsChunks(words[2] as string))) return undefined;
   const call = calls.get(words[0] as string);
   if (call !== undefined && request.writes) for (const key of request.keys) host.residents.drop(key);
   // An invalid name has no key.

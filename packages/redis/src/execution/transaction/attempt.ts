@@ -7,6 +7,7 @@
  * 4. Any other ending, an error or a stopped script too, counts only if the leaders had all its reads at one instant.
  * 5. A commit includes no withdrawn request, and ends with the first step that fills a key for which a client of this node waits.
  * 6. A large request commits in parts only if `formOf` says so, or the cluster has refused it as one command.
+ * 7. The chunks of long values are staged before an undivided commit (staging.ts).
  *
  * State: what was read and changed. Invariant: only an outcome `done` or an error with an unknown outcome can have written.
  */
@@ -26,6 +27,8 @@ import type { Runners } from '../threads/runners.ts';
 import type { Claims, Conflict } from './claims.ts';
 import type { Reader } from './reader.ts';
 import type { Residents } from './residents.ts';
+import type { Remainder } from './staging.ts';
+import { needsStaging, Staging, withoutChunks } from './staging.ts';
 import type { Store } from './store.ts';
 
 export interface TransactionHost {
@@ -52,16 +55,19 @@ export class Attempt {
   changes: readonly Change[] = [];
   /** Whether the cluster has refused an undivided commit. A refusal ends the reservation, so later attempts must not repeat it. */
   needsParts: boolean;
+  /** The chunks that this attempt and the earlier ones have staged. */
+  staging: Staging | undefined;
   readonly #host: TransactionHost;
   readonly #steps: readonly Step[];
   readonly #claims: Claims;
 
-  constructor(host: TransactionHost, steps: readonly Step[], claims: Claims, reader: Reader, needsParts = false) {
+  constructor(host: TransactionHost, steps: readonly Step[], claims: Claims, reader: Reader, previous?: Attempt) {
     this.#host = host;
     this.#steps = steps;
     this.#claims = claims;
     this.reader = reader;
-    this.needsParts = needsParts;
+    this.needsParts = previous?.needsParts ?? false;
+    this.staging = previous?.staging;
   }
 
   get hasManyKeys(): boolean {
@@ -80,7 +86,7 @@ export class Attempt {
     await forEachInSlices(neededBy(this.#steps, expected), (need) => void needs.add(need));
     await this.reader.load([...needs], this.#claims.lock.lastPages);
     const layout = store.services.cluster.shape ?? (await store.services.cluster.ready());
-    const batch = { steps: this.#steps, nowMs: Date.now(), clock, layout };
+    const batch = { steps: this.#steps, nowMs: Date.now(), clock, layout, staged: this.staging?.names };
     const ending = await runners.run(store.account, batch, this.reader, deadlineMs).catch((cause: unknown) => {
       if (cause instanceof KvorumError && cause.code === 'busy' && performance.now() > deadlineMs)
         this.leaveIfManyKeys();
@@ -99,7 +105,14 @@ export class Attempt {
     const [{ used, changes }, { values, expectedAbsent }] = [done, this.reader];
     this.changes = changes;
     for (const { key } of changes) residents.drop(key);
-    const changed = (await this.#commitUndivided(done, layout)) ?? (await store.commitLarge(used, values, changes));
+    let changed: string[];
+    try {
+      changed = (await this.#commitUndivided(done, layout)) ?? (await store.commitLarge(used, values, changes));
+    } catch (cause) {
+      if (!(cause instanceof KvorumError) || cause.outcome !== 'not-applied') this.staging?.onLinked(changes);
+      throw cause;
+    }
+    if (changed.length === 0) this.staging?.onLinked(changes);
     metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
     if (changed.length === 0) return done;
     this.#claims.release();
@@ -115,8 +128,11 @@ export class Attempt {
     const { store, runners, residents } = this.#host;
     const [{ used, changes }, { values, expectedAbsent }] = [done, this.reader];
     const mayDivide = runners.limits.isLarge && supports(layout, 'largeTransactions');
-    if (mayDivide && (this.needsParts || isMultiPart(done))) return undefined;
-    const versions = used.map((key) => [key, values.get(key)?.version ?? 0] as const);
+    const isStaged = needsStaging(changes);
+    if (mayDivide && (this.needsParts || isMultiPart(used, isStaged ? withoutChunks(changes) : changes)))
+      return undefined;
+    const rest = isStaged ? await this.#stage(done) : { changes, versions: [] };
+    const versions = used.map((key) => [key, values.get(key)?.version ?? 0] as const).concat(rest.versions);
     const { reservation, lock, mayYield } = this.#claims;
     const onCommitted = (committed: Committed): void => {
       lock.onCommitted(changes);
@@ -125,12 +141,22 @@ export class Attempt {
       residents.keep(store, values, keys, changes, committed);
     };
     try {
-      return await store.commit(versions, changes, reservation, onCommitted, mayYield);
+      const changed = await store.commit(versions, rest.changes, reservation, onCommitted, mayYield);
+      // A commit that has yielded returns all its keys.
+      if (changed.length < versions.length || !mayYield) this.staging?.onConflict(changed);
+      return changed;
     } catch (cause) {
       if (!mayDivide || !isTooLarge(cause)) throw cause;
       this.needsParts = true;
       return undefined;
     }
+  }
+
+  /** Stages the chunks. The first time, others may use the reserved keys meanwhile, since a retry keeps the chunks. */
+  #stage(done: Done): Promise<Remainder> {
+    if (this.staging === undefined) this.#claims.release();
+    this.staging ??= new Staging(this.#host.store);
+    return this.staging.stage(done);
   }
 
   /** Confirms the reads of an ending that commits nothing (rule 4). */
@@ -186,7 +212,7 @@ export function isTooLarge(cause: unknown): cause is KvorumError {
   );
 }
 
-function isMultiPart({ used, changes }: Done): boolean {
+function isMultiPart(used: readonly string[], changes: readonly Change[]): boolean {
   const checks = used.map((key) => ({ key }));
   return formOf(checks, changes) === 'multi-part';
 }

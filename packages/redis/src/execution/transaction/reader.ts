@@ -7,6 +7,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RecordRead, Reservation } from '@kvorum/client/internal';
 import { isSnapshot } from '@kvorum/client/internal';
+import { CHUNK_BYTES } from '../../data/chunks.ts';
 import type { Stored } from '../../data/draft-host.ts';
 import { isPageOrMessage, isReadAhead, KEPT_PREFIXES, parseQuery, queryOf } from '../../data/names.ts';
 import { headKeyOf, smallPagesOf, STAMP_BYTES } from '../../data/pages.ts';
@@ -26,6 +27,7 @@ const GUESS_WAIT_MS = 20;
  */
 const GUESS_SHARE = 1 / 2;
 const MANY_KEYS = 4096;
+const CHUNK_QUERY = queryOf('chunk', '');
 
 export class Reader {
   readonly values = new Map<string, Stored | undefined>();
@@ -33,8 +35,10 @@ export class Reader {
   readonly arrived: string[] = [];
   /** The keys that count as absent without having been read. */
   readonly expectedAbsent = new Set<string>();
-  /** Whether a page was not the one that its parent names. */
+  /** Whether a page was not the one that its parent names, or a chunk was gone. */
   hasStalePage = false;
+  /** Whether the attempt has asked for a chunk. */
+  needsChunks = false;
   /** Whether the next run may assume that keys are absent. Wrong assumptions may cost one run at most. */
   mayAssume = true;
   /** Whether any TTL was read. */
@@ -77,6 +81,7 @@ export class Reader {
 
   /** Resolves when `values` has the needs. A guess that fails or is slow has no effect. */
   async load(needs: readonly string[], guesses: readonly string[] = []): Promise<void> {
+    this.#holdChunks(needs);
     const needed = this.#each(needs, (need) => this.#require(need));
     // A script that asks for one TTL is likely to ask for more.
     if (needs.some((need) => parseQuery(need)?.[0] === 'ttl'))
@@ -123,6 +128,15 @@ export class Reader {
     // A page with its stamp never changes.
     for (const [need, stored] of this.values) if (stored && parseQuery(need)?.[0] === 'page') next.#set(need, stored);
     return [next, changed];
+  }
+
+  /** Takes the memory for chunks before they are read, because their size is known. */
+  #holdChunks(needs: readonly string[]): void {
+    let bytes = 0;
+    for (const need of needs) if (need.startsWith(CHUNK_QUERY) && !this.values.has(need)) bytes += CHUNK_BYTES;
+    if (bytes === 0) return;
+    this.needsChunks = true;
+    this.#hold(this.#bytes + bytes);
   }
 
   async #each(needs: readonly string[], read: (need: string) => Promise<void> | undefined): Promise<void> {
@@ -184,9 +198,10 @@ export class Reader {
     if (kind === 'kept') return store.services.keptPrefixes.read();
     if (kind === 'receivers') return String(await store.services.subscribers.receiversOf(argument, this.#tables));
     if (kind === 'keys') return store.list(argument, (bytes) => this.#hold(this.#bytes + bytes));
-    const { found } = await this.#readKey(argument.slice(STAMP_BYTES), false);
+    const stamp = kind === 'page' ? argument.slice(0, STAMP_BYTES) : '';
+    const { found } = await this.#readKey(argument.slice(stamp.length), false);
     const text = found && fromBytes(found.value);
-    if (text?.startsWith(argument.slice(0, STAMP_BYTES)) === true) return text;
+    if (text?.startsWith(stamp) === true) return text;
     this.hasStalePage = true;
     return undefined;
   }

@@ -9,6 +9,7 @@ import type { Reservation } from '@kvorum/client/internal';
 import { hiddenKinds, RESERVATION_MS } from '@kvorum/common/internal';
 import type { Request, Step } from '../../commands/request.ts';
 import { hasScript, isRequest } from '../../commands/request.ts';
+import { idOfChunk } from '../../data/chunks.ts';
 import type { Change } from '../../data/draft-host.ts';
 import { databasePrefix } from '../../data/names.ts';
 import { KEY_BYTES_MAX } from '../../limits.ts';
@@ -47,7 +48,9 @@ export class ScriptLock {
 
   onCommitted(changes: readonly Change[]): void {
     if (this.#stem === undefined) return;
-    const pages = changes.filter(({ type, key }) => type === 'put' && key.startsWith(hiddenKinds.attachment));
+    const pages = changes.filter(
+      ({ type, key }) => type === 'put' && key.startsWith(hiddenKinds.attachment) && idOfChunk(key) === undefined,
+    );
     this.#store.lockedPages.set(
       this.#stem,
       pages.slice(0, LAST_PAGES_MAX).map(({ key }) => key),

@@ -172,13 +172,13 @@ function mayRefuseShortTtl(cause: unknown): boolean {
   return cause.code === 'unsupported-version' || cause.code === 'bad-request';
 }
 
-function operationOf(change: Change): TransactionOperation {
+export function operationOf(change: Change): TransactionOperation {
   const key = toBytes(change.key);
   if (change.type === 'delete') return { type: 'delete', key };
   const expiry = expiryOf(change.ttl);
   return change.type === 'put'
     ? { type: 'put', key, value: toBytes(change.value), expiry }
-    : { type: 'expire', key, expiry };
+    : { type: change.type, key, expiry };
 }
 
 function expiryOf(ttl: Ttl): Expiry {

@@ -106,8 +106,9 @@ class Transaction {
     }
   }
 
-  end(): void {
+  end(): Promise<unknown> | undefined {
     this.#claims.end();
+    return this.#latest?.staging?.end();
   }
 
   /** Runs the next attempt. `conflict` is the outcome of the one before. */
@@ -115,7 +116,7 @@ class Transaction {
     const [isContended, used] = [this.#claims.areDue, conflict?.used ?? []];
     if (isContended) await this.#acquireClaims(used);
     const reader = (isContended ? undefined : conflict?.reader) ?? this.#newReader(isContended);
-    const attempt = new Attempt(this.#host, this.#steps, this.#claims, reader, this.#latest?.needsParts);
+    const attempt = new Attempt(this.#host, this.#steps, this.#claims, reader, this.#latest);
     this.#latest = attempt;
     // A large script may need few of its keys after a conflict.
     const expected = this.#limits.isLarge ? [] : used;
@@ -183,9 +184,12 @@ class Transaction {
   }
 
   /** Whether the limits of a large request could help (rule 6). A value or a reply that is too large stays so. */
-  #mayFitAsLarge({ hasManyKeys, changes }: Attempt, { detail }: KvorumError): boolean {
+  #mayFitAsLarge({ hasManyKeys, changes, reader }: Attempt, { detail }: KvorumError): boolean {
     const writesMany = hasManyKeys && this.#steps.some((step) => isRequest(step) && step.writes);
-    return !this.#limits.isLarge && (hasPhrase(detail, 'too-many-redis-keys') || changes.length > 0 || writesMany);
+    return (
+      !this.#limits.isLarge &&
+      (hasPhrase(detail, 'too-many-redis-keys') || changes.length > 0 || writesMany || reader.needsChunks)
+    );
   }
 
   #restartDeadline(): void {
