@@ -80,6 +80,8 @@ export const SINCE = {
   wideTransactions: 6,
   /** The cluster records its last backup, and the interval at which it expects one. */
   backupRecord: 6,
+  /** A watch can follow only expiries, from which gateways make Redis's keyspace events. */
+  expiryFeed: 6,
   /** Redis values above the limit on a value lie in chunks. An older gateway would misread them. */
   longValues: 6,
   /** Redis streams have consumer groups, and count their removed entries. An older gateway would misread them. */

@@ -1,6 +1,7 @@
 /** The commands that name no key, and that a MULTI or a script may contain. */
 import type { Draft } from '../data/draft.ts';
-import { queryOf } from '../data/names.ts';
+import type { ChannelKind } from '../data/names.ts';
+import { receiversQuery } from '../data/names.ts';
 import { parseInt64 } from '../data/numbers.ts';
 import { readServerClock } from '../data/server-clock.ts';
 import { NAME_BYTES_MAX } from '../limits.ts';
@@ -18,10 +19,14 @@ export const keylessCommands: Commands = {
   wait: reading(3, countReplicas, noKeys),
 };
 
-export const publish: Command = {
-  ...writing(3, (draft, [channel, message]) => draft.publish(channel, message), noKeys),
-  queries: ([channel]) => (channel.length > NAME_BYTES_MAX ? [] : [queryOf('receivers', channel)]),
-};
+export const publish = publishing('channel');
+
+function publishing(kind: ChannelKind): Command {
+  return {
+    ...writing(3, (draft, [channel, message]) => draft.publish(kind, channel, message), noKeys),
+    queries: ([channel]) => (channel.length > NAME_BYTES_MAX ? [] : [receiversQuery(kind, channel)]),
+  };
+}
 
 function select(draft: Draft, [index]: Arguments): Reply {
   draft.database = parseDatabase(index);

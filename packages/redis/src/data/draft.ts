@@ -15,7 +15,8 @@ import { checkKeyCount, requireHiddenKeys } from './draft-host.ts';
 import { Glob } from './glob.ts';
 import { parseItems } from './items.ts';
 import { LongText } from './long-text.ts';
-import { checkChannel, databasePrefix, isHiddenKey, keyOf, queryOf } from './names.ts';
+import type { ChannelKind } from './names.ts';
+import { checkChannel, databasePrefix, isHiddenKey, keyOf, queryOf, receiversQuery } from './names.ts';
 import { headKeyOf } from './pages.ts';
 import type { Collection, Value, Values, ValueType } from './value.ts';
 import { decodeLink, emptyCollection, sizeOf, typeOf } from './value.ts';
@@ -176,15 +177,15 @@ export class Draft {
   }
 
   /** Returns the number of subscribers. */
-  publish(channel: string, message: string): number {
+  publish(kind: ChannelKind, channel: string, message: string): number {
     requireHiddenKeys(this.host.layout, 'pub/sub');
     checkChannel(channel);
     if (message.length > VALUE_BYTES_MAX)
       fail(`ERR a message has ${message.length} bytes, the limit is ${VALUE_BYTES_MAX}; store it, and publish its key`);
-    const query = queryOf('receivers', channel);
+    const query = receiversQuery(kind, channel);
     this.trace?.add(query);
     const receivers = Number(this.#read(query)?.value);
-    this.#writes.addMessage(channel, message);
+    this.#writes.addMessage(kind, channel, message);
     return receivers;
   }
 

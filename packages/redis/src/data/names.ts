@@ -14,6 +14,14 @@ export const ownKeys = {
   cursors: `${hiddenKinds.temporary}c`,
 };
 
+/** Shard channels are a name space of their own. */
+export type ChannelKind = 'channel' | 'shard';
+
+/** The prefix of the messages of both kinds. Nodes treat every key under it as an event. */
+export const ALL_MESSAGES = hiddenKinds.event.slice(0, HIDDEN.length + 1);
+/** It has the tag of the other messages, but lies outside the prefix that gateways up to 0.5 watch. */
+export const SHARD_MESSAGES = `${ALL_MESSAGES}s{e}`;
+
 export function databasePrefix(database: number): string {
   return database === 0 ? '' : hiddenKinds.named + database.toString(DATABASES);
 }
@@ -34,7 +42,7 @@ export function isHiddenKey(key: string): boolean {
 }
 
 export function isPageOrMessage(key: string): boolean {
-  return [hiddenKinds.attachment, hiddenKinds.owner, hiddenKinds.event].some((prefix) => key.startsWith(prefix));
+  return [hiddenKinds.attachment, hiddenKinds.owner, ALL_MESSAGES].some((prefix) => key.startsWith(prefix));
 }
 
 export function checkChannel({ length }: string): void {
@@ -45,8 +53,10 @@ export function checkChannel({ length }: string): void {
  * Returns the key of a published message. The nonce keeps the messages of concurrent transactions, and those of one, from sharing a
  * key.
  */
-export function eventKeyOf(nonce: string, channel: string): string {
-  return hiddenKinds.event + nonce.padEnd(EVENT_NONCE_BYTES) + channel;
+export function eventKeyOf(nonce: string, channel: string, kind: ChannelKind = 'channel'): string {
+  const padded = nonce.padEnd(EVENT_NONCE_BYTES);
+  // Nodes check a token's prefixes at a fixed offset, so the longer prefix takes a byte from the nonce.
+  return (kind === 'shard' ? SHARD_MESSAGES + padded.slice(1) : hiddenKinds.event + padded) + channel;
 }
 
 /** What a draft can ask for besides a key. A query looks like a hidden key, and is never checked at the commit. */
@@ -54,6 +64,15 @@ export type QueryKind = 'page' | 'chunk' | 'ttl' | 'keys' | 'receivers' | 'curso
 
 export function queryOf(kind: QueryKind, argument: string): string {
   return `${HIDDEN}?${kind} ${argument}`;
+}
+
+/** The query for the number of subscribers that a message would reach. */
+export function receiversQuery(kind: ChannelKind, channel: string): string {
+  return queryOf('receivers', (kind === 'shard' ? 's' : 'c') + channel);
+}
+
+export function parseReceiversQuery(argument: string): { readonly kind: ChannelKind; readonly channel: string } {
+  return { kind: argument.startsWith('s') ? 'shard' : 'channel', channel: argument.slice(1) };
 }
 
 /** The query for the prefixes of `--keep-previous`. */

@@ -17,6 +17,7 @@ import { DraftChunks } from './draft-chunks.ts';
 import type { Change, DraftHost, Shape, Ttl } from './draft-host.ts';
 import { encodeItems, parseItems } from './items.ts';
 import { LongText } from './long-text.ts';
+import type { ChannelKind } from './names.ts';
 import { eventKeyOf, isHiddenKey, KEPT_PREFIXES, queryOf } from './names.ts';
 import type { PageHost } from './pages.ts';
 import { headKeyOf, ownerKeyOf, PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from './pages.ts';
@@ -121,10 +122,10 @@ export class Writes implements PageHost {
     if (text.startsWith(this.stamp)) this.#host.pageCache.set(key, text);
   }
 
-  addMessage(channel: string, value: string): void {
+  addMessage(kind: ChannelKind, channel: string, value: string): void {
     const { length } = this.#messages;
     if (length % 2 ** 16 === 0) this.#nonce = randomText(STAMP_BYTES);
-    const key = eventKeyOf(this.#nonce + String.fromCharCode((length >> 8) & 255, length & 255), channel);
+    const key = eventKeyOf(this.#nonce + String.fromCharCode((length >> 8) & 255, length & 255), channel, kind);
     this.#messages.push({ type: 'put', key, value, ttl: 'none' });
   }
 

@@ -9,14 +9,18 @@
  * Invariant: a subscriber that would miss a message, or whose node stays cut off, is disconnected.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Watch } from '@kvorum/client';
+import type { WatchEvent } from '@kvorum/client';
+import { transactionPartsOf } from '@kvorum/client/internal';
 import { EVENT_NONCE_BYTES, hiddenKinds } from '@kvorum/common/internal';
 import { Glob, matches } from '../data/glob.ts';
-import { eventKeyOf } from '../data/names.ts';
-import { CUT_OFF_MS_MAX, RETRY_MS_MAX } from '../limits.ts';
+import { ALL_MESSAGES, eventKeyOf, SHARD_MESSAGES } from '../data/names.ts';
+import { RETRY_MS_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
+import { FollowedWatch } from './followed-watch.ts';
+import type { KeyspaceEvent } from './keyspace-channels.ts';
+import { KEYSPACE_PREFIX } from './keyspace-channels.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import { ignoreOutage } from './own-cluster.ts';
 import type { SubscriptionKind } from './sentinel-channels.ts';
@@ -29,10 +33,17 @@ export interface Subscriber {
   readonly isSentinelClient: boolean;
   /** The size of what it has not read. */
   readonly backlogBytes: number;
+  /** Whether its token may read the key or channel. */
+  mayRead(name: string): boolean;
   /** Sends a message. Returns false if the hub must wait until the client has read. */
   push(text: string): boolean;
   evict(reason: 'stalled' | 'memory' | 'missed'): void;
 }
+
+/** Tells which subscribers of a channel get a message. */
+type Audience = (subscriber: Subscriber) => boolean;
+
+const EVERYONE: Audience = () => true;
 
 interface Barrier {
   readonly number: number;
@@ -56,7 +67,11 @@ export class MessageHub {
   readonly #waitMs: number;
   readonly #sentinelName: string;
   readonly #onError: (error: unknown) => void;
-  readonly #subscribed = { channel: new Map<string, Set<Subscriber>>(), pattern: new Map<string, Set<Subscriber>>() };
+  readonly #subscribed = {
+    channel: new Map<string, Set<Subscriber>>(),
+    pattern: new Map<string, Set<Subscriber>>(),
+    shard: new Map<string, Set<Subscriber>>(),
+  };
   readonly #globs = new Map<string, Glob>();
   /** The subscribers that have not left. */
   readonly #subscribers = new Set<Subscriber>();
@@ -65,9 +80,7 @@ export class MessageHub {
   #barriers: Barrier[] = [];
   #lastBarrier = 0;
   #writtenBarrier = 0;
-  #watch: Watch | undefined;
-  /** Since when the watch has been stale; Infinity while it is current. */
-  #staleSinceMs = Infinity;
+  #watch: FollowedWatch | undefined;
   #isWriting = false;
 
   constructor(
@@ -84,10 +97,14 @@ export class MessageHub {
     this.#onError = onError;
   }
 
+  /** Keeps the watch and the stored counts until the subscriber leaves. To be called before its first barrier. */
+  enter(subscriber: Subscriber): void {
+    this.#subscribers.add(subscriber);
+  }
+
   /** Calls back between two messages, once the counts are stored. Evicts the subscriber if that takes too long. */
   atBarrier(subscriber: Subscriber, onReached: () => void): void {
     const deadlineMs = performance.now() + Math.max(RETRY_MS_MAX, this.#waitMs);
-    this.#subscribers.add(subscriber);
     this.#barriers.push({ number: (this.#lastBarrier += 1), subscriber, deadlineMs, onReached });
     this.#write();
   }
@@ -123,14 +140,18 @@ export class MessageHub {
     this.#write();
   }
 
+  /** Delivers a keyspace event to this node's subscribers that may read its key. */
+  announce({ channel, message, name }: KeyspaceEvent): Promise<void> {
+    return this.#broadcast(channel, message, (subscriber) => subscriber.mayRead(name));
+  }
+
   tick(nowMs: number): void {
     for (const { subscriber, deadlineMs } of this.#barriers) if (nowMs > deadlineMs) subscriber.evict('missed');
-    if (this.#watch !== undefined && nowMs - this.#staleSinceMs > Math.max(CUT_OFF_MS_MAX, this.#waitMs))
-      this.#evictAll();
+    if (this.#watch?.isCutOff(nowMs, this.#waitMs)) this.#evictAll();
     if (this.#subscribers.size > 0 || this.#isWriting) return this.#write();
     this.#counts.release();
     if (this.#listeners.size > 0) return;
-    void this.#watch?.close();
+    this.#watch?.close();
     this.#watch = undefined;
   }
 
@@ -153,27 +174,18 @@ export class MessageHub {
       .catch(this.#onError);
   }
 
-  #follow(): Watch {
-    const watch = this.#cluster.client.watch({ prefix: toBytes(hiddenKinds.event) });
-    this.#staleSinceMs = Infinity;
-    const read = async (): Promise<void> => {
-      for await (const events of watch.batches())
-        for (const event of events) {
-          if (event.type === 'reset') return;
-          if (event.type === 'stale') this.#staleSinceMs = performance.now() - event.ageMs;
-          if (event.type === 'resumed') this.#staleSinceMs = Infinity;
-          if (event.type === 'put') await this.#onEvent(fromBytes(event.key), fromBytes(event.value));
-        }
+  #follow(): FollowedWatch {
+    const onLost = (): void => {
+      this.#watch?.close();
+      this.#watch = undefined;
+      this.#evictAll();
     };
-    void read()
-      .catch(ignoreOutage)
-      .catch(this.#onError)
-      .then(() => {
-        if (this.#watch !== watch) return;
-        this.#watch = undefined;
-        this.#evictAll();
-      });
-    return watch;
+    const onEvent = (event: WatchEvent): Promise<void> | undefined => {
+      if (event.type === 'reset') onLost();
+      return event.type === 'put' ? this.#onEvent(fromBytes(event.key), fromBytes(event.value)) : undefined;
+    };
+    const watch = transactionPartsOf(this.#cluster.client).watchBeside(toBytes(ALL_MESSAGES), toBytes(BARRIER));
+    return new FollowedWatch(watch, { onEvent, onLost, onError: this.#onError });
   }
 
   get #all(): Set<Subscriber> {
@@ -192,20 +204,33 @@ export class MessageHub {
       return;
     }
     const channel = key.slice(NAME_START);
-    const isImitation = resemblesEvent(channel, value, this.#sentinelName);
-    await this.#deliver(this.#subscribed.channel.get(channel), ['message', channel, value], isImitation);
+    if (key.startsWith(hiddenKinds.event)) await this.#broadcast(channel, value, this.#audienceOf(channel, value));
+    else if (key.startsWith(SHARD_MESSAGES))
+      await this.#deliver(this.#subscribed.shard.get(channel), ['smessage', channel, value], EVERYONE);
+  }
+
+  /** The audience of a message that a client has published. */
+  #audienceOf(channel: string, value: string): Audience {
+    // A token can subscribe here for the events of its keys, without a right to the channel.
+    if (channel.startsWith(KEYSPACE_PREFIX)) return (subscriber) => subscriber.mayRead(channel);
+    return resemblesEvent(channel, value, this.#sentinelName) ? (subscriber) => !subscriber.isSentinelClient : EVERYONE;
+  }
+
+  /** Delivers to the subscribers of the channel, and of the patterns that match it. */
+  async #broadcast(channel: string, value: string, audience: Audience): Promise<void> {
+    await this.#deliver(this.#subscribed.channel.get(channel), ['message', channel, value], audience);
     for (const [pattern, glob] of this.#globs) {
       const isMatch = matches(glob, channel);
       const subscribers = isMatch === false ? undefined : this.#subscribed.pattern.get(pattern);
-      if (isMatch === true) await this.#deliver(subscribers, ['pmessage', pattern, channel, value], isImitation);
-      else for (const subscriber of subscribers ?? []) subscriber.evict('missed');
+      if (isMatch === true) await this.#deliver(subscribers, ['pmessage', pattern, channel, value], audience);
+      else for (const subscriber of subscribers ?? []) if (audience(subscriber)) subscriber.evict('missed');
     }
   }
 
-  async #deliver(subscribers: Iterable<Subscriber> = [], items: string[], isImitation: boolean): Promise<void> {
+  async #deliver(subscribers: Iterable<Subscriber> = [], items: string[], audience: Audience): Promise<void> {
     const texts: string[] = [];
     for (const subscriber of subscribers) {
-      if (isImitation && subscriber.isSentinelClient) continue;
+      if (!audience(subscriber)) continue;
       const text = (texts[subscriber.protocol] ??= encodeReply({ type: 'push', items }, subscriber.protocol));
       if (!subscriber.push(text)) await this.#relieve(subscriber);
     }

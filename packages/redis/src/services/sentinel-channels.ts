@@ -3,6 +3,8 @@
  * send no other command, so only these names tell them apart. A connection with any other subscription, such as the
  * pattern `*`, is ordinary. Stateless.
  */
+import type { ChannelKind } from '../data/names.ts';
+
 const CHANNELS = [
   '+switch-master',
   '+sdown',
@@ -17,7 +19,7 @@ const CHANNELS = [
 /** node-redis also uses the last three. */
 const PATTERNS = [...CHANNELS, 'switch-master', '[-+]sdown', '[-+]odown'];
 
-export type SubscriptionKind = 'channel' | 'pattern';
+export type SubscriptionKind = ChannelKind | 'pattern';
 
 /** Nodes report their subscribers in this order, so new entries go at the end. */
 export const sentinelSubscriptions: readonly { readonly kind: SubscriptionKind; readonly name: string }[] = [
@@ -26,7 +28,7 @@ export const sentinelSubscriptions: readonly { readonly kind: SubscriptionKind; 
 ];
 
 export function isSentinelSubscription(kind: SubscriptionKind, name: string): boolean {
-  return (kind === 'channel' ? CHANNELS : PATTERNS).includes(name);
+  return kind !== 'shard' && (kind === 'channel' ? CHANNELS : PATTERNS).includes(name);
 }
 
 /** Whether a Sentinel client would take the message for an event about the master of this name. */

@@ -3,6 +3,7 @@ import type { Settings } from '@kvorum/common';
 import { BlockedClients } from './blocked-clients.ts';
 import { CollectorChoice } from './collector-choice.ts';
 import { Cursors } from './cursors.ts';
+import { ExpiryEvents } from './expiry-events.ts';
 import { KeptPrefixes } from './kept-prefixes.ts';
 import { KeyCounts } from './key-counts.ts';
 import { MemberReports } from './member-reports.ts';
@@ -36,6 +37,7 @@ export class Services {
   readonly subscribers: SubscriberCounts;
   readonly sentinel: Sentinel;
   readonly hub: MessageHub;
+  readonly expiries: ExpiryEvents;
   readonly blocked: BlockedClients;
   readonly #collectors: readonly PageCollector[];
   readonly #onError: (error: unknown) => void;
@@ -59,6 +61,7 @@ export class Services {
     this.subscribers = new SubscriberCounts(this.cluster);
     this.sentinel = new Sentinel(sentinelName, this.cluster, reports);
     this.hub = new MessageHub(this.cluster, this.subscribers, timings.redisWaitMs, sentinelName, onError);
+    this.expiries = new ExpiryEvents(this.cluster, this.hub, timings.redisWaitMs, onError);
     this.blocked = new BlockedClients(this.cluster, timings.redisWaitMs);
     this.#onError = onError;
     const choice = new CollectorChoice(this.cluster, reports);
@@ -76,6 +79,7 @@ export class Services {
   async tick(): Promise<void> {
     const nowMs = performance.now();
     this.hub.tick(nowMs);
+    this.expiries.tick(nowMs);
     this.blocked.tick(nowMs);
     const passes = this.#collectors.map((collector) => collector.tick().catch(ignoreOutage));
     const work = [...passes, this.keyCounts.tick(nowMs), this.scripts.storeLate()];

@@ -1,6 +1,7 @@
 /**
  * The number of subscribers of each channel and pattern in the cluster. A node stores its own in a few tables, under a lease, so those of
  * a dead node disappear. The channels are spread over the tables by a hash, and the patterns have one table.
+ * Shard channels have tables of their own.
  *
  * A full table is shared out like any resource of a node: the largest holder loses subscribers to a claimant that holds less.
  *
@@ -17,7 +18,8 @@ import { Holdings } from '@kvorum/common/internal';
 import { LRUCache } from 'lru-cache';
 import { Glob, matches } from '../data/glob.ts';
 import { encodeItems, parseItems } from '../data/items.ts';
-import { ownKeys } from '../data/names.ts';
+import type { ChannelKind } from '../data/names.ts';
+import { ownKeys, parseReceiversQuery } from '../data/names.ts';
 import { randomText } from '../data/writes.ts';
 import { inPairs } from '../resp/encode-reply.ts';
 import { fail, fromBytes, toBytes } from '../resp/reply.ts';
@@ -43,6 +45,7 @@ interface Table {
 
 const CHANNEL_TABLES = 64;
 const PATTERNS = 'p';
+const TABLE_PREFIXES = { channel: '', shard: 's' };
 const TABLE_BYTES_MAX = 512 * 1024;
 const LEASE_MS = 5000;
 
@@ -75,7 +78,8 @@ export class SubscriberCounts {
     if (names.every((name) => makeRoom(this.#own.get(tableOf(kind, name)) as Table, kind, claimant))) return;
     this.remove(claimant, kind, names);
     claimant.account?.onRefused('watches');
-    fail(`ERR this node has too many subscribed ${kind}s; unsubscribe from some, or use another node`);
+    const what = kind === 'pattern' ? 'patterns' : 'channels';
+    fail(`ERR this node has too many subscribed ${what}; unsubscribe from some, or use another node`);
   }
 
   remove(claimant: Claimant, kind: SubscriptionKind, names: Iterable<string>): void {
@@ -119,13 +123,18 @@ export class SubscriberCounts {
     this.#changed.clear();
   }
 
-  async subscribersOf(channel: string, tables: Tables): Promise<number> {
-    return (await this.#read(tableOf('channel', channel), tables)).get(channel) ?? 0;
+  async subscribersOf(kind: ChannelKind, channel: string, tables: Tables): Promise<number> {
+    return (await this.#read(tableOf(kind, channel), tables)).get(channel) ?? 0;
   }
 
-  /** The subscribers of the channel, and of the patterns that match it. */
-  async receiversOf(channel: string, tables: Tables): Promise<number> {
-    const [count, patterns] = await Promise.all([this.subscribersOf(channel, tables), this.#read(PATTERNS, tables)]);
+  /** Answers a `receiversQuery`: the subscribers of the channel, and of the patterns that match an ordinary one. */
+  async receiversOf(argument: string, tables: Tables): Promise<number> {
+    const { kind, channel } = parseReceiversQuery(argument);
+    if (kind === 'shard') return this.subscribersOf(kind, channel, tables);
+    const [count, patterns] = await Promise.all([
+      this.subscribersOf('channel', channel, tables),
+      this.#read(PATTERNS, tables),
+    ]);
     return [...patterns].reduce(
       (sum, [pattern, more]) => sum + (matches(this.#globs.memo(pattern), channel) ? more : 0),
       count,
@@ -133,7 +142,8 @@ export class SubscriberCounts {
   }
 
   async *namesOf(kind: SubscriptionKind): AsyncGenerator<string, void, undefined> {
-    const names = kind === 'pattern' ? [PATTERNS] : Array.from({ length: CHANNEL_TABLES }, (_, at) => String(at));
+    const names =
+      kind === 'pattern' ? [PATTERNS] : Array.from({ length: CHANNEL_TABLES }, (_, at) => TABLE_PREFIXES[kind] + at);
     for (const name of names) yield* (await this.#read(name, new Map())).keys();
   }
 
@@ -216,5 +226,6 @@ function weightOf(kind: SubscriptionKind, { length }: string): number {
 }
 
 function tableOf(kind: SubscriptionKind, name: string): string {
-  return kind === 'pattern' ? PATTERNS : String(keyHash({ routing: 'key' }, toBytes(name)) % CHANNEL_TABLES);
+  if (kind === 'pattern') return PATTERNS;
+  return TABLE_PREFIXES[kind] + (keyHash({ routing: 'key' }, toBytes(name)) % CHANNEL_TABLES);
 }

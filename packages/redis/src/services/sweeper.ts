@@ -18,6 +18,7 @@ import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Version } from '@kvorum/common';
 import { groupOfKey, keysWith } from '@kvorum/common';
 import { ATTACHMENT_ID_BYTES, hiddenKinds } from '@kvorum/common/internal';
+import { ALL_MESSAGES } from '../data/names.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import { freeIfUnlinked } from './free-pages.ts';
 import type { OwnCluster } from './own-cluster.ts';
@@ -31,7 +32,7 @@ const PAUSE_MS_PER_COLLECTION = 2;
 /** How many times faster the pause passes while a quota is nearly full, because a crash can lose a note of unlinked pages. */
 const HURRY_FACTOR = 10;
 const RECORDS = keysWith(toBytes(hiddenKinds.owner));
-const MESSAGES = keysWith(toBytes(hiddenKinds.event));
+const MESSAGES = keysWith(toBytes(ALL_MESSAGES));
 
 export class Sweeper implements CandidateSource {
   readonly delayMsMax = 20_000;
@@ -70,7 +71,7 @@ export class Sweeper implements CandidateSource {
       else yield { id, settle: (isRestoring) => this.#settle(id, { key, version, value }, isRestoring, retainer) };
     }
     this.#swept.set(group, swept);
-    if (group !== groupOfKey(layout, MESSAGES.start)) return;
+    if (group !== groupOfKey(layout, toBytes(hiddenKinds.event))) return;
     for await (const { key } of parts.scanIn(group, MESSAGES, 'keys')) await client.delete(key);
   }
 

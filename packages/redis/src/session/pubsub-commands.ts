@@ -3,11 +3,13 @@ import { KvorumError } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
 import { requireHiddenKeys } from '../data/draft-host.ts';
 import { Glob } from '../data/glob.ts';
+import type { ChannelKind } from '../data/names.ts';
 import { eventKeyOf } from '../data/names.ts';
 import { ARGUMENT_BYTES, BATCH_KEYS_MAX } from '../limits.ts';
 import { checkResultBytes } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
-import { arityError, toBytes } from '../resp/reply.ts';
+import { fail, toBytes } from '../resp/reply.ts';
+import { isForOwnEvents } from '../services/keyspace-channels.ts';
 import type { SubscriptionKind } from '../services/sentinel-channels.ts';
 import { isSentinelSubscription } from '../services/sentinel-channels.ts';
 import type { Tables } from '../services/subscriber-counts.ts';
@@ -19,16 +21,16 @@ import { scopeOf } from './subscriptions.ts';
 export const pubsubCommands: SessionCommands = {
   subscribe: subscribing('channel'),
   psubscribe: subscribing('pattern'),
+  ssubscribe: subscribing('shard'),
   unsubscribe: unsubscribing('channel'),
   punsubscribe: unsubscribing('pattern'),
+  sunsubscribe: unsubscribing('shard'),
   pubsub: withSubcommands('pubsub', {
-    numsub: { arity: -2, run: countSubscribers },
+    numsub: { arity: -2, run: (session, names) => countSubscribers(session, 'channel', names) },
     numpat: { arity: 2, run: async (session) => (await list(session, 'pattern', '*')).length },
-    channels: {
-      arity: -2,
-      run: (session, args) =>
-        args.length > 1 ? arityError('pubsub|channels') : list(session, 'channel', args.at(0) ?? '*'),
-    },
+    channels: listing('channel', 'channels'),
+    shardnumsub: { arity: -2, run: (session, names) => countSubscribers(session, 'shard', names) },
+    shardchannels: listing('shard', 'shardchannels'),
   }),
 };
 
@@ -59,8 +61,9 @@ async function listenForEvents(
 function subscribing(kind: SubscriptionKind): SessionCommand {
   const run: SessionCommand['run'] = async (session, names) => {
     if (await listenForEvents(session, kind, names)) return undefined;
+    const restricted = names.filter((name) => !isForOwnEvents(kind, name, session));
     const attempt = (): Promise<boolean> =>
-      authorize(session, kind, names).then(
+      authorize(session, kind, restricted).then(
         () => true,
         (cause: unknown) => {
           if (!(cause instanceof KvorumError && cause.retryable)) throw cause;
@@ -79,11 +82,24 @@ function unsubscribing(kind: SubscriptionKind): SessionCommand {
   return { arity: -1, run: (session, names) => session.subscriptions.unsubscribe(kind, names).then(() => undefined) };
 }
 
-async function countSubscribers(session: SessionContext, channels: readonly string[]): Promise<Reply> {
-  await authorize(session, 'channel', channels);
+function listing(kind: ChannelKind, subcommand: string): SessionCommand {
+  const run: SessionCommand['run'] = (session, args) => {
+    if (args.length > 1)
+      fail(`ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try PUBSUB HELP.`);
+    return list(session, kind, args.at(0) ?? '*');
+  };
+  return { arity: -2, run };
+}
+
+async function countSubscribers(
+  session: SessionContext,
+  kind: ChannelKind,
+  channels: readonly string[],
+): Promise<Reply> {
+  await authorize(session, kind, channels);
   const tables: Tables = new Map();
   const counts = await Promise.all(
-    channels.map((name) => session.shared.services.subscribers.subscribersOf(name, tables)),
+    channels.map((name) => session.shared.services.subscribers.subscribersOf(kind, name, tables)),
   );
   return channels.flatMap((name, at) => [name, counts[at] as number]);
 }

@@ -37,7 +37,7 @@ import { allCommands, sessionCommands, sessionUsesDatabase } from './table.ts';
 export type Task = () => Promise<string>;
 
 const BEFORE_LOGIN = /^(?:auth|hello|quit|reset)$/;
-const WHILE_SUBSCRIBED = /^(?:p?(?:un)?subscribe|ping|quit|reset)$/;
+const WHILE_SUBSCRIBED = /^(?:[ps]?(?:un)?subscribe|ping|quit|reset)$/;
 const ABANDONED = new KvorumError('busy', 'too many commands of closed connections are still running; retry later');
 const [OK, QUEUED] = ['+OK\r\n', '+QUEUED\r\n'];
 

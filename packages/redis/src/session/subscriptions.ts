@@ -1,5 +1,5 @@
 /**
- * A connection's channels and patterns.
+ * A connection's channels, patterns and shard channels.
  *
  * State: the names that are counted for it, and those that are delivered to it. They differ while a command waits for
  * its barrier, and for a Sentinel client.
@@ -9,6 +9,7 @@ import { checkPattern, Glob } from '../data/glob.ts';
 import { checkChannel } from '../data/names.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
+import { canGetEvents } from '../services/keyspace-channels.ts';
 import type { Subscriber } from '../services/message-hub.ts';
 import type { SubscriptionKind } from '../services/sentinel-channels.ts';
 import { isSentinelSubscription } from '../services/sentinel-channels.ts';
@@ -16,30 +17,35 @@ import type { Services } from '../services/services.ts';
 import type { Claimant } from '../services/subscriber-counts.ts';
 
 /** The connection, as its session pushes to it. */
-export type Outlet = Omit<Subscriber, 'protocol' | 'isSentinelClient'> & Pick<Claimant, 'account'>;
+export type Outlet = Omit<Subscriber, 'protocol' | 'isSentinelClient' | 'mayRead'> & Pick<Claimant, 'account'>;
+
+type Owner = Pick<Subscriber, 'protocol' | 'mayRead'> & { readonly outlet: Outlet };
 
 /** About the memory of a subscription, besides its name. */
 const SUBSCRIPTION_BYTES = 512;
-const KINDS = ['channel', 'pattern'] as const;
+const KINDS = ['channel', 'pattern', 'shard'] as const;
+const VERB_PREFIXES = { channel: '', pattern: 'p', shard: 's' };
 
 export class Subscriptions implements Subscriber, Claimant {
   heldBytes = 0;
   readonly #services: Services;
-  readonly #session: { readonly protocol: Protocol; readonly outlet: Outlet };
-  readonly #counted = { channel: new Set<string>(), pattern: new Set<string>() };
-  readonly #active = { channel: new Set<string>(), pattern: new Set<string>() };
+  readonly #session: Owner;
+  readonly #counted = noNames();
+  readonly #active = noNames();
   /** The names of a Sentinel client that are counted without a write. */
-  readonly #unstored = { channel: new Set<string>(), pattern: new Set<string>() };
+  readonly #unstored = noNames();
+  /** The counted names that can get keyspace events. */
+  readonly #withEvents = noNames();
   /** Ends the command that waits for its barrier. */
   #onDone: (() => void) | undefined;
 
-  constructor(services: Services, session: { readonly protocol: Protocol; readonly outlet: Outlet }) {
+  constructor(services: Services, session: Owner) {
     this.#services = services;
     this.#session = session;
   }
 
   get size(): number {
-    return this.#active.channel.size + this.#active.pattern.size;
+    return this.#active.channel.size + this.#active.pattern.size + this.#active.shard.size;
   }
 
   get isSentinelClient(): boolean {
@@ -64,6 +70,10 @@ export class Subscriptions implements Subscriber, Claimant {
     return this.#active[kind].size;
   }
 
+  mayRead(name: string): boolean {
+    return this.#session.mayRead(name);
+  }
+
   push(text: string): boolean {
     return this.#session.outlet.push(text);
   }
@@ -80,6 +90,7 @@ export class Subscriptions implements Subscriber, Claimant {
     this.#services.subscribers.add(this, kind, added);
     for (const name of added) this.#counted[kind].add(name);
     this.heldBytes += bytesOf(added);
+    for (const name of added) if (canGetEvents(kind, name)) this.#withEvents[kind].add(name);
     return this.#atBarrier(kind, 'subscribe', names, (name) => {
       this.#active[kind].add(name);
       this.#services.hub.add(this, kind, name);
@@ -118,6 +129,7 @@ export class Subscriptions implements Subscriber, Claimant {
         this.#deactivate(kind, name);
         this.#confirm(kind, 'unsubscribe', name);
       }
+    if (!this.#needsEvents) this.#services.expiries.leave(this);
     if (this.size === 0) this.clear();
   }
 
@@ -127,7 +139,12 @@ export class Subscriptions implements Subscriber, Claimant {
       for (const name of this.#active[kind]) this.#deactivate(kind, name);
     }
     this.#services.hub.leave(this);
+    this.#services.expiries.leave(this);
     this.#onDone?.();
+  }
+
+  get #needsEvents(): boolean {
+    return KINDS.some((kind) => this.#withEvents[kind].size > 0);
   }
 
   /** Removes the names from the subscriber counts. Returns whether a stored count has changed. */
@@ -136,6 +153,7 @@ export class Subscriptions implements Subscriber, Claimant {
       if (this.#unstored[kind].delete(name)) this.#services.subscribers.changeUnstored(kind, name, -1);
     const removed = names.filter((name) => this.#counted[kind].delete(name));
     this.#services.subscribers.remove(this, kind, removed);
+    for (const name of removed) this.#withEvents[kind].delete(name);
     this.heldBytes -= bytesOf(removed);
     return removed.length > 0;
   }
@@ -155,7 +173,7 @@ export class Subscriptions implements Subscriber, Claimant {
     return new Promise((resolve) => {
       let isOver = false;
       this.#onDone = () => resolve(void (isOver = true));
-      this.#services.hub.atBarrier(this, () => {
+      const onReached = (): void => {
         // A push can evict the connection.
         for (const name of names) {
           if (isOver) return;
@@ -163,12 +181,17 @@ export class Subscriptions implements Subscriber, Claimant {
           this.#confirm(kind, verb, name);
         }
         resolve();
-      });
+      };
+      const { hub, expiries } = this.#services;
+      hub.enter(this);
+      if (this.#needsEvents) expiries.join(this, () => hub.atBarrier(this, onReached));
+      else hub.atBarrier(this, onReached);
     });
   }
 
   #confirm(kind: SubscriptionKind, verb: string, name: string | null): void {
-    const items = [kind === 'pattern' ? `p${verb}` : verb, name, this.size];
+    const shards = this.countOf('shard');
+    const items = [VERB_PREFIXES[kind] + verb, name, kind === 'shard' ? shards : this.size - shards];
     this.push(encodeReply({ type: 'push', items }, this.protocol));
   }
 }
@@ -179,6 +202,10 @@ export function scopeOf(kind: SubscriptionKind, name: string): string {
   const scope = kind === 'pattern' ? new Glob(name).prefix : name;
   checkChannel(scope);
   return scope;
+}
+
+function noNames(): Record<SubscriptionKind, Set<string>> {
+  return { channel: new Set(), pattern: new Set(), shard: new Set() };
 }
 
 function bytesOf(names: readonly string[]): number {

@@ -23,7 +23,7 @@ export interface Caller {
 const LISTED_MIN = 8;
 /** The commands of a session that Redis also refuses in a script. */
 const NOT_IN_SCRIPTS =
-  /^(?:script|multi|exec|discard|(?:un)?watch|auth|hello|quit|reset|client|config|p?(?:un)?subscribe)$/;
+  /^(?:script|multi|exec|discard|(?:un)?watch|auth|hello|quit|reset|client|config|[ps]?(?:un)?subscribe)$/;
 
 export function callFromScript(caller: Caller, words: readonly string[]): Reply {
   const name = words[0]?.toLowerCase() ?? fail('ERR Please specify at least one argument for this redis lib call');

@@ -1,0 +1,62 @@
+/**
+ * The cluster's `notify-keyspace-events`. It is a temporary key, so FLUSHALL, backups and restores ignore it, and only
+ * a writer without prefixes can change it. Its value is the flags and, if they enable events, a space and a cursor.
+ * Stateless.
+ */
+import type { Client } from '@kvorum/client';
+import { transactionPartsOf } from '@kvorum/client/internal';
+import { KvorumError } from '@kvorum/common';
+import { hiddenKinds, supports } from '@kvorum/common/internal';
+import { RETRY_MS_MAX } from '../limits.ts';
+import { toBytes } from '../resp/reply.ts';
+import type { OwnCluster } from './own-cluster.ts';
+import { ignoreOutage } from './own-cluster.ts';
+
+export interface EventSetting {
+  /** Any of `x`, `K` and `E`, in that order. */
+  readonly flags: string;
+  /** The position of the expiry feed at the CONFIG SET. A gateway hears of the change later, and starts from there. */
+  readonly cursor?: string | undefined;
+}
+
+/** It has the tag of the messages, so a subscriber needs no other partition while events are off. */
+export const EVENT_SETTING_KEY = toBytes(`${hiddenKinds.temporary}{e}notify`);
+const QUORUM_WAIT_MS = 2000;
+
+export function enablesEvents(flags: string): boolean {
+  return flags.includes('x') && /[KE]/.test(flags);
+}
+
+export function decodeEventSetting(stored: string): EventSetting {
+  const [flags = '', cursor] = stored.split(' ');
+  return { flags, cursor };
+}
+
+/** Without a quorum it asks any replica, because monitors send `CONFIG GET *` during outages too. */
+export async function readEventFlags({ client, layout }: OwnCluster): Promise<string> {
+  if (!supports(layout, 'expiryFeed')) return '';
+  const entry = await client.get(EVENT_SETTING_KEY, { timeoutMs: QUORUM_WAIT_MS }).catch((cause: unknown) => {
+    ignoreOutage(cause);
+    return client.get(EVENT_SETTING_KEY, { level: 'eventual' });
+  });
+  return decodeEventSetting(entry?.text ?? '').flags;
+}
+
+/** Takes the caller's client, so that the cluster checks the caller's rights. */
+export async function writeEventFlags(client: Client, flags: string): Promise<void> {
+  await client.put(EVENT_SETTING_KEY, enablesEvents(flags) ? `${flags} ${await currentCursor(client)}` : flags);
+}
+
+async function currentCursor(client: Client): Promise<string> {
+  const signal = AbortSignal.timeout(RETRY_MS_MAX);
+  const watch = transactionPartsOf(client).watchExpiries({ signal });
+  try {
+    await watch.ready;
+    return watch.cursor as string;
+  } catch (cause) {
+    if (!signal.aborted) throw cause;
+    throw new KvorumError('unavailable', 'enabling keyspace events needs a quorum in every partition', { cause });
+  } finally {
+    await watch.close();
+  }
+}
