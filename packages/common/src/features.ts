@@ -86,6 +86,8 @@ export const SINCE = {
   longValues: 6,
   /** Redis streams have consumer groups, and count their removed entries. An older gateway would misread them. */
   consumerGroups: 6,
+  /** Restores and imports write the Redis forms of this version, which `hasRedisFormat3` recognizes. */
+  redisFormat3: 6,
 } as const;
 
 /** @internal */
