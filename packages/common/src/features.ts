@@ -80,6 +80,8 @@ export const SINCE = {
   wideTransactions: 6,
   /** The cluster records its last backup, and the interval at which it expects one. */
   backupRecord: 6,
+  /** A name in a named space can be as long as an ordinary key. An older gateway would free its pages as ownerless. */
+  longNames: 6,
   /** A watch can follow only expiries, from which gateways make Redis's keyspace events. */
   expiryFeed: 6,
   /** Redis values above the limit on a value lie in chunks. An older gateway would misread them. */

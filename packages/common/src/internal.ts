@@ -50,11 +50,8 @@ export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts
 export type { Feature } from './key-value/definitions.ts';
 export {
   ATTACHMENT_ID_BYTES,
-  attachmentIdOf,
-  keyOfId,
-  UNLINKED_NOTES,
-  nameStartOf,
   attachmentIdBeside,
+  attachmentIdOf,
   EVENT_NONCE_BYTES,
   hiddenKinds,
   hiddenPrefixes,
@@ -62,11 +59,16 @@ export {
   isHidden,
   isOfKind,
   isSaved,
+  keyOfId,
   kindPrefixOf,
   linkOf,
+  NAMED_PREFIX_BYTES,
+  nameStartOf,
   SAVED_HIDDEN_KEYS,
+  UNLINKED_NOTES,
   visibleParts,
 } from './key-value/hidden-keys.ts';
+export { isLongNamedKey, keyValueProblem, limitsFor } from './key-value/definitions.ts';
 export type { KeyScope } from './key-value/hidden-keys.ts';
 export { hasRedisFormat3, REDIS_FORMAT_3 } from './key-value/redis-formats.ts';
 export type { HistoryLimits, KeyVersion, RetentionRecord } from './key-value/retained-pages.ts';

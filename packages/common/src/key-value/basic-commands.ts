@@ -1,7 +1,7 @@
 /** The commands on one key. They need nothing but {@link Records}, so their effects are defined here, for logs and registers alike. */
 import { decodeUtf8, encodeUtf8, equalBytes, tryDecode } from '../codec.ts';
 import type { CommandDefinition, ResultDefinitions } from './definitions.ts';
-import { sizeProblem } from './definitions.ts';
+import { keyValueProblem } from './definitions.ts';
 import type { Failed } from './failure.ts';
 import { anyBytes, readOptionalBytes, writeOptionalBytes } from './fields.ts';
 import type { Records, Version, Versioned } from './records.ts';
@@ -45,7 +45,7 @@ export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefiniti
     read: (reader, key) => ({ type: 'put', key, value: reader.bytes(anyBytes) }),
     skip: (reader) => reader.skipBytes(anyBytes),
     payloadBytes: ({ value }) => value.length,
-    problem: ({ key, value }, limits) => sizeProblem(key.length, value.length, limits),
+    problem: ({ key, value }, limits) => keyValueProblem(key, value.length, limits),
     apply: (records, { key, value }, version) => written(records, key, version, value),
   },
   cas: {
@@ -60,7 +60,7 @@ export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefiniti
     skip: (reader) => (reader.bool() ? reader.skipBytes(anyBytes) : 0) + reader.skipBytes(anyBytes),
     payloadBytes: ({ expected, next }) => (expected?.length ?? 0) + next.length,
     problem: ({ key, expected, next }, limits) =>
-      sizeProblem(key.length, Math.max(expected?.length ?? 0, next.length), limits),
+      keyValueProblem(key, Math.max(expected?.length ?? 0, next.length), limits),
     apply: (records, { key, expected, next }, version) => {
       const found = records.get(key);
       return hasValue(found, expected) ? written(records, key, version, next) : mismatch(found);
@@ -81,7 +81,7 @@ export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefiniti
       return reader.skipBytes(anyBytes);
     },
     payloadBytes: ({ next }) => next.length,
-    problem: ({ key, next }, limits) => sizeProblem(key.length, next.length, limits),
+    problem: ({ key, next }, limits) => keyValueProblem(key, next.length, limits),
     apply: (records, { key, expectedVersion, next }, version) => {
       const found = records.get(key);
       return (found?.version ?? 0) === expectedVersion ? written(records, key, version, next) : mismatch(found);
@@ -97,7 +97,7 @@ export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefiniti
     read: (_, key) => ({ type: 'delete', key }),
     skip: () => 0,
     payloadBytes: () => 0,
-    problem: ({ key }, limits) => sizeProblem(key.length, 0, limits),
+    problem: ({ key }, limits) => keyValueProblem(key, 0, limits),
     apply: (records, { key }, version) => {
       if (records.get(key) === undefined) return { type: 'deleted', existed: false, version: 0 };
       records.remove(key);
@@ -115,7 +115,7 @@ export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefiniti
       return 0;
     },
     payloadBytes: () => 0,
-    problem: ({ key }, limits) => sizeProblem(key.length, 0, limits),
+    problem: ({ key }, limits) => keyValueProblem(key, 0, limits),
     apply: (records, { key, delta }, version) => {
       const found = records.get(key);
       const before = found === undefined ? 0n : parseCounter(found.value);

@@ -7,6 +7,7 @@ import type { ErrorCode } from '../errors.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
 import type { Limits } from '../limits.ts';
+import { isOfKind, NAMED_PREFIX_BYTES } from './hidden-keys.ts';
 import type { KeyRange } from './records.ts';
 
 /** Why an operation is refused before it is executed. */
@@ -128,6 +129,22 @@ export function rangeScope({ key, end }: RangeOperation): Scope {
   return { start: key, end };
 }
 
+/** Whether a named key fits the limit only without its prefix, if at all. It needs the feature `longNames`. @internal */
+export function isLongNamedKey(key: Uint8Array, { keyBytesMax }: KeyLimits): boolean {
+  return key.length > keyBytesMax && isOfKind(key, 'named');
+}
+
+/** Returns the limits to check this key or range bound against. The prefix of a named key does not count. @internal */
+export function limitsFor(key: Uint8Array, limits: KeyLimits): KeyLimits {
+  if (!isLongNamedKey(key, limits)) return limits;
+  return { keyBytesMax: limits.keyBytesMax + NAMED_PREFIX_BYTES, valueBytesMax: limits.valueBytesMax };
+}
+
+/** Checks the sizes of a key of any kind and a value. @internal */
+export function keyValueProblem(key: Uint8Array, valueBytes: number, limits: KeyLimits): Problem | undefined {
+  return sizeProblem(key.length, valueBytes, limitsFor(key, limits));
+}
+
 /** Checks the sizes of a key and a value. */
 export function sizeProblem(keyBytes: number, valueBytes: number, limits: KeyLimits): Problem | undefined {
   if (keyBytes === 0) return { code: 'bad-request', message: 'the key is empty' };
@@ -141,9 +158,12 @@ export function rangeEndBytesMax({ keyBytesMax }: Pick<Limits, 'keyBytesMax'>): 
 }
 
 export function rangeProblem({ key, end }: RangeOperation, limits: KeyLimits): Problem | undefined {
-  const longest = Math.max(key.length, end?.length ?? 0);
-  const limit = rangeEndBytesMax(limits);
-  return longest > limit ? tooLarge('end of the range', longest, limit) : undefined;
+  return boundProblem(key, limits) ?? (end && boundProblem(end, limits));
+}
+
+function boundProblem(bound: Uint8Array, limits: KeyLimits): Problem | undefined {
+  const limit = rangeEndBytesMax(limitsFor(bound, limits));
+  return bound.length > limit ? tooLarge('end of the range', bound.length, limit) : undefined;
 }
 
 /** A command about a group as a whole has the empty key. */

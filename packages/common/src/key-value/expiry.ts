@@ -2,7 +2,7 @@
 import type { Reader, Writer } from '../codec.ts';
 import { KEY_TTL_MS_MAX } from '../limits.ts';
 import type { AnswerDefinition, Definition, Problem } from './definitions.ts';
-import { integerProblem, sizeProblem } from './definitions.ts';
+import { integerProblem, keyValueProblem } from './definitions.ts';
 import { readKind, readOptionalUint, writeOptionalUint } from './fields.ts';
 import type { LeaseId } from './lease-id.ts';
 import { leaseIdProblem } from './lease-id.ts';
@@ -73,7 +73,7 @@ export const ttlQuery: Definition<TtlQuery> = {
   scope: 'key',
   write: () => undefined,
   read: (_, key) => ({ type: 'ttl', key }),
-  problem: ({ key }, limits) => sizeProblem(key.length, 0, limits),
+  problem: ({ key }, limits) => keyValueProblem(key, 0, limits),
 };
 
 export const ttlAnswer: AnswerDefinition<TtlAnswer> = {

@@ -1,6 +1,6 @@
 /** The query for the value of one key. */
 import type { AnswerDefinition, Definition } from './definitions.ts';
-import { sizeProblem } from './definitions.ts';
+import { keyValueProblem } from './definitions.ts';
 import { readFound, writeFound } from './fields.ts';
 import type { Versioned } from './records.ts';
 
@@ -21,7 +21,7 @@ export const getQuery: Definition<GetQuery> = {
   scope: 'key',
   write: () => undefined,
   read: (_, key) => ({ type: 'get', key }),
-  problem: ({ key }, limits) => sizeProblem(key.length, 0, limits),
+  problem: ({ key }, limits) => keyValueProblem(key, 0, limits),
 };
 
 export const valueAnswer: AnswerDefinition<ValueAnswer> = {

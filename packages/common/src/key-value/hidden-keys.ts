@@ -34,6 +34,9 @@ export const ATTACHMENT_ID_BYTES = 18;
 /** @internal */
 export const EVENT_NONCE_BYTES = 8;
 
+/** The length of a named key before its user's name. @internal */
+export const NAMED_PREFIX_BYTES = hiddenKinds.named.length + 1;
+
 const PREFIX = mapKeyToBytes(HIDDEN);
 const ALL = keysWith(PREFIX) as { readonly start: Uint8Array; readonly end: Uint8Array };
 const KIND_BYTES = PREFIX.length + 1;
@@ -85,7 +88,7 @@ export function hiddenPrefixes(prefixes: readonly Uint8Array[], key: Uint8Array)
   const kind = key[PREFIX.length];
   const idEnd = KIND_BYTES + ATTACHMENT_ID_BYTES;
   if (kind === ATTACHMENT || kind === OWNER) return key.length < idEnd ? [] : [key.subarray(0, idEnd)];
-  const nameStart = kind === NAMED ? KIND_BYTES + 1 : hiddenKinds.event.length + EVENT_NONCE_BYTES;
+  const nameStart = kind === NAMED ? NAMED_PREFIX_BYTES : hiddenKinds.event.length + EVENT_NONCE_BYTES;
   if ((kind !== NAMED && kind !== EVENT) || key.length < nameStart) return [];
   return prefixes.map((prefix) => Uint8Array.of(...key.subarray(0, nameStart), ...prefix));
 }
@@ -122,5 +125,5 @@ export function keyOfId(kind: 'attachment' | 'owner', id: string): Uint8Array {
 /** The offset of the user's name in the key between these offsets; undefined for a hidden key that stores nothing under a name. @internal */
 export function nameStartOf(bytes: Uint8Array, start = 0, end = bytes.length): number | undefined {
   if (!isHidden(bytes, start, end)) return start;
-  return end - start > KIND_BYTES && bytes[start + PREFIX.length] === NAMED ? start + KIND_BYTES + 1 : undefined;
+  return end - start > KIND_BYTES && bytes[start + PREFIX.length] === NAMED ? start + NAMED_PREFIX_BYTES : undefined;
 }

@@ -2,7 +2,7 @@
 import type { GroupId } from '../ids.ts';
 import { TRANSACTION_PARTS_MAX } from '../limits.ts';
 import type { CommandDefinitions, Problem, Target } from './definitions.ts';
-import { badRequest, keylessProblem, sizeProblem } from './definitions.ts';
+import { badRequest, keylessProblem, keyValueProblem } from './definitions.ts';
 import type { Version } from './records.ts';
 import type { Steps } from './transactions.ts';
 import { groupsOfSteps, readSteps, skipSteps, stepsDefinition } from './transactions.ts';
@@ -68,7 +68,7 @@ export const partsCommands: CommandDefinitions<PartsCommand> = {
     write: (writer, { count }) => void writer.uint(count),
     read: (reader, key) => ({ type: 'end-parts', key, count: reader.uint() }),
     payloadBytes: () => 0,
-    problem: ({ key }, limits) => sizeProblem(key.length, 0, limits),
+    problem: ({ key }, limits) => keyValueProblem(key, 0, limits),
     targetProblem: (_, target) => homeProblem(target),
     grows: () => false,
   },

@@ -1,6 +1,6 @@
 /** The query for a key's value, version and remaining time together. */
 import type { AnswerDefinition, Definition } from './definitions.ts';
-import { sizeProblem } from './definitions.ts';
+import { keyValueProblem } from './definitions.ts';
 import { readFound, readOptionalUint, writeFound, writeOptionalUint } from './fields.ts';
 import type { Versioned } from './records.ts';
 
@@ -26,7 +26,7 @@ export const recordQuery: Definition<RecordQuery> = {
   scope: 'key',
   write: () => undefined,
   read: (_, key) => ({ type: 'record', key }),
-  problem: ({ key }, limits) => sizeProblem(key.length, 0, limits),
+  problem: ({ key }, limits) => keyValueProblem(key, 0, limits),
 };
 
 export const recordAnswer: AnswerDefinition<RecordAnswer> = {

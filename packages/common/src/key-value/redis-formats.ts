@@ -4,6 +4,7 @@
  */
 import { bytesToMapKey } from '../codec.ts';
 import { defaultLimits } from '../limits.ts';
+import { isLongNamedKey } from './definitions.ts';
 import { ATTACHMENT_ID_BYTES, attachmentIdOf, hiddenKinds, isOfKind } from './hidden-keys.ts';
 
 /** Names that data in a refusal. @internal */
@@ -24,7 +25,7 @@ export function hasRedisFormat3(key: Uint8Array, value: Uint8Array): boolean {
     const isHead = isOfKind(key, 'attachment') && key.length === ID_END;
     return isHead && itemLength(value, 0, HEADER_ITEM) > OLD_HEADER_BYTES;
   }
-  if (isOfKind(key, 'named') && key.length > defaultLimits.keyBytesMax) return true;
+  if (isLongNamedKey(key, defaultLimits)) return true;
   if (isOfKind(value, 'attachment')) return hasText(value, ID_END, LINK_FORMAT);
   return hasText(value, 0, WHOLE_STREAM) && itemLength(value, WHOLE_STREAM.length, 0) > OLD_HEADER_BYTES;
 }

@@ -1,6 +1,6 @@
 /** The query with which a snapshot read proves that a key, which it found absent twice, did not exist in between. */
 import type { AnswerDefinition, Definition } from './definitions.ts';
-import { sizeProblem } from './definitions.ts';
+import { keyValueProblem } from './definitions.ts';
 import type { Version } from './records.ts';
 
 /** Asks about the whole group of `key`. @internal */
@@ -24,7 +24,7 @@ export const removalsQuery: Definition<RemovalsQuery> = {
   scope: 'key',
   write: () => undefined,
   read: (_, key) => ({ type: 'removals', key }),
-  problem: ({ key }, limits) => sizeProblem(key.length, 0, limits),
+  problem: ({ key }, limits) => keyValueProblem(key, 0, limits),
 };
 
 export const removalsAnswer: AnswerDefinition<RemovalsAnswer> = {

@@ -5,7 +5,7 @@
 import type { Reader, Writer } from '../codec.ts';
 import { TRANSACTION_CHECKS_MAX, TRANSACTION_OPERATIONS_MAX } from '../limits.ts';
 import type { CommandDefinition, ResultDefinition } from './definitions.ts';
-import { countProblem, sizeProblem } from './definitions.ts';
+import { countProblem, keyValueProblem } from './definitions.ts';
 import { anyBytes, readKind } from './fields.ts';
 
 /** Takes, awaits or renews the reservation of its request. Without `reads` and `writes`, it ends the reservation. @internal */
@@ -61,7 +61,7 @@ export const reserveCommand: CommandDefinition<ReserveCommand> = {
   problem: (command, limits) =>
     countProblem('keys in the reservation', command.reads.length + command.writes.length, RESERVED_KEYS_MAX) ??
     keysOf(command)
-      .map((key) => sizeProblem(key.length, 0, limits))
+      .map((key) => keyValueProblem(key, 0, limits))
       .find(Boolean),
   grows: () => false,
 };

@@ -25,7 +25,7 @@ import type {
   ReplyDefinition,
   ResultDefinitions,
 } from './definitions.ts';
-import { badRequest, countProblem, integerProblem, sizeProblem, tooLarge } from './definitions.ts';
+import { badRequest, countProblem, integerProblem, keyValueProblem, tooLarge } from './definitions.ts';
 import type { Expiry } from './expiry.ts';
 import { expiryProblem, readExpiry, writeExpiry } from './expiry.ts';
 import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from './fields.ts';
@@ -374,14 +374,14 @@ function namesHiddenKey(command: Steps): boolean {
 }
 
 function stepsProblem({ key, checks, operations }: Steps, limits: KeyLimits): Problem | undefined {
-  let problem = sizeProblem(key.length, 0, limits);
+  let problem = keyValueProblem(key, 0, limits);
   for (const check of checks) problem ??= checkProblem(check, limits);
   for (const operation of operations) problem ??= stepProblem(operation, limits);
   return problem;
 }
 
 function checkProblem(check: TransactionCheck, limits: KeyLimits): Problem | undefined {
-  const problem = sizeProblem(check.key.length, check.type === 'value' ? check.value.length : 0, limits);
+  const problem = keyValueProblem(check.key, check.type === 'value' ? check.value.length : 0, limits);
   if (problem !== undefined) return problem;
   if (check.type === 'lock') return integerProblem('a fencing token', check.token, 1, Number.MAX_SAFE_INTEGER);
   return check.type === 'version' ? integerProblem('a version', check.version, 0, Number.MAX_SAFE_INTEGER) : undefined;
@@ -389,7 +389,7 @@ function checkProblem(check: TransactionCheck, limits: KeyLimits): Problem | und
 
 function stepProblem(operation: TransactionOperation, limits: KeyLimits): Problem | undefined {
   return (
-    sizeProblem(operation.key.length, operation.type === 'put' ? operation.value.length : 0, limits) ??
+    keyValueProblem(operation.key, operation.type === 'put' ? operation.value.length : 0, limits) ??
     (operation.type === 'add' ? addProblem(operation) : undefined) ??
     ('expiry' in operation ? expiryProblem(operation.expiry) : undefined)
   );

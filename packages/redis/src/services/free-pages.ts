@@ -1,9 +1,9 @@
 /** The steps with which a gateway frees the pages of a collection. sweeper.ts has their rules. Stateless. */
 import type { Client, ScanResult } from '@kvorum/client';
 import { transactionPartsOf } from '@kvorum/client/internal';
+import { defaultLimits } from '@kvorum/common';
 import type { KeyVersion } from '@kvorum/common/internal';
-import { keyOfId, linkOf, nameStartOf } from '@kvorum/common/internal';
-import { KEY_BYTES_MAX } from '../limits.ts';
+import { keyOfId, keyValueProblem, linkOf, nameStartOf } from '@kvorum/common/internal';
 import type { Outcome, RestoreCheck } from './page-collector.ts';
 import type { Retainer } from './retainer.ts';
 
@@ -12,7 +12,7 @@ type Evidence = readonly KeyVersion[];
 
 /** Returns the evidence that `owner` does not link to the pages; undefined if it does. Only a user's key can own any. */
 export async function proveUnlinked(client: Client, id: string, owner: Uint8Array): Promise<Evidence | undefined> {
-  if (owner.length === 0 || owner.length > KEY_BYTES_MAX || nameStartOf(owner) === undefined) return [];
+  if (keyValueProblem(owner, 0, defaultLimits) !== undefined || nameStartOf(owner) === undefined) return [];
   const found = await client.get(owner);
   return found && linkOf(found.value) === id
     ? undefined

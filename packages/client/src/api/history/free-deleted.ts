@@ -6,6 +6,7 @@ import {
   decodeRetention,
   hiddenKinds,
   keyOfId,
+  keyValueProblem,
   linkOf,
   RETENTION_RECORDS,
 } from '@kvorum/common/internal';
@@ -73,7 +74,7 @@ async function freeIfUnlinked(store: PageStore, group: GroupId, record: StoredRe
   const id = attachmentIdOf(key);
   // Malformed records are left to the gateways.
   if (id === undefined || !equalBytes(key, keyOfId('owner', id))) return true;
-  if (owner.length === 0 || owner.length > defaultLimits.keyBytesMax) return true;
+  if (keyValueProblem(owner, 0, defaultLimits) !== undefined) return true;
   // A restore may write pages before their key.
   const isLinked = async () => linkOf((await store.get(owner))?.value ?? new Uint8Array()) === id;
   if ((await isLinked()) || (await store.isRestoring(group))) return true;

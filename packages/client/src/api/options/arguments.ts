@@ -15,6 +15,7 @@ import {
   parseAddress,
   rangeEndBytesMax,
 } from '@kvorum/common';
+import { limitsFor } from '@kvorum/common/internal';
 
 /** The default of the `servers` option. */
 export const DEFAULT_SERVER = '127.0.0.1:45678';
@@ -31,7 +32,7 @@ export const DEFAULT_TIMEOUT_MS = 5000;
 export function keyBytes(key: Bytes, what = 'the key'): Uint8Array {
   const bytes = toBytes(key, what);
   if (bytes.length === 0) throw badRequest(`${what} is empty; a key has at least one byte`);
-  return checkSize(bytes, what, limits.keyBytesMax);
+  return checkSize(bytes, what, limitsFor(bytes, limits).keyBytesMax);
 }
 
 /**
@@ -67,7 +68,8 @@ export function scanRange({ cursor, reverse, ...options }: ScanOptions): KeyRang
 }
 
 export function rangeBytes(value: Bytes, what: string): Uint8Array {
-  return checkSize(toBytes(value, what), what, rangeEndBytesMax(limits));
+  const bytes = toBytes(value, what);
+  return checkSize(bytes, what, rangeEndBytesMax(limitsFor(bytes, limits)));
 }
 
 export function checkSize(bytes: Uint8Array, what: string, limit: number): Uint8Array {

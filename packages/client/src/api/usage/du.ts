@@ -6,7 +6,15 @@
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, defaultLimits, groupOfKey, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
 import type { UsageAnswer, UsageQuery, UsageRow, Use } from '@kvorum/common/internal';
-import { addUse, dataGroups, hiddenKinds, noUse, SEPARATOR_BYTES_MAX, SEPARATORS_MAX } from '@kvorum/common/internal';
+import {
+  addUse,
+  dataGroups,
+  hiddenKinds,
+  noUse,
+  SEPARATOR_BYTES_MAX,
+  SEPARATORS_MAX,
+  supports,
+} from '@kvorum/common/internal';
 import { checkInteger, rangeBytes } from '../options/arguments.ts';
 import type { ClientContext } from '../context.ts';
 import { requireFeature } from '../current-layout.ts';
@@ -40,7 +48,8 @@ export async function du(context: ClientContext, options: UsageOptions): Promise
   checkInteger('the number of separators', separators.length, 1, SEPARATORS_MAX);
   for (const { length } of separators) checkInteger('the length of a separator', length, 1, SEPARATOR_BYTES_MAX);
 
-  const reader = new UsageReader(context, await requireFeature(context, 'quotas', 'du', options), options);
+  const layout = await requireFeature(context, 'quotas', 'du', options);
+  const reader = new UsageReader(context, layout, options);
   const prefixes = await reader.readablePrefixes(prefix);
   const total = noUse();
   const largest: (Use & { name: string; database: number })[] = [];
@@ -49,9 +58,8 @@ export async function du(context: ClientContext, options: UsageOptions): Promise
   let count = 0;
   for (let database = 0; database < DATABASES; database += 1) {
     const space = database === 0 ? '' : hiddenKinds.named + database.toString(DATABASES);
-    const starts = prefixes
-      .map((each) => mapKeyToBytes(space + each))
-      .filter(({ length }) => length <= defaultLimits.keyBytesMax);
+    const keyBytesMax = defaultLimits.keyBytesMax + (supports(layout, 'longNames') ? space.length : 0);
+    const starts = prefixes.map((each) => mapKeyToBytes(space + each)).filter(({ length }) => length <= keyBytesMax);
     await reader.eachSegment(
       starts.map(keysWith),
       { offset: space.length + prefix.length, separators },

@@ -18,6 +18,7 @@ import {
   rangeEndBytesMax,
   Writer,
 } from '@kvorum/common';
+import { NAMED_PREFIX_BYTES } from '@kvorum/common/internal';
 import type { Cursor, GroupPosition, KeySelection } from '../../core/index.ts';
 
 const FORMAT = 1;
@@ -74,7 +75,7 @@ function readPosition(reader: Reader): GroupPosition {
   const position = { group, revision: revision < 0 ? undefined : revision, skip: reader.uint(), load: undefined };
   if (!reader.bool()) return position;
   const [base, until] = [reader.uint(), reader.uint()];
-  const next = reader.bool() ? reader.bytes(rangeEndBytesMax(defaultLimits)) : undefined;
+  const next = reader.bool() ? reader.bytes(NAMED_PREFIX_BYTES + rangeEndBytesMax(defaultLimits)) : undefined;
   return { ...position, load: { base, until, next } };
 }
 

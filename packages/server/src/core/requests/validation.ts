@@ -2,7 +2,8 @@
  * Validates a request before it is routed: its sizes, the group of its keys, and whether the group's protocol and the cluster version
  * support it.
  *
- * Stateless. Invariants: a batch is accepted or refused as a whole; valid basic commands and gets are checked without decoding them.
+ * Stateless. Invariants: a batch is accepted or refused as a whole; valid basic commands and gets are checked
+ * without decoding them, except those with a long named key.
  */
 import type {
   Clock,
@@ -13,6 +14,7 @@ import type {
   GroupReply,
   GroupRequest,
   Layout,
+  Limits,
   LocalRead,
   OperationType,
   Problem,
@@ -34,10 +36,10 @@ import {
   tagProblem,
   unwrapped,
 } from '@kvorum/common';
-import { definitionOf, groupsOfSteps, supports } from '@kvorum/common/internal';
+import { definitionOf, groupsOfSteps, isLongNamedKey, scopeOf, supports } from '@kvorum/common/internal';
 import { soleCommand } from '../sole-command.ts';
 import { refusal, wrongGroup } from '../replies.ts';
-import { gate, gateOperation, RESTORE_MARKER } from '../versions/feature-gate.ts';
+import { gate, gateOperation, LONG_NAMES, RESTORE_MARKER } from '../versions/feature-gate.ts';
 import type { RouterHost } from './router-host.ts';
 
 const NOT_RAISED = refusal('unavailable', 'this node does not know yet that the cluster version has been raised');
@@ -109,8 +111,9 @@ export class RequestValidator {
     for (const get = new GetCursor(gets); get.next();) {
       const { keyStart, keyEnd } = get;
       const fits = sizeProblem(keyEnd - keyStart, 0, this.#host.settings.limits) === undefined;
-      if (!fits || groupOfKey(layout, gets.bytes, keyStart, keyEnd) !== group)
-        return this.#checkOperation(get.decode(), group, layout);
+      if (fits && groupOfKey(layout, gets.bytes, keyStart, keyEnd) === group) continue;
+      const problem = this.#checkOperation(get.decode(), group, layout);
+      if (problem !== undefined) return problem;
     }
     return this.#checkBatch('get', gets.length, gets.bytes.length, group, layout);
   }
@@ -135,6 +138,8 @@ export class RequestValidator {
     if (unavailable !== undefined) return unavailable;
     const problem = operationProblem(operation, this.#host.settings.limits) ?? spanProblem(layout, operation);
     if (problem !== undefined) return refusal(problem.code, problem.message);
+    if (!supports(layout, 'longNames') && hasLongNamedKey(operation, this.#host.settings.limits))
+      return gate(LONG_NAMES, clusterVersionOf(layout));
     const key = routingKey(operation);
     if (key !== undefined && groupOfKey(layout, key) !== group) {
       return wrongGroup(layout, `the key is not in group ${group}`);
@@ -175,6 +180,11 @@ export class RequestValidator {
       `group ${group} runs ${name}, which does not offer this consistency level; ${instead}`,
     );
   }
+}
+
+function hasLongNamedKey(operation: Command | Query, limits: Limits): boolean {
+  const scope = scopeOf(operation);
+  return scope !== 'group' && 'length' in scope && scope.some((key) => isLongNamedKey(key, limits));
 }
 
 /** From cluster version 3 on, a client sends `atomic` whenever the keys happen to be in one group. */

@@ -16,6 +16,10 @@ export const CLUSTER_SNAPSHOT: Feature = {
   clusterVersion: SINCE.clusterSnapshots,
   displayName: 'a snapshot of the cluster',
 };
+export const LONG_NAMES: Feature = {
+  clusterVersion: SINCE.longNames,
+  displayName: 'a key of this length in a Redis database other than 0',
+};
 export const WATCH: Feature = { clusterVersion: SINCE.watch, displayName: 'watch' };
 
 /** Returns the refusal of a feature that the cluster does not support yet. */

@@ -2,7 +2,8 @@
  * Validates a watch request against the layout, the protocol and the cluster version. Stateless.
  */
 import type { GroupReply, Layout, Limits, WatchRequest, WatchTarget } from '@kvorum/common';
-import { clusterVersionOf, groupOfKey, METADATA_GROUP, sizeProblem } from '@kvorum/common';
+import { clusterVersionOf, groupOfKey, METADATA_GROUP, NO_KEY } from '@kvorum/common';
+import { keyValueProblem } from '@kvorum/common/internal';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 import { protocolOf } from '../replication/replication-protocol.ts';
 import { refusal, wrongGroup } from '../replies.ts';
@@ -23,7 +24,9 @@ export function checkWatch(
   }
   const gated = gate(WATCH, clusterVersionOf(layout));
   if (gated !== undefined) return gated;
-  const problem = sizeProblem(keyBytesOf(target), 0, limits);
+  const problem = keysOf(target)
+    .map((key) => keyValueProblem(key, 0, limits))
+    .find(Boolean);
   if (problem !== undefined) return refusal(problem.code, problem.message);
   if (groups.length === 0 || new Set(groups.map(({ group }) => group)).size < groups.length) {
     return refusal('bad-request', 'a watch must name at least one group, and no group twice');
@@ -48,9 +51,10 @@ function routingKeyOf(target: WatchTarget): Uint8Array | undefined {
   return target.type === 'lock' && !isLeaseFeed(target) ? target.name : undefined;
 }
 
-/** The bounds of a range may be empty, and so is the name of the lease feed. */
-function keyBytesOf(target: WatchTarget): number {
-  if (target.type === 'expiries') return 1;
-  if (target.type === 'range') return Math.max(1, target.start.length, target.end?.length ?? 0);
-  return target.type === 'key' ? target.key.length : Math.max(1, target.name.length);
+/** Returns the keys whose size must be checked. The bounds of a range may be empty, and so is the lease feed's name. */
+function keysOf(target: WatchTarget): Uint8Array[] {
+  if (target.type === 'expiries') return [];
+  if (target.type === 'key') return [target.key];
+  const keys = target.type === 'range' ? [target.start, target.end ?? NO_KEY] : [target.name];
+  return keys.filter(({ length }) => length > 0);
 }

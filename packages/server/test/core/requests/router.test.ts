@@ -15,10 +15,13 @@ import {
   encodeCommands,
   encodeGets,
   encodeRestoreMarker,
+  groupOfKey,
+  mapKeyToBytes,
   METADATA_GROUP,
   METADATA_PROTOCOL,
   operationTypes,
 } from '@kvorum/common';
+import { hiddenKinds, NAMED_PREFIX_BYTES } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import type { ScriptedReplica } from '@kvorum/test-support/core/values';
 import { b, keyIn, layoutOf, ScriptedProtocol, scriptedReplica, text } from '@kvorum/test-support/core/values';
@@ -233,6 +236,34 @@ describe('checks', () => {
     rig.submit(put(new Uint8Array(defaultLimits.valueBytesMax)));
     expect(rig.replies.every((reply) => reply.type === 'refused' && reply.code === 'wrong-group')).toBe(true);
     expect(rig.replies.length).toBeLessThan(100);
+  });
+});
+
+describe('a named key', () => {
+  const tag = Array.from('abcdefghijklmnop', (letter) => `${hiddenKinds.named}1{${letter}}`).find(
+    (start) => groupOfKey(whole, mapKeyToBytes(start)) === 1,
+  ) as string;
+  const named = (nameBytes: number) => mapKeyToBytes(tag.padEnd(NAMED_PREFIX_BYTES + nameBytes));
+
+  it.each([
+    [1013, 5, undefined],
+    [1014, 5, 'unsupported-version'],
+    [1024, 6, undefined],
+    [1025, 6, 'too-large'],
+  ])('with a name of %i bytes in cluster version %i gets the refusal %s', (nameBytes, clusterVersion, code) => {
+    const long = named(nameBytes);
+    for (const request of [read(1, long), gets(key, long), commands({ type: 'put', key: long, value: key })]) {
+      const rig = new Rig().follow(1);
+      rig.layout = { ...whole, clusterVersion };
+      rig.submit(request);
+      expect(rig.replies).toMatchObject(code === undefined ? [] : [{ code }]);
+    }
+  });
+
+  it('of the full length does not hide a later invalid key of its batch', () => {
+    const rig = new Rig().follow(1);
+    rig.layout = { ...whole, clusterVersion: 6 };
+    expect(rig.submit(gets(named(1024), new Uint8Array(1025)))).toMatchObject({ code: 'too-large' });
   });
 });
 
