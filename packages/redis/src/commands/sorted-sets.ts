@@ -3,7 +3,7 @@ import type { Draft } from '../data/draft.ts';
 import { parseCount, parseDouble, parseInteger } from '../data/numbers.ts';
 import type { Scored, SortedSet } from '../data/sorted-set.ts';
 import { decodeScore, encodeScore } from '../data/sorted-set.ts';
-import { inPairs } from '../resp/encode-reply.ts';
+import { inPairs, unpaired } from '../resp/encode-reply.ts';
 import { formatDouble } from '../resp/format-double.ts';
 import type { Reply } from '../resp/reply.ts';
 import { double, fail, syntaxError } from '../resp/reply.ts';
@@ -96,7 +96,7 @@ function scannedScore(score: number): string {
 }
 
 function withScores(entries: readonly Scored[]): Reply[] {
-  return entries.flatMap(({ member, score }) => [member, double(score)]);
+  return unpaired<Reply>(entries.map(({ member, score }) => [member, double(score)]));
 }
 
 function remove(draft: Draft, key: string, range: Range): Scored[] {
@@ -186,9 +186,7 @@ function select(draft: Draft, args: Arguments, implied?: string, reverses = fals
 
 function storeRange(draft: Draft, args: Arguments): Reply {
   const selection = parseSelection(args.slice(4), undefined, false, false);
-  const entries = selectedEntries(draft, argumentsOf(args), selection);
-  draft.host.expectWork?.(entries.length);
-  return storeResult(draft, args[0], 'zset', entries);
+  return storeResult(draft, args[0], 'zset', selectedEntries(draft, argumentsOf(args), selection));
 }
 
 /** Returns the entries of the range, the lowest first. */

@@ -5,6 +5,9 @@ import type { Draft } from '../data/draft.ts';
 import type { Scored } from '../data/sorted-set.ts';
 import { encodeScore, SortedSet } from '../data/sorted-set.ts';
 
+/** The time to store a member, in members of a union. A sorted set has two trees. */
+const STORING_COST = { set: 0.5, zset: 3 };
+
 /**
  * Replaces the key's value and TTL, or deletes the key for an empty result. Returns the number of members. The result
  * gets its pages only when the draft ends, so one that is deleted before then has none.
@@ -15,6 +18,7 @@ export function storeResult(draft: Draft, key: string, type: 'set' | 'zset', ent
     return 0;
   }
   const bytes = entries.reduce((sum, { member }) => sum + MEMBER_BYTES + member.length, 0);
+  draft.host.expectWork?.(STORING_COST[type] * entries.length);
   draft.countComputed(key, bytes);
   const fields = new Dictionary();
   for (const { member, score } of entries) fields.set(member, type === 'set' ? '' : encodeScore(score));

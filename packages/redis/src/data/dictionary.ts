@@ -71,7 +71,7 @@ export class Dictionary {
   }
 
   atRanks(ranks: readonly number[]): Entry[] {
-    if (this.#content instanceof Tree) return this.#content.atRanks(ranks);
+    if (this.#content instanceof Tree && ranks.length < this.size) return this.#content.atRanks(ranks);
     const entries = this.slice();
     return ranks.map((rank) => entries[rank] as Entry);
   }

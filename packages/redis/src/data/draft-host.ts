@@ -54,7 +54,7 @@ export interface DraftHost {
   readonly pageCache: { get(key: string): string | undefined; set(key: string, text: string): unknown };
   /** Returns once `reads` has these keys and queries. Otherwise it throws, and the draft is of no further use. */
   fetch(needs: readonly string[]): void;
-  /** Called before a command handles so many elements. If that is too slow for the event loop, it throws like `fetch`. */
+  /** Called before a command handles so many elements. Throws like `fetch` if it needs a thread or more time. */
   expectWork?(elements: number): void;
 }
 

@@ -102,7 +102,7 @@ export function encodeScore(score: number): string {
 
 /** Decodes the score at the start of the text. */
 export function decodeScore(encoded: string): number {
-  scratch.write(encoded, 'latin1');
+  for (let at = 0; at < SCORE_BYTES; at += 1) scratch[at] = encoded.charCodeAt(at);
   flip(encoded.charCodeAt(0) < 0x80);
   return scratch.readDoubleBE();
 }

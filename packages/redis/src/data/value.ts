@@ -112,7 +112,7 @@ function itemsOf(value: Value): string[] {
     case 'set':
       return value.fields.slice().map(([member]) => member);
     case 'zset':
-      return value.slice().flatMap(({ member, score }) => [member, String(score)]);
+      return unpaired(value.slice().map(({ member, score }) => [member, String(score)]));
     case 'list':
       return value.entries.slice().map(([, item]) => item);
     case 'stream':

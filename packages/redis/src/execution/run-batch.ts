@@ -8,6 +8,7 @@ import { commandOf, isRequest, scriptIn } from '../commands/request.ts';
 import type { Script } from '../commands/scripts.ts';
 import { runCommand } from '../commands/table.ts';
 import type { Change, DraftHost } from '../data/draft-host.ts';
+import { checkKeyCount } from '../data/draft-host.ts';
 import { Draft } from '../data/draft.ts';
 import type { RunLimits } from '../limits.ts';
 import { checkResultBytes, encodeReply } from '../resp/encode-reply.ts';
@@ -52,6 +53,8 @@ export interface Runner {
 const JOINED_SHARE = 1 / 4;
 /** The most elements that one command handles on the event loop, where nothing can interrupt it. */
 const ELEMENTS_ON_LOOP_MAX = 5000;
+/** So many elements take about as long as a key. Too many of them make a request large, as too many keys do. */
+const ELEMENTS_PER_KEY = 12;
 const TOO_SLOW = new Error('the command needs a thread');
 const UNREAD = new Error('the draft lacks a read');
 
@@ -68,7 +71,10 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
     for (const need of needs) unread.add(need);
     throw UNREAD;
   };
+  let allElements = 0;
   const expectWork = (elements: number): void => {
+    allElements += elements;
+    if (!batch.isLarge) checkKeyCount(allElements / ELEMENTS_PER_KEY, batch.keysMax);
     if (runner.read === undefined && elements > ELEMENTS_ON_LOOP_MAX) throw TOO_SLOW;
   };
   const draft = new Draft({ ...batch, pageCache: runner.pageCache, fetch, expectWork });
