@@ -17,6 +17,7 @@ import { KvorumError } from '@kvorum/common';
 import { hasPhrase, isSpaceRefusal, supports } from '@kvorum/common/internal';
 import type { Step } from '../../commands/request.ts';
 import { isRequest, neededBy } from '../../commands/request.ts';
+import { idOfChunk } from '../../data/chunks.ts';
 import type { Change, Shape } from '../../data/draft-host.ts';
 import { isPageOrMessage } from '../../data/names.ts';
 import type { ServerClock } from '../../data/server-clock.ts';
@@ -116,6 +117,8 @@ export class Attempt {
     metrics.commits[changed.length === 0 ? 'committed' : 'conflict'].add(1);
     if (changed.length === 0) return done;
     this.#claims.release();
+    // A reservation of a lost chunk would hold back its own staging.
+    changed = changed.filter((key) => idOfChunk(key) === undefined);
     // A wrong expectation shows no rival.
     if (changed.every((key) => expectedAbsent.has(key))) return { type: 'conflict', changed, used, written: undefined };
     // Nobody writes a page without its head, and no two transactions share the key of a message.
