@@ -262,7 +262,7 @@ function redisCommands(root: string): string[] {
   ]);
   return [
     '# Redis commands',
-    'The [Redis port](../guide/redis.md) serves these commands, with their options of Redis 7.0.',
+    'The [Redis port](../guide/redis.md) serves these commands, with their options of Redis 7.0. [The others](redis-missing-commands.md) have alternatives.',
     table(['Group', 'Commands'], rows),
   ];
 }
