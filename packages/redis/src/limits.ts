@@ -7,7 +7,7 @@ const MIB = 1024 * KIB;
 
 export const { keyBytesMax: KEY_BYTES_MAX, valueBytesMax: VALUE_BYTES_MAX } = defaultLimits;
 
-/** The longest name of a channel, or a key of a database other than 0. Their stored keys have a prefix. */
+/** The longest name whose stored key, with its prefix, fits `KEY_BYTES_MAX`. It bounds channels. */
 export const NAME_BYTES_MAX = 1000;
 
 /** About the memory of an argument, besides its bytes. */

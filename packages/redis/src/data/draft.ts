@@ -16,7 +16,7 @@ import { Glob } from './glob.ts';
 import { parseItems } from './items.ts';
 import { LongText } from './long-text.ts';
 import type { ChannelKind } from './names.ts';
-import { checkChannel, databasePrefix, isHiddenKey, keyOf, queryOf, receiversQuery } from './names.ts';
+import { checkChannel, databasePrefix, isHiddenKey, queryOf, receiversQuery, usableKeyOf } from './names.ts';
 import { headKeyOf } from './pages.ts';
 import type { Collection, Value, Values, ValueType } from './value.ts';
 import { decodeLink, emptyCollection, sizeOf, typeOf } from './value.ts';
@@ -66,7 +66,7 @@ export class Draft {
   /** Returns the stored key of a name, and counts it against the limit. Fails for an invalid name. Throws `too-large`. */
   keyOf(name: string): string {
     if (this.database > 0) requireHiddenKeys(this.host.layout, 'a database other than 0');
-    const key = keyOf(this.database, name);
+    const key = usableKeyOf(this.database, name, this.host.layout);
     checkKeyCount(this.#touched.add(key).size, this.host.keysMax);
     return key;
   }

@@ -6,12 +6,12 @@
  * That reservation holds back no write, so it is renewed for as long as the transaction runs. The commit still checks every read.
  */
 import type { Reservation } from '@kvorum/client/internal';
-import { hiddenKinds, RESERVATION_MS } from '@kvorum/common/internal';
+import { hiddenKinds, NAMED_PREFIX_BYTES, RESERVATION_MS } from '@kvorum/common/internal';
 import type { Request, Step } from '../../commands/request.ts';
 import { hasScript, isRequest } from '../../commands/request.ts';
 import { idOfChunk } from '../../data/chunks.ts';
 import type { Change } from '../../data/draft-host.ts';
-import { databasePrefix } from '../../data/names.ts';
+import { databasePrefix, isHiddenKey } from '../../data/names.ts';
 import { KEY_BYTES_MAX } from '../../limits.ts';
 import { toBytes } from '../../resp/reply.ts';
 import type { Store } from './store.ts';
@@ -94,7 +94,9 @@ function stemOf(script: Request): string | undefined {
   const start = databasePrefix(script.database).length;
   for (let end = first.lastIndexOf(':'); end > start; end = first.lastIndexOf(':', end - 1)) {
     const stem = first.slice(0, end + 1);
-    if (others.every((key) => key.startsWith(stem))) return `${stem.slice(0, KEY_BYTES_MAX - 1)}\0`;
+    if (!others.every((key) => key.startsWith(stem))) continue;
+    const keyBytesMax = KEY_BYTES_MAX + (isHiddenKey(stem) ? NAMED_PREFIX_BYTES : 0);
+    return `${stem.slice(0, keyBytesMax - 1)}\0`;
   }
   return undefined;
 }

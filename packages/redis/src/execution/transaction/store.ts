@@ -9,7 +9,8 @@ import { LRUCache } from 'lru-cache';
 import type { Change, Reads, Ttl } from '../../data/draft-host.ts';
 import { Glob, matches, TOO_SLOW } from '../../data/glob.ts';
 import { encodeItems } from '../../data/items.ts';
-import { databasePrefix, isHiddenKey } from '../../data/names.ts';
+import type { ClusterVersioned } from '../../data/names.ts';
+import { awaitsLongNames, databasePrefix, isHiddenKey } from '../../data/names.ts';
 import { ARGUMENT_BYTES, KEY_BYTES_MAX, LISTING_BYTES } from '../../limits.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
 import type { Services } from '../../services/services.ts';
@@ -75,7 +76,9 @@ export class Store {
     const names: string[] = [];
     let bytes = 0;
     hold(LISTING_BYTES);
-    for await (const { key } of this.client.keys({ prefix: listedPrefix(database, glob) })) {
+    for await (const { key } of this.client.keys({
+      prefix: listedPrefix(database, glob, this.services.cluster.shape),
+    })) {
       const name = fromBytes(key).slice(databasePrefix(database).length);
       const isMatch = matches(glob, name);
       if (isMatch === undefined) throw new KvorumError('bad-request', TOO_SLOW);
@@ -157,9 +160,10 @@ export class Store {
  * Returns the prefix to list for a pattern. A token that is limited to prefixes may use the patterns that begin with one. No name of
  * database 0 is hidden.
  */
-export function listedPrefix(database: number, { prefix }: Glob): Buffer {
+export function listedPrefix(database: number, { prefix }: Glob, cluster: ClusterVersioned | undefined): Buffer {
   if (database === 0 && isHiddenKey(prefix)) return toBytes(prefix.slice(0, 1));
-  return toBytes((databasePrefix(database) + prefix).slice(0, KEY_BYTES_MAX));
+  const start = databasePrefix(database) + prefix.slice(0, KEY_BYTES_MAX);
+  return toBytes(awaitsLongNames(start, cluster) ? start.slice(0, KEY_BYTES_MAX) : start);
 }
 
 function hasShortTtl(change: Change): boolean {
