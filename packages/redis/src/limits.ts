@@ -64,18 +64,18 @@ export function ordinaryLimits(resultBytesMax: number): RunLimits {
   return { isLarge: false, ...sizes, runMs: 2000, retryMs: RETRY_MS_MAX };
 }
 
-/** What a large request may send and read at any budget: one value of the greatest length, and small ones beside it. */
-const LARGE_BYTES_MIN = 9 * MIB;
+/** What a few plain commands may send and read at any budget: one value of the greatest length, and small ones beside it. */
+export const PLAIN_BYTES_MIN = 9 * MIB;
 
 /** The limits of the one large request that a gateway runs at a time. */
 export function largeLimits(resultBytesMax: number): RunLimits {
   const share = resultBytesMax / RESULT_BYTES_MAX;
   return {
     isLarge: true,
-    requestBytesMax: Math.max(LARGE_BYTES_MIN, Math.floor(48 * MIB * share)),
+    requestBytesMax: Math.max(REQUEST_BYTES_MAX, Math.floor(48 * MIB * share)),
     // Release 0.4 took as many blind writes as reads at any budget.
     keysMax: Math.max(2 * EXTENDED_TRANSACTION_STEPS_MAX, Math.floor(132_000 * share)),
-    resultBytesMax: Math.max(LARGE_BYTES_MIN, Math.floor(resultBytesMax * (1 + 2 * share))),
+    resultBytesMax: Math.floor(resultBytesMax * (1 + 2 * share)),
     runMs: 30_000,
     retryMs: LARGE_RETRY_MS_MAX,
   };

@@ -1,4 +1,5 @@
 /** The Lua code that is installed once in an engine. It corrects where the engine differs from Redis, and runs and caches the scripts. */
+import { VALUE_BYTES_MAX } from '../../limits.ts';
 import { NUMBERS } from './lua-numbers.ts';
 
 /** The code that installs the prelude. Its arguments are the prelude and a random seed. */
@@ -100,12 +101,18 @@ function _G.pcall(...) return caught(pcall(...)) end`;
 /**
  * The part behind `RUN` and `FEED`. A result is a string, a number, false for null, or an array that begins with a marker of RESP; see
  * `fromLua`. A failure has the marker `!`, its text, and its line unless a tail call has lost that.
+ * A long string has the marker `$`, and the address of a table that holds it, because the engine would copy it three times.
  */
 const RUNNER = `
 local function field(value, name, wanted) local found = rawget(value, name) return found and type(found) == wanted and found end
+local boxes
 local function marked(value)
   local kind = type(value)
-  if kind == 'string' then return value end
+  if kind == 'string' then
+    if #value <= ${VALUE_BYTES_MAX} then return value end
+    boxes = {value, boxes}
+    return {'$', tostring(boxes)}
+  end
   if kind == 'number' then return value < 2^63 and value or -2^63 end
   if kind == 'boolean' then return isResp3 and {'#', value and 1 or 0} or value and 1 end
   if kind ~= 'table' then return false end
@@ -141,6 +148,7 @@ end
 getmetatable('').run = function()
   if isRunning then error('a script cannot run another') end
   local sha, isGiven, source = table.remove(ARGV), table.remove(ARGV) ~= '', table.remove(ARGV)
+  if boxes then boxes = nil collect() end
   if fed then append(KEYS, fed[1]) append(ARGV, fed[2]) fed = nil end
   local main, problem = compiled[sha]
   if not main and not isGiven then return nil end

@@ -49,8 +49,14 @@ export function toLua(reply: Reply, protocol: Protocol, onBulk: (n: number) => v
   }
 }
 
+export interface ResultCursor {
+  at: number;
+  /** Returns the first string of the table with this description. */
+  readonly unbox: (table: string) => string;
+}
+
 /** Reads the result of a script, in the form that the prelude's `marked` gives it, and advances the cursor. */
-export function fromLua(heap: Buffer, cursor: { at: number }, script: Script): Reply {
+export function fromLua(heap: Buffer, cursor: ResultCursor, script: Script): Reply {
   const [tag, count, start] = [heap[cursor.at], heap.readUInt32LE(cursor.at + 1), cursor.at + HEADER_BYTES];
   cursor.at = tag === TAG.array ? start : start + count;
   if (tag === TAG.bulk) return heap.toString('latin1', start, cursor.at);
@@ -58,6 +64,8 @@ export function fromLua(heap: Buffer, cursor: { at: number }, script: Script): R
   const [marker, ...items] = new Array(count).fill(0).map(() => fromLua(heap, cursor, script));
   const [text, second] = items as [string, string?];
   switch (marker) {
+    case '$':
+      return cursor.unbox(text);
     case '#':
       return items[0] === 1n;
     case '+':

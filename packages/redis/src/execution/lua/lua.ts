@@ -13,6 +13,7 @@ import { splitScriptArguments } from '../../commands/scripts.ts';
 import type { Draft } from '../../data/draft.ts';
 import { ARGUMENT_BYTES, BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESULT_BYTES_MAX } from '../../limits.ts';
 import type { Protocol } from '../../resp/encode-reply.ts';
+import { checkResultBytes } from '../../resp/encode-reply.ts';
 import { formatDouble } from '../../resp/format-double.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { error, fail, ReplyError } from '../../resp/reply.ts';
@@ -33,6 +34,8 @@ const ENGINE_BYTES_PER_RESULT_BYTE = 4;
 const REPLY_ITEM_BYTES = 128;
 /** The offset of the flag that makes a table read-only, in the engine's struct. */
 const READ_ONLY_OFFSET = 8;
+/** The offset of the address of a table's array. */
+const ARRAY_OFFSET = 20;
 /** The sizes and offsets of Lua's `lua_State`, `CallInfo`, `TValue` and `TString`, and two of its types. */
 const STATE = { bytes: 120, global: 16, frame: 20, cCalls: 52 };
 const FRAME = { bytes: 24, base: 0, function: 4 };
@@ -122,7 +125,19 @@ export class Lua {
     if (running.failure !== undefined) throw running.failure;
     // The prelude catches the script's own errors.
     if (result !== TAG.array) throw new RangeError('its result is nested too deeply');
-    return fromLua(this.#heap, { at: this.#result + HEADER_BYTES }, script);
+    return this.#readResult(script);
+  }
+
+  #readResult(script: Script): Reply {
+    const heap = this.#heap;
+    let bytes = 0;
+    const unbox = (table: string): string => {
+      const address = heap.readUInt32LE(heap.readUInt32LE(addressIn(table) + ARRAY_OFFSET));
+      bytes += heap.readUInt32LE(address + STRING.length);
+      checkResultBytes(bytes, Math.min(this.#resultBytesMax, RESULT_BYTES_MAX));
+      return stringAt(heap, address);
+    };
+    return fromLua(heap, { at: this.#result + HEADER_BYTES, unbox }, script);
   }
 
   /** Runs code with these KEYS and ARGV, and returns the tag of its result. */

@@ -5,10 +5,10 @@
 import type { Worker } from 'node:worker_threads';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import type { Step } from '../../commands/request.ts';
-import { hasScript, isRequest } from '../../commands/request.ts';
+import { hasScript } from '../../commands/request.ts';
 import type { DraftHost } from '../../data/draft-host.ts';
 import type { RunLimits } from '../../limits.ts';
+import { arePlain } from '../plain-steps.ts';
 import type { Batch, Ending } from '../run-batch.ts';
 import { runBatch } from '../run-batch.ts';
 import type { Reader } from '../transaction/reader.ts';
@@ -23,8 +23,6 @@ const RUNS_ON_LOOP_MAX = 8;
  * interrupted.
  */
 const PAGES_ON_LOOP_MAX = 256;
-/** The most words of a large request that starts on the event loop. A thread would only copy its long values twice. */
-const FEW_WORDS = 256;
 
 export class Runners {
   readonly limits: RunLimits;
@@ -46,7 +44,7 @@ export class Runners {
     deadlineMs: number,
   ): Promise<Ending> {
     const batch = { ...given, ...this.limits, reads: reader.values };
-    const needsThread = hasScript(batch.steps) || (batch.isLarge && !hasFewWords(batch.steps));
+    const needsThread = batch.isLarge ? !arePlain(batch.steps) : hasScript(batch.steps);
     let thread = needsThread ? this.#forScripts : undefined;
     for (let runs = 1; ; runs += 1) {
       const endMs = performance.now() + TURN_MS_MAX;
@@ -68,9 +66,4 @@ export class Runners {
   async close(): Promise<void> {
     await Promise.all([this.#forScripts.close(), this.#forSlowBatches.close()]);
   }
-}
-
-function hasFewWords(steps: readonly Step[]): boolean {
-  const commands = steps.filter(isRequest).flatMap((request) => request.commands.slice(0, FEW_WORDS + 1));
-  return commands.reduce((sum, words) => sum + words.length, 0) <= FEW_WORDS;
 }

@@ -173,6 +173,7 @@ export class Attempt {
       return { type: 'conflict', changed: reader.keys, used: [], written: [] };
     const [used, wasStopped] = [ending.used ?? reader.keys, ending.type === 'stopped'];
     if (wasStopped) this.leaveIfManyKeys();
+    if (wasStopped && reader.needsChunks && !this.#host.runners.limits.isLarge) throw new Oversized();
     // A pipeline needs no snapshot as a whole, and is split instead of pausing anybody.
     const later = await reader.settle(
       used,

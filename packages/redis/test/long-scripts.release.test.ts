@@ -1,0 +1,28 @@
+/** The Lua engine's memory holds the scripts of a job queue whose jobs have 8 MiB of data and of result. */
+import { startTestCluster } from '@kvorum/testing';
+import { expect, it } from 'vitest';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import { frame } from '@kvorum/test-support/redis/resp-client';
+import { brief, MIB, textOf } from './support/long-values.ts';
+
+const FETCH = "return redis.call('hgetall', KEYS[1])";
+const FINISH = `redis.call('hset', 'done', 'result', ARGV[1]) redis.call('xadd', 'events', '*', 'result', ARGV[1]) ${FETCH}`;
+
+it.each([32, 13])('fetches and finishes such jobs with a result limit of %d MiB', async (limit) => {
+  await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
+  await using gateway = await serveRedis(cluster, { redisResultBytesMax: limit * MIB });
+  using redis = await gateway.open();
+  const [data, other, result] = [1, 2, 3].map((seed) => textOf(seed, 8 * MIB));
+  await redis.call('hset', 'job', 'data', data);
+  await redis.call('hset', 'done', 'data', other);
+  const expectFields = async (fields: string[], script: string, ...args: string[]) =>
+    expect.soft(brief(await redis.call('eval', script, 1, ...args))).toBe(brief(frame(fields)));
+  for (let round = 0; round < 2; round += 1) {
+    await expectFields(['data', data], FETCH, 'job');
+    await expectFields(['data', other], FETCH, 'done');
+  }
+  await expectFields(['data', data], FINISH, 'job', result);
+  await expectFields(['data', other, 'result', result], FETCH, 'done');
+  const repeats = "local all, text = {}, string.rep('x', 2e6) for at = 1, 1e4 do all[at] = text end return all";
+  expect(await redis.call('eval', repeats, 0)).toMatch(/^-ERR the request reads or returns more than/);
+});
