@@ -49,6 +49,13 @@ it('counts all databases and pages as du does, and refuses growth with OOM', asy
   expect(await useOf('a:')).toMatchObject({ keys: 3, bytes });
 });
 
+it('refuses to store a union at a full quota, unless its MULTI deletes it again', async () => {
+  await redis.call('sadd', 'union:a', ...times(20, item));
+  await setQuota('union:', 1000);
+  expect(await run('sunionstore union:b union:a')).toBe('-OOM');
+  expect(await run('multi, sunionstore union:b union:a, del union:b, exec')).toBe('+OK +QUEUED +QUEUED *2');
+});
+
 it.each<[string, string, (at: number) => Word[], (at: number) => Word[]]>([
   ['lpop', 'rpush', (at) => [item(at)], () => []],
   ['ltrim', 'rpush', (at) => [item(at)], () => [1, -1]],
