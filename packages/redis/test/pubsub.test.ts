@@ -49,6 +49,20 @@ it.each(['in one pipeline', 'one by one'])(
   },
 );
 
+it('keeps shard channels apart from channels and patterns, and their messages in order with the others', async () => {
+  using subscriber = await subscriberAt(far, 'ssubscribe', 'apart');
+  using redis = await near.open();
+  expect(await subscriber.call('psubscribe', 'apart*')).toMatch(/:1\r\n$/);
+  expect(await countOf(redis, 'apart')).toBe(0);
+  expect(await redis.call('pubsub', 'shardchannels')).toBe(frame(['apart']));
+  const script = "return redis.call('spublish', 'apart', 3)";
+  const commands = [['multi'], ['spublish', 'apart', 1], ['publish', 'apart', 2], ['eval', script, 0], ['exec']];
+  expect((await redis.pipeline(commands)).at(-1)).toBe('*3\r\n:1\r\n:1\r\n:1\r\n');
+  expect(await subscriber.next()).toBe(frame(['smessage', 'apart', 1]));
+  expect(await subscriber.next()).toBe(frame(['pmessage', 'apart*', 'apart', 2]));
+  expect(await subscriber.next()).toBe(frame(['smessage', 'apart', 3]));
+});
+
 it('publishes nothing from a MULTI whose WATCH fails', async () => {
   using subscriber = await subscriberAt(far, 'subscribe', 'watched');
   using redis = await near.open();

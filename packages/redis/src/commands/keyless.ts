@@ -15,6 +15,7 @@ export const keylessCommands: Commands = {
   ping: reading(-1, (_, args) => (args.length > 1 ? arityError('ping') : (args.at(0) ?? status('PONG'))), noKeys),
   echo: reading(2, (_, [text]) => text, noKeys),
   select: reading(2, select, noKeys),
+  spublish: publishing('shard'),
   time: reading(1, ({ host }) => time(readServerClock(host.clock)), noKeys),
   wait: reading(3, countReplicas, noKeys),
 };

@@ -88,11 +88,11 @@ async function listen(server: Server, protocol: number, commands: readonly Words
   const received: string[][] = [];
   for (const words of commands) {
     const frames: string[] = [];
-    if (/^pub/i.test(words[0] ?? '')) {
+    if (/^s?pub/i.test(words[0] ?? '')) {
       const reply = await publisher.call(...words);
-      const count = /^publish$/i.test(words[0] ?? '') ? Number(reply.slice(1)) : 0;
+      const count = /^s?publish$/i.test(words[0] ?? '') ? Number(reply.slice(1)) : 0;
       while (frames.length < count) frames.push(await subscriber.next());
-      frames.sort().push(...(/^channels$/i.test(words[1] ?? '') ? partsOf(reply)[1].sort() : [reply]));
+      frames.sort().push(...(/channels$/i.test(words[1] ?? '') ? partsOf(reply)[1].sort() : [reply]));
     } else {
       frames.push(...(await subscriber.pipeline([words, ['ping', 'the end']])));
       while (!/the end|^closed/.test(frames.at(-1) ?? '')) frames.push(await subscriber.next());
@@ -336,6 +336,14 @@ describe.runIf(canCompare)('the gateway replies as redis-server does', () => {
         ...['subscribe a b', 'psubscribe a*', `unsubscribe {${channel}}`, `punsubscribe {${pattern}}`],
         ...['publish a <value>', 'publish ab <value>', 'publish <member> <value>'],
         ...[`pubsub numsub {${channel}}`, 'pubsub numpat', `pubsub channels [${pattern}]`],
+        ...[
+          `ssubscribe [${channel}] {${channel}}`,
+          'ssubscribe a',
+          'spublish a <value>',
+          'spublish <member> <value>',
+          `pubsub shardnumsub {${channel}}`,
+        ],
+        ...[`pubsub shardchannels [${pattern}]`, `sunsubscribe {${channel}}`],
         ...['ping [<value>]', 'get s', 'select 1', 'multi x'],
       ];
       const random = new RandomCommands(protocol);

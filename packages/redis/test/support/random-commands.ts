@@ -173,6 +173,7 @@ export const GRAMMAR: Readonly<Record<string, string>> = {
   xread: '[count <integer>] [block <ms>] streams <streams>',
   ...ALGEBRA_GRAMMAR,
   publish: '<member> <value>',
+  spublish: '<member> <value>',
   ping: '[<value>]',
   echo: '<value>',
   select: '<database>',
