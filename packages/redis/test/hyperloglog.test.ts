@@ -3,11 +3,15 @@ import { startTestCluster } from '@kvorum/testing';
 import { afterAll, expect, it } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { RandomStream } from '../../../simulations/src/world/random-stream.ts';
+import { requestOf } from '../src/commands/request.ts';
 import { emptyRegisters, RANK_MAX, REGISTERS } from '../src/data/hyperloglog/registers.ts';
 import { Sketch } from '../src/data/hyperloglog/sketch.ts';
+import { createServerClock } from '../src/data/server-clock.ts';
+import { runBatch } from '../src/execution/run-batch.ts';
+import { ordinaryLimits, RESULT_BYTES_MAX } from '../src/limits.ts';
 import { error, replyOf } from '../src/resp/reply.ts';
 import { CORRUPT, damaged, NO_SKETCH } from './support/damaged-sketch.ts';
-import { MemoryStore } from './support/memory-store.ts';
+import { FINALIZED, MemoryStore } from './support/memory-store.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 1 });
 const gateway = await serveRedis(cluster);
@@ -32,6 +36,18 @@ it.each([10, 3000])('a counter of %i elements is written only when a register ch
 
   expect(await redis.call('pfadd', key, 'new', 'newer')).toBe(':1\r\n');
   expect(await version()).toBeGreaterThan(before);
+});
+
+it.each([
+  ['pfadd', 10_000],
+  ['pfcount', 365],
+  ['pfmerge', 365],
+])('%s with %i arguments leaves the event loop', (name, count) => {
+  const reads = new Map(numbers(count).map((key) => [key, undefined]));
+  const steps = [requestOf([[name, ...numbers(count)]], { protocol: 2, database: 0 })];
+  const batch = { steps, reads, nowMs: 0, clock: createServerClock(), layout: FINALIZED };
+  const runner = { pageCache: new Map(), hasTime: () => true };
+  expect(runBatch({ ...batch, ...ordinaryLimits(RESULT_BYTES_MAX) }, runner)).toEqual({ type: 'out-of-time' });
 });
 
 it('random registers are the same after encoding and decoding, sparse or dense', () => {

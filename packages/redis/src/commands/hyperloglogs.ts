@@ -12,6 +12,9 @@ import { OK } from '../resp/reply.ts';
 import type { Arguments, Commands } from './command.ts';
 import { allKeys, reading, writing } from './command.ts';
 
+/** Merging a dense sketch takes about as long as handling so many elements. */
+const MERGE_COST = 50;
+
 export const hyperLogLogCommands: Commands = {
   pfadd: writing(-2, add),
   pfcount: reading(-2, count, allKeys),
@@ -19,6 +22,7 @@ export const hyperLogLogCommands: Commands = {
 };
 
 function add(draft: Draft, [key, ...elements]: Arguments): Reply {
+  draft.host.expectWork?.(elements.length);
   const before = sketchAt(draft, key);
   const after = (before ?? EMPTY_SKETCH).with(elements);
   if (after === before) return 0;
@@ -46,6 +50,7 @@ function sketchAt(draft: Draft, key: string): Sketch | undefined {
 
 /** A repeated key is merged once, so the limit on a request's reads also bounds its time. */
 function unionOf(draft: Draft, keys: readonly string[]): Registers {
+  draft.host.expectWork?.(keys.length * MERGE_COST);
   const union = emptyRegisters();
   for (const key of new Set(keys)) sketchAt(draft, key)?.mergeInto(union);
   return union;

@@ -170,6 +170,27 @@ describe('a secured server', () => {
     ]);
   });
 
+  it("applies a token's role, its prefixes and a full quota to HyperLogLogs", async () => {
+    using writer = await logIn('visits-writer', 'writer', ['visits/']);
+    using reader = await logIn('visits-reader', 'reader', ['visits/']);
+    await expectReplies(writer, [
+      [':1', 'pfadd', 'visits/today', 'a', 'b'],
+      ['-NOPERM', 'pfcount', 'visits/today', 'other'],
+      ['-NOPERM', 'pfmerge', 'visits/today', 'other'],
+      ['-NOPERM', 'pfmerge', 'other', 'visits/today'],
+    ]);
+    await expectReplies(reader, [
+      ['-NOPERM', 'pfadd', 'visits/today', 'c'],
+      [':2', 'pfcount', 'visits/today'],
+    ]);
+    await admin.cluster.setQuota('visits/', { bytes: 1 });
+    await expectReplies(writer, [
+      ['-OOM', 'pfadd', 'visits/today', 'c'],
+      [':0', 'pfadd', 'visits/today', 'a'],
+      [':2', 'pfcount', 'visits/today'],
+    ]);
+  });
+
   it('shows key counts only to a token without prefixes', async () => {
     using whole = await logIn('exporter', 'reader');
     using limited = await logIn('limited-exporter', 'reader', ['app/']);
