@@ -7,6 +7,8 @@ export class RedisMetrics {
   /** The totals since the start, for INFO, which cannot read a `Counter`. */
   connectionsTotal = 0;
   commandsTotal = 0;
+  /** The connections whose blocking command has not ended. */
+  blockedClients = 0;
   readonly connections: Gauge;
   readonly stopped: Counter;
   readonly commits: Readonly<Record<'committed' | 'conflict', Counter>>;
@@ -28,6 +30,15 @@ export class RedisMetrics {
       this.#commands.set(command, (counter = this.#metrics.counter('redis_commands_total', { command })));
     counter.add(1);
     this.commandsTotal += 1;
+  }
+
+  async countAsBlocked<Result>(command: Promise<Result>): Promise<Result> {
+    this.blockedClients += 1;
+    try {
+      return await command;
+    } finally {
+      this.blockedClients -= 1;
+    }
   }
 
   onError(encoded: string): void {

@@ -17,6 +17,7 @@ const SECTIONS: Readonly<Record<string, (session: SessionContext) => Fields>> = 
   Server: serverFields,
   Clients: ({ shared }) => ({
     connected_clients: shared.connections.size,
+    blocked_clients: shared.metrics.blockedClients,
   }),
   Memory: memoryFields,
   Persistence: () => ({ loading: 0, rdb_bgsave_in_progress: 0, aof_enabled: 1, aof_rewrite_in_progress: 0 }),

@@ -306,7 +306,8 @@ export class Session implements SessionContext {
     const wait = commandOf(words).wait?.(argumentsOf(words));
     if (wait === undefined) return requestOf([words], context);
     return this.#task(false, async () => {
-      const reply = await this.#blocking.run(words, wait, context, this.account ?? this.store.account);
+      const running = this.#blocking.run(words, wait, context, this.account ?? this.store.account);
+      const reply = await this.shared.metrics.countAsBlocked(running);
       // A worker blocks again on a new connection, but may exit after an error.
       this.hasEnded ||= reply === undefined || (this.closesOnFailure && isUnknown(reply));
       return this.hasEnded ? '' : (reply as string);
