@@ -19,7 +19,7 @@ import type { Step } from '../../commands/request.ts';
 import { isRequest, neededBy } from '../../commands/request.ts';
 import { idOfChunk } from '../../data/chunks.ts';
 import type { Change, Shape } from '../../data/draft-host.ts';
-import { isPageOrMessage } from '../../data/names.ts';
+import { awaitsLongNames, isPageOrMessage } from '../../data/names.ts';
 import type { ServerClock } from '../../data/server-clock.ts';
 import { BATCH_KEYS_MAX } from '../../limits.ts';
 import type { RedisMetrics } from '../../redis-metrics.ts';
@@ -83,8 +83,12 @@ export class Attempt {
   /** Runs the attempt. `expected` are further keys for step 1. Rejects with a `KvorumError` or `Oversized`. */
   async run(expected: readonly string[], deadlineMs: number): Promise<Outcome> {
     const { store, runners, clock } = this.#host;
+    const known = store.services.cluster.layout;
     const needs = new Set<string>();
-    await forEachInSlices(neededBy(this.#steps, expected), (need) => void needs.add(need));
+    await forEachInSlices(neededBy(this.#steps, expected), (need) => {
+      // The draft refuses such a key to its command alone. A refused read would fail the whole batch.
+      if (!awaitsLongNames(need, known)) needs.add(need);
+    });
     await this.reader.load([...needs], this.#claims.lock.lastPages);
     const layout = store.services.cluster.shape ?? (await store.services.cluster.ready());
     const batch = { steps: this.#steps, nowMs: Date.now(), clock, layout, staged: this.staging?.names };
