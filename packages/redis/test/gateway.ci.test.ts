@@ -151,7 +151,7 @@ describe('bad input', () => {
       ['hset', 'large', half, half],
       ['set', 'oversized', 'x'.repeat(MIB + 1)],
       ['get', ''],
-      ['xreadgroup'],
+      ['geoadd'],
       ['hlen', 'large'],
     ]);
     expect(replies.join('')).toMatch(

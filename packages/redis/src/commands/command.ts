@@ -11,6 +11,8 @@ export type Arguments = readonly [string, string, string, ...string[]];
 export interface Wait {
   readonly type: 'list' | 'zset' | 'stream';
   readonly names: readonly string[];
+  /** The consumer group that reads the streams. */
+  readonly group?: string | undefined;
   /** The longest wait; Infinity for no limit. */
   readonly timeoutMs: number;
 }
@@ -30,6 +32,8 @@ export interface Command {
    * is null.
    */
   readonly wait?: (args: Arguments) => Wait | undefined;
+  /** Returns arguments that write less and still satisfy the client, if there are any. They are tried at a full quota. */
+  readonly reduce?: (args: Arguments) => string[] | undefined;
   /** Checks everything before it changes anything. */
   readonly run: (draft: Draft, args: Arguments) => Reply;
 }

@@ -24,7 +24,7 @@ export interface RequestContext {
 /** A data command, or a MULTI, with one reply. */
 export interface Request extends RequestContext {
   /** Each has a name from `dataCommands`, and the right number of words. */
-  readonly commands: readonly Words[];
+  commands: readonly Words[];
   readonly keys: readonly string[];
   /** The keys and queries that are worth reading before it runs. */
   readonly needed: readonly string[];
@@ -88,6 +88,15 @@ export function requestOf(commands: readonly Words[], context: RequestContext): 
   const builder = new RequestBuilder(context.database, context.watched?.keys());
   for (const words of commands) builder.add(words);
   return builder.build(context);
+}
+
+/** Makes a single command write less, and returns whether it could. It changes the request, so a withdrawal still reaches it. */
+export function reduce(step: Step): boolean {
+  if (!isRequest(step) || step.watched !== undefined) return false;
+  const [words] = step.commands as readonly [Words];
+  const args = commandOf(words).reduce?.(argumentsOf(words));
+  if (args !== undefined) step.commands = [[words[0] as string, ...args]];
+  return args !== undefined;
 }
 
 export function hasCommand(steps: readonly Step[], test: (name: string) => boolean): boolean {

@@ -1,14 +1,25 @@
-/** The commands on streams, without consumer groups. */
+/** The commands that add, remove and list the entries of a stream. */
+import { supports } from '@kvorum/common/internal';
 import type { Draft } from '../data/draft.ts';
 import { requireHiddenKeys } from '../data/draft-host.ts';
 import { encodeItems, parseItems } from '../data/items.ts';
 import { parseInteger } from '../data/numbers.ts';
+import type { Stream } from '../data/stream.ts';
 import type { Entry, Tree } from '../data/tree.ts';
 import type { Reply } from '../resp/reply.ts';
 import { arityError, fail, NO_ARRAY, syntaxError } from '../resp/reply.ts';
 import type { Arguments, Command, Commands } from './command.ts';
 import { reading, writing } from './command.ts';
-import { decodeId, encodeId, formatId, ID_MAX, parseId, SEQUENCE_MAX } from './stream-ids.ts';
+import {
+  decodeId,
+  encodeId,
+  formatId,
+  formatStoredId,
+  ID_MAX,
+  parseBound,
+  parseId,
+  SEQUENCE_MAX,
+} from './stream-ids.ts';
 
 /** The entries in one step of an approximate trim. As in Redis, a trim takes at most a hundred steps. */
 const TRIM_STEP = 100;
@@ -25,14 +36,12 @@ interface Trimming {
   rest: readonly string[];
 }
 
-const entriesAt = (draft: Draft, key: string): Tree => draft.collection(key, 'stream').entries;
-
 export const streamCommands: Commands = {
   xadd: writing(-5, add),
   xtrim: writing(-4, (draft, [key, ...words]) => {
     const trimming = parseTrimming(words, false);
     const stream = draft.get(key, 'stream');
-    const removed = stream === undefined ? 0 : trim(stream.entries, trimming);
+    const removed = stream === undefined ? 0 : trim(draft, stream, trimming);
     if (stream !== undefined && removed > 0) draft.save(key, stream);
     return removed;
   }),
@@ -41,20 +50,17 @@ export const streamCommands: Commands = {
     if (stream === undefined) return 0;
     const ids = given.map((text) => encodeId(parseId(text)));
     stream.entries.prefetch(ids);
-    const removed = ids.filter((id) => stream.entries.delete(id)).length;
-    if (removed > 0) draft.save(key, stream);
-    return removed;
+    const removed = ids.filter((id) => stream.entries.delete(id));
+    if (countsRemovals(draft)) {
+      stream.removedCount += BigInt(removed.length);
+      for (const id of removed) if (id > stream.maxDeletedId) stream.maxDeletedId = id;
+    }
+    if (removed.length > 0) draft.save(key, stream);
+    return removed.length;
   }),
-  xlen: reading(2, (draft, [key]) => entriesAt(draft, key).size),
+  xlen: reading(2, (draft, [key]) => draft.get(key, 'stream')?.entries.size ?? 0),
   xrange: range(false),
   xrevrange: range(true),
-  xread: {
-    ...reading(-4, read, streamsOf),
-    wait: (args) => {
-      const { names, timeoutMs } = parseRead(args);
-      return timeoutMs === undefined ? undefined : { type: 'stream', names, timeoutMs };
-    },
-  },
 };
 
 function parseTrimming(words: readonly string[], isAdd: boolean): Trimming {
@@ -90,7 +96,17 @@ function parseThreshold(kind: string, text: string): (entries: Tree) => number {
   return length < 0 ? fail('ERR The MAXLEN argument must be >= 0.') : ({ size }) => Math.max(0, size - length);
 }
 
-function trim(entries: Tree, { excess, isApproximate, limit = TRIM_STEP * TRIM_STEP }: Trimming): number {
+/** Whether streams record their removals. Before the finalize, an older gateway may have to read the header. */
+function countsRemovals(draft: Draft): boolean {
+  return supports(draft.host.layout, 'consumerGroups');
+}
+
+function trim(
+  draft: Draft,
+  stream: Stream,
+  { excess, isApproximate, limit = TRIM_STEP * TRIM_STEP }: Trimming,
+): number {
+  const { entries } = stream;
   let count = excess?.(entries) ?? 0;
   if (isApproximate) {
     count = Math.min(count, limit || Infinity);
@@ -98,6 +114,7 @@ function trim(entries: Tree, { excess, isApproximate, limit = TRIM_STEP * TRIM_S
     if (count < entries.size) count -= count % TRIM_STEP;
   }
   entries.deleteRanks(0, count);
+  if (countsRemovals(draft)) stream.removedCount += BigInt(count);
   return count;
 }
 
@@ -123,26 +140,28 @@ function add(draft: Draft, [key, ...words]: Arguments): Reply {
   const id = parseNewId(given)(lastId, draft.host.nowMs);
   if (id <= lastId) fail('ERR The ID specified in XADD is equal or smaller than the target stream top item');
   stream.entries.put((stream.lastId = encodeId(id)), encodeItems(fields));
-  trim(stream.entries, trimming);
+  trim(draft, stream, trimming);
   draft.save(key, stream);
   return formatId(id);
 }
 
-function entryReply([id, fields]: Entry): Reply {
-  return [formatId(decodeId(id)), parseItems(fields) ?? []];
+/** Returns those of the entries that are in the stream, by id. */
+export function findEntries({ entries }: Stream, ids: readonly string[]): Map<string, Entry> {
+  const found = new Map<string, Entry>();
+  entries.prefetch(ids);
+  for (const id of new Set(ids)) {
+    const fields = entries.get(id);
+    if (fields !== undefined) found.set(id, [id, fields]);
+  }
+  return found;
+}
+
+export function entryReply([id, fields]: Entry): Reply {
+  return [formatStoredId(id), parseItems(fields) ?? []];
 }
 
 function rankAfter(entries: Tree, id: bigint): number {
   return id === ID_MAX ? entries.size : entries.rankOf(encodeId(id + 1n));
-}
-
-function parseBound(text: string, isEnd: boolean): bigint {
-  if (text === '-' || text === '+') return text === '-' ? 0n : ID_MAX;
-  const isExclusive = text.length > 1 && text.startsWith('(');
-  const id = parseId(text.slice(Number(isExclusive)), isEnd ? SEQUENCE_MAX : 0n);
-  if (!isExclusive) return id;
-  if (id === (isEnd ? 0n : ID_MAX)) fail(`ERR invalid ${isEnd ? 'end' : 'start'} ID for the interval`);
-  return isEnd ? id - 1n : id + 1n;
 }
 
 function range(isReversed: boolean): Command {
@@ -159,42 +178,4 @@ function range(isReversed: boolean): Command {
     if (!isReversed) return entries.slice(start, Math.min(end, start + count)).map(entryReply);
     return Array.from(entries.slice(Math.max(start, end - count), end).reverse(), entryReply);
   });
-}
-
-function streamsOf(args: Arguments): string[] {
-  const rest = args.slice(args.findIndex((word) => word.toLowerCase() === 'streams') + 1 || args.length);
-  return rest.slice(0, rest.length >> 1);
-}
-
-function parseRead(args: Arguments): { names: string[]; ids: string[]; count: number; timeoutMs: number | undefined } {
-  let [count, timeoutMs] = [0, undefined as number | undefined];
-  for (let at = 0; at + 1 < args.length; at += 2) {
-    const [word, value] = [args[at]?.toLowerCase(), args[at + 1] as string];
-    if (word === 'count') count = Math.max(0, parseInteger(value));
-    else if (word === 'block') {
-      timeoutMs = parseInteger(value, 'ERR timeout is not an integer or out of range') || Infinity;
-      if (timeoutMs < 0) fail('ERR timeout is negative');
-    } else if (word === 'streams') {
-      const rest = args.slice(at + 1);
-      if (rest.length % 2 !== 0)
-        fail("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.");
-      return { names: rest.slice(0, rest.length / 2), ids: rest.slice(rest.length / 2), count, timeoutMs };
-    } else syntaxError();
-  }
-  return syntaxError();
-}
-
-function read(draft: Draft, args: Arguments): Reply {
-  const { names, ids, count } = parseRead(args);
-  const streams = names.map((name, at) => {
-    const [entries, id] = [entriesAt(draft, name), ids[at] as string];
-    if (id === '>') fail("ERR the ID '>' needs a consumer group, and XREADGROUP is unsupported in Kvorum");
-    return { name, entries, after: id === '$' ? ID_MAX : parseId(id) };
-  });
-  const items = streams.flatMap(({ name, entries, after }) => {
-    const start = rankAfter(entries, after);
-    const end = start + (count || Infinity);
-    return start === entries.size ? [] : [name, entries.slice(start, end).map(entryReply)];
-  });
-  return items.length === 0 ? NO_ARRAY : { type: 'paired-map', items };
 }

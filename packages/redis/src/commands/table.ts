@@ -14,6 +14,11 @@ import { scriptCommands } from './scripts.ts';
 import { setAlgebraCommands, sortedAlgebraCommands } from './set-algebra.ts';
 import { setCommands } from './sets.ts';
 import { sortedSetCommands } from './sorted-sets.ts';
+import { streamClaimCommands } from './stream-claims.ts';
+import { streamGroupCommands } from './stream-groups.ts';
+import { xinfo } from './stream-info.ts';
+import { streamPendingCommands } from './stream-pending.ts';
+import { streamReadCommands } from './stream-reads.ts';
 import { streamCommands } from './streams.ts';
 import { stringRangeCommands } from './string-ranges.ts';
 import { stringCommands } from './strings.ts';
@@ -28,7 +33,14 @@ export const dataCommandGroups = {
   Sets: { ...setCommands, srandmember, ...setAlgebraCommands },
   'Sorted sets': { ...sortedSetCommands, zrandmember, ...sortedAlgebraCommands },
   Lists: listCommands,
-  Streams: streamCommands,
+  Streams: {
+    ...streamCommands,
+    ...streamReadCommands,
+    ...streamGroupCommands,
+    ...streamPendingCommands,
+    ...streamClaimCommands,
+    xinfo,
+  },
   'Pub/sub': { publish },
   Scripts: scriptCommands,
   Connection: keylessCommands,

@@ -5,10 +5,14 @@
  * from it, so there a change wakes all. A newcomer leaves an element to each client ahead of it. A push at this node does not
  * rely on the watch: it serves the clients before it is answered.
  *
- * State: a line of clients for each key and type, with its watch. Invariant: a watch opens before the attempt that its first wake causes,
+ * The consumers of a group have their own line, so a change wakes one of them. The key's deletion does so too, because
+ * it ends their commands.
+ *
+ * State: a line of clients for each key and type or group, with its watch. Invariant: a watch opens before the attempt that its first wake causes,
  * so no change is missed.
  */
-import type { Watch } from '@kvorum/client';
+import { createHash } from 'node:crypto';
+import type { Watch, WatchEvent } from '@kvorum/client';
 import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { Holdings } from '@kvorum/common/internal';
@@ -19,7 +23,8 @@ import type { OwnCluster } from './own-cluster.ts';
 
 interface Line {
   readonly key: string;
-  readonly wakesAll: boolean;
+  /** Whether its clients pop elements, read a stream, or consume one as a group. */
+  readonly kind: 'pop' | 'read' | 'consume';
   readonly places: Set<Place>;
   watch: Watch | undefined;
   /** Since when the watch has been opening or stale. */
@@ -48,17 +53,20 @@ export class BlockedClients {
    * Adds a client to the lines of its keys, before its first attempt. `Place.leave` must follow. Fails if the node has no room for
    * the keys.
    */
-  enter(type: Wait['type'], keys: readonly string[], account: ClientAccount): Place {
+  enter(type: Wait['type'], keys: readonly string[], account: ClientAccount, group?: string): Place {
+    const streamKind = group === undefined ? 'read' : 'consume';
+    // A group's name may be long, and each key would repeat it.
+    const prefix = group === undefined ? type : createHash('sha256').update(group, 'latin1').digest('base64');
     if (this.#lines.size + keys.length > LINES_MAX)
       this.#makeRoom(
-        keys.map((key) => `${type} ${key}`),
+        keys.map((key) => `${prefix} ${key}`),
         account,
       );
     const lines = keys.map((key) => {
-      const name = `${type} ${key}`;
+      const name = `${prefix} ${key}`;
       const line: Line = this.#lines.get(name) ?? {
         key,
-        wakesAll: type === 'stream',
+        kind: type === 'stream' ? streamKind : 'pop',
         places: new Set(),
         watch: undefined,
       };
@@ -151,7 +159,7 @@ export class BlockedClients {
         for (const event of events)
           if (event.type === 'stale') line.staleSinceMs = performance.now() - event.ageMs;
           else if (event.type === 'resumed') line.staleSinceMs = undefined;
-        if (events.some(({ type }) => type === 'put' || type === 'synced')) wake(line);
+        if (events.some(({ type }) => isWokenBy(line, type))) wake(line);
       }
       throw new KvorumError('closed', 'the node is shutting down');
     };
@@ -174,10 +182,14 @@ function* wavesOf(places: readonly Place[]): Iterable<Place[]> {
   }
 }
 
-function wake({ places, wakesAll }: Line): void {
+function isWokenBy({ kind }: Line, event: WatchEvent['type']): boolean {
+  return event === 'put' || event === 'synced' || (kind === 'consume' && (event === 'delete' || event === 'expired'));
+}
+
+function wake({ places, kind }: Line): void {
   for (const place of places) {
     place.wake();
-    if (!wakesAll) return;
+    if (kind !== 'read') return;
   }
 }
 
@@ -228,8 +240,8 @@ export class Place {
 
   /** Whether its first attempt could take the element of a client that waits. */
   get isBehind(): boolean {
-    for (const { places, wakesAll } of this.#lines)
-      for (const place of wakesAll ? [] : places) if (place.#hasWaited) return true;
+    for (const { places, kind } of this.#lines)
+      for (const place of kind === 'pop' ? places : []) if (place.#hasWaited) return true;
     return false;
   }
 
@@ -280,7 +292,7 @@ export class Place {
     this.passOver();
     for (const line of this.#lines) {
       line.places.delete(this);
-      if (this.#wasWoken && !line.wakesAll) wake(line);
+      if (this.#wasWoken && line.kind !== 'read') wake(line);
     }
     this.#onLeft();
   }

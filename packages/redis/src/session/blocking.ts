@@ -38,7 +38,7 @@ export class Blocking {
   /** Resolves with the encoded reply, or with undefined if the command was interrupted or cut off without an effect. */
   async run(
     given: Words,
-    { type, names, timeoutMs }: Wait,
+    { type, names, timeoutMs, group }: Wait,
     context: RequestContext,
     account: ClientAccount,
   ): Promise<string | undefined> {
@@ -46,10 +46,10 @@ export class Blocking {
     const deadlineMs = performance.now() + timeoutMs;
     const { database, protocol } = context;
     const keys = [...new Set(names)].flatMap((name) => (isValidName(database, name) ? keyOf(database, name) : []));
-    const place = (this.#place = this.#blocked.enter(type, keys, account));
+    const place = (this.#place = this.#blocked.enter(type, keys, account, group));
     this.heldBytes = bytesOf(given) + KEY_BYTES * keys.length;
     try {
-      const words = type === 'stream' ? await this.#withLastIds(given, names, context) : given;
+      const words = type === 'stream' && group === undefined ? await this.#withLastIds(given, names, context) : given;
       const first = requestOf([words], context);
       // A client that has ended its side still gets what is there at once.
       if (!this.#isInterrupted) this.#attempt = first;

@@ -12,6 +12,7 @@ import { decodeLink } from '../../src/data/value.ts';
 import { inPairs } from '../../src/resp/encode-reply.ts';
 import { fromBytes, toBytes } from '../../src/resp/reply.ts';
 import { ComparableReplies, partsOf } from '../support/comparable-reply.ts';
+import { GROUP_GRAMMAR } from '../support/group-commands.ts';
 import { GrowingCollection, SHAPES, TYPES } from '../support/growing-collection.ts';
 import {
   DIFFERING_SCRIPTS,
@@ -112,7 +113,7 @@ const split = (line: string): Words => line.split(' ').map((word) => (word === "
 const sha1 = (source: string): string => createHash('sha1').update(source, 'latin1').digest('hex');
 
 it('the generator knows every data command', () => {
-  expect([...Object.keys(GRAMMAR), 'eval', 'evalsha', 'eval_ro', 'evalsha_ro'].sort()).toEqual(
+  expect([...Object.keys({ ...GRAMMAR, ...GROUP_GRAMMAR }), 'eval', 'evalsha', 'eval_ro', 'evalsha_ro'].sort()).toEqual(
     [...dataCommands.keys()].sort(),
   );
 });

@@ -315,8 +315,7 @@ export const DIFFERING_SCRIPTS: Readonly<Record<string, string>> = {
   "return tostring(cmsgpack.unpack(struct.pack('>BI8', 207, 2^63)))": '$19\r\n9.2233720368548e+18',
   "return redis.call('blpop', 'absent', 0)": '$-1',
   "return redis.call('xread', 'block', 0, 'streams', 'absent', 0)": '$-1',
-  "return redis.call('xinfo', 'stream', 'absent')":
-    "-ERR Unknown Redis command called from script: 'xinfo' is unsupported",
+  "return redis.call('lcs', 'absent', 'absent')": "-ERR Unknown Redis command called from script: 'lcs' is unsupported",
   "return redis.pcall('DBSIZE')": "-ERR Unknown Redis command called from script: 'dbsize' is unsupported",
   'return redis.sha1hex()': "-ERR user_script:1: bad argument #1 to 'sha1hex'",
   "return redis.call('watch')": '-ERR This Redis command is not allowed from script',

@@ -9,7 +9,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { groupOfHash, keyHash, KvorumError } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import type { Request, Step } from '../../commands/request.ts';
-import { isRequest } from '../../commands/request.ts';
+import { isRequest, reduce } from '../../commands/request.ts';
 import { encodeReply } from '../../resp/encode-reply.ts';
 import type { Reply } from '../../resp/reply.ts';
 import { toBytes } from '../../resp/reply.ts';
@@ -131,6 +131,7 @@ export class Executor {
     } catch (cause) {
       const isDefinite = cause instanceof KvorumError && cause.outcome === 'not-applied';
       if (isDefinite && isCausedByOne(cause) && steps.length > 1) await this.#runInHalves(jobs);
+      else if (isDefinite && cause.reason === 'quota' && steps.some(reduce)) await this.#run(jobs);
       // Perhaps only some of the partitions are unavailable.
       else if (isDefinite && differInKeys(jobs)) await Promise.all(jobs.map((job) => this.#run([job])));
       else for (const job of jobs) job.answer(this.#failures(job.steps, cause));
