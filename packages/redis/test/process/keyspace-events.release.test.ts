@@ -36,7 +36,7 @@ async function subscribe(bench: Bench, port: number) {
 async function fill(client: Client, count: number, inMs: number): Promise<void> {
   const deadlineMs = Date.now() + inMs;
   for (let first = 0; first < count; first += 2000) {
-    const options = { ttlMs: Math.max(1, deadlineMs - Date.now()), timeoutMs: WAIT_MS_MAX };
+    const options = { ttlMs: Math.max(100, deadlineMs - Date.now()), timeoutMs: WAIT_MS_MAX };
     const keys = Array.from({ length: 2000 }, (_, at) => toBytes(`${databasePrefix(3)}key:${first + at}`));
     await Promise.all(keys.map((key) => client.put(key, '1', options)));
   }
@@ -74,7 +74,7 @@ it('announces each key once when a leader is killed while they expire', LONG, as
   using redis = await RespClient.open(others[0]);
   await redis.call('config', 'set', SETTING, 'Ex');
   const subscribers = await Promise.all(others.map((port) => subscribe(bench, port)));
-  await fill(await cluster.connect(), 20_000, 6000);
+  await fill(await cluster.connect(), 20_000, 10_000);
   await subscribers[0].reach(1);
   await leader.server.end('SIGKILL');
   for (const { keys, reach } of subscribers) {
