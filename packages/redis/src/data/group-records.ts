@@ -14,6 +14,8 @@ import type { Entry } from './tree.ts';
 const NUMBER_BYTES = 5;
 const TIME_BYTES = 6;
 
+type Pair = readonly [key: string, value: string];
+
 export interface GroupRecord {
   readonly name: string;
   readonly number: number;
@@ -46,7 +48,7 @@ export const ownedKey = (group: number, consumer = 0, id = ''): string =>
   encodeNumber(group) + encodeNumber(consumer) + id;
 
 /** Returns the group's two records in the directory. */
-export function encodeGroup({ name, number, lastDeliveredId, entriesRead }: GroupRecord): [byName: Entry, name: Entry] {
+export function encodeGroup({ name, number, lastDeliveredId, entriesRead }: GroupRecord): [byName: Pair, name: Pair] {
   return [
     [groupKey(name), encodeNumber(number) + lastDeliveredId + encodeInt64(entriesRead ?? -1n)],
     [nameKey(number), ''],
@@ -64,7 +66,7 @@ export function decodeGroup([key, value]: Entry): GroupRecord {
 }
 
 /** Returns the consumer's two records in the directory. */
-export function encodeConsumer(group: number, { name, number, seenMs }: Consumer): [byName: Entry, name: Entry] {
+export function encodeConsumer(group: number, { name, number, seenMs }: Consumer): [byName: Pair, name: Pair] {
   return [
     [consumerKey(group, name), encodeNumber(number) + encodeNumber(seenMs, TIME_BYTES)],
     [nameKey(group, number), name],
@@ -84,7 +86,7 @@ export function decodeNameKey(key: string): { group: number; consumer: number } 
 }
 
 /** Returns the entry's records in `pending` and in `pendingByConsumer`. */
-export function encodePending(group: number, entry: PendingEntry): [byId: Entry, byConsumer: Entry] {
+export function encodePending(group: number, entry: PendingEntry): [byId: Pair, byConsumer: Pair] {
   const { id, consumer, deliveredMs, deliveries } = entry;
   return [
     [pendingKey(group, id), encodeNumber(consumer) + encodeNumber(deliveredMs, TIME_BYTES) + encodeInt64(deliveries)],
