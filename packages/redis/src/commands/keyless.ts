@@ -15,12 +15,11 @@ export const keylessCommands: Commands = {
   ping: reading(-1, (_, args) => (args.length > 1 ? arityError('ping') : (args.at(0) ?? status('PONG'))), noKeys),
   echo: reading(2, (_, [text]) => text, noKeys),
   select: reading(2, select, noKeys),
-  spublish: publishing('shard'),
   time: reading(1, ({ host }) => time(readServerClock(host.clock)), noKeys),
   wait: reading(3, countReplicas, noKeys),
 };
 
-export const publish = publishing('channel');
+export const publishCommands: Commands = { publish: publishing('channel'), spublish: publishing('shard') };
 
 function publishing(kind: ChannelKind): Command {
   return {

@@ -6,7 +6,7 @@ import type { Arguments, Command } from './command.ts';
 import { expiryCommands } from './expiry.ts';
 import { hashCommands } from './hashes.ts';
 import { hyperLogLogCommands } from './hyperloglogs.ts';
-import { keylessCommands, publish } from './keyless.ts';
+import { keylessCommands, publishCommands } from './keyless.ts';
 import { keyCommands } from './keys.ts';
 import { listCommands } from './lists.ts';
 import { hrandfield, srandmember, zrandmember } from './random-members.ts';
@@ -41,7 +41,7 @@ export const dataCommandGroups = {
     ...streamClaimCommands,
     xinfo,
   },
-  'Pub/sub': { publish },
+  'Pub/sub': publishCommands,
   Scripts: scriptCommands,
   Connection: keylessCommands,
 };
@@ -52,7 +52,7 @@ export const dataCommands: ReadonlyMap<string, Command> = new Map(
 
 /** Whether the data command reads or writes the selected database. */
 export function usesDatabase(name: string): boolean {
-  return !Object.hasOwn(keylessCommands, name) && name !== 'publish';
+  return !Object.hasOwn(keylessCommands, name) && !Object.hasOwn(publishCommands, name);
 }
 
 export function runCommand(draft: Draft, command: Command, args: Arguments): Reply {
