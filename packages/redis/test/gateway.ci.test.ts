@@ -148,8 +148,8 @@ describe('bad input', () => {
     const half = 'x'.repeat(0.6 * MIB);
     const replies = await redis.pipeline([
       ['hset', 'large', 'first', half],
-      ['hset', 'large', half, half],
-      ['set', 'oversized', 'x'.repeat(MIB + 1)],
+      ['hset', 'large', half + half, 'long name'],
+      ['set', 'oversized', 'x'.repeat(8 * MIB + 1)],
       ['get', ''],
       ['geoadd'],
       ['hlen', 'large'],

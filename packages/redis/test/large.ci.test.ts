@@ -148,7 +148,10 @@ it('deletes keys together whose values are too much for one log entry to read', 
 it('refuses a request beyond the limits of its budget, and writes nothing', async () => {
   const small = await other.open();
   expect(await small.call('eval', SET_ALL, 0, 'e', 1e9)).toContain('more than 32000 keys');
-  expect(await small.call('mset', ...times(7, (n) => [`e${n}`, 'v'.repeat(1e6)]).flat())).toContain(
+  expect(await small.call('mset', ...times(10, (n) => [`e${n}`, 'v'.repeat(1e6)]).flat())).toContain(
+    'exceeds 9437184 bytes',
+  );
+  expect(await small.call('mset', ...times(700, (n) => [`e${n}`, 'v'.repeat(10_000)]).flat())).toContain(
     'exceeds 6291456 bytes',
   );
   expect(await count('e')).toBe(0);

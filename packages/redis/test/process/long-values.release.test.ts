@@ -114,7 +114,7 @@ it("stores long values only under a token's prefixes", async () => {
 });
 
 it(
-  'keeps a whole value and frees the staged chunks when the writing node is killed',
+  'keeps the old value and frees the staged chunks when the writing node is killed',
   { timeout: 4 * STAGED_TTL_MS },
   async () => {
     const { cluster, ports } = await formRedisCluster(testBench(), 3, { partitions: 4 });
@@ -122,11 +122,12 @@ it(
     const count = async () => (await storedChunks(client)).length;
     const redis = open(ports[2]);
     await redis.hset('hash', 'f', valueOf(1));
-    const writes = [2, 3, 4, 5].map((byte) => redis.hset('hash', 'f', valueOf(byte)).catch(() => undefined));
+    const write = redis.hset('hash', { f: valueOf(2), g: valueOf(3), h: valueOf(4) }).catch(() => undefined);
     await expect.poll(count, { timeout: WAIT_MS_MAX, interval: 1 }).toBeGreaterThan(CHUNKS);
     await cluster.node(2).kill();
-    await Promise.all(writes);
+    await write;
+    expect(await count()).toBeGreaterThan(CHUNKS);
     await expect.poll(count, { timeout: 2 * STAGED_TTL_MS, interval: 2000 }).toBe(CHUNKS);
-    expect(isWhole(await open(ports[0]).hgetBuffer('hash', 'f'))).toBe(true);
+    expect((await open(ports[0]).hgetBuffer('hash', 'f'))?.equals(valueOf(1))).toBe(true);
   },
 );

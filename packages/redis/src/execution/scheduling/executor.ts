@@ -153,7 +153,7 @@ export class Executor {
     } catch (cause) {
       if (!(cause instanceof Oversized)) throw cause;
     }
-    return large.run(this.host, (host) => transact(host, steps));
+    return large.run(this.host, (host) => transact(host, steps), steps);
   }
 
   #isLarge(step: Step): boolean {
