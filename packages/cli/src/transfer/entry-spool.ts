@@ -9,7 +9,7 @@ import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import type { Bytes } from '@kvorum/client';
 import { defaultLimits } from '@kvorum/common';
-import { isHidden } from '@kvorum/common/internal';
+import { hasRedisFormat3, isHidden, limitsFor } from '@kvorum/common/internal';
 import { failToSpool, openSpoolFile } from '../input/spool.ts';
 import type { Entry } from './entry.ts';
 import { BadInput, quote } from './entry.ts';
@@ -24,6 +24,7 @@ export interface SpooledEntry extends Required<Entry<Buffer>> {
 
 export class EntrySpool {
   hasHiddenKeys = false;
+  hasRedisFormat3 = false;
   readonly #prefix: Uint8Array;
   #file: FileHandle | undefined;
   readonly #storedLengths: number[] = [];
@@ -50,7 +51,7 @@ export class EntrySpool {
 
   /** Throws a BadInput for an entry that no cluster would accept. */
   readonly add = ({ line, key, value, ttlMs, isVoid = false }: Entry): void => {
-    const { keyBytesMax, valueBytesMax } = defaultLimits;
+    const { keyBytesMax, valueBytesMax } = typeof key === 'string' ? defaultLimits : limitsFor(key, defaultLimits);
     const keyBytes = this.#prefix.length + Buffer.byteLength(key);
     const valueBytes = Buffer.byteLength(value);
     if (key.length === 0) throw new BadInput(line, 'the key is empty');
@@ -82,6 +83,12 @@ export class EntrySpool {
     put(block, at + this.#prefix.length, key);
     put(block, at + keyBytes, value);
     if (ttlMs !== undefined) this.#keyWithTtl ??= block.subarray(at, at + keyBytes);
+    // Redis data is recognized by bytes that no text has.
+    if (typeof key !== 'string' || typeof value !== 'string')
+      this.hasRedisFormat3 ||= hasRedisFormat3(
+        block.subarray(at, at + keyBytes),
+        block.subarray(at + keyBytes, this.#used + size),
+      );
     this.#used += size;
     this.#count += 1;
   };

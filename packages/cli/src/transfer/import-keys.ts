@@ -1,9 +1,8 @@
 /**
  * The command `import`: checks the whole input, then writes it.
  */
-import type { Layout } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { SINCE, supports } from '@kvorum/common/internal';
+import { REDIS_FORMAT_3 } from '@kvorum/common/internal';
 import { counted } from '../text/counted.ts';
 import type { CommandContext } from '../command.ts';
 import { layoutOf } from '../command.ts';
@@ -21,6 +20,7 @@ import { findDuplicates } from './find-duplicates.ts';
 import type { Parsed } from './read-entries.ts';
 import { readEntries } from './read-entries.ts';
 import { FileCollections } from './redis/file-collections.ts';
+import { requireFeature } from './require-feature.ts';
 import type { Write } from './write-entries.ts';
 import { plainWrite, Tally, writeEntries } from './write-entries.ts';
 
@@ -43,7 +43,8 @@ export async function importKeys(command: ImportCommand, context: CommandContext
   try {
     const parsed = await check(command, spool, context);
     const layout = await layoutOf(context);
-    if (spool.hasHiddenKeys) requireHiddenKeys(layout, 'a Redis database or large collection');
+    if (spool.hasHiddenKeys) requireFeature(layout, 'hiddenKeys', 'a Redis database or large collection');
+    if (spool.hasRedisFormat3) requireFeature(layout, 'redisFormat3', REDIS_FORMAT_3);
     // A cluster without TTLs refuses this read, before any key is written.
     if (spool.keyWithTtl !== undefined)
       await client.ttl(spool.keyWithTtl, { timeoutMs, signal }).catch(unlessForbidden);
@@ -63,12 +64,6 @@ export async function importKeys(command: ImportCommand, context: CommandContext
   } finally {
     await spool.close();
   }
-}
-
-export function requireHiddenKeys(layout: Layout, what: string): void {
-  if (supports(layout, 'hiddenKeys')) return;
-  const cause = `${what} needs cluster version ${SINCE.hiddenKeys}`;
-  throw new KvorumError('unsupported-version', `${cause}; upgrade every member, then run "kvorum cluster finalize"`);
 }
 
 async function check(command: ImportCommand, spool: EntrySpool, context: CommandContext): Promise<Parsed> {

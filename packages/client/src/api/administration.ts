@@ -3,7 +3,7 @@
  */
 import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
-import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import { REDIS_FORMAT_3, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import { defaultClientTimings } from '../core/index.ts';
 import { asking } from '../core/procedures/requests.ts';
 import type { TokenReport } from './access/access.ts';
@@ -122,6 +122,8 @@ export async function restore(
   core.goBeyond(backup.revision);
   if (backup.hasHiddenKeys === true)
     await requireFeature(context, 'hiddenKeys', 'a backup with hidden keys', { timeoutMs, signal });
+  if (backup.needsRedisFormat3 === true)
+    await requireFeature(context, 'redisFormat3', `a backup of ${REDIS_FORMAT_3}`, { timeoutMs, signal });
   const installQuotas =
     backup.quotas && (await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas));
   await withCommands(core, { timeoutMs, signal }, (execute) => {

@@ -1,23 +1,25 @@
 /** Reads a key of a Redis server in pieces, with commands that change nothing. Stateless. */
 import { encodeId, formatId, parseId } from '../commands/stream-ids.ts';
+import { TEXT_BYTES_MAX } from '../data/chunks.ts';
 import { Dictionary } from '../data/dictionary.ts';
-import { encodeItems } from '../data/items.ts';
+import { encodeItems, parseItems } from '../data/items.ts';
 import { readDouble } from '../data/numbers.ts';
 import { encodeScore, SortedSet } from '../data/sorted-set.ts';
-import { streamOf } from '../data/stream.ts';
+import type { StreamHeader } from '../data/stream.ts';
+import { encodeStreamHeader, streamOf } from '../data/stream.ts';
 import type { Entry } from '../data/tree.ts';
 import { bytesOfEntry, nodeOf, Tree } from '../data/tree.ts';
 import type { Collection, ValueType } from '../data/value.ts';
 import { encodeValue } from '../data/value.ts';
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import { inPairs } from '../resp/encode-reply.ts';
-import type { Content, Sorter } from './content.ts';
-import { checkSize, digestOf, digestOfValue, LeftOut } from './content.ts';
-
-/** Sends a command to one database, and resolves with its RESP2 reply. An error reply rejects with a `Refusal`. */
-export type Call = <Reply>(command: string, ...words: (string | number)[]) => Promise<Reply>;
-
-export class Refusal extends Error {}
+import type { Call } from './call.ts';
+import { PIECE_BYTES, PIECE_ELEMENTS_MAX, unlessRefused } from './call.ts';
+import type { Content, Parts, ReadTree, Sorter } from './content.ts';
+import { checkSize, LeftOut, partsOfString } from './content.ts';
+import { digestOf } from './digest.ts';
+import { needsChunks } from './long-values.ts';
+import { counterOf, readGroups } from './read-groups.ts';
 
 export interface Description {
   readonly name: string;
@@ -28,22 +30,24 @@ export interface Description {
   /** The times of `Date.now` between which the key expires. Both are Infinity without a TTL. */
   readonly expiryMs: readonly [earliest: number, latest: number];
   readonly lastId: bigint;
+  /** A stream's header, if the server tells it. */
+  readonly header?: StreamHeader;
   /** Whether the key is a stream with consumer groups; undefined if the server does not tell. */
   readonly hasConsumerGroups: boolean | undefined;
 }
 
+interface ReadOptions {
+  /** Whether the cluster takes consumer groups, the counters of streams, and chunks. */
+  readonly takesFormat3: boolean;
+  readonly newSorter: () => Sorter;
+  readonly onProgress: (elements: number) => void;
+}
+
 const lengthCommands = { string: 'strlen', hash: 'hlen', set: 'scard', zset: 'zcard', list: 'llen', stream: 'xlen' };
-const PIECE_ELEMENTS_MAX = 1000;
-const PIECE_BYTES = 1024 * 1024;
 const ELEMENT_OVERHEAD_BYTES = 64;
 /** The assumed size of an element at a server that refuses MEMORY USAGE. */
 const UNKNOWN_ELEMENT_BYTES = 16 * 1024;
 const RANK_DIGITS = 8;
-
-/** Swallows a refusal and rethrows other errors, for the commands that a hosted server may lack. */
-export function unlessRefused(error: unknown): undefined {
-  if (!(error instanceof Refusal)) throw error;
-}
 
 /** Reads the key's type, size and expiry; undefined if the key is gone. */
 export async function describeKey(call: Call, name: string): Promise<Description | undefined> {
@@ -63,32 +67,44 @@ export async function describeKey(call: Call, name: string): Promise<Description
   return { name, type, length, bytes, expiryMs, ...stream };
 }
 
-async function describeStream(call: Call, name: string): Promise<Pick<Description, 'lastId' | 'hasConsumerGroups'>> {
+async function describeStream(
+  call: Call,
+  name: string,
+): Promise<Pick<Description, 'lastId' | 'header' | 'hasConsumerGroups'>> {
   const info = await call<string[]>('xinfo', 'stream', name).catch(unlessRefused);
   if (info === undefined) {
     const [last] = await call<[id: string][]>('xrevrange', name, '+', '-', 'count', 1);
     return { lastId: parseId(last?.[0] ?? '0'), hasConsumerGroups: undefined };
   }
-  const { groups, 'last-generated-id': lastId = '0' } = Object.fromEntries(inPairs(info));
-  return { lastId: parseId(lastId), hasConsumerGroups: Number(groups) > 0 };
+  const fields = Object.fromEntries(inPairs(info));
+  const lastId = parseId(fields['last-generated-id'] ?? '0');
+  // Redis has these counters from 7.0 on.
+  const { groups, length, 'entries-added': added = length, 'max-deleted-entry-id': maxDeletedId = '0' } = fields;
+  const header = {
+    lastId: encodeId(lastId),
+    maxDeletedId: encodeId(parseId(maxDeletedId)),
+    removedCount: counterOf(Number(added)) - counterOf(Number(length)),
+  };
+  return { lastId, header, hasConsumerGroups: Number(groups) > 0 };
 }
 
-/** Reads the key's content; undefined if the key is gone. The content can be read until `sorter` is closed. */
-export async function readKey(
-  call: Call,
-  key: Description,
-  sorter: Sorter,
-  onProgress: (elements: number) => void,
-): Promise<Content | undefined> {
+/** Reads the key's content; undefined if the key is gone. The content can be read until its sorters are closed. */
+export async function readKey(call: Call, key: Description, options: ReadOptions): Promise<Content | undefined> {
+  const { takesFormat3, newSorter, onProgress } = options;
   const { name, type } = key;
-  if (type === 'string') return readString(call, key);
+  if (type === 'string') return readString(call, key, takesFormat3);
+  const sorter = newSorter();
+  let hasChunks = false;
   // A small hash keeps the order of its fields.
   const unsorted: Entry[] = [];
   let [count, bytes] = [0, 0];
   for await (const piece of piecesOf(call, key)) {
     if (count > 0) onProgress(count);
     for (const entry of piece) {
-      checkSize(bytesOfEntry(entry));
+      if (needsChunks(entry)) {
+        checkLongEntry(type, entry, takesFormat3);
+        hasChunks = true;
+      }
       if ((bytes += bytesOfEntry(entry)) <= VALUE_BYTES_MAX) unsorted.push(entry);
     }
     const ranked = ([, item]: Entry, at: number): Entry => [(count + at).toString(36).padStart(RANK_DIGITS), item];
@@ -100,10 +116,13 @@ export async function readKey(
   async function* read(): AsyncIterable<Entry[]> {
     for await (const block of sorter.read()) yield type === 'list' ? block.map(([, item]) => ['', item]) : block;
   }
+  const groups = takesFormat3 && key.hasConsumerGroups ? await readGroups(call, name, read, newSorter) : [];
+  const hasGroups = groups.length > 0;
   const lastId = type === 'stream' ? encodeId(key.lastId) : '';
-  const encoded = unsorted.length === count ? encodeValue(collectionOf(type, unsorted, lastId)) : undefined;
-  const whole = encoded !== undefined && encoded.length <= VALUE_BYTES_MAX ? encoded : undefined;
-  return { type, lastId, whole, read, digest: await digestOf(type, lastId, read()) };
+  const header = takesFormat3 && key.header ? encodeStreamHeader(key.header, hasGroups) : lastId;
+  const whole = unsorted.length === count ? await encodeWhole(type, header, unsorted, groups) : undefined;
+  const parts: Parts = { type, header, trees: [read, ...groups] };
+  return { ...parts, whole, hasGroups, hasChunks, digest: await digestOf(parts, 'server') };
 }
 
 /** The pages of SCAN or of one of its relatives. An item may come twice. */
@@ -116,13 +135,32 @@ export async function* scan(call: Call, count: number, command: string, ...name:
   } while (cursor !== '0');
 }
 
-async function readString(call: Call, { name, length }: Description): Promise<Content | undefined> {
-  checkSize(length);
-  const value = await call<string | null>('get', name);
+async function readString(call: Call, key: Description, takesFormat3: boolean): Promise<Content | undefined> {
+  if (key.length > VALUE_BYTES_MAX) checkLongText(key.length, takesFormat3);
+  const value = await call<string | null>('get', key.name);
   if (value === null) return undefined;
-  const whole = encodeValue(value);
-  checkSize(whole.length);
-  return { type: 'string', lastId: '', whole, read: () => [], digest: await digestOfValue(value) };
+  const encoded = encodeValue(value);
+  const hasChunks = encoded.length > VALUE_BYTES_MAX;
+  if (hasChunks) checkLongText(value.length, takesFormat3);
+  const parts = partsOfString(value);
+  const digest = await digestOf(parts, 'server');
+  return { ...parts, whole: hasChunks ? undefined : encoded, hasGroups: false, hasChunks, digest };
+}
+
+/** Throws unless chunks can hold an entry that no page can. They hold only values, not members or a hash's fields. */
+function checkLongEntry(type: ValueType, [key, value]: Entry, takesFormat3: boolean): void {
+  if (type === 'set' || type === 'zset' || needsChunks([key, '']))
+    throw new LeftOut(`a member or a field exceeds ${VALUE_BYTES_MAX} bytes with its page`);
+  const texts = type === 'stream' ? (parseItems(value) ?? [value]) : [value];
+  for (const { length } of texts) checkLongText(length, takesFormat3);
+}
+
+function checkLongText(bytes: number, takesFormat3: boolean): void {
+  checkSize(bytes, TEXT_BYTES_MAX);
+  if (!takesFormat3)
+    throw new LeftOut(
+      `a string or an element exceeds ${VALUE_BYTES_MAX} bytes, the limit until "kvorum cluster finalize"`,
+    );
 }
 
 /**
@@ -156,9 +194,35 @@ async function* piecesOf(call: Call, { name, type, length, bytes, lastId }: Desc
       yield inPairs(items).map(([member, score]) => [member, encodeScore(readDouble(score))]);
 }
 
-function collectionOf(type: Collection['type'], items: Entry[], lastId: string): Collection {
-  if (type === 'list') return { type, entries: new Tree(nodeOf(0, items)) };
-  if (type === 'stream') return streamOf(lastId, [new Tree(nodeOf(0, items))]);
+/** Encodes a collection as one value; undefined if it exceeds one. */
+async function encodeWhole(
+  type: Collection['type'],
+  header: string,
+  elements: Entry[],
+  groups: readonly ReadTree[],
+): Promise<string | undefined> {
+  const lists = [elements];
+  let bytes = 0;
+  for (const read of groups) {
+    const records: Entry[] = [];
+    for await (const block of read())
+      for (const record of block) {
+        bytes += bytesOfEntry(record);
+        if (bytes > VALUE_BYTES_MAX) return undefined;
+        records.push(record);
+      }
+    lists.push(records);
+  }
+  const encoded = encodeValue(type === 'stream' ? streamOf(header, lists.map(treeOf)) : collectionOf(type, elements));
+  return encoded.length <= VALUE_BYTES_MAX ? encoded : undefined;
+}
+
+function treeOf(entries: Entry[]): Tree {
+  return new Tree(nodeOf(0, entries));
+}
+
+function collectionOf(type: Exclude<Collection['type'], 'stream'>, items: Entry[]): Collection {
+  if (type === 'list') return { type, entries: treeOf(items) };
   const fields = new Dictionary(new Map(items));
   return type === 'zset' ? new SortedSet(fields) : { type, fields };
 }

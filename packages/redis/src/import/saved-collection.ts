@@ -1,16 +1,23 @@
 /**
- * A large collection as a file holds it: a link, and whichever of its pages survived the filters that the file went through.
+ * A large collection or a long string as a file holds it: a link, and whichever of its pages and chunks survived the
+ * filters that the file went through.
  *
- * Invariant: a collection is written only if the file has every page that its head leads to, each with the expected stamp.
+ * Invariant: a value is written only if the file has all that its head leads to: each page with the expected stamp,
+ * and each chunk with the expected size.
  */
 import { KvorumError } from '@kvorum/common';
+import { hasRedisFormat3 } from '@kvorum/common/internal';
+import type { Reference } from '../data/chunks.ts';
+import { CHUNK_BYTES, chunkKeyOf } from '../data/chunks.ts';
 import { parseItems } from '../data/items.ts';
 import { decodeNode, headKeyOf, incomplete, pageKeyOf, STAMP_BYTES } from '../data/pages.ts';
+import { treeCountOf } from '../data/stream.ts';
 import type { Entry, Node } from '../data/tree.ts';
 import type { Link } from '../data/value.ts';
 import { decodeLink, encodeLink } from '../data/value.ts';
 import { inPairs } from '../resp/encode-reply.ts';
 import { toBytes } from '../resp/reply.ts';
+import { longEntryIn, referenceIn } from './long-values.ts';
 import type { PagedCopy } from './stage-pages.ts';
 import { stagePages } from './stage-pages.ts';
 import { storedDigest } from './stored-digest.ts';
@@ -29,6 +36,8 @@ export class SavedCollection {
   readonly #link: Link;
   readonly #read: ReadSaved;
   readonly #head: string;
+  /** A stream's header, or the reference to a string's chunks. */
+  readonly #header: string;
   /** The height and the root of each tree. */
   readonly #tops: readonly Entry[];
 
@@ -36,8 +45,9 @@ export class SavedCollection {
     this.#link = link;
     this.#read = read;
     this.#head = read(headKeyOf(link.id)) ?? '';
-    const [key = '', , , ...tops] = parseItems(this.#head) ?? [];
+    const [key = '', , header = '', ...tops] = parseItems(this.#head) ?? [];
     this.key = key;
+    this.#header = header;
     this.#tops = inPairs(tops);
   }
 
@@ -51,6 +61,11 @@ export class SavedCollection {
   static unchecked(value: string, read: ReadSaved): SavedCollection | undefined {
     const link = decodeLink(value);
     return link && new SavedCollection(link, read);
+  }
+
+  /** Whether the head needs the feature `redisFormat3`, which the link does not always show. */
+  get hasFormat3(): boolean {
+    return hasRedisFormat3(toBytes(headKeyOf(this.#link.id)), toBytes(this.#head));
   }
 
   /** Returns the size of the pages in bytes; undefined unless the file has all of them. */
@@ -70,7 +85,7 @@ export class SavedCollection {
 
   /** Whether the value that the key has in the cluster has the same content. */
   async equals(target: Target, stored: Uint8Array, onPage: OnPage): Promise<boolean> {
-    const present = await digestIn(target, this.key, stored, onPage).catch(unlessDamaged);
+    const present = await digestIn(target, this.key, stored, 'file', onPage).catch(unlessDamaged);
     return present !== undefined && present === (await this.#digest(onPage));
   }
 
@@ -81,7 +96,7 @@ export class SavedCollection {
     const found = await client.get(toBytes(key), { timeoutMs });
     if (found && overwrite && dryRun) return 'replaced';
     const version = found?.version ?? 0;
-    const present = found && (await digestIn(target, key, found.value).catch(unlessDamaged));
+    const present = found && (await digestIn(target, key, found.value, 'file').catch(unlessDamaged));
     if (found && present !== undefined) {
       const isEqual = present === (await this.#digest());
       if (!overwrite) return isEqual ? 'unchanged' : 'kept';
@@ -95,12 +110,12 @@ export class SavedCollection {
   }
 
   /** Like `writeTo`, for a caller that has already compared the key. */
-  stage(target: Target, copy: Omit<PagedCopy, 'key' | 'type' | 'pagesFor'>): Promise<Outcome> {
-    return stagePages(target, { ...copy, key: this.key, type: this.#link.type, pagesFor: (id) => this.#pagesFor(id) });
+  stage(target: Target, copy: Omit<PagedCopy, 'key' | 'link' | 'pagesFor'>): Promise<Outcome> {
+    return stagePages(target, { ...copy, key: this.key, link: this.#link, pagesFor: (id) => this.#pagesFor(id) });
   }
 
   #digest(onPage?: OnPage): Promise<string | undefined> {
-    return storedDigest(this.key, encodeLink(this.#link), async (page) => {
+    return storedDigest(this.key, encodeLink(this.#link), 'file', async (page) => {
       await onPage?.();
       return this.#read(page) ?? '';
     });
@@ -119,17 +134,34 @@ export class SavedCollection {
 
   /** Yields the pages under a new id, and the head last. Throws if one is missing, stale or reached twice. */
   *#pagesFor(id: string): Generator<Entry, void, undefined> {
-    if (this.#tops.length !== (this.#link.type === 'zset' ? 2 : 1)) incomplete();
+    if (this.#tops.length !== this.#treeCount()) incomplete();
+    if (this.#link.type === 'string') yield* this.#chunks(referenceIn(this.#header), id);
     const seen = new PageSet();
     for (const [height, root] of this.#tops) yield* this.#pagesBelow(Number(height), root, id, seen);
     yield [headKeyOf(id), this.#head];
   }
 
+  #treeCount(): number | undefined {
+    return { string: 0, hash: 1, set: 1, list: 1, zset: 2, stream: treeCountOf(this.#header) }[this.#link.type];
+  }
+
+  *#chunks({ length, names }: Reference, id: string): Iterable<Entry> {
+    if (new Set(names).size < names.length) incomplete();
+    for (const [at, name] of names.entries()) {
+      const chunk = this.#read(chunkKeyOf(this.#link.id, name)) ?? incomplete();
+      if (chunk.length !== Math.min(CHUNK_BYTES, length - at * CHUNK_BYTES)) incomplete();
+      yield [chunkKeyOf(id, name), chunk];
+    }
+  }
+
   *#pagesBelow(height: number, node: string, id: string, seen: PageSet): Iterable<Entry> {
     if (!(height >= 0 && height <= HEIGHT_MAX)) incomplete();
-    const children = decodeNode(height, node, 0);
-    if (height === 0) return;
-    for (const { page, stamp } of children as Node[]) {
+    if (height === 0) {
+      const long = longEntryIn(node);
+      if (long !== undefined) yield* this.#chunks(long.reference, id);
+      return;
+    }
+    for (const { page, stamp } of decodeNode(height, node, 0) as Node[]) {
       const text = this.#read(pageKeyOf(this.#link.id, page));
       if (text?.startsWith(stamp) !== true || !seen.add(page)) incomplete();
       yield [pageKeyOf(id, page), text];

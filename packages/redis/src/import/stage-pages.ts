@@ -29,7 +29,7 @@ const STAGED_BYTES_MAX = 512 * PAGE_BYTES;
 
 export interface PagedCopy {
   readonly key: string;
-  readonly type: Link['type'];
+  readonly link: Omit<Link, 'id'>;
   /** The version that the key must still have, unless the import overwrites. */
   readonly version: Version;
   /** The head of the collection that the copy replaces, and the version that it must still have. */
@@ -43,9 +43,9 @@ export interface PagedCopy {
 
 export async function stagePages(target: Target, copy: PagedCopy): Promise<Outcome> {
   const { client, timeoutMs, signal } = target;
-  const { key, type, version } = copy;
+  const { key, version } = copy;
   const id = newIdBeside(key, target.shape);
-  const link = toBytes(encodeLink({ id, type }));
+  const link = toBytes(encodeLink({ ...copy.link, id }));
   const record = toBytes(ownerKeyOf(id));
   const staging = stagingKeyOf(key);
   const whileStaged = () => client.atomic().check(staging, { value: link });

@@ -4,6 +4,7 @@ import type { Layout } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import type { Shape } from '../data/draft-host.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
+import type { Counterpart } from './digest.ts';
 import { storedDigest } from './stored-digest.ts';
 
 export interface Target {
@@ -30,9 +31,10 @@ export function digestIn(
   { client, timeoutMs, signal }: Target,
   key: string,
   stored: Uint8Array,
+  counterpart: Counterpart,
   onPage?: OnPage,
 ): Promise<string | undefined> {
-  return storedDigest(key, fromBytes(stored), async (page) => {
+  return storedDigest(key, fromBytes(stored), counterpart, async (page) => {
     signal.throwIfAborted();
     await onPage?.();
     return fromBytes((await client.get(toBytes(page), { timeoutMs }))?.value ?? new Uint8Array());

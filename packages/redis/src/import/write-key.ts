@@ -2,8 +2,7 @@
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { Layout, Version } from '@kvorum/common';
 import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '@kvorum/common';
-import { DATABASES, isValidName, keyOf } from '../data/names.ts';
-import type { Link } from '../data/value.ts';
+import { awaitsLongNames, DATABASES, isValidName, keyOf, NEEDS_LONG_NAMES } from '../data/names.ts';
 import { largeCollectionIn } from '../data/writes.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import { ignoreOutage } from '../services/own-cluster.ts';
@@ -44,9 +43,10 @@ export async function writeKey(target: OpenTarget, copy: Copy): Promise<Outcome 
   if (database >= DATABASES) throw new LeftOut(`there are only databases 0 to ${DATABASES - 1}`);
   if (!isValidName(database, name)) throw new LeftOut('the name is empty, too long or reserved');
   const key = keyOf(database, name);
+  if (awaitsLongNames(key, target.shape)) throw new LeftOut(NEEDS_LONG_NAMES);
   const found = overwrite && !dryRun ? undefined : await client.get(toBytes(key), { timeoutMs });
   if (found && overwrite) return 'replaced';
-  const digest = found && (await digestIn(target, key, found.value));
+  const digest = found && (await digestIn(target, key, found.value, 'server'));
   if (digest !== undefined) return digest === content.digest ? 'unchanged' : 'kept';
   if (copy.expiryMs <= Date.now()) return 'expired';
   if (dryRun) return 'written';
@@ -61,11 +61,12 @@ export async function writeKey(target: OpenTarget, copy: Copy): Promise<Outcome 
 }
 
 async function writePages(target: OpenTarget, copy: Copy, key: string, version: Version): Promise<Outcome | 'expired'> {
+  const { type, hasGroups, hasChunks } = copy.content;
   const byScore = target.newSorter();
   try {
     return await stagePages(target, {
       key,
-      type: copy.content.type as Link['type'],
+      link: { type, isExtended: hasGroups || hasChunks },
       version,
       pagesFor: (id) => buildPages(id, key, copy.content, byScore),
       ttlMs: () => {

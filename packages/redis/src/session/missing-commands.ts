@@ -7,10 +7,10 @@ const ADMINISTRATION = new Set(
   function|stats host: lastsave latency lolwut memory migrate module monitor pfdebug pfselftest post psync readonly
   readwrite replconf replicaof restore-asking role save script shutdown slaveof slowlog sync`.split(/\s+/),
 );
-/** An earlier import or dry run has sent these. Before version 7, Redis does not count subcommands. */
-const SENT_BY_IMPORT = new Set(['xinfo', 'xinfo|stream', 'hpttl']);
+/** An earlier import or dry run may have sent this. */
+const SENT_BY_IMPORT = 'hpttl';
 
-/** Takes the text of INFO commandstats, and returns sorted names such as "XGROUP CREATE". */
+/** Takes the text of INFO commandstats, and returns sorted names such as "FUNCTION LOAD". */
 export function missingCommands(commandStats: string): string[] {
   const used = Array.from(commandStats.matchAll(/^cmdstat_(\S+):calls=[1-9]/gm), ([, name = '']) => name.toLowerCase());
   const missing = [...new Set(used)].filter(isMissing);
@@ -19,7 +19,7 @@ export function missingCommands(commandStats: string): string[] {
 
 function isMissing(fullName: string): boolean {
   const [name = '', subcommand] = fullName.split('|');
-  if (ADMINISTRATION.has(name) || ADMINISTRATION.has(fullName) || SENT_BY_IMPORT.has(fullName)) return false;
+  if (ADMINISTRATION.has(name) || ADMINISTRATION.has(fullName) || name === SENT_BY_IMPORT) return false;
   const command = allCommands.get(name);
   return command === undefined || (subcommand !== undefined && !command.subcommands?.includes(subcommand));
 }

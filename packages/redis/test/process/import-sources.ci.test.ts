@@ -90,8 +90,8 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
 
   it('warns once of the missing data commands before it writes, but not of its own', async () => {
     const { send, run, url, client, importInto } = await setUp();
-    await send('xgroup create x g $ mkstream, lcs absent other, slowlog get, config set hz 100');
-    const warning = 'Kvorum lacks: LCS, XGROUP CREATE;';
+    await send('xadd x 1 a b, function flush, lcs absent other, slowlog get, config set hz 100');
+    const warning = 'Kvorum lacks: FUNCTION FLUSH, LCS;';
     expect((await run(url, '--dry-run')).err.split(warning)).toHaveLength(2);
     expect((await run(url, '--dry-run', '--json')).out).toContain(warning);
     vi.spyOn(client, 'cas').mockRejectedValue(new KvorumError('forbidden', 'denied'));

@@ -84,10 +84,11 @@ describe.skipIf(!hasRedisServer())('an import from Redis', () => {
   });
 
   it('names what it leaves out', async () => {
-    await fill('set  empty, setrange big 2000000 x, xgroup create x g $ mkstream, select 17, set far 1');
+    await fill('set  empty, setrange big 9000000 x, xgroup create x g $ mkstream, select 17, set far 1');
     const { status, out, err } = await run();
     expect([status, out]).toEqual([3, '1 key imported from redis, 3 left out\n']);
-    for (const text of [/empty.*""/, /exceeds.*"big"/, /groups.*"x"/, /"far" \(database 17/]) expect(err).toMatch(text);
+    for (const text of [/empty.*""/, /exceeds.*"big"/, /"far" \(database 17/]) expect(err).toMatch(text);
+    await expectSame(commands('select 0, xinfo groups x'));
   });
 
   it('hides a collection from readers and the sweeper during its copy, and names the keys that change', async () => {

@@ -4,6 +4,7 @@
  * State: for each copied key its digest and expiry, in a sorter; for each kind of finding a count and the first few keys.
  */
 import { KvorumError } from '@kvorum/common';
+import { supports } from '@kvorum/common/internal';
 import type { Entry } from '@kvorum/redis/internal';
 import { LeftOut, missingCommands, openTarget, toBytes, writeKey } from '@kvorum/redis/internal';
 import { counted } from '../../text/counted.ts';
@@ -13,7 +14,8 @@ import type { ImportCommand } from '../options.ts';
 import type { Report } from '../../output/report.ts';
 import { escapeControls } from '../../text/terminal-text.ts';
 import { quote } from '../entry.ts';
-import { explainPartial, report, requireHiddenKeys } from '../import-keys.ts';
+import { explainPartial, report } from '../import-keys.ts';
+import { requireFeature } from '../require-feature.ts';
 import { Tally } from '../write-entries.ts';
 import { explainFailure } from './explain-failure.ts';
 import { FileSorter } from './file-sorter.ts';
@@ -39,7 +41,11 @@ export async function importRedis(command: ImportCommand, context: CommandContex
   const url = parseRedisUrl(command.file);
   const servers = new Servers({ url, tls: await tlsOptions(url), allShards: command.allShards, timeoutMs, signal });
   const layout = await layoutOf(context);
-  requireHiddenKeys(layout, 'an import from Redis');
+  requireFeature(layout, 'hiddenKeys', 'an import from Redis');
+  const takesFormat3 = supports(layout, 'redisFormat3');
+  const groupsRemedy = takesFormat3
+    ? 'the source must allow XINFO and XPENDING'
+    : 'they need "kvorum cluster finalize"';
   const target = await openTarget(layout, { ...command, client, timeoutMs, signal, newSorter: () => new FileSorter() });
   const prefix = Buffer.from(command.keyPrefix).toString('latin1');
   const tally = new Tally();
@@ -68,11 +74,11 @@ export async function importRedis(command: ImportCommand, context: CommandContex
     const outcome = found && (await writeKey(target, { ...found, ...named, expiryMs: found.expiryMs[0], onProgress }));
     if (!found || !outcome || outcome === 'expired') return note(key, 'expired or vanished before the copy', 'gone');
     tally.count(outcome, () => nameOf(named), found.expiryMs[0] < Infinity);
-    if (found.hasConsumerGroups) note(key, 'had consumer groups, which were left out');
+    if (found.hasConsumerGroups && !found.content.hasGroups)
+      note(key, `had consumer groups, which were left out (${groupsRemedy})`);
     if (found.hasConsumerGroups === undefined)
       note(key, 'may have had consumer groups or a later last id; the source refuses XINFO');
     if (await source.hasFieldTtls(key, found.content)) note(key, 'had fields with a TTL, which never expire here');
-    if (found.content.whole?.startsWith('HYLL')) note(key, 'held a HyperLogLog, which is only a string here');
   }
 
   async function copy(source: Source, key: Listed, found: Found): Promise<Entry> {
@@ -91,7 +97,11 @@ export async function importRedis(command: ImportCommand, context: CommandContex
 
   async function listAll(): Promise<void> {
     for (const connection of await servers.open())
-      shards.push({ source: new Source(connection, show), listed: new FileSorter(), copied: new FileSorter() });
+      shards.push({
+        source: new Source(connection, takesFormat3, show),
+        listed: new FileSorter(),
+        copied: new FileSorter(),
+      });
     for (const { source, listed } of shards) {
       total += await source.list(listed, url.database);
       // Memory must not grow with the number of shards.

@@ -34,12 +34,14 @@ export type Found = (Description & { readonly content: Content }) | LeftOut | un
 export class Source {
   readonly warnings = new Set<string>();
   readonly #connection: Connection;
+  readonly #takesFormat3: boolean;
   readonly #onProgress: (detail: string, key?: Listed) => void;
   #mayHaveFieldTtls = false;
   #isReplica = false;
 
-  constructor(connection: Connection, onProgress: (detail: string, key?: Listed) => void) {
+  constructor(connection: Connection, takesFormat3: boolean, onProgress: (detail: string, key?: Listed) => void) {
     this.#connection = connection;
+    this.#takesFormat3 = takesFormat3;
     this.#onProgress = onProgress;
   }
 
@@ -71,10 +73,15 @@ export class Source {
           let total = 0;
           const end = described.findIndex(({ bytes }, at) => (total += bytes) > BYTES_AT_ONCE && at > 0);
           const visits = described.splice(0, end < 0 ? Infinity : end).map(async ({ key, read }) => {
-            const sorter = new FileSorter();
-            return read(sorter)
+            const sorters: Sorter[] = [];
+            const newSorter = (): Sorter => {
+              const sorter = new FileSorter();
+              sorters.push(sorter);
+              return sorter;
+            };
+            return read(newSorter)
               .then((found) => visit(key, found))
-              .finally(() => sorter.close());
+              .finally(() => Promise.all(sorters.map((sorter) => sorter.close())));
           });
           yield await allEnded(visits);
         }
@@ -86,10 +93,10 @@ export class Source {
     return (await this.#connection.in(0)<string>('info', 'commandstats').catch(unlessRefused)) ?? '';
   }
 
-  async hasFieldTtls({ database, name }: Listed, { type, read }: Content): Promise<boolean> {
+  async hasFieldTtls({ database, name }: Listed, { type, trees: [read] }: Content): Promise<boolean> {
     if (type !== 'hash' || !this.#mayHaveFieldTtls) return false;
     const call = this.#connection.in(database);
-    for await (const block of read())
+    for await (const block of read?.() ?? [])
       for (let at = 0; at < block.length; at += KEYS_AT_ONCE) {
         const fields = block.slice(at, at + KEYS_AT_ONCE).map(([field]) => field);
         const ttls = await call<number[]>('hpttl', name, 'fields', fields.length, ...fields).catch(unlessRefused);
@@ -106,8 +113,8 @@ export class Source {
     if (description === undefined || description instanceof LeftOut)
       return { key, bytes: 0, read: () => Promise.resolve<Found>(description) };
     const onProgress = (count: number) => this.#onProgress(`${count} of ${description.length} elements read`, key);
-    const read = (sorter: Sorter): Promise<Found> =>
-      readKey(call, description, sorter, onProgress).then(
+    const read = (newSorter: () => Sorter): Promise<Found> =>
+      readKey(call, description, { takesFormat3: this.#takesFormat3, newSorter, onProgress }).then(
         (content) => content && { ...description, content },
         this.#asFound,
       );

@@ -6,7 +6,7 @@
 import type { GroupId, Layout, Version } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import type { Quota, TokenSet } from '@kvorum/common/internal';
-import { dataGroups, isHidden, supports } from '@kvorum/common/internal';
+import { dataGroups, hasRedisFormat3, isHidden, supports } from '@kvorum/common/internal';
 import { DURING_RESTORE, SALVAGED } from '../../core/backup-blocks.ts';
 import { hasDistributed } from '../../core/data-path/admission.ts';
 import type { ClientCore } from '../../core/index.ts';
@@ -287,6 +287,8 @@ export interface BackupFacts {
   readonly hasTtls?: true;
   /** Whether the backup has a hidden key. */
   readonly hasHiddenKeys?: true;
+  /** Present if a key needs the feature `redisFormat3`. */
+  readonly needsRedisFormat3?: true;
   /** Present if the backup has the section `ALL_ATTACHMENTS_SAVED`. */
   readonly hasAllAttachments?: true;
   /** The keys whose pages the backup may have left out. Present if there is one. */
@@ -333,6 +335,7 @@ export async function checkBackup(
   let isSectionNew = false;
   let hasTtls = false;
   let hasHiddenKeys = false;
+  let needsRedisFormat3 = false;
   let hasAllAttachments = false;
   const pages = new MissingPages();
   let ofAttempt = new MissingPages();
@@ -357,6 +360,7 @@ export async function checkBackup(
         ofSection += block.entries.length;
         hasTtls ||= block.entries.some(({ expiresInMs }) => expiresInMs !== undefined);
         hasHiddenKeys ||= block.entries.some(({ key }) => isHidden(key));
+        needsRedisFormat3 ||= block.entries.some(({ key, value }) => hasRedisFormat3(key, value));
         if (onEntries !== undefined) onEntries(block.entries);
         else for (const { key, value } of block.entries) ofAttempt.add(key, value);
         break;
@@ -387,6 +391,7 @@ export async function checkBackup(
     sections,
     ...(hasTtls && { hasTtls }),
     ...(hasHiddenKeys && { hasHiddenKeys }),
+    ...(needsRedisFormat3 && { needsRedisFormat3 }),
     ...(hasAllAttachments && { hasAllAttachments }),
     ...(missing.length > 0 && { missing }),
     ...(isSalvaged && { isSalvaged }),
