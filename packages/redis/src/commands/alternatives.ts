@@ -10,7 +10,6 @@ export const ALTERNATIVES: readonly (readonly [commands: string, advice: string]
   ],
   ['SORT, SORT_RO', 'use a sorted set, or sort in a script or in your program'],
   ['LCS', 'read the strings with MGET, and compare them in your program'],
-  ['MOVE', 'use COPY with DB, and then DEL, in one script'],
   ['SWAPDB', 'use RENAME in a MULTI, or SELECT the other database'],
   ['RANDOMKEY', 'use SCAN, or keep the names in a set and use SRANDMEMBER'],
   ['OBJECT', 'use TYPE or MEMORY USAGE'],

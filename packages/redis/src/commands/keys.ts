@@ -2,6 +2,7 @@
 import type { Draft } from '../data/draft.ts';
 import { LongText } from '../data/long-text.ts';
 import { parseInteger } from '../data/numbers.ts';
+import { treesOfStream } from '../data/stream.ts';
 import type { Value } from '../data/value.ts';
 import { decodeValue, encodeValue, typeOf } from '../data/value.ts';
 import type { Reply } from '../resp/reply.ts';
@@ -36,6 +37,7 @@ export const keyCommands: Commands = {
   rename: writing(3, rename, allKeys),
   renamenx: writing(3, renameIfAbsent, allKeys),
   copy: writing(-3, copy, (args) => args.slice(0, 2)),
+  move: writing(3, move),
   memory: { ...reading(-2, memoryUsage, (args) => args.slice(1, 2)), subcommands: ['usage'] },
 };
 
@@ -77,6 +79,24 @@ function copy(draft: Draft, [from, to, ...words]: Arguments): Reply {
   }
 }
 
+function move(draft: Draft, [key, database]: Arguments): Reply {
+  const selected = draft.database;
+  const target = parseDatabase(database);
+  if (target === selected) fail('ERR source and destination objects are the same');
+  const value = draft.value(key);
+  if (value === undefined) return 0;
+  const ttl = draft.ttlOf(key);
+  draft.database = target;
+  try {
+    if (draft.has(key)) return 0;
+    draft.set(key, value, ttl);
+  } finally {
+    draft.database = selected;
+  }
+  draft.delete(key);
+  return 1;
+}
+
 /** MEMORY USAGE. A tree knows its size, so no page is read and SAMPLES has no effect. */
 function memoryUsage(draft: Draft, args: Arguments): Reply {
   const [subcommand, key, ...words] = args;
@@ -91,5 +111,6 @@ function memoryUsage(draft: Draft, args: Arguments): Reply {
 function bytesOf(value: Value | LongText): number {
   if (typeof value === 'string' || value instanceof LongText) return value.length;
   if (value.type === 'zset') return value.scores.bytes + value.order.top.bytes;
+  if (value.type === 'stream') return treesOfStream(value).reduce((sum, { top }) => sum + top.bytes, 0);
   return 'fields' in value ? value.fields.bytes : value.entries.top.bytes;
 }

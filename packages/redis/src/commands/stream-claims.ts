@@ -5,7 +5,6 @@ import type { Draft } from '../data/draft.ts';
 import type { PendingEntry } from '../data/group-records.ts';
 import { parseInt64, parseInteger } from '../data/numbers.ts';
 import { ZERO_ID } from '../data/stream.ts';
-import { countUpTo } from '../data/stream-lag.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail, syntaxError } from '../resp/reply.ts';
 import type { Arguments, Commands } from './command.ts';
@@ -149,7 +148,7 @@ function parseScanOptions(words: readonly string[]): { count: number; isJustId: 
 /** Returns those of the ids whose entries are still in the stream. */
 function presentIds({ stream }: ConsumerGroup, ids: readonly string[]): Set<string> {
   stream.entries.prefetch(ids);
-  return new Set(ids.filter((id) => countUpTo(stream, id) > stream.entries.rankOf(id)));
+  return new Set(ids.filter((id) => stream.entries.find(id) !== undefined));
 }
 
 /** Writes the outcome of a claim, unless it is empty. */

@@ -28,6 +28,7 @@ export const GROUP_GRAMMAR: Readonly<Record<string, readonly string[]>> = {
   ],
   xautoclaim: ['<stream> <group> <consumer> <least> <from> {count <scanned>|justid}'],
   xinfo: ['stream <stream> [full|full count <count>]', 'groups <stream>', 'consumers <stream> <group>'],
+  move: ['absent <integer>', 'text 0'],
   xsetid: ['<stream> <id> {entriesadded <added>|maxdeletedid <id>}'],
 };
 
@@ -84,6 +85,8 @@ export class GroupCommands extends RandomCommands {
       'xinfo',
       ...(random.chance(0.2) ? ['stream', key, 'full', 'count', '0'] : ['groups', key]),
     ]);
+    if (random.chance(0.05)) return [['move', 'x', '2'], ...state];
+    if (random.chance(0.3)) state.unshift(['select', '2'], ['move', 'x', '0'], ['del', 'x'], ['select', '0']);
     if (random.chance(0.2)) return [['multi'], ...commands, ['exec'], ...state];
     return [...commands.map((words) => this.#varied(words)), ...state];
   }
