@@ -26,6 +26,7 @@ import type { Received } from './resp/request-parser.ts';
 import { bytesOf, RequestParser } from './resp/request-parser.ts';
 import { SMALL_BACKLOG_BYTES } from './services/message-hub.ts';
 import type { RunningJob } from './services/orphaned-jobs.ts';
+import { joinableCommands } from './session/joinable-commands.ts';
 import type { Session, Task } from './session/session.ts';
 import type { Outlet } from './session/subscriptions.ts';
 import type { Holder } from './shared.ts';
@@ -285,8 +286,14 @@ export class Connection implements Holder, Outlet {
       taken += 1;
       this.#inboxBytes -= bytesOf(received);
       const next = this.#session.accept(received);
-      if (typeof next === 'function') this.#task = next;
-      else {
+      if (typeof next === 'function') {
+        const joined = joinableCommands(this.#inbox, taken - 1);
+        this.#task = joined === undefined ? next : this.#session.join(next, joined);
+        for (const words of joined?.slice(1) ?? []) {
+          taken += 1;
+          this.#inboxBytes -= bytesOf(words);
+        }
+      } else {
         this.#steps.push(next);
         this.#stepBytes += isRequest(next) ? next.bytes : 0;
       }

@@ -26,6 +26,7 @@ import type { Login, Shared } from '../shared.ts';
 import { Blocking } from './blocking.ts';
 import { Multi } from './multi.ts';
 import { OutageWait } from './outage-wait.ts';
+import type { SessionCommand } from './session-command.ts';
 import { unsupported } from './session-command.ts';
 import type { Peer, SessionContext } from './session-context.ts';
 import { SessionScripts } from './session-scripts.ts';
@@ -241,6 +242,32 @@ export class Session implements SessionContext {
       this.multi.onRefused();
       return failureReply(cause, false);
     }
+  }
+
+  /**
+   * Accepts the rest of some `joinableCommands`, whose first has the task `first`, and returns one task for all. A
+   * refusal changes no subscription, so the commands then run one by one, and each gets its own reply.
+   */
+  join(first: Task, commands: readonly Words[]): Task {
+    const tasks = [first, ...commands.slice(1).map((words) => this.accept(words) as Task)];
+    const name = (commands[0]?.[0] as string).toLowerCase();
+    const args = argumentsOf([name, ...commands.flatMap((words) => words.slice(1))]);
+    const runTogether = this.#task(false, async () => {
+      await (sessionCommands.get(name) as SessionCommand).run(this, args);
+      return '';
+    });
+    return async () => {
+      if ((await runTogether()) === '') return '';
+      for (const task of tasks) {
+        if (this.isClosed) break;
+        const refusal = await task();
+        if (refusal === '') continue;
+        if (this.closesOnFailure && isRetryable(refusal)) return refusal;
+        this.shared.metrics.onError(refusal);
+        this.outlet.push(refusal);
+      }
+      return '';
+    };
   }
 
   get #loggedIn(): Login {
