@@ -8,6 +8,7 @@ import type { Dictionary } from '../data/dictionary.ts';
 import type { DraftHost } from '../data/draft-host.ts';
 import type { Draft } from '../data/draft.ts';
 import { parseInt64 } from '../data/numbers.ts';
+import { distinctRanks } from '../data/random-ranks.ts';
 import { decodeScore } from '../data/sorted-set.ts';
 import type { Entry } from '../data/tree.ts';
 import { checkResultBytes } from '../resp/encode-reply.ts';
@@ -76,15 +77,4 @@ function draw(host: DraftHost, members: Dictionary, count: number): Entry[] {
   host.expectWork?.(length);
   if (count >= size) return members.slice();
   return members.atRanks(count < 0 ? Array.from({ length }, () => randomInt(size)) : distinctRanks(length, size));
-}
-
-/** The first steps of a Fisher-Yates shuffle of all ranks. Only the ranks that have moved take memory. */
-function distinctRanks(length: number, size: number): number[] {
-  const moved = new Map<number, number>();
-  return Array.from({ length }, (_, at) => {
-    const other = randomInt(at, size);
-    const rank = moved.get(other) ?? other;
-    moved.set(other, moved.get(at) ?? at);
-    return rank;
-  });
 }

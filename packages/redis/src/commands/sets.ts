@@ -1,12 +1,17 @@
 /** The commands on sets. */
-import { randomInt } from 'node:crypto';
 import type { Dictionary } from '../data/dictionary.ts';
 import type { Draft } from '../data/draft.ts';
 import { parseCount } from '../data/numbers.ts';
+import { DECODED_ENTRY_BYTES } from '../data/pages.ts';
+import { ranksInRuns } from '../data/random-ranks.ts';
+import { checkResultBytes } from '../resp/encode-reply.ts';
 import { syntaxError } from '../resp/reply.ts';
 import type { Arguments, Commands } from './command.ts';
 import { reading, writing } from './command.ts';
 import { collectionScan } from './scan-options.ts';
+
+/** The most places of a set in pages from which SPOP takes members. It rewrites a page for each. */
+const POPPED_RUNS_MAX = 100;
 
 const membersAt = (draft: Draft, key: string): Dictionary => draft.collection(key, 'set').fields;
 
@@ -23,7 +28,7 @@ export const setCommands: Commands = {
   spop: writing(-2, (draft, [key, ...rest]) => {
     if (rest.length > 1) syntaxError();
     const count = parseCount(rest.at(0) ?? '1');
-    const items = sample(membersAt(draft, key), count);
+    const items = sample(draft, membersAt(draft, key), count);
     remove(draft, key, items);
     return rest.length > 0 ? { type: 'set', items } : (items[0] ?? null);
   }),
@@ -35,8 +40,8 @@ export const setCommands: Commands = {
   ),
 };
 
-function namesIn(members: Dictionary, start?: number, end?: number): string[] {
-  return members.slice(start, end).map(([member]) => member);
+function namesIn(members: Dictionary): string[] {
+  return members.slice().map(([member]) => member);
 }
 
 function add(draft: Draft, key: string, members: readonly string[]): number {
@@ -67,19 +72,10 @@ function remove(draft: Draft, key: string, members: readonly string[]): number {
   return removed;
 }
 
-/** Returns up to `wanted` random members. In a set in pages they are neighbours, so that a pop changes few pages. */
-function sample(members: Dictionary, wanted: number): string[] {
-  const { size } = members;
-  const count = Math.min(wanted, size);
-  if (count === 0) return [];
-  if (members.isSorted) {
-    const start = randomInt(size);
-    return [...namesIn(members, start, Math.min(size, start + count)), ...namesIn(members, 0, start + count - size)];
-  }
-  const names = namesIn(members);
-  for (let at = 0; at < count; at += 1) {
-    const other = randomInt(at, size);
-    [names[at], names[other]] = [names[other] as string, names[at] as string];
-  }
-  return names.slice(0, count);
+/** Returns up to `wanted` random members. */
+function sample(draft: Draft, members: Dictionary, wanted: number): string[] {
+  const count = Math.min(wanted, members.size);
+  checkResultBytes(DECODED_ENTRY_BYTES * count, draft.host.resultBytesMax);
+  const ranks = ranksInRuns(count, members.size, members.isSorted ? POPPED_RUNS_MAX : Infinity);
+  return members.atRanks(ranks).map(([member]) => member);
 }

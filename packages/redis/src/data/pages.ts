@@ -26,7 +26,7 @@ export const STAMP_BYTES = 6;
 /** About the stored size of a child in its parent, besides its separator. */
 const CHILD_BYTES = 28;
 /** About the memory of a decoded entry, besides its text. */
-const DECODED_ENTRY_BYTES = 48;
+export const DECODED_ENTRY_BYTES = 48;
 const FEW_PAGES = 4;
 /** What a commit deletes itself at most, if it can leave the rest to the sweeper. A delete reads the stored value. */
 const FREED_PAGES_MAX = 2048;
