@@ -241,7 +241,7 @@ export class Place {
   /** Whether its first attempt could take the element of a client that waits. */
   get isBehind(): boolean {
     for (const { places, kind } of this.#lines)
-      for (const place of kind === 'pop' ? places : []) if (place.#hasWaited) return true;
+      for (const place of kind === 'read' ? [] : places) if (place.#hasWaited) return true;
     return false;
   }
 

@@ -53,9 +53,14 @@ export class Blocking {
       const first = requestOf([words], context);
       // A client that has ended its side still gets what is there at once.
       if (!this.#isInterrupted) this.#attempt = first;
-      const lengths = place.isBehind && !this.#isInterrupted ? await this.#lengthsOf(type, names, context) : undefined;
+      let lengths: number[] | undefined;
+      if (place.isBehind && !this.#isInterrupted) {
+        if (group === undefined) lengths = await this.#lengthsOf(type, names, context);
+        else if (words.slice(-names.length).every((id) => id === '>'))
+          lengths = await this.#lagsOf(group, names, context);
+      }
       const yields = lengths !== undefined && place.yields(lengths);
-      let hasSeenEmpty = !yields || lengths.every((length) => length === 0);
+      let hasSeenEmpty = !yields || lengths?.every((length) => length === 0) === true;
       let reply = yields ? undefined : await this.#execute(first);
       while (reply === undefined || NULL_REPLY.test(reply)) {
         const isDue = !this.#isInterrupted && (await place.wait(deadlineMs));
@@ -88,6 +93,20 @@ export class Blocking {
     const commands = Array.from(new Set(names), (name): Words => [type === 'list' ? 'llen' : 'zcard', name]);
     const reply = await this.#execute(requestOf(commands, { ...context, watched: new Map() }));
     return reply.includes('-') ? undefined : Array.from(reply.matchAll(/:(\d+)/g), ([, length]) => Number(length));
+  }
+
+  /**
+   * Reads the group's lag in each stream. A lag is an estimate, so it counts as at least 1, and never proves a stream
+   * drained. An error or a missing group gives Infinity, so that the command runs and reports it.
+   */
+  #lagsOf(group: string, names: readonly string[], context: RequestContext): Promise<number[]> {
+    const heading = encodeReply('name', 2) + encodeReply(group, 2);
+    const lagOf = async (name: string): Promise<number> => {
+      const reply = await this.#execute(requestOf([['xinfo', 'groups', name]], context));
+      const fields = reply.split(heading)[1];
+      return fields === undefined ? Infinity : Math.max(1, Number(/\nlag\r\n:?(\d*)/.exec(fields)?.[1]));
+    };
+    return Promise.all(Array.from(new Set(names), lagOf));
   }
 
   /** Replaces each `$` of an XREAD, so that all attempts ask for the same entries. */
