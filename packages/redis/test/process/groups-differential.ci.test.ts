@@ -9,7 +9,7 @@ import { GroupCommands, STREAMS, withRoundedTimes } from '../support/group-comma
 import { hasRedisServer, startRedisServer } from '../support/redis-server.ts';
 
 const PIPELINES_PER_SEED = 100;
-const runs = sampleOf(seedsUpTo(10), 1).flatMap((seed) => [false, true].map((isPaged) => ({ seed, isPaged })));
+const runs = sampleOf(seedsUpTo(10), 10).flatMap((seed) => [false, true].map((isPaged) => ({ seed, isPaged })));
 
 describe.runIf(process.env['CI'] !== undefined || hasRedisServer())('consumer groups', () => {
   let redis: Awaited<ReturnType<typeof startRedisServer>>;
