@@ -4,6 +4,7 @@ import { idleMsSince } from '../data/consumer-group.ts';
 import type { Draft } from '../data/draft.ts';
 import type { PendingEntry } from '../data/group-records.ts';
 import { parseInt64, parseInteger } from '../data/numbers.ts';
+import { Portion } from '../data/portion.ts';
 import { ZERO_ID } from '../data/stream.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail, syntaxError } from '../resp/reply.ts';
@@ -109,15 +110,17 @@ function claimIdle(draft: Draft, args: Arguments): Reply {
   const lastIdle = listed.filter(isIdle)[count - 1];
   const firstId = listed.length === 0 ? undefined : group.stream.entries.slice(0, 1)[0]?.[0];
   const mayBeGone = (id: string): boolean => firstId === undefined || id < firstId || id <= group.stream.maxDeletedId;
-  const candidates = listed
+  const wanted = listed
     .slice(0, lastIdle === undefined ? scannedMax : Math.min(scannedMax, listed.indexOf(lastIdle) + 1))
     .filter((entry) => isIdle(entry) || mayBeGone(entry.id));
+  const candidates = new Portion(draft.host).takeListed(group.stream.entries, wanted);
   const present = presentIds(
     group,
     candidates.map(({ id }) => id),
   );
   const taken = candidates.filter((entry) => isIdle(entry) || !present.has(entry.id)).slice(0, count);
-  const next = listed[taken.length === count ? listed.indexOf(taken.at(-1) as PendingEntry) + 1 : scannedMax];
+  const firstUnscanned = wanted[candidates.length] ?? listed[scannedMax];
+  const next = taken.length === count ? listed[listed.indexOf(taken.at(-1) as PendingEntry) + 1] : firstUnscanned;
   const dropped = taken.filter(({ id }) => !present.has(id));
   const claimed = taken
     .filter(({ id }) => present.has(id))

@@ -2,6 +2,7 @@
 import { ConsumerGroup } from '../data/consumer-group.ts';
 import type { Draft } from '../data/draft.ts';
 import { parseInteger } from '../data/numbers.ts';
+import { Portion } from '../data/portion.ts';
 import type { Stream } from '../data/stream.ts';
 import { countUpTo, positionAfter } from '../data/stream-lag.ts';
 import type { Entry } from '../data/tree.ts';
@@ -95,11 +96,12 @@ function withLowerCount(args: Arguments): string[] | undefined {
   return count === 0 ? undefined : args.toSpliced(endOfOptions(args), 0, 'count', String(count));
 }
 
-function entriesAfter(stream: Stream, id: string, count: number): Entry[] {
+function entriesAfter(stream: Stream, id: string, count: number, portion: Portion | undefined): Entry[] {
   // A reader that is up to date needs no page.
   if (id >= stream.lastId) return [];
   const start = countUpTo(stream, id);
-  return stream.entries.slice(start, Math.min(stream.entries.size, start + count));
+  const end = Math.min(stream.entries.size, start + count);
+  return stream.entries.slice(start, portion?.takeRange(stream.entries, start, end) ?? end);
 }
 
 function streamsReply(items: Reply[]): Reply {
@@ -107,7 +109,9 @@ function streamsReply(items: Reply[]): Reply {
 }
 
 function readStreams(draft: Draft, args: Arguments): Reply {
-  const { names, ids, count } = parseRead(args, false);
+  const { names, ids, count, timeoutMs } = parseRead(args, false);
+  // A reader that does not block may take a short reply for the end of the stream.
+  const portion = timeoutMs === undefined ? undefined : new Portion(draft.host);
   const sources = names.map((name, at) => {
     const stream = draft.collection(name, 'stream');
     const id = ids[at] as string;
@@ -115,7 +119,7 @@ function readStreams(draft: Draft, args: Arguments): Reply {
     return { name, stream, afterId: id === '$' ? stream.lastId : encodeId(parseId(id)) };
   });
   const items = sources.flatMap(({ name, stream, afterId }) => {
-    const entries = entriesAfter(stream, afterId, count);
+    const entries = entriesAfter(stream, afterId, count, portion);
     return entries.length === 0 ? [] : [name, entries.map(entryReply)];
   });
   return streamsReply(items);
@@ -130,9 +134,10 @@ function readGroups(draft: Draft, args: Arguments): Reply {
     if (id === '$') fail(NEEDS_NO_GROUP);
     return { key, afterId: id === '>' ? ID_MAX : parseId(id) };
   });
+  const portion = new Portion(draft.host);
   const items = sources.flatMap(({ key, afterId }) => {
-    if (afterId !== ID_MAX) return [key, deliverAgain(draft, key, read, encodeId(afterId + 1n))];
-    const entries = deliverNew(draft, key, read);
+    if (afterId !== ID_MAX) return [key, deliverAgain(draft, key, read, encodeId(afterId + 1n), portion)];
+    const entries = deliverNew(draft, key, read, portion);
     return entries.length === 0 ? [] : [key, entries.map(entryReply)];
   });
   return streamsReply(items);
@@ -147,11 +152,11 @@ function groupAt(draft: Draft, key: string, { group: name = '' }: Read): Consume
   return fail(`NOGROUP No such key '${key}' or consumer group '${name}' in XREADGROUP with GROUP option`);
 }
 
-function deliverNew(draft: Draft, key: string, read: Read): Entry[] {
+function deliverNew(draft: Draft, key: string, read: Read, portion: Portion): Entry[] {
   const group = groupAt(draft, key, read);
   const { stream, position } = group;
   const { nowMs } = draft.host;
-  const entries = entriesAfter(stream, position.lastDeliveredId, read.count);
+  const entries = entriesAfter(stream, position.lastDeliveredId, read.count, portion);
   if (entries.length === 0) return entries;
   draft.host.expectWork?.(entries.length);
   const consumer = group.touchConsumer(read.consumer, nowMs).number;
@@ -162,12 +167,13 @@ function deliverNew(draft: Draft, key: string, read: Read): Entry[] {
 }
 
 /** Delivers the consumer's own pending entries. One that has left the stream has no fields, and stays as it is. */
-function deliverAgain(draft: Draft, key: string, read: Read, minId: string): Reply[] {
+function deliverAgain(draft: Draft, key: string, read: Read, minId: string, portion: Portion): Reply[] {
   const group = groupAt(draft, key, read);
   const { nowMs } = draft.host;
   const consumer = group.consumer(read.consumer);
   if (consumer !== undefined) draft.host.expectWork?.(Math.min(read.count, group.countPending({ minId, consumer })));
-  const pending = consumer === undefined ? [] : group.listPending({ minId, consumer }, read.count);
+  const listed = consumer === undefined ? [] : group.listPending({ minId, consumer }, read.count);
+  const pending = portion.takeListed(group.stream.entries, listed);
   const entries = findEntries(
     group.stream,
     pending.map(({ id }) => id),

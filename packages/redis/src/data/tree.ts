@@ -137,11 +137,35 @@ export class Tree {
 
   /** Loads the paths to these keys, in one round of reads for each level. */
   prefetch(keys: readonly string[]): void {
+    this.#load(this.leavesOf(keys));
+  }
+
+  /** Returns the leaf of each key. It loads only the nodes above them. */
+  leavesOf(keys: readonly string[]): Node[] {
     let nodes = keys.map(() => this.top);
     for (let { height } = this.top; height > 0; height -= 1) {
-      nodes = nodes.map((node, at) => childrenOf(node)[childIndex(node, keys[at] as string)] as Node);
       this.#load(nodes);
+      nodes = nodes.map((node, at) => childrenOf(node)[childIndex(node, keys[at] as string)] as Node);
     }
+    return nodes;
+  }
+
+  /** Returns the leaves that overlap these ranks. It loads only the nodes above them. */
+  leavesIn(start: number, end: number): Ranked[] {
+    let level: Ranked[] = [{ node: this.top, rank: 0 }];
+    for (let { height } = this.top; height > 0; height -= 1) {
+      this.#load(level.map(({ node }) => node));
+      const below: Ranked[] = [];
+      for (const parent of level) {
+        let { rank } = parent;
+        for (const node of childrenOf(parent.node)) {
+          if (rank < end && rank + node.count > start) below.push({ node, rank });
+          rank += node.count;
+        }
+      }
+      level = below;
+    }
+    return level;
   }
 
   /** Inserts entries into a list at the rank. They replace the entry there if `replaces` is set. */
@@ -160,7 +184,7 @@ export class Tree {
   /** The entries from rank `start` up to `end`. */
   slice(start = 0, end = this.size): Entry[] {
     if (start >= end) return [];
-    const leaves = this.#leavesIn(start, end);
+    const leaves = this.leavesIn(start, end);
     const nodes = leaves.map(({ node }) => node);
     const all = this.#source?.peek(nodes) ?? nodes.map(entriesOf);
     const slice: Entry[] = [];
@@ -182,14 +206,14 @@ export class Tree {
   /** The end of a slice from `start` with up to `count` entries. It stops after the leaf that reaches `bytesMax`. */
   endWithin(start: number, count: number, bytesMax: number): number {
     let bytes = 0;
-    const last = this.#leavesIn(start, start + count).find(({ node }) => (bytes += node.bytes) >= bytesMax);
+    const last = this.leavesIn(start, start + count).find(({ node }) => (bytes += node.bytes) >= bytesMax);
     return Math.min(start + count, last === undefined ? this.size : last.rank + last.node.count);
   }
 
   /** Deletes the entries from rank `start` up to `end`. Reads only the leaves at the ends, and those that name chunks. */
   deleteRanks(start: number, end: number): void {
     if (start >= end) return;
-    const cutLeaves = this.#leavesIn(start, end).filter(
+    const cutLeaves = this.leavesIn(start, end).filter(
       ({ node, rank }) => rank < start || rank + node.count > end || mayHaveChunks(node),
     );
     this.#load(cutLeaves.map(({ node }) => node));
@@ -222,24 +246,6 @@ export class Tree {
     const entries = entriesOf(path.at(-1) as Node);
     const index = countWhile(entries.length, (at) => (entries[at] as Entry)[0] < key);
     return { path, entries, index, rank: rank + index };
-  }
-
-  /** Returns the leaves that overlap these ranks. It loads only the nodes above them. */
-  #leavesIn(start: number, end: number): Ranked[] {
-    let level: Ranked[] = [{ node: this.top, rank: 0 }];
-    for (let { height } = this.top; height > 0; height -= 1) {
-      this.#load(level.map(({ node }) => node));
-      const below: Ranked[] = [];
-      for (const parent of level) {
-        let { rank } = parent;
-        for (const node of childrenOf(parent.node)) {
-          if (rank < end && rank + node.count > start) below.push({ node, rank });
-          rank += node.count;
-        }
-      }
-      level = below;
-    }
-    return level;
   }
 
   /** Removes a range of entries below the node. The ranks are relative to the node, and may lie outside it. */

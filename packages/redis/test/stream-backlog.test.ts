@@ -1,0 +1,72 @@
+/** Consumers whose backlog exceeds what one request may read. */
+import { startTestCluster } from '@kvorum/testing';
+import { afterAll, expect, it } from 'vitest';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import type { Word } from '@kvorum/test-support/redis/resp-client';
+
+const LIMIT_BYTES = 2 * 1024 * 1024;
+const BODY = 'x'.repeat(LIMIT_BYTES / 10);
+const IDS = Array.from({ length: 12 }, (_, at) => `${at + 1}-0`);
+const cluster = await startTestCluster({ nodes: 1, partitions: 1 });
+const gateway = await serveRedis(cluster, { redisResultBytesMax: LIMIT_BYTES });
+const redis = await gateway.open();
+afterAll(async () => {
+  redis[Symbol.dispose]();
+  for (const each of [gateway, cluster]) await each[Symbol.asyncDispose]();
+});
+for (const id of IDS) await redis.call('xadd', 'log', id, 'body', BODY);
+
+async function idsOf(...words: Word[]): Promise<string[]> {
+  const reply = await redis.call(...words);
+  expect(reply.slice(0, 100)).toMatch(/^\*/);
+  return reply.match(/\d+-0/g) ?? [];
+}
+
+/** Repeats a read until it is empty, and returns all ids. */
+async function drain(readAfter: (id: string) => Word[]): Promise<string[]> {
+  const all: string[] = [];
+  while (all.length <= IDS.length) {
+    const ids = await idsOf(...readAfter(all.at(-1) ?? '0'));
+    if (ids.length === 0) break;
+    all.push(...ids);
+  }
+  return all;
+}
+
+it('gives a blocking XREAD an oversized backlog in parts', async () => {
+  expect(await drain((id) => ['xread', 'block', 1, 'streams', 'log', id])).toEqual(IDS);
+});
+
+it('refuses an oversized XREAD without BLOCK, and does not shorten it', async () => {
+  expect(await redis.call('xread', 'streams', 'log', 0)).toMatch(/^-ERR .*ask for less/);
+});
+
+it('delivers an oversized backlog to a group in parts, as new and as pending entries', async () => {
+  await redis.call('xgroup', 'create', 'log', 'readers', 0);
+  const read = ['xreadgroup', 'group', 'readers', 'first', 'count', 100, 'streams', 'log'];
+  expect(await drain(() => [...read, '>'])).toEqual(IDS);
+  expect(await drain((id) => [...read, id])).toEqual(IDS);
+});
+
+it('delivers each entry once when several streams together exceed the limit', async () => {
+  const keys = ['a', 'b', 'c', 'd'];
+  for (const [at, key] of keys.entries()) {
+    await redis.call('xgroup', 'create', key, 'all', 0, 'mkstream');
+    for (const id of IDS.slice(3 * at, 3 * at + 3)) await redis.call('xadd', key, id, 'body', BODY);
+  }
+  const read = ['xreadgroup', 'group', 'all', 'first', 'streams', ...keys, ...keys.map(() => '>')];
+  expect(await drain(() => read)).toEqual(IDS);
+});
+
+it('leads the cursor of XAUTOCLAIM through every entry of an oversized backlog', async () => {
+  await redis.call('xgroup', 'create', 'log', 'claimers', 0);
+  await drain(() => ['xreadgroup', 'group', 'claimers', 'first', 'count', 2, 'streams', 'log', '>']);
+  const claimed: string[] = [];
+  let cursor = '0-0';
+  do {
+    const [next, ...ids] = await idsOf('xautoclaim', 'log', 'claimers', 'second', 0, cursor);
+    claimed.push(...ids);
+    cursor = next;
+  } while (cursor !== '0-0' && claimed.length <= IDS.length);
+  expect(claimed).toEqual(IDS);
+});
