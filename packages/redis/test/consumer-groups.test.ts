@@ -80,3 +80,14 @@ it.each([1, 3000])('gives an older stream with fields of %i bytes a group only a
     items: ['old', [['1-0', fields]]],
   });
 });
+
+it('serves a burst to 60 blocked consumers in order, with shared commits', async () => {
+  await run('xgroup create burst g $ mkstream');
+  const line = [];
+  while (line.length < 60) line.push(await block('burst', 'g'));
+  const commit = vi.spyOn(Store.prototype, 'commit');
+  onTestFinished(() => commit.mockRestore());
+  await run(`multi, ${line.map((_, at) => `xadd burst ${at + 1} a b`).join(', ')}, exec`);
+  for (const [at, { reply }] of line.entries()) expect(await reply).toContain(`\n${at + 1}-0`);
+  expect(commit.mock.calls.length).toBeLessThan(30);
+});

@@ -6,7 +6,7 @@
  * rely on the watch: it serves the clients before it is answered.
  *
  * The consumers of a group have their own line, so a change wakes one of them. The key's deletion does so too, because
- * it ends their commands.
+ * it ends their commands. While all that are woken find entries, ever more are woken together, and share commits.
  *
  * State: a line of clients for each key and type or group, with its watch. Invariant: a watch opens before the attempt that its first wake causes,
  * so no change is missed.
@@ -26,6 +26,8 @@ interface Line {
   /** Whether its clients pop elements, read a stream, or consume one as a group. */
   readonly kind: 'pop' | 'read' | 'consume';
   readonly places: Set<Place>;
+  /** The woken consumers that have left since one found nothing. */
+  streak: number;
   watch: Watch | undefined;
   /** Since when the watch has been opening or stale. */
   staleSinceMs?: number | undefined;
@@ -35,6 +37,8 @@ interface Line {
 const TIMER_MS_MAX = 2 ** 31 - 1;
 /** The most lines of a node, each with a watch. The watches share one client, whose connection may have 10,000. */
 const LINES_MAX = 9000;
+/** The most consumers of a line that are woken together. */
+const WAVE_MAX = 256;
 const FULL = `ERR clients are blocked on ${LINES_MAX} keys at this node; block on fewer keys, or use another node`;
 
 export class BlockedClients {
@@ -68,6 +72,7 @@ export class BlockedClients {
         key,
         kind: type === 'stream' ? streamKind : 'pop',
         places: new Set(),
+        streak: 0,
         watch: undefined,
       };
       this.#lines.set(name, line);
@@ -186,10 +191,13 @@ function isWokenBy({ kind }: Line, event: WatchEvent['type']): boolean {
   return event === 'put' || event === 'synced' || (kind === 'consume' && (event === 'delete' || event === 'expired'));
 }
 
-function wake({ places, kind }: Line): void {
+/** A wave has half the length of the streak, which bounds the attempts that find nothing. */
+function wake({ places, kind, streak }: Line): void {
+  let left = kind === 'read' ? Infinity : Math.min(WAVE_MAX, Math.floor(streak / 2));
   for (const place of places) {
     place.wake();
-    if (kind !== 'read') return;
+    left -= 1;
+    if (left <= 0) return;
   }
 }
 
@@ -255,6 +263,7 @@ export class Place {
   /** Resolves with true when another attempt is due, and with false at the deadline or after `cancel`. */
   async wait(deadlineMs: number): Promise<boolean> {
     [this.#hasWaited, this.#isPassedOver] = [true, false];
+    if (this.#wasWoken) for (const line of this.#lines) line.streak = 0;
     for (;;) {
       const leftMs = deadlineMs - performance.now();
       if (this.isCancelled || leftMs <= 0) return false;
@@ -292,6 +301,7 @@ export class Place {
     this.passOver();
     for (const line of this.#lines) {
       line.places.delete(this);
+      if (this.#wasWoken && line.kind === 'consume') line.streak += 1;
       if (this.#wasWoken && line.kind !== 'read') wake(line);
     }
     this.#onLeft();
