@@ -76,8 +76,11 @@ export class Release {
   /** Runs the program `kvorum` to its end, with empty input. */
   kvorum(...args: string[]): Promise<Ended> {
     return new Promise((resolve) => {
-      execFile(process.execPath, [this.#program, ...args], { timeout: 60_000 }, (error, stdout, stderr) =>
-        resolve({ status: error === null ? 0 : error.code, output: stdout + stderr }),
+      execFile(
+        process.execPath,
+        [this.#program, ...args],
+        { timeout: 60_000, maxBuffer: 2 ** 26 },
+        (error, stdout, stderr) => resolve({ status: error === null ? 0 : error.code, output: stdout + stderr }),
       ).stdin?.end();
     });
   }

@@ -1,0 +1,129 @@
+/** Consumer groups, long values and long keys in backups, exports and reverts, also with released programs. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { mapKeyToBytes } from '@kvorum/common';
+import { hiddenKinds } from '@kvorum/common/internal';
+import { expect, it, vi } from 'vitest';
+import { editFormat3, expectFormat3, writeFormat3 } from '@kvorum/test-support/redis/format-3';
+import { ioredisAt } from '@kvorum/test-support/redis/library';
+import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
+import { testBench } from '@kvorum/test-support/servers/bench';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { outputOf, Release } from '@kvorum/test-support/servers/release';
+
+vi.setConfig({ testTimeout: 300_000 });
+
+async function startNode(release = Release.current) {
+  const bench = testBench();
+  const { cluster, ports } = await formRedisCluster(bench, 1, { partitions: 2, program: release.server });
+  const runAs = (program: Release, ...words: string[]) =>
+    program.kvorum('client', '-s', cluster.endpoints[0], ...words);
+  return {
+    client: await cluster.connect(),
+    redis: ioredisAt({ bench, port: ports[0] }),
+    runAs,
+    run: (...words: string[]) => runAs(Release.current, ...words),
+    async backUp(program = Release.current) {
+      const file = bench.directory('backup');
+      await outputOf(runAs(program, 'backup', file));
+      return file;
+    },
+    async export(program = Release.current, ...words: string[]) {
+      const file = bench.directory('export.jsonl');
+      writeFileSync(file, await outputOf(runAs(program, 'export', '--json', ...words)));
+      return file;
+    },
+  };
+}
+
+async function startFilled() {
+  const node = await startNode();
+  await writeFormat3(node.redis, '');
+  return node;
+}
+
+it.each(['0.4', '0.5'] as const)(
+  'a client of %s backs up and exports every form, and its files restore whole',
+  async (name) => {
+    const release = await Release.of(name);
+    const source = await startFilled();
+    const backup = await source.backUp(release);
+    const target = await startNode();
+    await outputOf(target.run('restore', backup));
+    await expectFormat3(target.redis, '');
+    await target.redis.flushall();
+    await outputOf(target.run('import', await source.export(release, '--snapshot')));
+    await expectFormat3(target.redis, '');
+
+    // Without a snapshot, the client asks for each key's TTL, and itself refuses the long keys of database 3.
+    const { status, output } = await source.runAs(release, 'export');
+    expect([status, output.slice(-300)]).toEqual([1, expect.stringContaining('the key has 1035 bytes')]);
+    await source.redis.pipeline().select(3).flushdb().exec();
+    await target.redis.flushdb();
+    await outputOf(target.run('import', await source.export(release)));
+    await expectFormat3(target.redis, '');
+  },
+);
+
+it('a partial restore and an import find each edit, even of a delivery time, and undo it', async () => {
+  const node = await startFilled();
+  const { redis, run } = node;
+  const backup = await node.backUp();
+  const exported = await node.export();
+  const restore = (database: string) => outputOf(run('restore', backup, '--database', database, '--overwrite'));
+  const edited = await editFormat3(redis, '');
+  await redis.pipeline().select(3).flushdb().select(0).exec();
+  expect(await restore('0')).toContain(`OK 0 keys created, ${edited} overwritten`);
+  expect(await restore('3')).toContain('OK 3 keys created');
+  expect(await restore('0')).toContain('OK 0 keys created, 0 overwritten');
+  expect(await outputOf(run('import', exported))).toContain('OK 0 keys imported');
+  await expectFormat3(redis, '');
+
+  await editFormat3(redis, '');
+  expect((await run('import', exported)).output).toContain(`${edited} keys exist with another value`);
+  await outputOf(run('import', exported, '--overwrite'));
+  await expectFormat3(redis, '');
+});
+
+it('an import leaves a key as it is if the file lacks one of its chunks', async () => {
+  const node = await startFilled();
+  for (const key of ['string', 'hash']) {
+    const file = await node.export(Release.current, key);
+    // The last chunk precedes the owner record.
+    writeFileSync(file, readFileSync(file, 'utf8').trimEnd().split('\n').toSpliced(-2, 1).join('\n'));
+    await node.redis.set(key, 'present');
+    expect(await node.run('import', file, '--overwrite')).toEqual({
+      status: 3,
+      output: expect.stringContaining(`"${key}"`),
+    });
+    expect(await node.redis.get(key)).toBe('present');
+  }
+});
+
+it('a revert brings back every form after its pages were retained', async () => {
+  const { client, redis } = await startFilled();
+  const to = new Date();
+  await vi.waitUntil(() => Date.now() > to.getTime());
+  await redis.flushdb();
+  const owners = () => client.count({ prefix: mapKeyToBytes(hiddenKinds.owner) });
+  await expect.poll(owners, { timeout: WAIT_MS_MAX }).toBe(1);
+  expect(await client.revertPrefix('', { to, all: true })).toMatchObject({ restored: 10, skipped: 0 });
+  await expectFormat3(redis, '');
+  await editFormat3(redis, '');
+});
+
+it('a cluster of version 5 gets no key from a file with a new form, but takes the rest by prefix', async () => {
+  const source = await startFilled();
+  const backup = await source.backUp();
+  const { run, client } = await startNode(await Release.of('0.5'));
+  const refusal = /needs cluster version 6.*kvorum cluster finalize/;
+  expect((await run('restore', backup)).output).toMatch(refusal);
+  expect((await run('restore', backup, '--database', '3')).output).toMatch(refusal);
+  for (const key of ['small-groups', 'paged-groups', 'small-trimmed', 'paged-trimmed', 'string', 'hash']) {
+    expect((await run('restore', backup, '--prefix', key)).output, key).toMatch(refusal);
+    expect((await run('import', await source.export(Release.current, key))).output, key).toMatch(refusal);
+  }
+  await source.redis.flushdb();
+  expect((await run('import', await source.export())).output).toMatch(refusal);
+  expect([await client.count(), await client.count({ prefix: mapKeyToBytes(hiddenKinds.attachment) })]).toEqual([0, 0]);
+  expect(await outputOf(run('restore', backup, '--prefix', 'dense'))).toContain('OK 1 key created');
+});
