@@ -14,6 +14,7 @@ import {
   keyOfId,
   linkOf,
   RETENTION_RECORDS,
+  supports,
 } from '@kvorum/common/internal';
 import { isInRange } from '../storage/key-order.ts';
 import type { EntryHeader } from './batch.ts';
@@ -68,6 +69,8 @@ export function planPurgeStep(
   let workBytes = 0;
   // Discarded pages may belong to the purged keys, so the purge waits until they are removed.
   if (start === undefined || header === undefined || discards.isSweeping) return { freed, workBytes, next: start };
+  // A new leader may not know of the finalize yet. Its header then lacks the routing, which locates the owners.
+  if (!supports(header, 'retainedPages')) return { freed, workBytes, next: start };
   const mustStopAt = (key: Uint8Array) => workBytes >= STEP_WORK_BYTES || intents.isLocked(keyLock(key));
   for (const record of recordsFrom(keys, start, [OWNER_RECORDS, RETENTION_RECORDS])) {
     const isOwnerRecord = isInRange(OWNER_RECORDS, record.key);

@@ -87,7 +87,9 @@ it('a fence hides retained pages at once, and their sweep disturbs no restore of
   expect([rig.run(fence(0, false)), pagesOf('a')]).toMatchObject([{ type: 'fenced' }, 0]);
   const sweep = stored().find(({ key }) => key[0] === SIDE_RECORD && key[1] === sideKinds.discards);
   // Later releases must read these bytes.
-  expect(Buffer.from(sweep?.value ?? []).toString('hex')).toMatchInlineSnapshot(`"42183bd20181808080100aff006b766f72756d3a6100"`);
+  expect(Buffer.from(sweep?.value ?? []).toString('hex')).toMatchInlineSnapshot(
+    `"42183bd20181808080100aff006b766f72756d3a6100"`,
+  );
   const marker = { digest: '0'.repeat(64), clusterId: 'c', madeMs: 1, keys: 3, restored: 0, resumable: true };
   const marked = rig
     .reopen()
@@ -144,6 +146,21 @@ it.each(['tag', 'key'] as const)('a purge spares a collection whose owner is in 
   rig.run(PURGE);
   rig.tick(25);
   const elsewhere = owners.filter((owner) => groupOfHash(keyHash({ routing }, b(owner)), 2) !== GROUP);
+  expect(owners.filter((owner) => pagesOf(owner) > 0)).toEqual(elsewhere);
+});
+
+it('a purge frees nothing under a new leader that has not learned of the finalize, and so omits the routing', () => {
+  const { rig, own, pagesOf } = newRig();
+  const finalized = { ...VERSION_4, clusterVersion: 6, shares: 2, ignoresTags: true };
+  rig.header = finalized;
+  const owners = Array.from({ length: 10 }, (_, at) => `a{${at}}`);
+  for (const owner of owners) own(owner);
+  rig.run(PURGE);
+  rig.header = { ...VERSION_4, clusterVersion: 5, shares: 2 };
+  rig.tick(25);
+  rig.header = finalized;
+  rig.tick(25);
+  const elsewhere = owners.filter((owner) => groupOfHash(keyHash({ routing: 'key' }, b(owner)), 2) !== GROUP);
   expect(owners.filter((owner) => pagesOf(owner) > 0)).toEqual(elsewhere);
 });
 
