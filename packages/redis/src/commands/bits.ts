@@ -1,12 +1,14 @@
 /** The commands on the bits of a string. Bit 0 is the highest bit of the first byte. */
 import type { Draft } from '../data/draft.ts';
 import { parseInt64, parseInteger } from '../data/numbers.ts';
+import { VALUE_BYTES_MAX } from '../limits.ts';
 import { checkResultBytes } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail, fromBytes, syntaxError } from '../resp/reply.ts';
 import { bitField, parseBitOffset, runFields } from './bit-fields.ts';
 import type { Arguments, Commands } from './command.ts';
 import { reading, writing } from './command.ts';
+import { countLongBytes } from './strings.ts';
 
 export const bitCommands: Commands = {
   getbit: reading(3, (draft, [key, given]) => {
@@ -91,6 +93,7 @@ function combine(draft: Draft, [given, target, ...keys]: Arguments): Reply {
   const bytes = lengths.reduce((sum, length) => sum + length);
   checkResultBytes(bytes, draft.host.resultBytesMax);
   const result = Buffer.alloc(lengths.at(-1) as number).fill(name === 'and' ? 0xff : 0, 0, lengths[0]);
+  if (result.length > VALUE_BYTES_MAX) countLongBytes(draft, target, result.length);
   for (const source of sources)
     for (let at = 0; at < source.length; at += 1) result[at] = operator(result[at] as number, source.charCodeAt(at));
   if (result.length > 0) draft.set(target, fromBytes(result), 'none');

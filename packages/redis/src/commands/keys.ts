@@ -5,11 +5,13 @@ import { parseInteger } from '../data/numbers.ts';
 import { treesOfStream } from '../data/stream.ts';
 import type { Value } from '../data/value.ts';
 import { decodeValue, encodeValue, typeOf } from '../data/value.ts';
+import { VALUE_BYTES_MAX } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
 import { arityError, fail, OK, status, syntaxError } from '../resp/reply.ts';
 import type { Arguments, Commands } from './command.ts';
 import { allKeys, noKeys, reading, unknownSubcommand, writing } from './command.ts';
 import { parseDatabase } from './databases.ts';
+import { countLongBytes } from './strings.ts';
 
 const exists = reading(-2, (draft, keys) => keys.filter((key) => draft.has(key)).length, allKeys);
 
@@ -72,7 +74,9 @@ function copy(draft: Draft, [from, to, ...words]: Arguments): Reply {
   try {
     if (!replaces && draft.has(to)) return 0;
     // The copy must share neither entries nor pages with its source.
-    draft.set(to, value instanceof LongText ? value.slice() : decodeValue(encodeValue(value)), ttl);
+    const copied = value instanceof LongText ? value.slice() : decodeValue(encodeValue(value));
+    if (hasLongValue(copied)) countLongBytes(draft, to, bytesOf(copied));
+    draft.set(to, copied, ttl);
     return 1;
   } finally {
     draft.database = selected;
@@ -95,6 +99,13 @@ function move(draft: Draft, [key, database]: Arguments): Reply {
   }
   draft.delete(key);
   return 1;
+}
+
+function hasLongValue(value: Value): boolean {
+  if (typeof value === 'string') return value.length > VALUE_BYTES_MAX;
+  if (value.type === 'zset') return false;
+  const entries = 'fields' in value ? value.fields : value.entries;
+  return entries.slice().some(([, text]) => text.length > VALUE_BYTES_MAX);
 }
 
 /** MEMORY USAGE. A tree knows its size, so no page is read and SAMPLES has no effect. */

@@ -76,12 +76,16 @@ export function checkStringBytes(draft: Draft, bytes: number): void {
   if (bytes > TEXT_BYTES_MAX) fail(`ERR string exceeds maximum allowed size (${TEXT_BYTES_MAX} bytes)`);
 }
 
+/** Counts the memory of a key's new long values. One key fits every budget. Throws `too-large`. */
+export function countLongBytes(draft: Draft, key: string, bytes: number): void {
+  draft.countComputed(key, Math.min(bytes, draft.host.resultBytesMax));
+}
+
 /** Writes the bytes into the key's string, and returns its new length. Throws `too-large`. */
 export function overwrite(draft: Draft, key: string, offset: number, bytes: string): number {
   const text = overwritten(draft.text(key) ?? '', offset, bytes);
   const heldBytes = typeof text === 'string' ? text.length : text.changed.size * CHUNK_BYTES;
-  // One string of any length fits every budget.
-  if (text.length > VALUE_BYTES_MAX) draft.countComputed(key, Math.min(heldBytes, draft.host.resultBytesMax));
+  if (text.length > VALUE_BYTES_MAX) countLongBytes(draft, key, heldBytes);
   draft.save(key, text);
   return text.length;
 }

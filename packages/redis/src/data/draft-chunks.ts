@@ -25,6 +25,8 @@ export class DraftChunks implements ChunkSource {
   readonly #nonce: string;
   readonly #stagedIds: string[];
   readonly #counts = new Map<string, number>();
+  /** The open texts by id and reference, because a leaf is decoded again for each range that includes it. */
+  readonly #texts = new Map<string, LongText>();
   #writtenBytes = 0;
 
   /** `nonce` names the chunks, unless an earlier attempt has staged some. */
@@ -41,7 +43,9 @@ export class DraftChunks implements ChunkSource {
   }
 
   open(id: string, reference: string): LongText {
-    return new LongText(id, decodeReference(reference) ?? lacksChunks(), this);
+    const text = this.#texts.get(id + reference) ?? new LongText(id, decodeReference(reference) ?? lacksChunks(), this);
+    this.#texts.set(id + reference, text);
+    return text;
   }
 
   read(keys: readonly string[]): string[] {

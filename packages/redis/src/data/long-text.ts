@@ -20,6 +20,8 @@ export class LongText {
   readonly changed = new Map<number, string>();
   length: number;
   readonly #source: ChunkSource;
+  /** The whole text, once it was read. A request that names it many times then holds only one copy. */
+  #whole: string | undefined;
 
   constructor(id: string, reference: Reference, source: ChunkSource) {
     this.id = id;
@@ -37,6 +39,7 @@ export class LongText {
   slice(start = 0, end = this.length): string {
     const last = Math.min(end, this.length);
     if (start >= last) return '';
+    if (this.#whole !== undefined) return this.#whole.slice(start, last);
     const indexes: number[] = [];
     for (let index = Math.floor(start / CHUNK_BYTES); index * CHUNK_BYTES < last; index += 1) indexes.push(index);
     const unchanged = indexes.filter((index) => !this.changed.has(index));
@@ -48,6 +51,7 @@ export class LongText {
       const chunk = this.changed.get(index) ?? (read.shift() as string);
       text += chunk.slice(Math.max(0, start - index * CHUNK_BYTES), last - index * CHUNK_BYTES);
     }
+    if (text.length === this.length) this.#whole = text;
     return text;
   }
 
@@ -60,6 +64,7 @@ export class LongText {
     const after = this.slice(end, Math.ceil(end / CHUNK_BYTES) * CHUNK_BYTES);
     chunksOf(before + bytes + after).forEach((chunk, at) => this.changed.set(first + at, chunk));
     this.length = Math.max(this.length, end);
+    this.#whole = undefined;
   }
 }
 
