@@ -17,6 +17,7 @@ import { LargeRequests } from './execution/scheduling/large-requests.ts';
 import { ReadBudget } from './execution/transaction/read-budget.ts';
 import { Runners } from './execution/threads/runners.ts';
 import { Residents } from './execution/transaction/residents.ts';
+import type { CommandAnswerer } from './execution/transaction/store.ts';
 import { Store } from './execution/transaction/store.ts';
 import { largeLimits, ordinaryLimits, REQUEST_BYTES_MAX } from './limits.ts';
 import { RedisMetrics } from './redis-metrics.ts';
@@ -115,14 +116,20 @@ export class Shared {
   }
 
   /** Throws `busy` if too many callers are connected. */
-  logIn(caller: Caller): Login {
+  logIn(caller: Caller, answerCommand: CommandAnswerer): Login {
     const pooled = this.#pool.acquire(caller);
     const { client } = pooled;
     transactionPartsOf(client).awaitOutcomes(this.waitMs);
     const executor =
       this.#executors.get(client) ??
       new Executor({
-        store: new Store(client, caller.sharedAccount?.() ?? unlistedAccount([caller.id]), this.#budget, this.services),
+        store: new Store(
+          client,
+          caller.sharedAccount?.() ?? unlistedAccount([caller.id]),
+          this.#budget,
+          this.services,
+          answerCommand,
+        ),
         runners: this.#runners,
         residents: this.#residents,
         large: this.large,

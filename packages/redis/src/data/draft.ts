@@ -8,12 +8,14 @@ import type { Version } from '@kvorum/common';
 import { KEY_TTL_MS_MAX } from '@kvorum/common';
 import { checkResultBytes } from '../resp/encode-reply.ts';
 import { VALUE_BYTES_MAX } from '../limits.ts';
+import type { Reply } from '../resp/reply.ts';
 import { fail } from '../resp/reply.ts';
+import { bytesOf } from '../resp/request-parser.ts';
 import { cursorOf } from './cursor.ts';
 import type { Change, DraftHost, Stored, Ttl } from './draft-host.ts';
 import { checkKeyCount, requireHiddenKeys } from './draft-host.ts';
 import { Glob } from './glob.ts';
-import { parseItems } from './items.ts';
+import { encodeItems, parseItems } from './items.ts';
 import { LongText } from './long-text.ts';
 import type { ChannelKind } from './names.ts';
 import { checkChannel, databasePrefix, isHiddenKey, queryOf, receiversQuery, usableKeyOf } from './names.ts';
@@ -187,6 +189,12 @@ export class Draft {
     const receivers = Number(this.#read(query)?.value);
     this.#writes.addMessage(kind, channel, message);
     return receivers;
+  }
+
+  /** Returns the reply of a session command that only reads. The commit does not check it. */
+  ask(words: readonly string[]): Reply {
+    checkResultBytes(bytesOf(words), this.host.resultBytesMax);
+    return JSON.parse(this.#read(queryOf('command', encodeItems(words)))?.value as string) as Reply;
   }
 
   /** The names that match. The commit does not check them. */

@@ -79,7 +79,7 @@ export function eventKeyOf(nonce: string, channel: string, kind: ChannelKind = '
 }
 
 /** What a draft can ask for besides a key. A query looks like a hidden key, and is never checked at the commit. */
-export type QueryKind = 'page' | 'chunk' | 'ttl' | 'keys' | 'receivers' | 'cursor' | 'kept';
+export type QueryKind = 'page' | 'chunk' | 'ttl' | 'keys' | 'receivers' | 'cursor' | 'kept' | 'command';
 
 export function queryOf(kind: QueryKind, argument: string): string {
   return `${HIDDEN}?${kind} ${argument}`;

@@ -2,7 +2,7 @@
 import os from 'node:os';
 import type { Reply } from '../resp/reply.ts';
 import { memoryFields } from './info-memory.ts';
-import type { SessionContext } from './session-context.ts';
+import type { CallerContext } from './session-context.ts';
 
 type Fields = Readonly<Record<string, string | number>>;
 
@@ -13,7 +13,7 @@ const DAY_S = 24 * 60 * 60;
 const ALL_SECTIONS = ['all', 'default', 'everything'];
 
 /** The sections, in Redis's order. */
-const SECTIONS: Readonly<Record<string, (session: SessionContext) => Fields>> = {
+const SECTIONS: Readonly<Record<string, (caller: CallerContext) => Fields>> = {
   Server: serverFields,
   Clients: ({ shared }) => ({
     connected_clients: shared.connections.size,
@@ -30,12 +30,12 @@ const SECTIONS: Readonly<Record<string, (session: SessionContext) => Fields>> = 
   Keyspace: keyspaceFields,
 };
 
-export function info(session: SessionContext, names: readonly string[]): Reply {
+export function info(caller: CallerContext, names: readonly string[]): Reply {
   const wanted = new Set(names.map((name) => name.toLowerCase()));
   const wantsAll = wanted.size === 0 || ALL_SECTIONS.some((name) => wanted.has(name));
   const texts = Object.entries(SECTIONS)
     .filter(([title]) => wantsAll || wanted.has(title.toLowerCase()))
-    .map(([title, fieldsOf]) => formatSection(title, fieldsOf(session)));
+    .map(([title, fieldsOf]) => formatSection(title, fieldsOf(caller)));
   return { type: 'verbatim', text: `txt:${texts.join('\r\n')}` };
 }
 
@@ -44,7 +44,7 @@ function formatSection(title: string, fields: Fields): string {
   return `# ${title}\r\n${lines.join('')}`;
 }
 
-function serverFields({ shared, peer }: SessionContext): Fields {
+function serverFields({ shared, peer }: CallerContext): Fields {
   const uptimeS = Math.floor(process.uptime());
   return {
     redis_version: REDIS_VERSION,
@@ -57,7 +57,7 @@ function serverFields({ shared, peer }: SessionContext): Fields {
   };
 }
 
-function keyspaceFields({ shared, seesAllKeys }: SessionContext): Fields {
+function keyspaceFields({ shared, seesAllKeys }: CallerContext): Fields {
   const counts = seesAllKeys ? shared.services.keyCounts.read() : [];
   // Keys with a TTL are not counted apart, but exporters skip a line without those fields.
   return Object.fromEntries(

@@ -16,8 +16,11 @@ import { encodeReply } from '../resp/encode-reply.ts';
 import { fail, NO_ARRAY } from '../resp/reply.ts';
 import type { Words } from '../resp/request-parser.ts';
 import { bytesOf } from '../resp/request-parser.ts';
+import { DeferredCommands } from './deferred-commands.ts';
 
 export class Multi {
+  /** The bytes of a closed MULTI that runs as a task. The connection counts only those of steps. */
+  runningBytes = 0;
   readonly #bytesMax: number;
   /** Of the queued commands. */
   #bytes = 0;
@@ -25,6 +28,7 @@ export class Multi {
   /** Undefined outside a MULTI. */
   #queued: RequestBuilder | undefined;
   #scripts: Script[] = [];
+  #deferred: DeferredCommands | undefined;
   #isRefused = false;
   #watched = new Map<string, Version>();
   /** The arguments of the first WATCH that has failed, until an attempt with the same array succeeds. */
@@ -35,11 +39,15 @@ export class Multi {
   }
 
   get heldBytes(): number {
-    return this.#bytes + this.#watchedBytes;
+    return this.#bytes + this.#watchedBytes + this.runningBytes;
   }
 
   get isOpen(): boolean {
     return this.#queued !== undefined;
+  }
+
+  get deferred(): DeferredCommands | undefined {
+    return this.#deferred;
   }
 
   open(database: number): void {
@@ -57,9 +65,18 @@ export class Multi {
     this.#queued?.add(words);
   }
 
+  /** Queues a session command. */
+  defer(words: Words): void {
+    if (this.#isRefused) return;
+    this.#bytes += bytesOf(words);
+    this.#deferred ??= new DeferredCommands();
+    this.queue(this.#deferred.add(words));
+  }
+
   /** A command was refused. */
   onRefused(): void {
     if (!this.isOpen) return;
+    this.#deferred = undefined;
     [this.#queued, this.#scripts, this.#isRefused, this.#bytes] = [new RequestBuilder(0), [], true, 0];
   }
 
@@ -89,6 +106,7 @@ export class Multi {
   }
 
   clear(): void {
+    this.#deferred = undefined;
     [this.#queued, this.#isRefused, this.#bytes, this.#watchedBytes] = [undefined, false, 0, 0];
     [this.#scripts, this.#watched, this.#failedWatch] = [[], new Map<string, Version>(), undefined];
   }

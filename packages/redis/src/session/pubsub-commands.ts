@@ -15,8 +15,22 @@ import { isSentinelSubscription } from '../services/sentinel-channels.ts';
 import type { Tables } from '../services/subscriber-counts.ts';
 import type { SessionCommand, SessionCommands } from './session-command.ts';
 import { withSubcommands } from './session-command.ts';
-import type { SessionContext } from './session-context.ts';
+import type { CallerContext, SessionContext } from './session-context.ts';
 import { scopeOf } from './subscriptions.ts';
+
+interface Report {
+  readonly arity: number;
+  readonly run: (caller: CallerContext, args: readonly string[]) => Promise<Reply>;
+}
+
+/** The subcommands of PUBSUB. */
+export const pubsubReports: Readonly<Record<string, Report>> = {
+  numsub: { arity: -2, run: (session, names) => countSubscribers(session, 'channel', names) },
+  numpat: { arity: 2, run: async (session) => (await list(session, 'pattern', '*')).length },
+  channels: listing('channel', 'channels'),
+  shardnumsub: { arity: -2, run: (session, names) => countSubscribers(session, 'shard', names) },
+  shardchannels: listing('shard', 'shardchannels'),
+};
 
 export const pubsubCommands: SessionCommands = {
   subscribe: subscribing('channel'),
@@ -25,17 +39,11 @@ export const pubsubCommands: SessionCommands = {
   unsubscribe: unsubscribing('channel'),
   punsubscribe: unsubscribing('pattern'),
   sunsubscribe: unsubscribing('shard'),
-  pubsub: withSubcommands('pubsub', {
-    numsub: { arity: -2, run: (session, names) => countSubscribers(session, 'channel', names) },
-    numpat: { arity: 2, run: async (session) => (await list(session, 'pattern', '*')).length },
-    channels: listing('channel', 'channels'),
-    shardnumsub: { arity: -2, run: (session, names) => countSubscribers(session, 'shard', names) },
-    shardchannels: listing('shard', 'shardchannels'),
-  }),
+  pubsub: withSubcommands('pubsub', pubsubReports),
 };
 
 /** Rejects unless the token may read the channels. It reads a message's key for each, which needs the same right. */
-async function authorize(session: SessionContext, kind: SubscriptionKind, names: readonly string[]): Promise<void> {
+async function authorize(session: CallerContext, kind: SubscriptionKind, names: readonly string[]): Promise<void> {
   const keys = names.map((name) => toBytes(eventKeyOf('', scopeOf(kind, name))));
   const { client, peer, shared } = session;
   requireHiddenKeys(await shared.services.cluster.ready(), 'pub/sub');
@@ -82,8 +90,8 @@ function unsubscribing(kind: SubscriptionKind): SessionCommand {
   return { arity: -1, run: (session, names) => session.subscriptions.unsubscribe(kind, names).then(() => undefined) };
 }
 
-function listing(kind: ChannelKind, subcommand: string): SessionCommand {
-  const run: SessionCommand['run'] = (session, args) => {
+function listing(kind: ChannelKind, subcommand: string): Report {
+  const run: Report['run'] = (session, args) => {
     if (args.length > 1)
       fail(`ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try PUBSUB HELP.`);
     return list(session, kind, args.at(0) ?? '*');
@@ -92,7 +100,7 @@ function listing(kind: ChannelKind, subcommand: string): SessionCommand {
 }
 
 async function countSubscribers(
-  session: SessionContext,
+  session: CallerContext,
   kind: ChannelKind,
   channels: readonly string[],
 ): Promise<Reply> {
@@ -104,7 +112,7 @@ async function countSubscribers(
   return channels.flatMap((name, at) => [name, counts[at] as number]);
 }
 
-async function list(session: SessionContext, kind: SubscriptionKind, pattern: string): Promise<string[]> {
+async function list(session: CallerContext, kind: SubscriptionKind, pattern: string): Promise<string[]> {
   await authorize(session, 'pattern', [pattern]);
   const { services, limits } = session.shared;
   const [glob, names] = [new Glob(pattern), [] as string[]];

@@ -11,6 +11,8 @@ export interface SessionCommand {
   /** Whether a failure may have changed keys. */
   readonly writes?: true;
   readonly subcommands?: readonly string[];
+  /** Fails for an unknown subcommand, or a wrong number of arguments for it. */
+  readonly check?: (args: Arguments) => void;
   /** Runs the command and returns its reply; undefined if it has pushed its replies itself. */
   readonly run: (session: SessionContext, args: Arguments) => Reply | Promise<Reply | undefined>;
 }
@@ -25,17 +27,17 @@ export function unsupported(name: string): never {
 
 /** The arity of a subcommand counts the command's own name too. `bare` serves the command without a subcommand. */
 export function withSubcommands(name: string, table: SessionCommands, bare?: SessionCommand['run']): SessionCommand {
+  const find = (args: Arguments): SessionCommand['run'] => {
+    if (bare !== undefined && args.length === 0) return bare;
+    const sub = args[0].toLowerCase();
+    const command = Object.hasOwn(table, sub) ? table[sub] : undefined;
+    if (command === undefined) return unknownSubcommand(args[0], name);
+    return hasArity([name, ...args], command.arity) ? command.run : arityError(`${name}|${sub}`);
+  };
   return {
     arity: bare === undefined ? -2 : -1,
     subcommands: Object.keys(table),
-    run: (session, args) => {
-      if (bare !== undefined && args.length === 0) return bare(session, args);
-      const sub = args[0].toLowerCase();
-      const command = Object.hasOwn(table, sub) ? table[sub] : undefined;
-      if (command === undefined) return unknownSubcommand(args[0], name);
-      return hasArity([name, ...args], command.arity)
-        ? command.run(session, argumentsOf(args))
-        : arityError(`${name}|${sub}`);
-    },
+    check: find,
+    run: (session, args) => find(args)(session, argumentsOf(args)),
   };
 }

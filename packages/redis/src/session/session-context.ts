@@ -27,11 +27,18 @@ export interface Peer {
   onNamed?(name: string): void;
 }
 
+/** What all connections of one caller have in common. */
+export interface CallerContext {
+  readonly shared: Shared;
+  readonly peer: Pick<Peer, 'localAddress' | 'takesTokens'>;
+  readonly seesAllKeys: boolean;
+  readonly client: Client;
+}
+
 /** The part of a `Session` that its commands see. session.ts describes the members. */
-export interface SessionContext {
+export interface SessionContext extends CallerContext {
   readonly id: number;
   readonly openedMs: number;
-  readonly shared: Shared;
   readonly peer: Peer;
   readonly multi: Multi;
   readonly outageWait: OutageWait;
@@ -41,10 +48,8 @@ export interface SessionContext {
   readonly heldBytes: number;
   readonly isClosed: boolean;
   readonly isAuthenticated: boolean;
-  readonly seesAllKeys: boolean;
   readonly callerId: string;
   readonly store: Store;
-  readonly client: Client;
   name: string;
   protocol: Protocol;
   hasEnded: boolean;

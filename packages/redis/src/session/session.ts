@@ -24,6 +24,8 @@ import { arityError, fail, ReplyError } from '../resp/reply.ts';
 import type { Received, Words } from '../resp/request-parser.ts';
 import type { Login, Shared } from '../shared.ts';
 import { Blocking } from './blocking.ts';
+import { commandAnswererFor } from './command-queries.ts';
+import { checkDeferrable } from './deferred-commands.ts';
 import { Multi } from './multi.ts';
 import { OutageWait } from './outage-wait.ts';
 import type { SessionCommand } from './session-command.ts';
@@ -142,7 +144,9 @@ export class Session implements SessionContext {
       fail('WRONGPASS invalid username-password pair or user is disabled.');
     if (this.subscriptions.size > 0 && caller?.id !== this.#login?.callerId)
       fail('ERR unsubscribe before logging in with another token');
-    const login = caller && this.shared.logIn(caller);
+    const { shared, peer } = this;
+    const login =
+      caller && shared.logIn(caller, commandAnswererFor({ shared, peer, seesAllKeys: peer.seesAllKeys(password) }));
     this.close();
     [this.#login, this.#password] = [login, password];
     this.account ??= caller?.account;
@@ -303,8 +307,15 @@ export class Session implements SessionContext {
     const command = sessionCommands.get(name);
     if (command === undefined) return this.#acceptMulti(name);
     if (multi.isOpen && name === 'watch') return '-ERR WATCH inside MULTI is not allowed\r\n';
-    if (multi.isOpen && name !== 'quit' && name !== 'reset')
-      fail(`ERR '${name}' inside MULTI is unsupported in Kvorum`);
+    if (!multi.isOpen || name === 'quit' || name === 'reset') return this.#sessionTask(words);
+    checkDeferrable(name);
+    command.check?.(argumentsOf(words));
+    multi.defer(words);
+    return QUEUED;
+  }
+
+  #sessionTask(words: Words): Task {
+    const command = sessionCommands.get(words[0] as string) as SessionCommand;
     const [args, writes] = [argumentsOf(words), command.writes === true];
     const attempt = this.#task(writes, async () => {
       if (writes && this.outageWait.refusal !== undefined) throw this.outageWait.refusal;
@@ -362,13 +373,23 @@ export class Session implements SessionContext {
   #exec(): Step | Task {
     const [before, after] = [this.#databaseBeforeMulti, this.#database];
     if (isDatabase(after)) this.#database = before;
+    const { deferred, heldBytes } = this.multi;
     const step = this.multi.close(this.protocol, numberOf(before));
-    if (this.#database === after) return step;
-    return async () => {
+    if (this.#database === after && deferred === undefined) return step;
+    this.multi.runningBytes = heldBytes;
+    const run: Task = async () => {
       const [reply = ''] = await this.execute([step]);
       if (/^\*\d/.test(reply)) this.#database = after;
-      return reply;
+      if (deferred === undefined) return reply;
+      return deferred.complete(reply, this.shared.limits.redisResultBytesMax, async (words) => {
+        const own = await this.subscriptions.withConfirmations(this.#sessionTask(words));
+        this.multi.runningBytes += own.length;
+        // A push makes the connection count what it holds, which may evict it.
+        this.outlet.push('');
+        return this.isClosed ? '' : own;
+      });
     };
+    return () => run().finally(() => (this.multi.runningBytes = 0));
   }
 
   #task(writes: boolean, run: Task): Task {

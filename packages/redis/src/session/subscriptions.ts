@@ -38,6 +38,8 @@ export class Subscriptions implements Subscriber, Claimant {
   readonly #withEvents = noNames();
   /** Ends the command that waits for its barrier. */
   #onDone: (() => void) | undefined;
+  /** If set, takes the confirmations instead of the connection. */
+  #collected: string[] | undefined;
 
   constructor(services: Services, session: Owner) {
     this.#services = services;
@@ -133,6 +135,14 @@ export class Subscriptions implements Subscriber, Claimant {
     if (this.size === 0) this.clear();
   }
 
+  /** Runs a command, and returns its encoded reply with the confirmations that it would have pushed. */
+  async withConfirmations(run: () => Promise<string>): Promise<string> {
+    const collected: string[] = [];
+    this.#collected = collected;
+    const reply = await run().finally(() => (this.#collected = undefined));
+    return collected.join('') + reply;
+  }
+
   clear(): void {
     for (const kind of KINDS) {
       this.#uncount(kind, [...this.#counted[kind], ...this.#unstored[kind]]);
@@ -192,7 +202,9 @@ export class Subscriptions implements Subscriber, Claimant {
   #confirm(kind: SubscriptionKind, verb: string, name: string | null): void {
     const shards = this.countOf('shard');
     const items = [VERB_PREFIXES[kind] + verb, name, kind === 'shard' ? shards : this.size - shards];
-    this.push(encodeReply({ type: 'push', items }, this.protocol));
+    const confirmation = encodeReply({ type: 'push', items }, this.protocol);
+    if (this.#collected === undefined) this.push(confirmation);
+    else this.#collected.push(confirmation);
   }
 }
 

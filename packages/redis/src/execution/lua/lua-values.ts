@@ -8,7 +8,18 @@ import type { Reply } from '../../resp/reply.ts';
 import { double, error, fromBytes, status } from '../../resp/reply.ts';
 
 /** The type tags of the engine's encoding. A value has a tag, a length or a count in four bytes, and its content. */
-export const TAG = { null: 0, integer: 1, bulk: 2, array: 3, status: 4, error: 5, double: 8, map: 9, set: 10 };
+export const TAG = {
+  null: 0,
+  integer: 1,
+  bulk: 2,
+  array: 3,
+  status: 4,
+  error: 5,
+  double: 8,
+  map: 9,
+  set: 10,
+  verbatim: 12,
+};
 export const HEADER_BYTES = 5;
 const INT64_MAX = '\x7f'.padStart(8, '\xff');
 
@@ -42,6 +53,10 @@ export function toLua(reply: Reply, protocol: Protocol, onBulk: (n: number) => v
       return put(TAG.array, protocol === 3 ? inPairs(reply.items) : reply.items);
     case 'paired-map':
       return protocol === 3 ? put(TAG.map, reply.items) : put(TAG.array, inPairs(reply.items));
+    case 'verbatim':
+      if (protocol === 2) return toLua(reply.text.slice(4), protocol, onBulk, parts);
+      // The engine takes the length of the format, the format and the text.
+      return put(TAG.verbatim, uint32(3) + reply.text.replace(':', ''));
     case 'push':
       return put(TAG.array, reply.items);
     default:

@@ -1,6 +1,7 @@
 /** The commands as `redis.call` offers them. Stateless. */
 import { withAlternative } from '../../commands/alternatives.ts';
-import { argumentsOf, hasArity } from '../../commands/command.ts';
+import type { Command } from '../../commands/command.ts';
+import { argumentsOf, hasArity, noKeys, reading } from '../../commands/command.ts';
 import { checkDatabase } from '../../commands/databases.ts';
 import { parseCursor, parseScanOptions } from '../../commands/scan-options.ts';
 import type { Script } from '../../commands/scripts.ts';
@@ -25,16 +26,23 @@ const LISTED_MIN = 8;
 const NOT_IN_SCRIPTS =
   /^(?:script|multi|exec|discard|(?:un)?watch|auth|hello|quit|reset|client|config|[ps]?(?:un)?subscribe)$/;
 
+/** The commands of a session that a script can call. session/command-queries.ts answers them. */
+const askedCommands = new Map<string, Command>([
+  ['info', reading(-1, (draft, args) => draft.ask(['info', ...args]), noKeys)],
+  ['pubsub', reading(-2, (draft, args) => draft.ask(['pubsub', ...args]), noKeys)],
+]);
+
 export function callFromScript(caller: Caller, words: readonly string[]): Reply {
   const name = words[0]?.toLowerCase() ?? fail('ERR Please specify at least one argument for this redis lib call');
-  const command = name === 'scan' ? undefined : (dataCommands.get(name) ?? unsupported(name));
+  const command =
+    name === 'scan' ? undefined : (dataCommands.get(name) ?? askedCommands.get(name) ?? unsupported(name));
   if (!hasArity(words, command?.arity ?? -2)) fail('ERR Wrong number of args calling Redis command from script');
   if (name.startsWith('eval') || name === 'wait') notInScripts();
   if (caller.script.isReadOnly && command?.writes) fail('ERR Write commands are not allowed from read-only scripts.');
   for (const { length } of words)
     if (length > TEXT_BYTES_MAX) fail(`ERR an argument has ${length} bytes, the limit is ${TEXT_BYTES_MAX}`);
   if (name === 'select') caller.database = words[1] as string;
-  if (caller.database !== undefined && usesDatabase(name)) checkDatabase(caller.database);
+  if (caller.database !== undefined && usesDatabase(name) && !askedCommands.has(name)) checkDatabase(caller.database);
   const { draft } = caller;
   const reply = command === undefined ? scan(draft, words) : runCommand(draft, command, argumentsOf(words));
   const items = typeof reply === 'object' && reply !== null && 'items' in reply ? reply.items : reply;

@@ -52,10 +52,10 @@ export class LargeRequests {
         'too-large',
         `the request exceeds ${limits.requestBytesMax} bytes; split it, or raise --memory`,
       );
-    const { client, account, services } = host.store;
+    const { client, account, services, answerCommand } = host.store;
     return this.#gate.run(account, this.limits.retryMs, () => {
       if (this.#isClosed) throw new KvorumError('busy', 'the node is shutting down');
-      const store = new Store(client, account, new ReadBudget(limits.resultBytesMax), services);
+      const store = new Store(client, account, new ReadBudget(limits.resultBytesMax), services, answerCommand);
       const runners = (this.#runners = new Runners(this.#startThread, limits));
       services.cluster.announceLargeRequest();
       return work({ ...host, store, runners }).finally(async () => {

@@ -9,6 +9,7 @@ import type { RecordRead, Reservation } from '@kvorum/client/internal';
 import { isSnapshot } from '@kvorum/client/internal';
 import { CHUNK_BYTES } from '../../data/chunks.ts';
 import type { Stored } from '../../data/draft-host.ts';
+import { parseItems } from '../../data/items.ts';
 import { isPageOrMessage, isReadAhead, KEPT_PREFIXES, parseQuery, queryOf } from '../../data/names.ts';
 import { headKeyOf, smallPagesOf, STAMP_BYTES } from '../../data/pages.ts';
 import { decodeLink } from '../../data/value.ts';
@@ -198,6 +199,11 @@ export class Reader {
     if (kind === 'kept') return store.services.keptPrefixes.read();
     if (kind === 'receivers') return String(await store.services.subscribers.receiversOf(argument, this.#tables));
     if (kind === 'keys') return store.list(argument, (bytes) => this.#hold(this.#bytes + bytes));
+    if (kind === 'command') {
+      // Unlike a key, this query can be long.
+      this.#bytes += argument.length;
+      return JSON.stringify(await store.answerCommand(store.client, parseItems(argument) as string[]));
+    }
     const stamp = kind === 'page' ? argument.slice(0, STAMP_BYTES) : '';
     const { found } = await this.#readKey(argument.slice(stamp.length), false);
     const text = found && fromBytes(found.value);

@@ -12,6 +12,7 @@ import { encodeItems } from '../../data/items.ts';
 import type { ClusterVersioned } from '../../data/names.ts';
 import { awaitsLongNames, databasePrefix, isHiddenKey } from '../../data/names.ts';
 import { ARGUMENT_BYTES, KEY_BYTES_MAX, LISTING_BYTES } from '../../limits.ts';
+import type { Reply } from '../../resp/reply.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
 import type { Services } from '../../services/services.ts';
 import { HotKeys } from './hot-keys.ts';
@@ -25,12 +26,16 @@ const LOCKING_MS = 600_000;
 const LOCKS_MAX = 64;
 const LISTINGS_MAX = 8;
 
+/** Runs a session command for a script, with the rights of the client. */
+export type CommandAnswerer = (client: Client, words: readonly string[]) => Promise<Reply>;
+
 export class Store {
   readonly client: Client;
   readonly account: ClientAccount;
   readonly budget: ReadBudget;
   readonly parts: TransactionParts;
   readonly services: Services;
+  readonly answerCommand: CommandAnswerer;
   /** The gates of the commands that read many keys. The nodes cannot tell this caller's connections apart, so those wait for slots here. */
   readonly listings = {
     dbsize: new Gate(LISTINGS_MAX, 'DBSIZE commands'),
@@ -43,7 +48,14 @@ export class Store {
   /** `ScriptLock.lastPages`, by lock. */
   readonly lockedPages = new LRUCache<string, readonly string[]>({ max: LOCKS_MAX });
 
-  constructor(client: Client, account: ClientAccount, budget: ReadBudget, services: Services) {
+  constructor(
+    client: Client,
+    account: ClientAccount,
+    budget: ReadBudget,
+    services: Services,
+    answerCommand: CommandAnswerer,
+  ) {
+    this.answerCommand = answerCommand;
     this.services = services;
     this.account = account;
     this.budget = budget;
