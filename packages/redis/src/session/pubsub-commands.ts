@@ -83,7 +83,7 @@ function subscribing(kind: SubscriptionKind): SessionCommand {
     if (!session.isClosed) await session.subscriptions.subscribe(kind, names);
     return undefined;
   };
-  return { arity: -2, run };
+  return { arity: -2, hasRoomFor: ({ shared }, names) => shared.services.subscribers.hasRoomFor(kind, names), run };
 }
 
 function unsubscribing(kind: SubscriptionKind): SessionCommand {

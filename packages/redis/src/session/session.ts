@@ -256,12 +256,13 @@ export class Session implements SessionContext {
     const tasks = [first, ...commands.slice(1).map((words) => this.accept(words) as Task)];
     const name = (commands[0]?.[0] as string).toLowerCase();
     const args = argumentsOf([name, ...commands.flatMap((words) => words.slice(1))]);
+    const command = sessionCommands.get(name) as SessionCommand;
     const runTogether = this.#task(false, async () => {
-      await (sessionCommands.get(name) as SessionCommand).run(this, args);
+      await command.run(this, args);
       return '';
     });
     return async () => {
-      if ((await runTogether()) === '') return '';
+      if (command.hasRoomFor?.(this, args) !== false && (await runTogether()) === '') return '';
       for (const task of tasks) {
         if (this.isClosed) break;
         const refusal = await task();
