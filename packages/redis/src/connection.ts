@@ -17,6 +17,7 @@ import {
   BATCH_BYTES_MAX,
   BATCH_KEYS_MAX,
   INPUT_BYTES_MAX,
+  PLAIN_BYTES_MIN,
   REQUEST_BYTES_MAX,
   STALL_MS_MAX,
 } from './limits.ts';
@@ -42,6 +43,7 @@ export class Connection implements Holder, Outlet {
   readonly #slot: InputSlot;
   readonly #closed: Promise<unknown>;
   readonly #parser: RequestParser;
+  #receivedBytes = 0;
   #inbox: Received[] = [];
   #inboxBytes = 0;
   #steps: Step[] = [];
@@ -64,9 +66,13 @@ export class Connection implements Holder, Outlet {
       (received) => this.#receive(received),
       session.shared.large.limits.requestBytesMax,
     );
-    const gates = { crowded: session.shared.inputGate, large: session.shared.largeInputGate };
+    const gates = {
+      crowded: session.shared.inputGate,
+      long: session.shared.longInputGate,
+      large: session.shared.largeInputGate,
+    };
     this.#slot = new InputSlot(gates, {
-      inputBytes: () => this.#inputBytes + session.multi.heldBytes,
+      receivedBytes: () => this.#receivedBytes,
       isExecuting: () => this.#isWorking && this.#stepBytes > 0,
       onStart: () => this.#advance(),
       onProgress: () => session.shared.services.cluster.announceLargeRequest(),
@@ -160,6 +166,7 @@ export class Connection implements Holder, Outlet {
 
   #onData(chunk: Buffer): void {
     this.account?.onTraffic(chunk.length);
+    this.#receivedBytes += chunk.length;
     if (this.#isEnding) return;
     try {
       this.#parser.push(chunk);
@@ -231,16 +238,28 @@ export class Connection implements Holder, Outlet {
    * waits for a slot.
    */
   #isSlowed(inputBytes: number, isIdle: boolean): boolean {
-    const unfinishedBytes = this.#parser.bufferedBytes + this.#session.multi.heldBytes;
-    if ((this.#slot.has('large') ? inputBytes : unfinishedBytes) > REQUEST_BYTES_MAX) {
+    const kind = this.#slotBySize(inputBytes);
+    if (kind !== undefined) {
       // The next request waits until this one has run, and then for a slot of its own.
-      return !this.#slot.request('large', this.account?.holder ?? ['']) || this.#stepBytes > 0;
+      return !this.#slot.request(kind, this.account?.holder ?? ['']) || this.#stepBytes > 0;
     }
     this.#slot.end('large');
+    this.#slot.end('long');
     if (inputBytes > SMALL_INPUT_BYTES && this.#session.shared.isCrowded && !this.#isEnding)
       return !isIdle || !this.#slot.request('crowded', this.account?.holder ?? ['']);
     this.#slot.end();
     return false;
+  }
+
+  /** The slot that the request needs at any load. A long value asks early, so its sender waits with little memory. */
+  #slotBySize(inputBytes: number): 'long' | 'large' | undefined {
+    if (inputBytes <= SMALL_INPUT_BYTES || !this.#session.isAuthenticated) return undefined;
+    if (this.#slot.has('large')) return inputBytes > REQUEST_BYTES_MAX ? 'large' : undefined;
+    const { bufferedBytes, awaitedBytes } = this.#parser;
+    const unfinishedBytes = bufferedBytes + this.#session.multi.heldBytes;
+    const isLong = (awaitedBytes > 0 || this.#slot.has('long')) && inputBytes + awaitedBytes > REQUEST_BYTES_MAX;
+    if (isLong && this.#session.shared.hasLongSlots && unfinishedBytes + awaitedBytes <= PLAIN_BYTES_MIN) return 'long';
+    return unfinishedBytes > REQUEST_BYTES_MAX ? 'large' : undefined;
   }
 
   #watchForStall(waitsForClient: boolean): void {
@@ -274,6 +293,8 @@ export class Connection implements Holder, Outlet {
       for (const step of this.#steps.splice(0, replies.length)) this.#stepBytes -= isRequest(step) ? step.bytes : 0;
       // A MULTI keeps the slot until its EXEC.
       if (job.some(isRequest)) this.#slot.end('crowded');
+      // The next value of a pipeline queues behind those of other connections.
+      if (this.#inputBytes + this.#session.multi.heldBytes <= REQUEST_BYTES_MAX) this.#slot.end('long');
       this.#onReplies(replies, false);
     });
   }

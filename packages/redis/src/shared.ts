@@ -19,7 +19,7 @@ import { Runners } from './execution/threads/runners.ts';
 import { Residents } from './execution/transaction/residents.ts';
 import type { CommandAnswerer } from './execution/transaction/store.ts';
 import { Store } from './execution/transaction/store.ts';
-import { largeLimits, ordinaryLimits, REQUEST_BYTES_MAX } from './limits.ts';
+import { largeLimits, ordinaryLimits, PLAIN_BYTES_MIN, REQUEST_BYTES_MAX } from './limits.ts';
 import { RedisMetrics } from './redis-metrics.ts';
 import type { RunningJob } from './services/orphaned-jobs.ts';
 import type { GatewayNode } from './services/own-cluster.ts';
@@ -60,6 +60,8 @@ export interface Holder {
 const TICK_MS = 1000;
 /** The fraction of `redisBufferedBytesMax` beyond which writers are slowed. The rest is for the commands that have begun to arrive. */
 const CROWDED_SHARE = 1 / 4;
+/** The fraction of `redisBufferedBytesMax` for requests with a long value. */
+const LONG_SHARE = 1 / 2;
 
 export class Shared {
   readonly metrics: RedisMetrics;
@@ -75,6 +77,9 @@ export class Shared {
   readonly inputGate: Gate;
   /** The one slot for reading and running a large request, whose bytes do not count among the buffers. */
   readonly largeInputGate = new Gate(1, 'large commands');
+  /** The slots for requests with a long value. If the buffers are too small for one, those use `largeInputGate`. */
+  readonly longInputGate: Gate;
+  readonly hasLongSlots: boolean;
   readonly large: LargeRequests;
   readonly #pool: ClientPool;
   readonly #runners: Runners;
@@ -101,6 +106,9 @@ export class Shared {
     this.#budget = new ReadBudget(redisResultBytesMax);
     this.#residents = new Residents(redisResultBytesMax);
     this.inputGate = new Gate(Math.max(1, Math.floor(this.crowdedBytes / REQUEST_BYTES_MAX)), 'large commands');
+    const longSlots = Math.floor((LONG_SHARE * this.limits.redisBufferedBytesMax) / PLAIN_BYTES_MIN);
+    this.longInputGate = new Gate(longSlots, 'long values');
+    this.hasLongSlots = longSlots > 0;
     this.onError = onError;
     this.#pool = new ClientPool(settings.limits.httpClientsMax, settings.timings.httpIdleMs);
     this.#runners = new Runners(() => startThread(threadProgram), ordinaryLimits(redisResultBytesMax));

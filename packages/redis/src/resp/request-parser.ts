@@ -56,6 +56,12 @@ export class RequestParser {
     );
   }
 
+  /** The further memory that a long value takes once it has arrived; 0 unless one is arriving. */
+  get awaitedBytes(): number {
+    const isLong = this.#words !== undefined && this.#bulkBytes - 2 > VALUE_BYTES_MAX;
+    return isLong ? Math.max(0, this.#bulkBytes - this.#kept.length) : 0;
+  }
+
   /** Throws a `ReplyError` for malformed input, after which the connection must be closed. */
   push(chunk: Buffer): void {
     const input = this.#keptBytes === 0 ? chunk : this.#keep(chunk);
