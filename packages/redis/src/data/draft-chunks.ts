@@ -15,7 +15,7 @@ import { LongText } from './long-text.ts';
 import { queryOf } from './names.ts';
 
 /** The limit on all fields of a stream's entry, so that a reply can hold them. */
-const ENTRY_BYTES_MAX = RESULT_BYTES_MAX - 2 * VALUE_BYTES_MAX;
+export const ENTRY_BYTES_MAX = RESULT_BYTES_MAX - 2 * VALUE_BYTES_MAX;
 
 type Host = Pick<DraftHost, 'reads' | 'fetch' | 'layout' | 'resultBytesMax' | 'staged'>;
 

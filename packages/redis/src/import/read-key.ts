@@ -2,6 +2,7 @@
 import { encodeId, formatId, parseId } from '../commands/stream-ids.ts';
 import { TEXT_BYTES_MAX } from '../data/chunks.ts';
 import { Dictionary } from '../data/dictionary.ts';
+import { ENTRY_BYTES_MAX } from '../data/draft-chunks.ts';
 import { encodeItems, parseItems } from '../data/items.ts';
 import { readDouble } from '../data/numbers.ts';
 import { encodeScore, SortedSet } from '../data/sorted-set.ts';
@@ -153,6 +154,7 @@ function checkLongEntry(type: ValueType, [key, value]: Entry, takesFormat3: bool
     throw new LeftOut(`a member or a field exceeds ${VALUE_BYTES_MAX} bytes with its page`);
   const texts = type === 'stream' ? (parseItems(value) ?? [value]) : [value];
   for (const { length } of texts) checkLongText(length, takesFormat3);
+  checkSize(value.length, ENTRY_BYTES_MAX);
 }
 
 function checkLongText(bytes: number, takesFormat3: boolean): void {
