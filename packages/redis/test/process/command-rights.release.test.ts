@@ -9,7 +9,7 @@ import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 
 /** `@` stands for the prefix of a key or channel. `PAD` is a member whose size decides whether a value has pages. */
 const SETUP =
-  'flushdb, sadd @s a b PAD, sadd @t b c PAD, zadd @y 1 a 2 b 3 PAD, zadd @z 1 b 2 c 3 PAD, hset @h f PAD, ' +
+  'flushall, sadd @s a b PAD, sadd @t b c PAD, zadd @y 1 a 2 b 3 PAD, zadd @z 1 b 2 c 3 PAD, hset @h f PAD, ' +
   'set @text PAD ex 9999, pfadd @p a, pfadd @q b, xadd @x 1 f PAD, xadd @x 2 f v, xgroup create @x g 0, ' +
   'xadd @x 3 f v, copy @x @w';
 const READS =
@@ -25,7 +25,7 @@ const WRITES =
   'setrange @text 1 x, pfadd @p c, pfmerge @p @q, xreadgroup group g c count 2 streams @x @w > >, ' +
   'xreadgroup group g c streams @x 0, xreadgroup group g c noack streams @x >, xclaim @x g d 0 1, ' +
   'xautoclaim @x g e 0 0, xack @x g 1, xsetid @x 9, xgroup create @new g $ mkstream, xgroup setid @x g 0, ' +
-  'xgroup createconsumer @x g f, xgroup delconsumer @x g e, xgroup destroy @x g, spublish @channel m';
+  'xgroup createconsumer @x g f, xgroup delconsumer @x g e, xgroup destroy @x g, spublish @channel m, move @h 5';
 
 type Form = (words: string[]) => string[][];
 const FORMS: Record<string, Form> = {
