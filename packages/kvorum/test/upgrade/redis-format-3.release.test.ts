@@ -106,7 +106,10 @@ it('a revert brings back every form after its pages were retained', async () => 
   await redis.flushdb();
   const owners = () => client.count({ prefix: mapKeyToBytes(hiddenKinds.owner) });
   await expect.poll(owners, { timeout: WAIT_MS_MAX }).toBe(1);
-  expect(await client.revertPrefix('', { to, all: true })).toMatchObject({ restored: 10, skipped: 0 });
+  expect(await client.revertPrefix('', { to, all: true, restoreTtl: true })).toMatchObject({
+    restored: 10,
+    skipped: 0,
+  });
   await expectFormat3(redis, '');
   await editFormat3(redis, '');
 });
