@@ -6,6 +6,8 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 export const { keyBytesMax: KEY_BYTES_MAX, valueBytesMax: VALUE_BYTES_MAX } = defaultLimits;
+/** The longest string, hash value, list element or stream field. */
+export const TEXT_BYTES_MAX = 8 * MIB;
 
 /** The longest name whose stored key, with its prefix, fits `KEY_BYTES_MAX`. It bounds channels. */
 export const NAME_BYTES_MAX = 1000;

@@ -1,12 +1,12 @@
 /** The commands on strings and counters. */
-import { CHUNK_BYTES, TEXT_BYTES_MAX } from '../data/chunks.ts';
+import { CHUNK_BYTES } from '../data/chunks.ts';
 import type { Draft } from '../data/draft.ts';
 import { missingLongValues } from '../data/draft-chunks.ts';
 import type { Ttl } from '../data/draft-host.ts';
 import { addLongDoubles } from '../data/long-double.ts';
 import { LongText, overwritten } from '../data/long-text.ts';
 import { addInt64, isInt64, NOT_A_FLOAT, parseInt64 } from '../data/numbers.ts';
-import { VALUE_BYTES_MAX } from '../limits.ts';
+import { TEXT_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts';
 import { inPairs } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { arityError, fail, OK, syntaxError } from '../resp/reply.ts';

@@ -11,8 +11,6 @@ import { ATTACHMENT_ID_BYTES, hiddenKinds } from '@kvorum/common/internal';
 export const CHUNK_BYTES = 256 * 1024;
 /** The length of the random start of a chunk's name. */
 export const CHUNK_NONCE_BYTES = 12;
-/** The longest string, hash value, list element or stream field. */
-export const TEXT_BYTES_MAX = 8 * 1024 * 1024;
 
 const ID_END = hiddenKinds.attachment.length + ATTACHMENT_ID_BYTES;
 /** Follows the id in the key of a chunk. It sorts behind the digits of every page. */

@@ -6,9 +6,9 @@
  */
 import { KvorumError } from '@kvorum/common';
 import { SINCE, supports } from '@kvorum/common/internal';
-import { RESULT_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts';
+import { RESULT_BYTES_MAX, TEXT_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts';
 import type { Reference } from './chunks.ts';
-import { chunkKeyOf, chunkNameOf, chunksOf, decodeReference, TEXT_BYTES_MAX } from './chunks.ts';
+import { chunkKeyOf, chunkNameOf, chunksOf, decodeReference } from './chunks.ts';
 import type { Change, DraftHost, Shape } from './draft-host.ts';
 import type { ChunkSource } from './long-text.ts';
 import { LongText } from './long-text.ts';

@@ -48,7 +48,7 @@ export class LongText {
     );
     let text = '';
     for (const index of indexes) {
-      const chunk = this.changed.get(index) ?? (read.shift() as string);
+      const chunk = (this.changed.get(index) ?? read.shift()) as string;
       text += chunk.slice(Math.max(0, start - index * CHUNK_BYTES), last - index * CHUNK_BYTES);
     }
     if (text.length === this.length) this.#whole = text;

@@ -1,6 +1,5 @@
 /** Reads a key of a Redis server in pieces, with commands that change nothing. Stateless. */
 import { encodeId, formatId, parseId } from '../commands/stream-ids.ts';
-import { TEXT_BYTES_MAX } from '../data/chunks.ts';
 import { Dictionary } from '../data/dictionary.ts';
 import { ENTRY_BYTES_MAX } from '../data/draft-chunks.ts';
 import { encodeItems, parseItems } from '../data/items.ts';
@@ -12,7 +11,7 @@ import type { Entry } from '../data/tree.ts';
 import { bytesOfEntry, nodeOf, Tree } from '../data/tree.ts';
 import type { Collection, ValueType } from '../data/value.ts';
 import { encodeValue } from '../data/value.ts';
-import { VALUE_BYTES_MAX } from '../limits.ts';
+import { TEXT_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts';
 import { inPairs } from '../resp/encode-reply.ts';
 import type { Call } from './call.ts';
 import { PIECE_BYTES, PIECE_ELEMENTS_MAX, unlessRefused } from './call.ts';

@@ -6,8 +6,7 @@
  * State: the unparsed bytes, and the command that is partly read. Invariants: what is emitted does not depend on how the input is cut
  * into chunks; the memory is bounded by the limits, whatever lengths the input announces.
  */
-import { TEXT_BYTES_MAX } from '../data/chunks.ts';
-import { ARGUMENT_BYTES, INLINE_BYTES_MAX, REQUEST_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts';
+import { ARGUMENT_BYTES, INLINE_BYTES_MAX, REQUEST_BYTES_MAX, TEXT_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts';
 import { splitInline } from './inline-command.ts';
 import { fail, ReplyError } from './reply.ts';
 

@@ -7,7 +7,7 @@ import { parseCursor, parseScanOptions } from '../../commands/scan-options.ts';
 import type { Script } from '../../commands/scripts.ts';
 import { notInScripts } from '../../commands/scripts.ts';
 import { dataCommands, runCommand, usesDatabase } from '../../commands/table.ts';
-import { TEXT_BYTES_MAX } from '../../data/chunks.ts';
+import { TEXT_BYTES_MAX } from '../../limits.ts';
 import type { Draft } from '../../data/draft.ts';
 import { typeOf } from '../../data/value.ts';
 import type { Reply } from '../../resp/reply.ts';
