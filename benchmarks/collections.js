@@ -23,7 +23,6 @@ const STRIDE = 7919;
 const flags = benchmark('collections', 'Measures set algebra and consumer groups at two sizes on the Redis port.')
   .option('--turns <n>', 'of each size, for each row', positiveInteger, 5)
   .option('--idle-seconds <n>', 'for which each kind of idle consumer is observed', positiveInteger, 3)
-  .option('--store', 'also measure ZUNIONSTORE, which takes a minute or more')
   .parse()
   .opts();
 
@@ -39,8 +38,7 @@ const row = table(['Command', 'Small size', 'Large size', 'Small ms', 'Large ms'
 await compare('SUNION', 10_000, 1, (size) => union('sadd', size, async (keys) => (await redis.sunion(keys)).length));
 await compare(`SINTER with ${PROBED_MEMBERS} members`, 1000, SHORT_CALLS_PER_TURN, intersection);
 await compare('XACK', 1000, SHORT_CALLS_PER_TURN, acknowledgement);
-if (flags.store)
-  await compare('ZUNIONSTORE', 10_000, 1, (size) => union('zadd', size, (keys) => redis.zunionstore('out', 2, keys)));
+await compare('ZUNIONSTORE', 10_000, 1, (size) => union('zadd', size, (keys) => redis.zunionstore('out', 2, keys)));
 redis.disconnect();
 await cluster.stop();
 
