@@ -1,7 +1,8 @@
 /** Consumer groups under contention, and with many pending entries. */
 import { startTestCluster } from '@kvorum/testing';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import { BatchThread } from '../src/execution/threads/batch-thread.ts';
 
 it('delivers each entry once to 12 consumers at three gateways, and starves none', async () => {
   await using cluster = await startTestCluster({ nodes: 1, partitions: 4 });
@@ -58,6 +59,20 @@ it('deletes a consumer and a group with 100,000 pending entries each', async () 
   expect(await redis.call('xpending', 'x', 'h')).toContain(':100000\r\n');
   expect(await redis.call('xgroup', 'destroy', 'x', 'h')).toBe(':1\r\n');
   expect(await redis.call('xpending', 'x', 'g')).toContain(':20\r\n');
+}, 180_000);
+
+it('delivers a backlog of 100,000 entries in one reply, without a wasted run in a thread', async () => {
+  await using cluster = await startTestCluster({ nodes: 1, partitions: 4 });
+  await using gateway = await serveRedis(cluster);
+  using redis = await gateway.open();
+  await redis.call('xgroup', 'create', 'x', 'g', '$', 'mkstream');
+  for (let round = 0; round < 20; round += 1)
+    await redis.call('eval', "for i = 1, 5000 do redis.call('xadd', 'x', '*', 'a', 'b') end", 1, 'x');
+  using runs = vi.spyOn(BatchThread.prototype, 'run');
+  const reply = await redis.call('xreadgroup', 'group', 'g', 'c', 'streams', 'x', '>');
+  expect(new Set(reply.match(/\d+-\d+/g)).size).toBe(100_000);
+  expect(runs.mock.calls.map(([, batch]) => batch.isLarge)).toEqual([true]);
+  expect(await redis.call('xpending', 'x', 'g')).toContain(':100000\r\n');
 }, 180_000);
 
 it.each([20, 100, 400])('lets a consumer drain and trim %i entries at a full quota', async (count) => {

@@ -40,6 +40,14 @@ it('serves the blocked consumers of each group in order, and does not wake the e
   expect(wakeLast).not.toHaveBeenCalled();
 });
 
+it('leaves an entry to a blocked consumer when a newcomer follows its XADD', async () => {
+  await run('xgroup create turn g $ mkstream');
+  const { reply } = await block('turn', 'g');
+  const [, late] = await run('xadd turn 1 a b, xreadgroup group g late block 50 streams turn >');
+  expect(late).toBe('*-1\r\n');
+  expect(await reply).toContain('1-0');
+});
+
 it.each([
   ['del gone', 'UNBLOCKED'],
   ['pexpire gone 1', 'UNBLOCKED'],
@@ -89,5 +97,5 @@ it('serves a burst to 60 blocked consumers in order, with shared commits', async
   onTestFinished(() => commit.mockRestore());
   await run(`multi, ${line.map((_, at) => `xadd burst ${at + 1} a b`).join(', ')}, exec`);
   for (const [at, { reply }] of line.entries()) expect(await reply).toContain(`\n${at + 1}-0`);
-  expect(commit.mock.calls.length).toBeLessThan(30);
+  expect(commit.mock.calls.length).toBeLessThanOrEqual(4);
 });

@@ -32,6 +32,13 @@ export interface Request extends RequestContext {
   readonly bytes: number;
   /** Whether this is a retry of a blocked command. */
   isWoken?: true;
+  /** The blocked consumers at each key, to each of which this XREADGROUP leaves an entry. */
+  readonly consumersAhead?: ReadonlyMap<string, number>;
+  /**
+   * Whether it runs again at the end of its batch if it has found nothing. A retry precedes the XADDs of its batch, and
+   * other gateways have the next turns at the key, so they could take every entry.
+   */
+  readonly readsAgain?: boolean;
   /** Whether its client has gone, so that it must not commit. */
   isWithdrawn?: true;
 }

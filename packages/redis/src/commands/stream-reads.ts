@@ -4,6 +4,7 @@ import type { Draft } from '../data/draft.ts';
 import { parseInteger } from '../data/numbers.ts';
 import { Portion } from '../data/portion.ts';
 import type { Stream } from '../data/stream.ts';
+import { ZERO_ID } from '../data/stream.ts';
 import { countUpTo, positionAfter } from '../data/stream-lag.ts';
 import type { Entry } from '../data/tree.ts';
 import type { Reply } from '../resp/reply.ts';
@@ -17,6 +18,8 @@ import { entryReply, findEntries } from './streams.ts';
 const WOKEN_COUNT = 1000;
 /** About the number of deliveries that the reserve of a stream covers. */
 const RESERVED_COUNT = 8;
+/** A delivery counts as a key in `expectWork`. A long one is thus a large request, which no producer can overtake. */
+const DELIVERY_COST = 12;
 /** The number of words of each option, with its name. */
 const OPTION_WORDS = new Map(Object.entries({ count: 2, block: 2, group: 3, noack: 1 }));
 
@@ -96,12 +99,19 @@ function withLowerCount(args: Arguments): string[] | undefined {
   return count === 0 ? undefined : args.toSpliced(endOfOptions(args), 0, 'count', String(count));
 }
 
-function entriesAfter(stream: Stream, id: string, count: number, portion: Portion | undefined): Entry[] {
+/** Returns the rank of the first entry after the id; undefined if the portion has no room for the search. */
+function rankAfter(stream: Stream, id: string, portion: Portion | undefined): number | undefined {
   // A reader that is up to date needs no page.
-  if (id >= stream.lastId) return [];
-  const start = countUpTo(stream, id);
-  const end = Math.min(stream.entries.size, start + count);
-  return stream.entries.slice(start, portion?.takeRange(stream.entries, start, end) ?? end);
+  if (id >= stream.lastId) return stream.entries.size;
+  // A group's new position depends on where the last deleted entry was.
+  const sought = stream.maxDeletedId === ZERO_ID ? [id] : [id, stream.maxDeletedId];
+  return portion?.takeSearches(stream.entries, sought) === false ? undefined : countUpTo(stream, id);
+}
+
+/** Returns the rank after the last entry of a read that begins at `start`. */
+function endOfRead({ entries }: Stream, start: number, count: number, portion: Portion | undefined): number {
+  const end = Math.min(entries.size, start + count);
+  return portion === undefined || start === end ? end : portion.takeRange(entries, start, end);
 }
 
 function streamsReply(items: Reply[]): Reply {
@@ -119,7 +129,9 @@ function readStreams(draft: Draft, args: Arguments): Reply {
     return { name, stream, afterId: id === '$' ? stream.lastId : encodeId(parseId(id)) };
   });
   const items = sources.flatMap(({ name, stream, afterId }) => {
-    const entries = entriesAfter(stream, afterId, count, portion);
+    const start = rankAfter(stream, afterId, portion);
+    if (start === undefined) return [];
+    const entries = stream.entries.slice(start, endOfRead(stream, start, count, portion));
     return entries.length === 0 ? [] : [name, entries.map(entryReply)];
   });
   return streamsReply(items);
@@ -136,7 +148,10 @@ function readGroups(draft: Draft, args: Arguments): Reply {
   });
   const portion = new Portion(draft.host);
   const items = sources.flatMap(({ key, afterId }) => {
-    if (afterId !== ID_MAX) return [key, deliverAgain(draft, key, read, encodeId(afterId + 1n), portion)];
+    if (afterId !== ID_MAX) {
+      const history = deliverAgain(draft, key, read, encodeId(afterId + 1n), portion);
+      return history === undefined ? [] : [key, history];
+    }
     const entries = deliverNew(draft, key, read, portion);
     return entries.length === 0 ? [] : [key, entries.map(entryReply)];
   });
@@ -156,24 +171,43 @@ function deliverNew(draft: Draft, key: string, read: Read, portion: Portion): En
   const group = groupAt(draft, key, read);
   const { stream, position } = group;
   const { nowMs } = draft.host;
-  const entries = entriesAfter(stream, position.lastDeliveredId, read.count, portion);
+  const start = rankAfter(stream, position.lastDeliveredId, portion);
+  if (start === undefined) return [];
+  const storedKey = draft.keyOf(key);
+  const ahead = draft.consumersAhead?.get(storedKey) ?? 0;
+  const end = stream.entries.size - start > ahead ? endOfRead(stream, start, read.count, portion) : start;
+  draft.host.expectWork?.(DELIVERY_COST * (end - start));
+  const entries = stream.entries.slice(start, end);
+  const ids = entries.map(([id]) => id);
+  if (draft.isWoken || ahead > 0)
+    draft.groupReads.push({
+      key: storedKey,
+      group: group.name,
+      hasDelivered: ids.length > 0,
+      lastDeliveredId: ids.at(-1) ?? position.lastDeliveredId,
+      backlog: stream.entries.size - end,
+    });
   if (entries.length === 0) return entries;
-  draft.host.expectWork?.(entries.length);
-  const consumer = group.touchConsumer(read.consumer, nowMs).number;
-  if (read.needsAck) group.putPending(entries.map(([id]) => ({ id, consumer, deliveredMs: nowMs, deliveries: 1n })));
+  const consumer = group.touchConsumer(read.consumer, nowMs);
+  if (read.needsAck) group.deliver(ids, consumer, nowMs);
   group.moveTo(positionAfter(stream, position, entries));
   draft.save(key, stream);
   return entries;
 }
 
-/** Delivers the consumer's own pending entries. One that has left the stream has no fields, and stays as it is. */
-function deliverAgain(draft: Draft, key: string, read: Read, minId: string, portion: Portion): Reply[] {
+/**
+ * Delivers the consumer's own pending entries. One that has left the stream has no fields, and stays as it is. Returns
+ * undefined if earlier streams have filled the portion, because an empty list would mean that nothing is pending.
+ */
+function deliverAgain(draft: Draft, key: string, read: Read, minId: string, portion: Portion): Reply[] | undefined {
   const group = groupAt(draft, key, read);
   const { nowMs } = draft.host;
   const consumer = group.consumer(read.consumer);
-  if (consumer !== undefined) draft.host.expectWork?.(Math.min(read.count, group.countPending({ minId, consumer })));
+  if (consumer !== undefined)
+    draft.host.expectWork?.(DELIVERY_COST * Math.min(read.count, group.countPending({ minId, consumer })));
   const listed = consumer === undefined ? [] : group.listPending({ minId, consumer }, read.count);
   const pending = portion.takeListed(group.stream.entries, listed);
+  if (pending.length === 0 && listed.length > 0) return undefined;
   const entries = findEntries(
     group.stream,
     pending.map(({ id }) => id),

@@ -158,6 +158,20 @@ export class ConsumerGroup {
     });
   }
 
+  /** Records the first delivery of at least one entry. The ids must ascend. */
+  deliver(ids: readonly string[], { number: consumer }: Consumer, deliveredMs: number): void {
+    const delivery = { consumer, deliveredMs, deliveries: 1n };
+    // XGROUP SETID and a forced XCLAIM can leave pending entries ahead of the group.
+    if (this.countPending({ minId: ids[0] as string, maxId: ids.at(-1) as string }) > 0)
+      return this.putPending(ids.map((id) => ({ id, ...delivery })));
+    // The records differ only in the id that ends their keys.
+    const [[prefix, value], [ownedPrefix]] = encodePending(this.#number, { id: '', ...delivery });
+    for (const id of ids) {
+      this.stream.pending.put(prefix + id, value);
+      this.stream.pendingByConsumer.put(ownedPrefix + id, '');
+    }
+  }
+
   /** Adds or replaces pending entries. Their ids must differ. */
   putPending(entries: readonly PendingEntry[]): void {
     const { pending, pendingByConsumer } = this.stream;

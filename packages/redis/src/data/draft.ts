@@ -28,10 +28,23 @@ export const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong k
 
 const POPPED: readonly ValueType[] = ['list', 'zset'];
 
+/** The state in which a blocked consumer's read has left its group. */
+export interface GroupRead {
+  readonly key: string;
+  readonly group: string;
+  readonly hasDelivered: boolean;
+  readonly lastDeliveredId: string;
+  /** The number of undelivered entries. */
+  readonly backlog: number;
+}
+
 export class Draft {
   database = 0;
   /** Whether this is a retry of a blocked command. As in Redis, a retry ignores a key whose type has changed. */
   isWoken = false;
+  /** See `Request.consumersAhead`. */
+  consumersAhead: ReadonlyMap<string, number> | undefined;
+  readonly groupReads: GroupRead[] = [];
   /** The latest long reply to a script, whose items may be parts of the next keys. */
   listed: readonly unknown[] = [];
   readonly host: DraftHost;

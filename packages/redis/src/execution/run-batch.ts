@@ -9,9 +9,10 @@ import type { Script } from '../commands/scripts.ts';
 import { runCommand } from '../commands/table.ts';
 import type { Change, DraftHost } from '../data/draft-host.ts';
 import { checkKeyCount } from '../data/draft-host.ts';
+import type { GroupRead } from '../data/draft.ts';
 import { Draft } from '../data/draft.ts';
 import type { RunLimits } from '../limits.ts';
-import { checkResultBytes, encodeReply } from '../resp/encode-reply.ts';
+import { checkResultBytes, encodeReply, isNullReply } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { NO_ARRAY, replyOf } from '../resp/reply.ts';
 
@@ -28,6 +29,7 @@ export interface Done {
   readonly cursors: ReadonlyMap<string, string>;
   /** See `Draft.filled`. */
   readonly filled: ReadonlyMap<string, number>;
+  readonly groupReads: readonly GroupRead[];
   readonly hasReportedOverdue: boolean;
 }
 
@@ -80,17 +82,23 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
   const draft = new Draft({ ...batch, pageCache: runner.pageCache, fetch, expectWork });
   const replies: string[] = [];
   let bytes = 0;
+  const run = (step: Step, index: number): boolean => {
+    draft.step = index;
+    const reply = isRequest(step) ? runRequest(draft, step, runner, index) : step;
+    if (reply === undefined) return false;
+    checkResultBytes((bytes += reply.length), isJoined ? resultBytesMax * JOINED_SHARE : resultBytesMax);
+    replies[index] = reply;
+    return true;
+  };
+  const runAgainIfDue = (step: Step, index: number): boolean => {
+    const isDue = isRequest(step) && step.readsAgain === true && isNullReply(replies[index] as string);
+    return !isDue || run(step, index);
+  };
   try {
-    for (const [index, step] of steps.entries()) {
-      draft.step = index;
-      const reply = isRequest(step) ? runRequest(draft, step, runner, index) : step;
-      if (reply === undefined) break;
-      checkResultBytes((bytes += reply.length), isJoined ? resultBytesMax * JOINED_SHARE : resultBytesMax);
-      replies.push(reply);
-    }
+    const isInTime = steps.every(run) && steps.every(runAgainIfDue);
     if (unread.size > 0) throw UNREAD;
-    if (replies.length < steps.length) return { type: 'out-of-time' };
-    const { hasReportedOverdue, cursors, filled } = draft;
+    if (!isInTime) return { type: 'out-of-time' };
+    const { hasReportedOverdue, cursors, filled, groupReads } = draft;
     return {
       type: 'done',
       replies,
@@ -98,6 +106,7 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
       used: [...draft.used],
       cursors,
       filled,
+      groupReads,
       hasReportedOverdue,
     };
   } catch (error) {
@@ -114,6 +123,7 @@ function runRequest(draft: Draft, request: Request, runner: Runner, index: numbe
   for (const [key, version] of watched ?? []) if (!draft.isAt(key, version)) return encodeReply(NO_ARRAY, protocol);
   let encoded = watched === undefined ? '' : `*${commands.length}\r\n`;
   [draft.database, draft.isWoken] = [request.database, request.isWoken === true];
+  draft.consumersAhead = request.consumersAhead;
   for (const words of commands) {
     if (!runner.hasTime(index)) return undefined;
     const [script, args] = [scriptIn(request, words), argumentsOf(words)];

@@ -70,3 +70,7 @@ function aggregate(head: string, items: readonly Reply[], protocol: Protocol): s
   for (const item of items) checkResultBytes((text += encodeReply(item, protocol)).length);
   return text;
 }
+
+export function isNullReply(encoded: string): boolean {
+  return /^(?:[*$]-1|_)\r\n$/.test(encoded);
+}

@@ -6,7 +6,7 @@
  * rely on the watch: it serves the clients before it is answered.
  *
  * The consumers of a group have their own line, so a change wakes one of them. The key's deletion does so too, because
- * it ends their commands. While all that are woken find entries, ever more are woken together, and share commits.
+ * it ends their commands. If the latest read has left a backlog, one is woken for each entry, and they share a commit.
  *
  * State: a line of clients for each key and type or group, with its watch. Invariant: a watch opens before the attempt that its first wake causes,
  * so no change is missed.
@@ -17,7 +17,8 @@ import { KvorumError } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
 import { Holdings } from '@kvorum/common/internal';
 import type { Wait } from '../commands/command.ts';
-import { CUT_OFF_MS_MAX } from '../limits.ts';
+import type { GroupRead } from '../data/draft.ts';
+import { BATCH_KEYS_MAX, CUT_OFF_MS_MAX } from '../limits.ts';
 import { ReplyError, toBytes } from '../resp/reply.ts';
 import type { OwnCluster } from './own-cluster.ts';
 
@@ -26,8 +27,10 @@ interface Line {
   /** Whether its clients pop elements, read a stream, or consume one as a group. */
   readonly kind: 'pop' | 'read' | 'consume';
   readonly places: Set<Place>;
-  /** The woken consumers that have left since one found nothing. */
-  streak: number;
+  /** The latest read of its consumers. */
+  read?: Omit<GroupRead, 'key' | 'group'>;
+  /** Whether a consumer outside the line, such as one at another node, has had the group's latest delivery. */
+  isOvertaken?: boolean;
   watch: Watch | undefined;
   /** Since when the watch has been opening or stale. */
   staleSinceMs?: number | undefined;
@@ -37,8 +40,6 @@ interface Line {
 const TIMER_MS_MAX = 2 ** 31 - 1;
 /** The most lines of a node, each with a watch. The watches share one client, whose connection may have 10,000. */
 const LINES_MAX = 9000;
-/** The most consumers of a line that are woken together. */
-const WAVE_MAX = 256;
 const FULL = `ERR clients are blocked on ${LINES_MAX} keys at this node; block on fewer keys, or use another node`;
 
 export class BlockedClients {
@@ -59,8 +60,7 @@ export class BlockedClients {
    */
   enter(type: Wait['type'], keys: readonly string[], account: ClientAccount, group?: string): Place {
     const streamKind = group === undefined ? 'read' : 'consume';
-    // A group's name may be long, and each key would repeat it.
-    const prefix = group === undefined ? type : createHash('sha256').update(group, 'latin1').digest('base64');
+    const prefix = group === undefined ? type : digestOf(group);
     if (this.#lines.size + keys.length > LINES_MAX)
       this.#makeRoom(
         keys.map((key) => `${prefix} ${key}`),
@@ -72,7 +72,6 @@ export class BlockedClients {
         key,
         kind: type === 'stream' ? streamKind : 'pop',
         places: new Set(),
-        streak: 0,
         watch: undefined,
       };
       this.#lines.set(name, line);
@@ -89,6 +88,16 @@ export class BlockedClients {
       (line) => this.#follow(line),
       forget,
     );
+  }
+
+  /** Records what the reads of a batch have left, before their consumers leave and wake the next ones. */
+  onGroupReads(reads: readonly GroupRead[]): void {
+    for (const { key, group, ...read } of reads) {
+      const line = this.#lines.get(`${digestOf(group)} ${key}`);
+      if (line === undefined) continue;
+      if (read.lastDeliveredId !== (line.read ?? read).lastDeliveredId) line.isOvertaken = !read.hasDelivered;
+      line.read = read;
+    }
   }
 
   isAwaited(key: string): boolean {
@@ -191,9 +200,14 @@ function isWokenBy({ kind }: Line, event: WatchEvent['type']): boolean {
   return event === 'put' || event === 'synced' || (kind === 'consume' && (event === 'delete' || event === 'expired'));
 }
 
-/** A wave has half the length of the streak, which bounds the attempts that find nothing. */
-function wake({ places, kind, streak }: Line): void {
-  let left = kind === 'read' ? Infinity : Math.min(WAVE_MAX, Math.floor(streak / 2));
+/** A group's name may be long, and the line of each key would repeat it. */
+function digestOf(group: string): string {
+  return createHash('sha256').update(group, 'latin1').digest('base64');
+}
+
+/** Wakes at least the first client. More consumers than a batch holds would share no commit. */
+function wake({ places, kind, read }: Line): void {
+  let left = kind === 'read' ? Infinity : Math.min(read?.backlog ?? 0, BATCH_KEYS_MAX);
   for (const place of places) {
     place.wake();
     left -= 1;
@@ -253,6 +267,15 @@ export class Place {
     return false;
   }
 
+  get isOvertaken(): boolean {
+    return this.#lines.some(({ isOvertaken }) => isOvertaken === true);
+  }
+
+  /** Returns the number of clients that wait at each of its keys. */
+  countWaiting(): Map<string, number> {
+    return new Map(this.#lines.map(({ key, places }) => [key, [...places].filter((place) => place.#hasWaited).length]));
+  }
+
   /** Returns whether the clients ahead need all elements, and then wakes them. `lengths` are in the order of the keys. */
   yields(lengths: readonly number[]): boolean {
     if (lengths.some((length, at) => length > (this.#ahead[at] as number))) return false;
@@ -263,7 +286,6 @@ export class Place {
   /** Resolves with true when another attempt is due, and with false at the deadline or after `cancel`. */
   async wait(deadlineMs: number): Promise<boolean> {
     [this.#hasWaited, this.#isPassedOver] = [true, false];
-    if (this.#wasWoken) for (const line of this.#lines) line.streak = 0;
     for (;;) {
       const leftMs = deadlineMs - performance.now();
       if (this.isCancelled || leftMs <= 0) return false;
@@ -301,7 +323,6 @@ export class Place {
     this.passOver();
     for (const line of this.#lines) {
       line.places.delete(this);
-      if (this.#wasWoken && line.kind === 'consume') line.streak += 1;
       if (this.#wasWoken && line.kind !== 'read') wake(line);
     }
     this.#onLeft();

@@ -1,6 +1,7 @@
 /**
  * Runs a blocking command: it is tried like any other, and again whenever it is woken, until it has a result or its time is up.
- * Behind clients that wait, it first only reads the lengths of its keys. It times out only after it has seen them empty.
+ * Behind clients that wait, a pop first only reads the lengths of its keys, and a consumer leaves an entry to each of them.
+ * A command times out only after it has seen them empty.
  *
  * State: the command that is waiting. Invariant: after `interrupt` no further attempt begins, and a later attempt that is running does not commit.
  */
@@ -10,7 +11,7 @@ import type { Request, RequestContext } from '../commands/request.ts';
 import { requestOf } from '../commands/request.ts';
 import { isValidName, keyOf } from '../data/names.ts';
 import { BATCH_KEYS_MAX } from '../limits.ts';
-import { encodeReply } from '../resp/encode-reply.ts';
+import { encodeReply, isNullReply } from '../resp/encode-reply.ts';
 import { fail, NO_ARRAY } from '../resp/reply.ts';
 import type { Words } from '../resp/request-parser.ts';
 import { bytesOf } from '../resp/request-parser.ts';
@@ -20,7 +21,6 @@ type Execute = (request: Request) => Promise<string>;
 
 /** The memory that a blocked command is charged for each key: a part of the watch that the key's clients have in common. */
 const KEY_BYTES = 1024;
-const NULL_REPLY = /^(?:[*$]-1|_)\r\n$/;
 
 export class Blocking {
   heldBytes = 0;
@@ -50,23 +50,21 @@ export class Blocking {
     this.heldBytes = bytesOf(given) + KEY_BYTES * keys.length;
     try {
       const words = type === 'stream' && group === undefined ? await this.#withLastIds(given, names, context) : given;
-      const first = requestOf([words], context);
+      const request = requestOf([words], context);
+      const isBehind = place.isBehind && !this.#isInterrupted;
+      const first = isBehind && group !== undefined ? { ...request, consumersAhead: place.countWaiting() } : request;
       // A client that has ended its side still gets what is there at once.
       if (!this.#isInterrupted) this.#attempt = first;
-      let lengths: number[] | undefined;
-      if (place.isBehind && !this.#isInterrupted) {
-        if (group === undefined) lengths = await this.#lengthsOf(type, names, context);
-        else if (words.slice(-names.length).every((id) => id === '>'))
-          lengths = await this.#lagsOf(group, names, context);
-      }
+      const lengths = isBehind && group === undefined ? await this.#lengthsOf(type, names, context) : undefined;
       const yields = lengths !== undefined && place.yields(lengths);
-      let hasSeenEmpty = !yields || lengths?.every((length) => length === 0) === true;
+      let hasSeenEmpty = yields ? lengths.every((length) => length === 0) : first.consumersAhead === undefined;
       let reply = yields ? undefined : await this.#execute(first);
-      while (reply === undefined || NULL_REPLY.test(reply)) {
+      while (reply === undefined || isNullReply(reply)) {
         const isDue = !this.#isInterrupted && (await place.wait(deadlineMs));
         if (this.#isInterrupted || place.isCancelled) return undefined;
         if (!isDue && hasSeenEmpty) return encodeReply(NO_ARRAY, protocol);
-        this.#blocked.attempts.set((this.#attempt = { ...first, isWoken: true }), place);
+        this.#attempt = { ...request, isWoken: true, readsAgain: place.isOvertaken };
+        this.#blocked.attempts.set(this.#attempt, place);
         reply = await this.#execute(this.#attempt);
         hasSeenEmpty = true;
       }
@@ -93,20 +91,6 @@ export class Blocking {
     const commands = Array.from(new Set(names), (name): Words => [type === 'list' ? 'llen' : 'zcard', name]);
     const reply = await this.#execute(requestOf(commands, { ...context, watched: new Map() }));
     return reply.includes('-') ? undefined : Array.from(reply.matchAll(/:(\d+)/g), ([, length]) => Number(length));
-  }
-
-  /**
-   * Reads the group's lag in each stream. A lag is an estimate, so it counts as at least 1, and never proves a stream
-   * drained. An error or a missing group gives Infinity, so that the command runs and reports it.
-   */
-  #lagsOf(group: string, names: readonly string[], context: RequestContext): Promise<number[]> {
-    const heading = encodeReply('name', 2) + encodeReply(group, 2);
-    const lagOf = async (name: string): Promise<number> => {
-      const reply = await this.#execute(requestOf([['xinfo', 'groups', name]], context));
-      const fields = reply.split(heading)[1];
-      return fields === undefined ? Infinity : Math.max(1, Number(/\nlag\r\n:?(\d*)/.exec(fields)?.[1]));
-    };
-    return Promise.all(Array.from(new Set(names), lagOf));
   }
 
   /** Replaces each `$` of an XREAD, so that all attempts ask for the same entries. */

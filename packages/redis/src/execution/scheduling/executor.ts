@@ -122,8 +122,9 @@ export class Executor {
     };
     try {
       const done = await this.#transact(steps, grow);
-      const served =
-        done.filled.size === 0 ? undefined : this.host.store.services.blocked.serve(done.filled.keys(), steps);
+      const { blocked } = this.host.store.services;
+      blocked.onGroupReads(done.groupReads);
+      const served = done.filled.size === 0 ? undefined : blocked.serve(done.filled.keys(), steps);
       if (served === undefined) return this.#answer(jobs, done.replies);
       void served.then(() => this.#answer(jobs, done.replies));
       // The pop must be queued before the batch releases its keys.
