@@ -2,8 +2,9 @@
 import type { Dictionary } from '../data/dictionary.ts';
 import type { Draft } from '../data/draft.ts';
 import { parseCount } from '../data/numbers.ts';
-import { DECODED_ENTRY_BYTES } from '../data/pages.ts';
-import { ranksInRuns } from '../data/random-ranks.ts';
+import { DECODED_ENTRY_BYTES, PAGE_BYTES } from '../data/pages.ts';
+import { distinctRanks, ranksInRuns } from '../data/random-ranks.ts';
+import type { Tree } from '../data/tree.ts';
 import { checkResultBytes } from '../resp/encode-reply.ts';
 import { syntaxError } from '../resp/reply.ts';
 import type { Arguments, Commands } from './command.ts';
@@ -12,6 +13,10 @@ import { collectionScan } from './scan-options.ts';
 
 /** The most places of a set in pages from which SPOP takes members. It rewrites a page for each. */
 const POPPED_RUNS_MAX = 100;
+/** The share of a draft's reads that its pops may spend on further places. Each repeated run draws and reads anew. */
+const SCATTERED_SHARE = 1 / 16;
+/** What is left of that share. */
+const scatterBudgets = new WeakMap<Draft, number>();
 
 const membersAt = (draft: Draft, key: string): Dictionary => draft.collection(key, 'set').fields;
 
@@ -75,7 +80,19 @@ function remove(draft: Draft, key: string, members: readonly string[]): number {
 /** Returns up to `wanted` random members. */
 function sample(draft: Draft, members: Dictionary, wanted: number): string[] {
   const count = Math.min(wanted, members.size);
-  checkResultBytes(DECODED_ENTRY_BYTES * count, draft.host.resultBytesMax);
-  const ranks = ranksInRuns(count, members.size, members.isSorted ? POPPED_RUNS_MAX : Infinity);
+  if (count === 0) return [];
+  const ranks = members.isSorted ? ranksInPages(draft, members.tree, count) : distinctRanks(count, members.size);
   return members.atRanks(ranks).map(([member]) => member);
+}
+
+/** Draws from as many places as the draft can afford, so that a pop fits wherever one of neighbours would. */
+function ranksInPages(draft: Draft, { top, size }: Tree, count: number): number[] {
+  const { resultBytesMax } = draft.host;
+  checkResultBytes(DECODED_ENTRY_BYTES * count, resultBytesMax);
+  // An inner page has two separators or more, which can be as long as members.
+  const placeBytes = Math.max(PAGE_BYTES, (2 * top.height * top.bytes) / size);
+  const budget = scatterBudgets.get(draft) ?? SCATTERED_SHARE * resultBytesMax;
+  const places = Math.min(count, POPPED_RUNS_MAX, 1 + Math.floor(budget / placeBytes));
+  scatterBudgets.set(draft, Math.max(0, budget - (places - 1) * placeBytes));
+  return ranksInRuns(count, size, places);
 }
