@@ -6,6 +6,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { idOfChunk } from '../src/data/chunks.ts';
+import { Runners } from '../src/execution/threads/runners.ts';
 import { Staging } from '../src/execution/transaction/staging.ts';
 import { fromBytes } from '../src/resp/reply.ts';
 import { PageCollector } from '../src/services/page-collector.ts';
@@ -80,6 +81,24 @@ it('writes each chunk once and commits without parts, although a conflict change
   expect(sent.filter(({ type, key }) => type === 'put' && idOfChunk(fromBytes(key)))).toHaveLength(CHUNKS);
   expect(commitLarge).not.toHaveBeenCalled();
   expect(await expiringChunks()).toEqual(Array(CHUNKS).fill(false));
+});
+
+it('runs a series of scripts with the longest value in one thread, which another large request ends', async () => {
+  const run = vi.spyOn(Runners.prototype, 'run');
+  const close = vi.spyOn(Runners.prototype, 'close');
+  for (let job = 0; job < 8; job += 1) {
+    const reply = await redis.call('eval', "return #(ARGV[1] .. '!')", 0, textOf(`job${job}`, 8 * MIB));
+    expect(reply).toBe(`:${8 * MIB + 1}\r\n`);
+  }
+  expect(new Set(run.mock.contexts).size).toBe(1);
+  await redis.call('set', 'k', LONG);
+  expect(close.mock.contexts.includes(run.mock.contexts[0])).toBe(true);
+});
+
+it('reserves no key for a script with a long value that has no conflict', async () => {
+  const reserve = vi.spyOn(parts, 'reserve');
+  expect(await redis.call('eval', "return redis.call('rpush', KEYS[1], ARGV[1])", 1, 'results', LONG)).toBe(':1\r\n');
+  expect(reserve).not.toHaveBeenCalled();
 });
 
 it('stages again if the sweeper has freed the chunks before the commit', async () => {

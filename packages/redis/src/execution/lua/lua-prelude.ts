@@ -142,7 +142,7 @@ local function append(list, items) local count = #list for at = 1, #items do lis
 getmetatable('').feed = function()
   if isRunning then error('a script cannot run another') end
   collectgarbage('setpause', ${FED_PAUSE_PERCENT})
-  fed = fed or {{}, {}}
+  if not fed then fed, boxes = {{}, {}}, nil collect() end
   append(fed[1], KEYS) append(fed[2], ARGV)
 end
 getmetatable('').run = function()

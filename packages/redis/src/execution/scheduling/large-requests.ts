@@ -2,7 +2,10 @@
  * Runs the requests that exceed the ordinary limits, one at a time. Each gets a thread and a budget of its own, so that no ordinary
  * request waits for it.
  *
- * State: the requests that wait, and the threads of the one that runs.
+ * A thread ends with its request, which frees its memory. Only scripts with a long value pass theirs on, because they
+ * come in series, and run for much less time than a thread takes to start.
+ *
+ * State: the requests that wait, and the threads of the latest one. Invariant: there is at most one set of threads.
  */
 import type { Worker } from 'node:worker_threads';
 import { Gate } from '@kvorum/client/internal';
@@ -11,11 +14,14 @@ import type { Step } from '../../commands/request.ts';
 import { isRequest } from '../../commands/request.ts';
 import type { RunLimits } from '../../limits.ts';
 import { PLAIN_BYTES_MIN } from '../../limits.ts';
-import { arePlain } from '../plain-steps.ts';
+import { arePlain, carryLongValue } from '../plain-steps.ts';
 import { ReadBudget } from '../transaction/read-budget.ts';
 import { Runners } from '../threads/runners.ts';
 import { Store } from '../transaction/store.ts';
 import type { TransactionHost } from '../transaction/attempt.ts';
+
+/** How long a thread waits for the next script with a long value. */
+const IDLE_MS_MAX = 5000;
 
 export class LargeRequests {
   /** The highest limits, which plain commands get. */
@@ -25,6 +31,9 @@ export class LargeRequests {
   readonly #startThread: () => Worker;
   readonly #gate = new Gate(1, 'large transactions');
   #runners: Runners | undefined;
+  #idleTimer: NodeJS.Timeout | undefined;
+  #closing: Promise<void> | undefined;
+  #isRunning = false;
   #isClosed = false;
 
   constructor(startThread: () => Worker, limits: RunLimits) {
@@ -38,7 +47,7 @@ export class LargeRequests {
   }
 
   get isRunning(): boolean {
-    return this.#runners !== undefined;
+    return this.#isRunning;
   }
 
   async run<Result>(
@@ -53,20 +62,32 @@ export class LargeRequests {
         `the request exceeds ${limits.requestBytesMax} bytes; split it, or raise --memory`,
       );
     const { client, account, services, answerCommand } = host.store;
-    return this.#gate.run(account, this.limits.retryMs, () => {
+    const sharesThread = !arePlain(steps) && carryLongValue(steps);
+    return this.#gate.run(account, this.limits.retryMs, async () => {
+      clearTimeout(this.#idleTimer);
+      await (sharesThread ? this.#closing : this.#endThreads());
       if (this.#isClosed) throw new KvorumError('busy', 'the node is shutting down');
       const store = new Store(client, account, new ReadBudget(limits.resultBytesMax), services, answerCommand);
-      const runners = (this.#runners = new Runners(this.#startThread, limits));
+      const runners = (this.#runners ??= new Runners(this.#startThread, limits));
       services.cluster.announceLargeRequest();
+      this.#isRunning = true;
       return work({ ...host, store, runners }).finally(async () => {
-        await runners.close();
-        this.#runners = undefined;
+        if (sharesThread) this.#idleTimer = setTimeout(() => void this.#endThreads(), IDLE_MS_MAX).unref();
+        else await this.#endThreads();
+        this.#isRunning = false;
       });
     });
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#runners?.close();
+    clearTimeout(this.#idleTimer);
+    await this.#endThreads();
+  }
+
+  async #endThreads(): Promise<void> {
+    if (this.#runners !== undefined) this.#closing = this.#runners.close();
+    this.#runners = undefined;
+    await this.#closing;
   }
 }

@@ -4,7 +4,8 @@
  * 1. To queue is to take the script lock. Only scripts that conflict on several keys do that.
  * 2. The first reservation has the keys that have changed, and a later one all that the attempt has used.
  * 3. A later reservation, and one of an attempt with many keys, is prolonged for as long as the attempt takes. So a slow node commits too.
- * 4. Hot keys, and the shared keys of a large request, are reserved before the first attempt.
+ * 4. Hot keys, and the shared keys of a large request, are reserved before the first attempt. A large request with a
+ *    long value reserves nothing yet, because it would release the keys to stage its chunks.
  * 5. Until all its keys are reserved, a commit yields to the reservations of others, which counts as a conflict.
  *
  * State: the script lock, the reservation, and the conflicts so far. Invariant: no key is reserved during the wait for the lock.
@@ -17,6 +18,7 @@ import { isRequest, neededBy } from '../../commands/request.ts';
 import { parseQuery } from '../../data/names.ts';
 import { BATCH_KEYS_MAX } from '../../limits.ts';
 import { toBytes } from '../../resp/reply.ts';
+import { carryLongValue } from '../plain-steps.ts';
 import { ScriptLock } from './script-lock.ts';
 import type { Store } from './store.ts';
 
@@ -54,7 +56,9 @@ export class Claims {
     // A watched key would change during the wait.
     const mayWait = steps.some((step) => isRequest(step) && step.writes) && !isWatchedOnly(steps);
     this.lock = new ScriptLock(store, mayWait ? steps : []);
-    if (mayWait) this.#want(hasManyKeys() ? sharedKeysOf(steps) : store.hotKeys.take(new Set(neededBy(steps))));
+    if (!mayWait) return;
+    if (!hasManyKeys()) this.#want(store.hotKeys.take(new Set(neededBy(steps))));
+    else if (!carryLongValue(steps)) this.#want(sharedKeysOf(steps));
   }
 
   /** Whether `acquire` must precede the next attempt. */
