@@ -4,7 +4,9 @@ import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { frame } from '@kvorum/test-support/redis/resp-client';
 import { Store } from '../src/execution/transaction/store.ts';
+import { SubscriberCounts } from '../src/services/subscriber-counts.ts';
 import { DeferredCommands } from '../src/session/deferred-commands.ts';
+import { Shared } from '../src/shared.ts';
 
 const SETTING = 'notify-keyspace-events';
 const CLUSTER_INFO = '# Cluster\r\ncluster_enabled:0\r\n';
@@ -49,6 +51,18 @@ it('a queued CONFIG SET has no effect from an attempt that conflicts', async () 
   expect(
     await send(`multi; config get ${SETTING}; config set ${SETTING} K; incr count; config get notify*; exec`),
   ).toBe(`*4\r\n${frame([SETTING, ''])}+OK\r\n:11\r\n${frame([SETTING, 'K'])}`);
+});
+
+it('the data replies of EXEC count among the buffers while a queued command waits', async () => {
+  await redis.call('set', 'wide', 'x'.repeat(100_000));
+  const hold = vi.spyOn(Shared.prototype, 'hold');
+  let heldBytes: number | undefined;
+  vi.spyOn(SubscriberCounts.prototype, 'subscribersOf').mockImplementationOnce(() => {
+    heldBytes = hold.mock.lastCall?.[1];
+    return Promise.resolve(0);
+  });
+  await send('multi; get wide; pubsub numsub news; exec');
+  expect(heldBytes).toBeGreaterThan(100_000);
 });
 
 it('queued commands do not run once the earlier replies exceed the limit', async () => {

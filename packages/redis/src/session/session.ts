@@ -378,15 +378,19 @@ export class Session implements SessionContext {
     const step = this.multi.close(this.protocol, numberOf(before));
     if (this.#database === after && deferred === undefined) return step;
     this.multi.runningBytes = heldBytes;
+    const hold = (reply: string): void => {
+      this.multi.runningBytes += reply.length;
+      // A push makes the connection count what it holds, which may evict it.
+      this.outlet.push('');
+    };
     const run: Task = async () => {
       const [reply = ''] = await this.execute([step]);
       if (/^\*\d/.test(reply)) this.#database = after;
       if (deferred === undefined) return reply;
+      hold(reply);
       return deferred.complete(reply, this.shared.limits.redisResultBytesMax, async (words) => {
         const own = await this.subscriptions.withConfirmations(this.#sessionTask(words));
-        this.multi.runningBytes += own.length;
-        // A push makes the connection count what it holds, which may evict it.
-        this.outlet.push('');
+        hold(own);
         return this.isClosed ? '' : own;
       });
     };
