@@ -111,7 +111,7 @@ it('deletes the messages that were stored around the finalize', async () => {
   await client.put('stored event', 'message');
   const scanIn = Reflect.get(parts, 'scanIn');
   const spy = vi.spyOn(parts, 'scanIn').mockImplementation(function (this: TransactionParts, group, range, ...rest) {
-    if (bytesToMapKey(range.start) === hiddenKinds.event) return this.scanGroup(mapKeyToBytes('stored event'));
+    if (hiddenKinds.event.startsWith(bytesToMapKey(range.start))) return this.scanGroup(mapKeyToBytes('stored event'));
     return scanIn.call(this, group, range, ...rest);
   });
   await sweep().finally(() => spy.mockRestore());
