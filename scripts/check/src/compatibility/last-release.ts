@@ -5,10 +5,31 @@ export const LAST_RELEASE = '61d75fd2';
 
 export const EXPECTED_DIFFERENCES: readonly Difference[] = [
   {
-    file: 'packages/redis/test/process/import.ci.test.ts',
-    title: 'an import from Redis > keeps to the prefixes of a token, and fits a quota without spare room',
-    failure: '"err": "the source has served commands that Kvorum lacks',
+    file: 'packages/redis/test/gateway.ci.test.ts',
+    title: 'bad input > fails alone in its pipeline',
+    failure: "wrong number of arguments for 'xreadgroup' command",
     reason: 'intended change that breaks no program',
-    change: 'An import warns on standard error of commands that the source has served and Kvorum lacks.',
+    change: 'Values above 1 MiB and XREADGROUP are no longer refused.',
+  },
+  {
+    file: 'packages/redis/test/large.ci.test.ts',
+    title: 'refuses a request beyond the limits of its budget, and writes nothing',
+    failure: "to contain 'exceeds 6291456 bytes'",
+    reason: 'intended change that breaks no program',
+    change: 'A request with few arguments can have 9 MiB at any budget, so that a value of 8 MiB fits.',
+  },
+  {
+    file: 'packages/redis/test/process/differential.ci.test.ts',
+    title: "the gateway replies as redis-server does > except to \"return redis.call('xinfo', 'stream', 'absent')\"",
+    failure: '-ERR no such key',
+    reason: 'intended change that breaks no program',
+    change: 'XINFO is served, and answers as in Redis.',
+  },
+  {
+    file: 'packages/redis/test/process/import.ci.test.ts',
+    title: 'an import from Redis > names what it leaves out',
+    failure: '2 keys imported from redis, 2 left out',
+    reason: 'intended change that breaks no program',
+    change: 'An import copies values above 1 MiB and consumer groups.',
   },
 ];
