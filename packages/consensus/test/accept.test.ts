@@ -45,7 +45,7 @@ function led(ids: readonly number[] = members): Cluster {
   return cluster;
 }
 
-it('one write, from the proposal to the decision', () => {
+it('a write takes one accept, one acknowledgement and one decide per follower', () => {
   const cluster = led();
   cluster.propose(1, 'a');
   cluster.deliverAll();
@@ -60,13 +60,13 @@ it('one write, from the proposal to the decision', () => {
 });
 
 describe('rule 6: accepts are fenced by ballot and log position', () => {
-  it('the next one is taken', () => {
+  it('a follower appends and acknowledges an accept that starts at the end of its log', () => {
     const replica = follower();
     expect(replica.receive(1, accept(2, 'c', 2))).toEqual(['written: n1 accepted 9.n1 3']);
     expect(replica.log).toBe('a b | c');
   });
 
-  it('an older one changes nothing, an overlapping one adds its end only', () => {
+  it('a duplicate accept changes nothing, and an overlapping one appends only its new entries', () => {
     const replica = follower();
     replica.receive(1, accept(2, 'c d'));
     expect(replica.receive(1, accept(2, 'c'))).toEqual(['written: n1 accepted 9.n1 4']);
@@ -75,7 +75,7 @@ describe('rule 6: accepts are fenced by ballot and log position', () => {
     expect(replica.log).toBe('a | b c d e');
   });
 
-  it('a gap asks to be prepared again, and nothing is accepted meanwhile', () => {
+  it('a follower that sees a gap asks to be prepared again and accepts nothing meanwhile', () => {
     const replica = follower();
     expect(replica.receive(1, accept(3, 'd', 3))).toEqual(['n1 prepare-request']);
     expect(replica.receive(1, accept(2, 'c'))).toEqual([]);
@@ -83,7 +83,7 @@ describe('rule 6: accepts are fenced by ballot and log position', () => {
     expect(replica.log).toBe('a | b');
   });
 
-  it('an accept of another ballot than the accepted log asks to be prepared again', () => {
+  it('a follower asks to be prepared again if an accept arrives before the AcceptSync of its ballot', () => {
     const replica = new Lone(2, members);
     const prepare = { acceptedBallot: ballot(0, 0), logLength: 0, suffixFrom: 0 };
     replica.receive(1, { type: 'prepare', ballot: current, ...prepare });
@@ -99,7 +99,7 @@ describe('rule 6: accepts are fenced by ballot and log position', () => {
     expect(replica.log).toBe('a | b');
   });
 
-  it('the leader then stops accepts to that follower and prepares it again with the same ballot', () => {
+  it('on a prepare-request, the leader pauses accepts to that follower and prepares it in the same ballot', () => {
     const cluster = led();
     cluster.propose(1, 'a');
     cluster.drop({ to: 2 });
@@ -124,7 +124,7 @@ describe('rule 6: accepts are fenced by ballot and log position', () => {
     expect(cluster.log(2)).toBe('a b c |');
   });
 
-  it('accepts in flight are bounded; answers let the rest go', () => {
+  it('the leader bounds the accepts in flight and sends the rest as acknowledgements arrive', () => {
     const cluster = led();
     for (const text of 'abcde') cluster.propose(1, text);
     expect(cluster.packets.filter(({ to }) => to === 2)).toHaveLength(3);
@@ -136,7 +136,7 @@ describe('rule 6: accepts are fenced by ballot and log position', () => {
     expect(members.map((id) => cluster.log(id))).toEqual(Array.from({ length: 3 }, () => 'a b c d e |'));
   });
 
-  it('in any order, however often: one burst, delivered backwards and twice', () => {
+  it('all logs agree after a burst of accepts is delivered in reverse and duplicated', () => {
     const cluster = led();
     for (const text of 'abc') cluster.propose(1, text);
     const burst = cluster.take();
@@ -163,7 +163,7 @@ describe('rule 7: the decided index', () => {
     expect(replica.replica.decidedIndex).toBe(3);
   });
 
-  it('never goes back, whichever message is old', () => {
+  it('never decreases on a stale message, heartbeat, snapshot or compaction', () => {
     const replica = follower();
     replica.receive(1, accept(2, 'c', 3));
     replica.receive(1, accept(2, 'c', 1));
@@ -179,7 +179,7 @@ describe('rule 7: the decided index', () => {
     expect(replica.replica.decidedIndex).toBe(3);
   });
 
-  it('is believed only for the ballot that this whole log was accepted in', () => {
+  it('is taken only from the current leader, after it has synchronized the log', () => {
     const replica = follower();
     const higher = ballot(10, 3);
     const prepare = { acceptedBallot: ballot(0, 0), logLength: 0, suffixFrom: 0 };
@@ -208,7 +208,7 @@ describe('rule 7: the decided index', () => {
     expect(cluster.log(1)).toBe('a |');
   });
 
-  it('an answer that is repeated counts once', () => {
+  it('counts a duplicated acknowledgement once', () => {
     const cluster = led([1, 2, 3, 4, 5]);
     cluster.propose(1, 'a');
     cluster.deliver({ to: 2 });
@@ -217,7 +217,7 @@ describe('rule 7: the decided index', () => {
     expect(cluster.log(1)).toBe('| a');
   });
 
-  it('an answer of an earlier ballot does not count', () => {
+  it('ignores an acknowledgement from an earlier ballot', () => {
     const leader = new Lone(1, members, { accepted: ballot(5, 1), log: 'a' });
     leader.round();
     const promise = { acceptedBallot: ballot(5, 1), logLength: 0, decidedIndex: 0, suffixFrom: 0, suffix: [] };
@@ -258,7 +258,7 @@ describe('rule 8: batches', () => {
     expect(leader.events).toEqual(['stepped-down', 'leader-changed']);
   });
 
-  it('a batch is closed by an AcceptSync to that follower: entries appended before it come after it', () => {
+  it('a follower whose promise arrives in the middle of a batch gets its AcceptSync before the batch', () => {
     const cluster = led();
     const inputs = ['a', 'b'].map(
       (text, i) => ({ type: 'propose', ticket: 100 + i, entry: entries(text)[0] }) as const,
@@ -313,7 +313,7 @@ describe('rule 9: the last message of a burst may be lost', () => {
     expect(cluster.takeTrace()).toEqual(['n1->n2 prepare 1.n1 log 1.n1:0 from 0']);
   });
 
-  it('the last accept, and its answer, are missed after a few rounds of standstill', () => {
+  it('an entry is decided within four rounds if its accept or acknowledgement is lost', () => {
     for (const lost of ['accept', 'accepted'] as const) {
       const cluster = led();
       cluster.cut(1, 3);
@@ -328,7 +328,7 @@ describe('rule 9: the last message of a burst may be lost', () => {
     }
   });
 
-  it('a lost accept-sync is missed, even an empty one', () => {
+  it('followers are synchronized within four rounds if an empty AcceptSync is lost', () => {
     const cluster = new Cluster(members);
     cluster.campaign(1);
     cluster.deliver({ type: 'prepare' });
@@ -342,7 +342,7 @@ describe('rule 9: the last message of a burst may be lost', () => {
     expect(cluster.log(2)).toBe('a |');
   });
 
-  it("the last decide is made up for by the leader's heartbeat", () => {
+  it("a follower learns a lost decide from the leader's heartbeat", () => {
     const cluster = led();
     cluster.propose(1, 'a');
     cluster.deliver({ type: 'accept' });
@@ -353,7 +353,7 @@ describe('rule 9: the last message of a burst may be lost', () => {
     expect(cluster.log(2)).toBe('a |');
   });
 
-  it('a follower that the heartbeat shows to stand still behind the leader asks', () => {
+  it('a follower asks to be prepared again if it lags for two heartbeats without progress', () => {
     const replica = follower();
     const ahead = new Map([
       [1, heartbeat({ ballot: current, leaderBallot: current, happy: true, leadingDecidedIndex: 4 })],
@@ -368,7 +368,7 @@ describe('rule 9: the last message of a burst may be lost', () => {
 });
 
 describe('rule 15: the leader sends before its own write is done', () => {
-  it('and its own acceptance counts only after that write', () => {
+  it('the leader counts itself towards the majority only after its write', () => {
     const cluster = led();
     cluster.autoPersist = false;
     cluster.propose(1, 'a');
@@ -381,7 +381,7 @@ describe('rule 15: the leader sends before its own write is done', () => {
     expect(cluster.log(1)).toBe('a |');
   });
 
-  it('two followers decide without it', () => {
+  it("two followers' acknowledgements decide an entry while the leader's write is pending", () => {
     const cluster = led();
     cluster.autoPersist = false;
     cluster.propose(1, 'a');
@@ -404,7 +404,7 @@ describe('rule 15: the leader sends before its own write is done', () => {
     expect(cluster.log(2)).toBe('|');
   });
 
-  it('a write of an earlier round does not count for the present one', () => {
+  it('a completed write from an earlier ballot does not count in the current one', () => {
     expectMark('persist-of-earlier-round');
     const alone = new Lone(1, [1]);
     alone.round();

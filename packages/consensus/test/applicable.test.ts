@@ -4,7 +4,7 @@ import { SequencePaxos } from '../src/index.ts';
 import { defaultProtocolLimits } from '../src/protocol-limits.ts';
 import { ballot, entries } from './lone.ts';
 
-describe('rule 7, on disk: a state is never ahead of the log that a crash leaves', () => {
+describe('rule 7, on disk: the applied state is never ahead of the durable log', () => {
   it('a follower that knows an entry to be decided applies it once its own write is done', () => {
     const replica = new SequencePaxos({ self: 2, members: [1, 2, 3], limits: defaultProtocolLimits });
     const leading = ballot(1, 1);

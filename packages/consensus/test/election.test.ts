@@ -80,7 +80,7 @@ describe('only a quorum-connected node may lead', () => {
     expect(election.happy).toBe(false);
   });
 
-  it('a leader whose majority follows a higher one that it never meets yields to that one, and stands again once that is gone', () => {
+  it('a leader yields to an unreachable higher leader that its peer follows, and campaigns once that fails', () => {
     expectMark('yielded-to-unseen-leader');
     const election = first(3);
     election.onHeartbeatRound(answers([2, {}], [3, {}]));
@@ -94,10 +94,10 @@ describe('only a quorum-connected node may lead', () => {
   });
 });
 
-describe('who no longer sees a quorum-connected leader raises its own ballot', () => {
+describe('a node raises its ballot only when it sees no quorum-connected leader', () => {
   const leader = ballot(4, 2);
 
-  it('not while the leader says that it is happy', () => {
+  it('it keeps following a leader that reports being happy', () => {
     const election = first();
     for (let i = 0; i < 10; i += 1)
       election.onHeartbeatRound(answers([2, leads(leader)], [3, { leaderBallot: leader }]));
@@ -106,7 +106,7 @@ describe('who no longer sees a quorum-connected leader raises its own ballot', (
     expect(election.elected).toBe(false);
   });
 
-  it('when the leader says that it is not: above the ballot of that leader', () => {
+  it('it campaigns with a higher ballot when the leader reports being unhappy', () => {
     const election = first();
     election.onHeartbeatRound(answers([2, leads(leader)], [3, { leaderBallot: leader }]));
     election.onHeartbeatRound(answers([2, leads(leader, false)], [3, { leaderBallot: leader }]));
@@ -114,14 +114,14 @@ describe('who no longer sees a quorum-connected leader raises its own ballot', (
     expect(election.ownBallot).toEqual({ number: 5, priority: 3, node: 1 });
   });
 
-  it('when the leader does not answer', () => {
+  it('it campaigns when the leader does not answer', () => {
     const election = first();
     election.onHeartbeatRound(answers([2, leads(leader)], [3, { leaderBallot: leader }]));
     election.onHeartbeatRound(answers([3, { leaderBallot: leader }]));
     expect(election.elected).toBe(true);
   });
 
-  it('not while a neighbour is happy: it sees a leader that this node does not', () => {
+  it('it does not campaign while a neighbour is happy with a leader that it cannot reach', () => {
     const election = first();
     for (let i = 0; i < 10; i += 1) election.onHeartbeatRound(answers([3, { leaderBallot: leader, happy: true }]));
     expect(election.happy).toBe(false);
@@ -129,7 +129,7 @@ describe('who no longer sees a quorum-connected leader raises its own ballot', (
     expect(election.ownBallot.number).toBe(0);
   });
 
-  it('a leader of a lower ballot than one that it knows is not followed', () => {
+  it('it does not follow a leader whose ballot is below its promise', () => {
     const election = first(3, ballot(9, 3));
     election.onHeartbeatRound(answers([2, leads(leader, false)], [3, {}]));
     expect(election.leaderBallot.number).toBe(10);
@@ -138,7 +138,7 @@ describe('who no longer sees a quorum-connected leader raises its own ballot', (
     expect(follower.leaderBallot).toEqual(ballot(9, 3));
   });
 
-  it('the leader that is known only grows', () => {
+  it('its highest known leader ballot never decreases', () => {
     const election = first();
     election.onPromised(ballot(7, 3));
     election.onPromised(ballot(3, 2));

@@ -41,7 +41,7 @@ describe('the failure detector', () => {
     expect(fd.startRound(0)).toEqual({ round: 2, ask: peers });
   });
 
-  it('suspects who did not answer in the round, and says so once', () => {
+  it('suspects a peer that misses a round, and reports it once', () => {
     const fd = detector();
     expect(round(fd, 4, 40)).toEqual([7]);
     expect([...fd.suspects]).toEqual([7]);
@@ -50,7 +50,7 @@ describe('the failure detector', () => {
     expect([...fd.suspects]).toEqual([7, 40]);
   });
 
-  it('tells who is alive in this round', () => {
+  it('reports as alive only the peers that answered in the current round', () => {
     const fd = detector();
     const { round: number } = fd.startRound(0);
     expect(fd.onReply(40, number, 0)).toBe(false);
@@ -59,7 +59,7 @@ describe('the failure detector', () => {
     expect([...fd.endRound().alive]).toEqual([]);
   });
 
-  it('with a longer election timeout suspects only who has been silent for so many rounds', () => {
+  it('suspects a peer after three silent rounds if the timeout is three rounds long', () => {
     const fd = new FailureDetector(peers, { ...options, timeoutMs: 300 });
     expect(round(fd, 4, 40, 7)).toEqual([]);
     expect(round(fd, 4, 40)).toEqual([]);
@@ -68,7 +68,7 @@ describe('the failure detector', () => {
     expect(round(fd, 4, 40)).toEqual([]);
   });
 
-  it('suspects who has ended at once, until it answers again', () => {
+  it('suspects a peer as soon as its process ends, until it answers again', () => {
     const fd = new FailureDetector(peers, { ...options, timeoutMs: 300 });
     round(fd, 4, 40, 7);
     expect([fd.onEnded(7), fd.onEnded(7), fd.onEnded(5)]).toEqual([true, false, false]);
@@ -80,7 +80,7 @@ describe('the failure detector', () => {
     expect(fd.endRound().alive.has(7)).toBe(true);
   });
 
-  it('forgets who is no peer any more', () => {
+  it('stops tracking a peer that is removed', () => {
     const fd = detector();
     round(fd, 4);
     expect([...fd.suspects].sort()).toEqual([40, 7].sort());
@@ -90,7 +90,7 @@ describe('the failure detector', () => {
     expect(round(fd, 4, 40)).toEqual([]);
   });
 
-  it('asks distant peers in turn, and again who owes an answer', () => {
+  it('probes one distant peer per round, plus any that has not answered its last probe', () => {
     const fd = new FailureDetector(peers, { ...options, timeoutMs: 200 });
     fd.setPeers([4], [7, 8, 9, 10]);
     const asked: (readonly number[])[] = [];
@@ -112,7 +112,7 @@ describe('the failure detector', () => {
     expect(suspected).toEqual([[], [], [8], []]);
   });
 
-  it('asks all distant peers once nobody answers', () => {
+  it('suspects all distant peers within two rounds if no peer answers', () => {
     const fd = detector();
     fd.setPeers([4], [7, 8, 9, 10]);
     expect([round(fd), round(fd)]).toEqual([
@@ -129,7 +129,7 @@ describe('the failure detector', () => {
     expect(fd.startRound(0).ask).toEqual([4, 8]);
   });
 
-  it('restores who answers again, and does not take an absence for a short delay', () => {
+  it('clears a suspicion without lengthening the delay when the peer answers the current round', () => {
     const fd = detector();
     round(fd, 4, 40);
     const { round: number } = fd.startRound(0);
@@ -139,7 +139,7 @@ describe('the failure detector', () => {
     expect(fd.endRound().suspected).toEqual([4, 40]);
   });
 
-  it('restores who answers late, and then lengthens the delay', () => {
+  it('clears a suspicion and lengthens the delay when the peer answers late', () => {
     const fd = detector();
     round(fd, 4, 40);
     fd.startRound(0);
@@ -149,7 +149,7 @@ describe('the failure detector', () => {
     expect(fd.delayMs).toBe(150);
   });
 
-  it('does not lengthen the delay for who answers all at once, since it had stood still', () => {
+  it('does not lengthen the delay when a paused peer answers several rounds at once', () => {
     const fd = detector();
     round(fd, 4, 40);
     const { round: number } = fd.startRound(0);
@@ -158,7 +158,7 @@ describe('the failure detector', () => {
     expect(fd.delayMs).toBe(100);
   });
 
-  it('a late answer is no answer to the present round', () => {
+  it('does not count a late answer towards the current round', () => {
     const fd = detector();
     const { alive, suspected } = lateRound(fd);
     expect(alive.has(7)).toBe(false);
@@ -178,7 +178,7 @@ describe('the failure detector', () => {
     expect([1, 2, 3, 4, 5].map(() => delayAfterLateRound(fd))).toEqual([150, 200, 220, 220, 220]);
   });
 
-  it('shrinks slowly when calm, never below its start', () => {
+  it('shortens the delay stepwise after calm rounds, down to its initial value', () => {
     const fd = detector();
     for (let i = 0; i < 3; i += 1) lateRound(fd);
     const delays = Array.from({ length: 12 }, () => {
@@ -188,7 +188,7 @@ describe('the failure detector', () => {
     expect(delays).toEqual([220, 220, 170, 170, 170, 120, 120, 120, 100, 100, 100, 100]);
   });
 
-  it('a false suspicion ends the calm', () => {
+  it('restarts the count of calm rounds after a false suspicion', () => {
     const fd = detector();
     lateRound(fd);
     expect(delayAfterLateRound(fd)).toBe(200);
@@ -199,7 +199,7 @@ describe('the failure detector', () => {
     expect(delays).toEqual([200, 200, 150]);
   });
 
-  it('is eventually accurate: with answers that take 180 ms the suspicions end', () => {
+  it('lengthens the delay and bounds the rate of false suspicions when answers take 180 ms', () => {
     const fd = detector();
     let falseSuspicions = 0;
     let late: number | undefined;
@@ -218,7 +218,7 @@ describe('the failure detector', () => {
     expect(fd.delayMs).toBeGreaterThanOrEqual(150);
   });
 
-  it('is complete: who crashed stays suspected', () => {
+  it('is complete: a crashed peer stays suspected', () => {
     const fd = detector();
     for (let i = 0; i < 20; i += 1) round(fd, 4, 40);
     expect([...fd.suspects]).toEqual([7]);
@@ -226,7 +226,7 @@ describe('the failure detector', () => {
   });
 });
 
-describe('with answers that take their time', () => {
+describe('the failure detector with delayed answers', () => {
   const wide = { delayMs: 100, delayStepMs: 20, delayMsMax: 1000, calmRounds: 100, timeoutMs: 100 };
 
   /** Runs rounds for so long, in which each answer takes what `tookMs` says; returns when each peer was suspected. */
@@ -246,7 +246,7 @@ describe('with answers that take their time', () => {
     return suspectedMs;
   }
 
-  it('rounds become as long as the way to the furthest peer and back', () => {
+  it("lengthens its rounds to cover the slowest peer's round trip", () => {
     const fd = new FailureDetector(peers, wide);
     const suspectedMs = run(fd, 60_000, (peer) => (peer === 7 ? 640 : 5));
     expect(Math.max(...suspectedMs)).toBeLessThan(5000);
@@ -254,7 +254,7 @@ describe('with answers that take their time', () => {
     expect(fd.delayMs).toBeLessThan(900);
   });
 
-  it('peers that are short of processor time are not suspected again and again', () => {
+  it('rarely suspects peers with jittery response times once it has adapted', () => {
     const fd = new FailureDetector(peers, wide);
     const busy = (peer: number, askedMs: number): number => (Math.floor(askedMs) * 7919 * peer) % 250;
     expect(run(fd, 60_000, busy).filter((atMs) => atMs > 5000).length).toBeLessThan(3);
@@ -270,13 +270,13 @@ describe('with answers that take their time', () => {
     expect(fd.delayMs).toBeLessThan(250);
   });
 
-  it('a peer that stood still says nothing about the way, with none of the answers that it owes', () => {
+  it('keeps its delay when a peer pauses for seconds and then answers its backlog', () => {
     const fd = new FailureDetector(peers, wide);
     run(fd, 5000, (peer, askedMs) => (peer === 7 && askedMs > 1000 ? Math.max(5, 4000 - askedMs) : 5));
     expect(fd.delayMs).toBe(100);
   });
 
-  it('nor does it when it stands still for less than a long way would take, again and again', () => {
+  it('keeps its delay short when a peer pauses briefly and repeatedly', () => {
     const fd = new FailureDetector(peers, wide);
     // For 700 ms of every 1,500.
     const tookMs = (peer: number, askedMs: number): number => (peer === 7 ? Math.max(5, 700 - (askedMs % 1500)) : 5);
@@ -284,7 +284,7 @@ describe('with answers that take their time', () => {
     expect(fd.delayMs).toBeLessThan(150);
   });
 
-  it('a peer that is gone for good does not keep the others waiting', () => {
+  it('shortens its delay again after the slowest peer stops answering', () => {
     const fd = new FailureDetector(peers, wide);
     const away = (askedMs: number): number => (askedMs > 10_000 ? Infinity : 640);
     run(fd, 120_000, (peer, askedMs) => (peer === 7 ? away(askedMs) : 5));

@@ -20,8 +20,8 @@ const far = ballot(BALLOT_NUMBER_MAX, 3);
 const near = ballot(2 ** 32, 3);
 const emptyLog = { acceptedBallot: ballot(0, 0), logLength: 0, suffixFrom: 0 };
 
-describe('rule 19: a ballot far above all that is known', () => {
-  it('is not promised, and told', () => {
+describe('rule 19: an implausibly high ballot', () => {
+  it('is rejected and reported when it arrives in a prepare', () => {
     const replica = new Lone(2, members);
     expect(replica.receive(3, { type: 'prepare', ballot: far, ...emptyLog })).toEqual([]);
     expect(replica.effects?.persist).toBeUndefined();
@@ -31,7 +31,7 @@ describe('rule 19: a ballot far above all that is known', () => {
     expect(replica.receive(3, { type: 'prepare', ballot: near, ...emptyLog })).toHaveLength(1);
   });
 
-  it('is not stood against, whether a heartbeat or its news names it', () => {
+  it("is reported when it arrives in a heartbeat, and does not raise the next campaign's ballot", () => {
     const replica = new Lone(1, members);
     replica.step({
       type: 'heartbeat-news',
@@ -45,15 +45,15 @@ describe('rule 19: a ballot far above all that is known', () => {
     expect(replica.replica.leaderBallot).toMatchObject({ number: 1, node: 1 });
   });
 
-  it('makes a snapshot one that is not taken', () => {
+  it('fails the plausibility check, which a ballot of 2^32 passes', () => {
     const { replica } = new Lone(2, members);
     expect(replica.isPlausible(far)).toBe(false);
     expect(replica.isPlausible(near)).toBe(true);
   });
 });
 
-describe('the last number there is', () => {
-  it('is never gone beyond', () => {
+describe('the maximum ballot number', () => {
+  it('stops a node that has promised it from campaigning', () => {
     const election = new LeaderElection(1, 3, 3, ballot(BALLOT_NUMBER_MAX, 2));
     for (let round = 0; round < 10; round += 1) {
       election.onHeartbeatRound(new Map([2, 3].map((peer) => [peer, heartbeat()])));
@@ -62,7 +62,7 @@ describe('the last number there is', () => {
     expect(election.ownBallot.number).toBe(0);
   });
 
-  it('is what the codec reads, and what it writes', () => {
+  it('round-trips through the codec, which rejects anything higher', () => {
     const encode = (proof: Ballot): Uint8Array => {
       const writer = new Writer();
       sequencePaxosCodec.writeProof(writer, proof);
@@ -83,7 +83,7 @@ describe('the last number there is', () => {
   });
 });
 
-describe('numbers of registers', () => {
+describe('implausible numbers in register protocols', () => {
   const key = encodeUtf8('key');
   const options = {
     self: 3,
@@ -97,7 +97,7 @@ describe('numbers of registers', () => {
   it.each([
     ['a step', { ballot: 0, step: 2 ** 53 - 1 }, 1],
     ['a version', { ballot: 0, step: 1 }, 2 ** 53 - 1],
-  ])('%s that leaves no next one is not accepted', (_, round, version) => {
+  ])('an acceptor does not store %s too large to increment', (_, round, version) => {
     const acceptor = new PaxosRegisters(options, 'anyone');
     const accept = (at: typeof round, of: number) => {
       const state = { version: of, value: key, changes };
@@ -109,7 +109,7 @@ describe('numbers of registers', () => {
     expect(accept({ ballot: 0, step: 1 }, 1).persist?.cells).toHaveLength(1);
   });
 
-  it('a write that is later than the clock of its sender is not taken', () => {
+  it("a member does not store a write whose timestamp is ahead of its sender's clock", () => {
     const member = new TotalOrderBroadcast(options, { asksForReads: false });
     const tell = (tag: number) => {
       const message = { after: 0, writes: [{ key, tag, value: key }], clock: 10 * 1024 + 1, stored: 0, asks: false };

@@ -11,7 +11,7 @@ import { runTransferringSchedule as runSequencePaxos } from './schedule.ts';
 
 const members = [1, 2, 3];
 
-it('rule 20: the successor stands at once, with all that the leader proposed, also in the same step', () => {
+it("rule 20: a transfer's target receives the proposals of the same step, then campaigns at once", () => {
   const cluster = new Cluster(members);
   cluster.elect(1);
   cluster.rounds(1);
@@ -61,7 +61,7 @@ describe.each([
     return Object.assign(cluster, { transferTo });
   }
 
-  it('gives its place to the member that it is told to, and nothing is lost that was on its way', () => {
+  it('transfers leadership to the named member without losing a proposal in flight', () => {
     const cluster = led();
     cluster.propose(1, 'b');
     expect(cluster.transferTo(2)).toEqual(['leader-transferred']);
@@ -72,7 +72,7 @@ describe.each([
     expect(cluster.log(1)).toMatch(/\|$/);
   });
 
-  it('stays while that member lacks more than a message holds', () => {
+  it('does not transfer leadership to a member that lags by more than one message', () => {
     const cluster = led();
     cluster.cut(1, 2);
     cluster.propose(1, ...Array.from({ length: 3 }, (_, i) => String(i).repeat(2 ** 20)));
@@ -82,7 +82,7 @@ describe.each([
     expect(cluster.leaders()).toEqual([1]);
   });
 
-  it('goes on if that member never hears of it', () => {
+  it("keeps leading and deciding if the transfer's target is unreachable", () => {
     const cluster = led();
     cluster.cut(1, 2);
     cluster.transferTo(2);
@@ -94,7 +94,7 @@ describe.each([
   });
 });
 
-it('a follower stands only for the leader that it follows now', () => {
+it('a follower campaigns on timeout-now only if its current leader sent it', () => {
   const leader = ballot(4, 2);
   const follower = new Lone(1, members, { promised: leader, accepted: leader, log: 'a' });
   const leads = { ballot: leader, leaderBallot: leader, happy: true };
@@ -108,7 +108,7 @@ it.each([
   ['Sequence Paxos', runSequencePaxos],
   ['Raft', runRaft],
   ['Multi-Paxos', runMultiPaxos],
-])('random schedules of %s keep every promise while leaders are moved about', (_name, run) => {
+])('random schedules of %s keep all invariants across leadership transfers', (_name, run) => {
   let transfers = 0;
   for (let seed = 1; seed <= 100; seed += 1) {
     transfers += run(seed % 2 === 0 ? [7, 2, 40] : [3, 9, 1, 12, 5], seed, 400).counts.get('leader-transferred') ?? 0;

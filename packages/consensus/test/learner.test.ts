@@ -32,7 +32,7 @@ const acceptSync = (of: Ballot, log: string): Message => {
 
 const learner = (): Lone => new Lone(1, members, { accepted: ballot(2, 2), log: 'a' }, {}, RUN);
 
-it('asks all others in every round, and does not stand, though nobody leads', () => {
+it('a learner sends a recall to every peer in each round, and does not campaign even without a leader', () => {
   const lone = learner();
   for (let round = 0; round < 5; round += 1) {
     expect(lone.round()).toEqual(['n2 recall #7', 'n3 recall #7', 'n2 prepare-request', 'n3 prepare-request']);
@@ -40,7 +40,7 @@ it('asks all others in every round, and does not stand, though nobody leads', ()
   expect(lone.receive(2, { type: 'timeout-now', ballot: ballot(2, 2) })).toEqual([]);
 });
 
-it('says once whom it waits for, or that it waits in vain', () => {
+it('a blocked learner reports once which peers have not answered, even if all have', () => {
   const waits = (lone: Lone): unknown[] =>
     Array.from({ length: 50 }, () => {
       lone.round();
@@ -55,7 +55,7 @@ it('says once whom it waits for, or that it waits in vain', () => {
   expect(waits(lost)).toEqual([{ type: 'learner-waits', missing: [] }]);
 });
 
-it('promises nothing before all others have answered, and nothing below what they say', () => {
+it('a learner promises only after all peers answer its recall, and never below their ballots', () => {
   const lone = learner();
   expect(lone.receive(2, recalled(ballot(4, 3)), prepare(ballot(5, 2), 3))).toEqual([]);
   expect(lone.receive(3, recalled(ballot(4, 3), { run: RUN - 1 }), prepare(ballot(5, 3), 3))).toEqual([]);
@@ -66,14 +66,14 @@ it('promises nothing before all others have answered, and nothing below what the
   ]);
 });
 
-it('has no say in who is elected', () => {
+it('a learner gives no promise to a candidate that is not elected yet', () => {
   const lone = learner();
   lone.receive(2, recalled(ballot(4, 3)));
   lone.receive(3, recalled(ballot(4, 3)));
   expect(lone.receive(2, prepare(ballot(5, 2), 3, ballot(4, 3)))).toEqual([]);
 });
 
-it('is done once it has what the leader of the highest ballot can have sent it', () => {
+it("a learner becomes a voter once it has every entry that the highest ballot's leader may have sent it", () => {
   const lone = learner();
   lone.receive(2, recalled(ballot(4, 3)));
   lone.receive(3, recalled(ballot(4, 3), { sentLength: 3 }));
@@ -84,7 +84,7 @@ it('is done once it has what the leader of the highest ballot can have sent it',
   expect(lone.receive(2, prepare(ballot(5, 2), 3, ballot(4, 3)))).toHaveLength(1);
 });
 
-it('of that ballot, with a leader that does not lead any more, it needs a higher one', () => {
+it("a learner must synchronize in a higher ballot if the recalled ballot's leader has stepped down", () => {
   const lone = learner();
   lone.receive(2, recalled(ballot(4, 3)));
   lone.receive(3, recalled(ballot(4, 3)));
@@ -94,7 +94,7 @@ it('of that ballot, with a leader that does not lead any more, it needs a higher
   expect(lone.events).toContain('learner-done');
 });
 
-it('never comes back where most have forgotten something', () => {
+it('a learner gives no promise if a majority of the members has lost state', () => {
   const lone = learner();
   lone.receive(2, recalled(ballot(4, 3), { isWhole: false }));
   lone.receive(3, recalled(ballot(4, 3)));

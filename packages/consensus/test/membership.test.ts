@@ -69,7 +69,7 @@ describe('rule 13: member ids are sparse', () => {
     expect(cluster.ids.map((id) => cluster.log(id))).toEqual(['a |', 'a |', 'a |']);
   });
 
-  it('who is no member is not heard', () => {
+  it('a prepare from a non-member is ignored', () => {
     const replica = new Lone(2, members);
     const prepare = { acceptedBallot: ballot(0, 0), logLength: 0, suffixFrom: 0 };
     expect(replica.receive(9, { type: 'prepare', ballot: ballot(5, 9), ...prepare })).toEqual([]);
@@ -82,7 +82,7 @@ describe('rule 13: member ids are sparse', () => {
 });
 
 describe('rule 14: small groups', () => {
-  it('one member decides alone, with its write', () => {
+  it('a single member decides an entry as soon as it is on disk', () => {
     const cluster = new Cluster([5], { autoPersist: false });
     cluster.round();
     expect(cluster.propose(5, 'a')).toMatchObject([{ index: 0 }]);
@@ -96,7 +96,7 @@ describe('rule 14: small groups', () => {
     expect(cluster.log(5)).toBe('a |');
   });
 
-  it('two members need both', () => {
+  it('a group of two decides only while both members are up', () => {
     const cluster = new Cluster([5, 3]);
     cluster.rounds(2);
     expect(cluster.leaders()).toEqual([5]);
@@ -177,7 +177,7 @@ describe('roles', () => {
     expect(cluster.replica(1).leading).toBe(true);
   });
 
-  it('a change of its heartbeat is worth telling at once', () => {
+  it('a replica emits heartbeat-changed only in rounds that change its heartbeat', () => {
     const replica = new Lone(1, members);
     replica.round(new Map());
     expect(replica.events).toEqual([]);
@@ -189,7 +189,7 @@ describe('roles', () => {
     expect(replica.events).toContain('heartbeat-changed');
   });
 
-  it('a deposed leader keeps its log until the next leader synchronizes it', () => {
+  it('a leader returns the entries of its log and throws for a range past the end', () => {
     const leader = new Lone(1, [1]);
     leader.round();
     leader.propose('a b');

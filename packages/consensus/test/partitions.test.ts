@@ -111,7 +111,7 @@ describe('quorum loss: the leader loses its majority while one node still sees a
 
 describe('constrained election: the only quorum-connected node has an older log', () => {
   for (const order of allOrders) {
-    it(`five members, rounds ${order}`, () => {
+    it(`five members, rounds ${order}: that node adopts the missed entries and decisions resume`, () => {
       for (const [leader, center] of pairs(five)) {
         const cluster = settled(five, leader);
         cluster.cut(leader, center);
@@ -126,7 +126,7 @@ describe('constrained election: the only quorum-connected node has an older log'
       }
     });
 
-    it(`three members, rounds ${order}`, () => {
+    it(`three members, rounds ${order}: decisions resume within four rounds`, () => {
       for (const [leader, outdated] of pairs(three)) {
         const cluster = settled(three, leader);
         cluster.cut(leader, outdated);

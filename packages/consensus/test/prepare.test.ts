@@ -40,7 +40,7 @@ describe('rule 1: the promise', () => {
     expect(cluster.disk(2).hardState.promisedBallot).toMatchObject({ number: 1, node: 1 });
   });
 
-  it('is given to a higher ballot, and again to the same one, in which the first answer was lost', () => {
+  it('is given to a higher ballot, and repeated if the prepare is repeated', () => {
     const replica = new Lone(2, members);
     const answer = ['written: n1 promise 9.n1 log 0.n0:0 decided 0 suffix 0:[]'];
     expect(replica.receive(1, prepare())).toEqual(answer);
@@ -56,7 +56,7 @@ describe('rule 1: the promise', () => {
     expect(restarted.receive(1, prepare())).toHaveLength(1);
   });
 
-  it('keeps out the accepts of lower ballots', () => {
+  it('makes the replica ignore accepts and decides of lower ballots', () => {
     const replica = new Lone(2, members, { accepted: ballot(4, 3), log: 'a' });
     replica.receive(1, prepare());
     const old = { ballot: ballot(4, 3), from: 1, decidedIndex: 1, entries: entries('b') };
@@ -66,7 +66,7 @@ describe('rule 1: the promise', () => {
     expect(replica.log).toBe('| a');
   });
 
-  it('of a promise that was lost in a crash nobody has heard', () => {
+  it('is never sent if the replica crashes before writing it', () => {
     const cluster = new Cluster(members, { autoPersist: false });
     cluster.campaign(1);
     cluster.persist(1);
@@ -77,7 +77,7 @@ describe('rule 1: the promise', () => {
   });
 });
 
-describe('rule 2: a promise brings', () => {
+describe('rule 2: a promise carries', () => {
   const disk = { accepted: ballot(5, 3), decided: 1, log: 'a b c d' };
 
   it('the suffix from the decided index of the leader if its own accepted ballot is higher', () => {
@@ -147,7 +147,7 @@ describe('rule 3: the leader adopts', () => {
     expect(adopt(longer, higher).log).toBe('a | x');
   });
 
-  it('of equal ballots the longest log', () => {
+  it('the longest log if the accepted ballots are equal', () => {
     const longer = promise({
       acceptedBallot: ballot(5, 3),
       logLength: 3,
@@ -166,18 +166,18 @@ describe('rule 3: the leader adopts', () => {
     expect(adopt(longest, longer).log).toBe('a | b c d');
   });
 
-  it('its own if that is the highest: its own promise counts', () => {
+  it('its own log if no promise has a higher ballot, or a longer log in the same ballot', () => {
     const lower = promise({ acceptedBallot: ballot(4, 2), logLength: 5, suffixFrom: 5 });
     const shorter = promise({ acceptedBallot: ballot(5, 3), logLength: 1, suffixFrom: 1 });
     expect(adopt(lower, shorter).log).toBe('a | b');
   });
 
-  it('decided is the maximum over the promises', () => {
+  it('the highest decided index among the promises', () => {
     const ahead = promise({ acceptedBallot: ballot(5, 3), logLength: 2, decidedIndex: 2, suffixFrom: 2 });
     expect(adopt(ahead, promise()).log).toBe('a b |');
   });
 
-  it('not before a majority has promised in its ballot', () => {
+  it('a log only after a majority has promised its current ballot', () => {
     const leader = new Lone(1, five, disk);
     leader.round();
     const current = leader.replica.leaderBallot;
@@ -212,7 +212,7 @@ it('rule 5: adopted entries are decided in the new round without a no-op and wit
   expect(cluster.log(2)).toBe('a |');
 });
 
-it('rule 7: what is durable when a lone survivor restarts keeps the decided prefix', () => {
+it('rule 7: decided entries survive a restart of all members', () => {
   const cluster = new Cluster(members);
   cluster.elect(1);
   cluster.propose(1, 'a', 'b');
@@ -224,7 +224,7 @@ it('rule 7: what is durable when a lone survivor restarts keeps the decided pref
 });
 
 describe('rule 10: after a restart', () => {
-  it('a replica with a stored promise asks, and does not vote before it is synchronized', () => {
+  it('a replica with a stored promise asks to be prepared, and accepts nothing until synchronized', () => {
     const replica = new Lone(2, members, { accepted: ballot(9, 1), log: 'a' });
     const accept: Message = { type: 'accept', ballot: ballot(9, 1), from: 1, entries: entries('b'), decidedIndex: 1 };
     expect(replica.receive(1, accept)).toEqual([]);
@@ -240,7 +240,7 @@ describe('rule 10: after a restart', () => {
     expect(replica.receive(1, { ...accept, from: 2, entries: entries('c') })).toEqual(['written: n1 accepted 9.n1 3']);
   });
 
-  it('a synchronization below its promise does not count', () => {
+  it('a replica ignores an AcceptSync below its stored promise', () => {
     const replica = new Lone(2, members, { promised: ballot(9, 1), accepted: ballot(4, 3), log: 'a' });
     const old = { ballot: ballot(8, 3), from: 0, to: 1, at: 0, entries: entries('x'), decidedIndex: 1 };
     expect(replica.receive(3, { type: 'accept-sync', ...old })).toEqual([]);
@@ -248,11 +248,11 @@ describe('rule 10: after a restart', () => {
     expect(replica.round(new Map())).toHaveLength(2);
   });
 
-  it('a new replica has nothing to recover', () => {
+  it('a replica without stored state sends no prepare-request', () => {
     expect(new Lone(2, members).round(new Map())).toEqual([]);
   });
 
-  it('it is brought back by the leader that serves', () => {
+  it('the current leader prepares the replica and sends it the entries that it missed', () => {
     const cluster = new Cluster(members);
     cluster.elect(1);
     cluster.propose(1, 'a');

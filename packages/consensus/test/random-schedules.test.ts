@@ -35,7 +35,7 @@ const rareMarks = [
   'yielded-to-unseen-leader',
 ];
 
-describe('random schedules keep every promise and heal', () => {
+describe('random schedules keep all invariants and recover', () => {
   const counts = new Map<string, number>();
   let acknowledged = 0;
   let reads = 0;
@@ -61,7 +61,7 @@ describe('random schedules keep every promise and heal', () => {
     expect(reads).toBeGreaterThan(runsOf(8_000));
   });
 
-  it('passed the marks that simulations of whole nodes pass too seldom to ask for', () => {
+  it('reached the coverage marks that whole-node simulations rarely reach', () => {
     for (const mark of rareMarks) expect(marked(mark), mark).toBeGreaterThan(runsOf(10));
   });
 });

@@ -36,7 +36,7 @@ describe('rule 18: a read', () => {
     expect(cluster.outcomeOf(ticket)).toBe('index 1');
   });
 
-  it('sees the index of when its round began, and writes nothing', () => {
+  it('gets the decided index from the start of its round, and appends nothing to the log', () => {
     const cluster = led();
     const ticket = cluster.read(1);
     const checks = cluster.take({ type: 'read-check' });
@@ -69,7 +69,7 @@ describe('rule 18: a read', () => {
     expect(cluster.outcomeOf(third)).toBe('index 2');
   });
 
-  it('asks those alone who answered first, until a heartbeat round has ended', () => {
+  it("checks only with the previous read's fastest quorum, until the next heartbeat round", () => {
     const cluster = led([1, 2, 3, 4, 5]);
     cluster.read(1);
     for (const id of [4, 3, 2, 5]) {
@@ -86,7 +86,7 @@ describe('rule 18: a read', () => {
     expect(cluster.takeTrace()).toHaveLength(4);
   });
 
-  it('asks the others as soon as something else happens before there is a majority', () => {
+  it('checks with the remaining members if another read arrives before it is confirmed', () => {
     const cluster = led();
     cluster.read(1);
     cluster.deliverAll();
@@ -99,7 +99,7 @@ describe('rule 18: a read', () => {
     expect(cluster.outcomeOf(ticket)).toBe('index 1');
   });
 
-  it('shares one round with those of its step', () => {
+  it('shares one confirmation round with the other reads of its step', () => {
     const cluster = led();
     cluster.step(1, [
       { type: 'read', ticket: 901 },
@@ -110,7 +110,7 @@ describe('rule 18: a read', () => {
     expect([901, 902].map((ticket) => cluster.outcomeOf(ticket))).toEqual(['index 1', 'index 1']);
   });
 
-  it('answers count for the same round only: round numbers are never reused in a ballot', () => {
+  it('ignores confirmations with another round number', () => {
     const cluster = led();
     cluster.read(1);
     cluster.deliverAll();
@@ -122,7 +122,7 @@ describe('rule 18: a read', () => {
     expect(cluster.outcomeOf(ticket)).toBe('index 1');
   });
 
-  it('answers count for the same ballot only', () => {
+  it('ignores confirmations of another ballot', () => {
     const cluster = led();
     const ticket = cluster.read(1);
     checked(cluster, 2, 1, ballot(1, 2));
@@ -130,7 +130,7 @@ describe('rule 18: a read', () => {
     expect(cluster.outcomeOf(ticket)).toBeUndefined();
   });
 
-  it('a repeated answer counts once', () => {
+  it('counts a duplicated confirmation once', () => {
     const cluster = led([1, 2, 3, 4, 5]);
     const ticket = cluster.read(1);
     for (let i = 0; i < 3; i += 1) checked(cluster, 2, 1);
@@ -160,7 +160,7 @@ describe('rule 18: a read', () => {
     ]);
   });
 
-  it('a deposed leader that does not know it serves none', () => {
+  it('is not served by a leader that is unaware of being deposed', () => {
     const cluster = led();
     cluster.cut(1, 2);
     cluster.cut(1, 3);
@@ -178,7 +178,7 @@ describe('rule 18: a read', () => {
     expect(cluster.outcomeOf(ticket)).toMatch(/^(not-leader|no-quorum)$/);
   });
 
-  it('reads of a round and those that wait for it are refused when the leader steps down', () => {
+  it('is refused when the leader steps down, whether its round has started or not', () => {
     const cluster = led();
     const tickets = [cluster.read(1), cluster.read(1)];
     cluster.campaign(2);
@@ -186,7 +186,7 @@ describe('rule 18: a read', () => {
     expect(tickets.map((ticket) => cluster.outcomeOf(ticket))).toEqual(['not-leader', 'not-leader']);
   });
 
-  it('a single member serves at once', () => {
+  it('is served at once in a group of one', () => {
     const cluster = new Cluster([1]);
     cluster.elect(1);
     cluster.propose(1, 'a');
@@ -195,7 +195,7 @@ describe('rule 18: a read', () => {
 });
 
 describe('no read before every inherited entry is decided', () => {
-  it('an entry that the earlier leader acknowledged may not be known as decided yet', () => {
+  it('a new leader starts the read check only after all adopted entries are decided', () => {
     const leader = new Lone(1, members, { accepted: ballot(5, 3), log: 'a' });
     leader.round();
     const promise = {
@@ -224,7 +224,7 @@ describe('no read before every inherited entry is decided', () => {
     expect(index()).toEqual([{ ticket: 1, index: 2 }]);
   });
 
-  it('entries of its own round need not be decided', () => {
+  it("a read does not wait for undecided entries of the leader's own ballot", () => {
     const cluster = led();
     cluster.propose(1, 'b');
     cluster.drop();
@@ -234,7 +234,7 @@ describe('no read before every inherited entry is decided', () => {
     expect(cluster.outcomeOf(ticket)).toBe('index 1');
   });
 
-  it('nor while preparing', () => {
+  it('a candidate refuses reads during the prepare phase', () => {
     const cluster = led();
     cluster.campaign(2);
     expect(cluster.outcomeOf(cluster.read(2))).toBe('not-leader');

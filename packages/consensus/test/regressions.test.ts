@@ -22,13 +22,13 @@ function promiseOf(leader: Lone, fields: Omit<Extract<Message, { type: 'promise'
 }
 
 describe('a snapshot that arrives late', () => {
-  it('at a follower whose last promise was its own: it does not ask itself', () => {
+  it('at a follower that last promised its own ballot: it sends no message to itself', () => {
     const replica = new Lone(2, members, { promised: ballot(5, 2), accepted: ballot(4, 1), log: 'a' });
     const lines = replica.step({ type: 'snapshot-installed', index: 3, proof: ZERO_BALLOT });
     expect(lines.filter((line) => line.startsWith('n2 '))).toEqual([]);
   });
 
-  it('at a leader that has made itself one meanwhile, from a later leader: nothing is acknowledged by it', () => {
+  it('at a leader that was superseded: it does not acknowledge its undecided proposal', () => {
     const cluster = supersededLeaderWithSnapshotUnderWay();
     cluster.propose(1, 'x');
     expect(() => cluster.installNeeded(1)).not.toThrow();
@@ -93,7 +93,7 @@ describe('a snapshot that arrives late', () => {
     return cluster;
   }
 
-  it('at a follower, from a later leader: its present leader survives the promise that is ahead of its log', () => {
+  it('at a follower, from a later leader: the old leader tolerates the follower being ahead of its log', () => {
     expectMark('promised-by-snapshot');
     const cluster = new Cluster(five);
     cluster.cut(2, 3);
@@ -120,7 +120,7 @@ describe('a snapshot that arrives late', () => {
     expect(() => cluster.deliverAll()).not.toThrow();
   });
 
-  it('at a candidate: a promise of before it, now behind the decided prefix, is of no use and does no harm', () => {
+  it('at a candidate: a duplicate promise that ends below the snapshot does no harm', () => {
     const cluster = new Cluster(members);
     cluster.cut(1, 2);
     cluster.cut(1, 3);
@@ -151,7 +151,7 @@ describe('a snapshot that arrives late', () => {
     expect(cluster.leaders()).toHaveLength(1);
   });
 
-  it('at a candidate: a late part of a promise is no reason to ask for a snapshot that nobody has', () => {
+  it('at a candidate: the next part of an earlier promise triggers no snapshot request', () => {
     const leader = leaderOf(five, { promised: ballot(8, 1) });
     const head = { acceptedBallot: ballot(6, 2), logLength: 6, decidedIndex: 1 };
     leader.receive(2, promiseOf(leader, { ...head, suffixFrom: 0, suffix: entries('a b') }));
@@ -162,7 +162,7 @@ describe('a snapshot that arrives late', () => {
 });
 
 describe('election', () => {
-  it("a member that promised above the leader's ballot, which nobody else knows, comes back", () => {
+  it("a member catches up after promising a ballot above the leader's that no other member saw", () => {
     expectMark('left-behind-member');
     const cluster = new Cluster(members);
     cluster.elect(1);
@@ -186,7 +186,7 @@ describe('election', () => {
 });
 
 describe('rule 16: a compacted stop-sign', () => {
-  it('still stops', () => {
+  it('still makes the leader refuse proposals', () => {
     const cluster = new Cluster([1]);
     cluster.elect(1);
     cluster.propose(1, 'a', stopSign('next'));
@@ -194,7 +194,7 @@ describe('rule 16: a compacted stop-sign', () => {
     expect(cluster.propose(1, 'b')).toMatchObject([{ refusal: 'stopped' }]);
   });
 
-  it('still stops after a restart', () => {
+  it('still makes the leader refuse proposals after a restart', () => {
     const cluster = new Cluster([1]);
     cluster.elect(1);
     cluster.propose(1, 'a', stopSign('next'));
@@ -205,7 +205,7 @@ describe('rule 16: a compacted stop-sign', () => {
   });
 });
 
-it('an accept-sync part as large as the limit allows is joined', () => {
+it('a follower accepts an AcceptSync part of 131,072 entries', () => {
   const count = 131_072;
   const replica = new Lone(2, members, { promised: ballot(9, 1) });
   const message = { type: 'accept-sync', ballot: ballot(9, 1), from: 0, to: count, at: 0, decidedIndex: 0 } as const;

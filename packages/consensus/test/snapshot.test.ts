@@ -47,7 +47,7 @@ describe('rule 12: compaction', () => {
     expect(replica.effects?.persist).toMatchObject({ compactedIndex: 2, hardState: { decidedIndex: 2 } });
   });
 
-  it('never goes back', () => {
+  it('ignores an index below the compacted one', () => {
     const replica = new Lone(2, members, { accepted: ballot(4, 1), decided: 3, log: 'a b c d' });
     replica.step({ type: 'compact', index: 3 });
     replica.step({ type: 'compact', index: 1 });
@@ -55,7 +55,7 @@ describe('rule 12: compaction', () => {
     expect(replica.effects?.persist).toBeUndefined();
   });
 
-  it('in the step that appends writes what is left of it', () => {
+  it('in the same step as an append persists only the entries that remain', () => {
     const replica = new Lone(2, members, { accepted: ballot(4, 1), log: 'a' });
     replica.receive(1, {
       ...{ type: 'accept-sync', ballot: ballot(4, 1), from: 1, to: 3, at: 1, entries: entries('b c'), decidedIndex: 2 },
@@ -70,7 +70,7 @@ describe('rule 12: compaction', () => {
     expect(replica.effects?.persist?.append).toEqual({ from: 4, entries: entries('e') });
   });
 
-  it('a restart begins after it: what was compacted is decided', () => {
+  it('a restarted replica treats the compacted prefix as decided', () => {
     const cluster = behind();
     cluster.restart(1);
     expect(cluster.replica(1).decidedIndex).toBe(3);
@@ -104,7 +104,7 @@ describe('rule 12: compaction', () => {
     cluster.checkAll();
   });
 
-  it('a lost offer is repeated in each round', () => {
+  it('a lost snapshot offer is repeated in the next round', () => {
     const cluster = behind();
     cluster.round([3]);
     cluster.deliver({ to: 1 });
@@ -115,7 +115,7 @@ describe('rule 12: compaction', () => {
     expect(cluster.neededSnapshot(3)).toMatchObject({ from: 1, atLeast: 3 });
   });
 
-  it('a follower that was overtaken while its accepts were in flight is prepared again', () => {
+  it('a follower gets a snapshot if the entries of its lost accepts have been compacted', () => {
     const cluster = new Cluster(members);
     cluster.elect(1);
     cluster.cut(1, 3);
@@ -147,7 +147,7 @@ describe('rule 12: compaction', () => {
     expect(cluster.neededSnapshot(3)).toMatchObject({ from: 1, atLeast: 3 });
   });
 
-  it('a candidate that installed one collects the promises again: the former ones described what it lacked before', () => {
+  it('a candidate that installs a snapshot discards its promises and collects them again', () => {
     const leader = new Lone(1, [1, 2, 3, 4, 5], { promised: ballot(8, 1), accepted: ballot(4, 1), log: 'a' });
     leader.round();
     const head = { acceptedBallot: ballot(6, 2), logLength: 4, decidedIndex: 1, suffixFrom: 0 };
@@ -173,7 +173,7 @@ describe('rule 12: compaction', () => {
     expect(replica.events).toEqual(['snapshot-needed']);
   });
 
-  it('a candidate whose missing part was compacted by the member gets a snapshot, then adopts', () => {
+  it('a candidate that needs entries which its peer has compacted installs a snapshot, then leads', () => {
     expectMark('snapshot-needed-by-leader');
     const cluster = behind();
     cluster.crash(1);
@@ -193,7 +193,7 @@ describe('rule 12: compaction', () => {
 });
 
 describe("rule 12: a snapshot's base is the old decided state", () => {
-  it('an accepted suffix beyond it stays', () => {
+  it('installing a snapshot keeps the accepted entries after it', () => {
     const replica = new Lone(2, members, { accepted: ballot(4, 1), decided: 1, log: 'a b c d' });
     replica.step({ type: 'snapshot-installed', index: 3, proof: ZERO_BALLOT });
     expect(replica.log).toBe('| d');
@@ -204,7 +204,7 @@ describe("rule 12: a snapshot's base is the old decided state", () => {
     });
   });
 
-  it('an older one than what is decided changes nothing', () => {
+  it('a snapshot that does not exceed the decided index changes nothing', () => {
     const replica = new Lone(2, members, { accepted: ballot(4, 1), decided: 2, log: 'a b c' });
     expect(replica.step({ type: 'snapshot-installed', index: 2, proof: ZERO_BALLOT })).toEqual([]);
     expect(replica.log).toBe('a b | c');

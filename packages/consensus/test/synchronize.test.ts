@@ -55,19 +55,19 @@ describe('rule 4: AcceptSync starts at', () => {
     ]);
   });
 
-  it("the shorter of both if that is the member's", () => {
+  it("the member's log length if the accepted ballots are equal and its log is shorter", () => {
     const leader = new LoneLeader({ ...own, log: 'a b c' });
     expect(leader.promised(2, { ...same, suffix: [] })).toEqual(['n2 accept-sync 6.n1 [2,3) 2:[c] decided 1']);
   });
 
-  it("the member's decided index if its accepted ballot is another", () => {
+  it("the member's decided index if the accepted ballots differ", () => {
     const leader = new LoneLeader(own);
     expect(leader.promised(2, { ...same, acceptedBallot: ballot(4, 2), logLength: 2, suffixFrom: 2 })).toEqual([
       'n2 accept-sync 6.n1 [1,2) 1:[b] decided 1',
     ]);
   });
 
-  it('what counts is the ballot of the adopted log, not the one that the leader had before', () => {
+  it("a position that depends on the adopted log's ballot, not on the leader's earlier one", () => {
     const leader = new LoneLeader({ ...own, promised: ballot(6, 2) });
     const higher = { ...same, acceptedBallot: ballot(6, 2), suffixFrom: 1, suffix: entries('x') };
     expect(leader.promised(2, higher)).toEqual(['n2 accept-sync 7.n1 [2,2) 2:[] decided 1']);
@@ -84,7 +84,7 @@ describe('rule 4: AcceptSync starts at', () => {
     ).toEqual(['n3 accept-sync 6.n1 [3,3) 3:[] decided 1']);
   });
 
-  it('a promise that comes after the majority gets its AcceptSync too', () => {
+  it('the end of the adopted log for a late promise, and later entries follow in an accept', () => {
     const cluster = new Cluster(members);
     cluster.campaign(1);
     cluster.deliver({ to: 2 });
@@ -101,7 +101,7 @@ describe('rule 4: AcceptSync starts at', () => {
   });
 });
 
-describe('rule 4: an AcceptSync of several parts is taken at once or not at all', () => {
+describe('rule 4: a multi-part AcceptSync is applied atomically', () => {
   const old = { promised: ballot(9, 1), accepted: ballot(4, 2), decided: 1, log: 'a x y' };
   const range = { type: 'accept-sync', ballot: ballot(9, 1), from: 1, to: 6, decidedIndex: 2 } as const;
   const parts: Message[] = [
@@ -112,7 +112,7 @@ describe('rule 4: an AcceptSync of several parts is taken at once or not at all'
   const [first, second, third] = parts as [Message, Message, Message];
   const done = ['written: n1 accepted 9.n1 6'];
 
-  it('the leader cuts it by size', () => {
+  it('the leader splits it at the message size limit', () => {
     const leader = new LoneLeader({ accepted: ballot(5, 1), log: 'a b c d e' });
     const promise = { acceptedBallot: ballot(5, 1), logLength: 1, decidedIndex: 0, suffixFrom: 1, suffix: [] };
     expect(leader.promised(2, promise)).toEqual([
@@ -121,7 +121,7 @@ describe('rule 4: an AcceptSync of several parts is taken at once or not at all'
     ]);
   });
 
-  it('in order', () => {
+  it('the follower changes and persists its log only when the last part arrives', () => {
     const replica = new Lone(2, members, old);
     for (const part of [first, second]) {
       expect(replica.receive(1, part)).toEqual([]);
@@ -216,7 +216,7 @@ describe('rule 2: a promise of several parts', () => {
   const disk = { promised: ballot(8, 1), accepted: ballot(5, 1), decided: 1, log: 'a x' };
   const head = { acceptedBallot: ballot(6, 2), logLength: 6, decidedIndex: 1 };
 
-  it('counts when its last part is here', () => {
+  it('counts towards the majority only when its last part arrives', () => {
     const leader = new LoneLeader(disk);
     expect(leader.promised(2, { ...head, suffixFrom: 1, suffix: entries('b c') })).toEqual([
       'n2 prepare 9.n1 log 5.n1:2 from 3',
@@ -243,7 +243,7 @@ describe('rule 2: a promise of several parts', () => {
     ]);
   });
 
-  it('the member answers with what fits', () => {
+  it('carries as many entries per part as fit in a message, from the requested position', () => {
     const member = new Lone(2, members, { accepted: ballot(6, 2), decided: 1, log: 'a b c d e f' });
     const ask = { type: 'prepare', ballot: ballot(9, 1), acceptedBallot: ballot(5, 1), logLength: 2 } as const;
     expect(member.receive(1, { ...ask, suffixFrom: 1 })).toEqual([
@@ -255,13 +255,13 @@ describe('rule 2: a promise of several parts', () => {
   });
 });
 
-describe('rule 6: an old AcceptSync that arrives late does not win', () => {
+describe('rule 6: a delayed AcceptSync', () => {
   const sync: Message = {
     ...{ type: 'accept-sync', ballot: ballot(9, 1), from: 1, to: 3, at: 1, entries: entries('b c'), decidedIndex: 1 },
   };
   const accepted = { promised: ballot(9, 1), accepted: ballot(9, 1), decided: 1, log: 'a b c d e' };
 
-  it('within the round it changes nothing: the entries after its range stay', () => {
+  it('keeps the entries accepted after it in the same ballot', () => {
     const replica = new Lone(2, members, { promised: ballot(9, 1), accepted: ballot(4, 2), decided: 1, log: 'a x' });
     replica.receive(1, sync);
     replica.receive(1, { type: 'accept', ballot: ballot(9, 1), from: 3, entries: entries('d e'), decidedIndex: 4 });
@@ -270,13 +270,13 @@ describe('rule 6: an old AcceptSync that arrives late does not win', () => {
     expect(replica.log).toBe('a b c d | e');
   });
 
-  it('nor after a restart of the follower', () => {
+  it('keeps the entries accepted after it, even if the follower has restarted', () => {
     const replica = new Lone(2, members, accepted);
     expect(replica.receive(1, sync)).toEqual(['written: n1 accepted 9.n1 5']);
     expect(replica.log).toBe('a | b c d e');
   });
 
-  it('it adds what the follower lacks, and asks again if it begins behind the end', () => {
+  it('appends missing entries, or triggers a prepare-request if it would leave a gap', () => {
     const replica = new Lone(2, members, { ...accepted, log: 'a b' });
     expect(replica.receive(1, { ...sync, from: 3, to: 4, at: 3, entries: entries('d') })).toEqual([
       'n1 prepare-request',
@@ -286,12 +286,12 @@ describe('rule 6: an old AcceptSync that arrives late does not win', () => {
     expect(replica.log).toBe('a | b c');
   });
 
-  it('of an earlier round it is refused', () => {
+  it('is ignored if its ballot is below the promise', () => {
     const replica = new Lone(2, members, { ...accepted, promised: ballot(10, 3) });
     expect(replica.receive(1, sync)).toEqual([]);
   });
 
-  it('never cuts decided entries: a snapshot may have come in between', () => {
+  it('does not undo a snapshot that was installed meanwhile', () => {
     const replica = new Lone(2, members, { promised: ballot(9, 1), accepted: ballot(4, 2), decided: 1, log: 'a x' });
     replica.step({ type: 'snapshot-installed', index: 2, proof: ZERO_BALLOT });
     replica.receive(1, sync);

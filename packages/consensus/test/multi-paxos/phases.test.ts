@@ -24,7 +24,7 @@ function append(term: number, from: number, termBefore: number, text: string): T
 }
 
 describe('a promise', () => {
-  it('is on disk before it is told, with the ballot of each entry; no lower ballot is served any more', () => {
+  it("is durable before it is sent, lists each entry's ballot, and fences off lower ballots", () => {
     const member = new LoneMultiPaxos({ promised: 3, log: 'a1 b1', accepted: '0@3 1@1' });
     expect(member.receive(2, { type: 'prepare', term: 6, from: 0 })).toEqual([
       'written: n2 promise t6 0:[a b] of 2, accepted 0@3 1@1',
@@ -35,7 +35,7 @@ describe('a promise', () => {
     expect(member.log).toBe('| a b');
   });
 
-  it('rule M1: is asked for in a ballot that is nobody else’s', () => {
+  it('rule M1: is requested in a ballot that is unique to the candidate', () => {
     const ballots = [1, 2, 3].map((id) => {
       const cluster = new MultiPaxosCluster([1, 2, 3]);
       cluster.campaign(id);
@@ -45,15 +45,15 @@ describe('a promise', () => {
   });
 });
 
-describe('what a member accepts', () => {
-  it('rule M2: has the new ballot with all before it; what follows keeps its own', () => {
+describe('an accepted entry', () => {
+  it('rule M2: moves itself and all earlier entries to the new ballot, but not later ones', () => {
     const member = new LoneMultiPaxos({ promised: 3, log: 'a1 b1 c1 d1', accepted: '0@1' });
     expect(member.receive(3, append(3, 1, 1, 'b1'))).toEqual(['written: n3 appended t3 2']);
     expect(member.effects?.persist?.hardState?.accepted).toEqual(runsOf('0@3 2@1'));
     expect(member.log).toBe('| a b c d');
   });
 
-  it('takes away what follows when it replaces another entry: that was never chosen', () => {
+  it('truncates the rest of the log if it replaces a different entry', () => {
     const member = new LoneMultiPaxos({ promised: 3, log: 'a1 b1 c1 d1', accepted: '0@1' });
     member.receive(3, append(3, 1, 1, 'x3'));
     expect(member.effects?.persist?.hardState?.accepted).toEqual(runsOf('0@3'));
@@ -69,7 +69,7 @@ describe('a new leader', () => {
     return member;
   }
 
-  it('rules M3 and M4: takes at each position what was accepted in the highest ballot, and has it accepted in its own', () => {
+  it("rules M3 and M4: adopts each position's entry of the highest ballot and replicates it in its own", () => {
     const member = standing({ log: 'a1 x2', accepted: '0@2' });
     // Ballot 3 began to have the log of ballot 1 accepted again, and came as far as position 2.
     expect(member.receive(2, promise(4, 'a1 b1 c1', '0@3 2@1'))).toEqual([
@@ -82,13 +82,13 @@ describe('a new leader', () => {
     expect(member.log).toBe('a b c |');
   });
 
-  it('keeps its own log where that was accepted later, however long another one is', () => {
+  it('prefers its own log to a longer one that was accepted in a lower ballot', () => {
     const member = standing({ log: 'a1 x2', accepted: '0@2' });
     member.receive(2, promise(4, 'a1 b1 c1', '0@1'));
     expect(member.log).toBe('| a x');
   });
 
-  it('joins a promise that comes in parts, though its beginning was forgotten meanwhile', () => {
+  it('assembles a multi-part promise even if the sender compacts its log between the parts', () => {
     const member = standing({ log: 'a1', accepted: '0@1' });
     const log = 'a1 b3 c3 d3';
     expect(member.receive(2, promise(4, log, '0@3', { from: 0, to: 2 }))).toEqual(['written: n2 prepare t4 2']);
@@ -97,7 +97,7 @@ describe('a new leader', () => {
     expect(member.log).toBe('| a b c d');
   });
 
-  it('is deposed by a higher ballot, and by nothing else', () => {
+  it('steps down on a higher ballot, but not on losing its quorum', () => {
     const member = standing({ log: '', accepted: '' });
     member.receive(2, promise(4, '', ''));
     for (let rounds = 0; rounds < 5; rounds += 1) member.silence();
@@ -107,7 +107,7 @@ describe('a new leader', () => {
   });
 });
 
-it('who installs a snapshot promises what its sender had promised, or an earlier leader would count it', () => {
+it("a member that installs a snapshot adopts the sender's promise and rejects earlier leaders", () => {
   const member = new LoneMultiPaxos({ promised: 2 });
   const sender = new LoneMultiPaxos({ promised: 6, log: 'a1 b1', accepted: '0@6', decided: 2 });
   member.step({ type: 'snapshot-installed', index: 2, proof: sender.replica.snapshotProof() });

@@ -23,7 +23,7 @@ const rare = [
   'commit',
 ];
 
-describe('random schedules of Multi-Paxos keep every promise and heal', () => {
+describe('random schedules of Multi-Paxos keep all invariants and recover', () => {
   const counts = new Map<string, number>();
 
   it.each(batches)('$schedules schedules of $ids', ({ ids, schedules, steps }) => {

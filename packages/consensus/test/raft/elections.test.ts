@@ -8,7 +8,7 @@ const follows = (term: number): RaftHeartbeat => ({ term, leading: false, decide
 const leads = (term: number): RaftHeartbeat => ({ term, leading: true, decidedIndex: 0 });
 
 describe('a vote', () => {
-  it('is on disk before it is told, and given once in a term, also after a restart', () => {
+  it('is durable before it is sent, and goes to one candidate per term, even across a restart', () => {
     const member = new LoneRaft();
     const ask = { type: 'ask-vote', term: 3, lastTerm: 0, logLength: 0 } as const;
     expect(member.receive(2, ask)).toEqual(['written: n2 vote t3']);
@@ -23,12 +23,12 @@ describe('a vote', () => {
     ['a longer log that ends in an earlier term', 1, 9, []],
     ['the same log', 2, 3, ['written: n2 vote t5']],
     ['a shorter log that ends in a later term', 3, 1, ['written: n2 vote t5']],
-  ])('for %s', (_, lastTerm, logLength, answer) => {
+  ])('is granted only if the candidate is up to date: %s', (_, lastTerm, logLength, answer) => {
     const member = new LoneRaft({ log: 'a1 b2 c2', term: 4 });
     expect(member.receive(2, { type: 'ask-vote', term: 5, lastTerm, logLength })).toEqual(answer);
   });
 
-  it('of its own counts once it is on disk', () => {
+  it('counts for the candidate that cast it only once it is on disk', () => {
     const lone = new RaftCluster([6], { autoPersist: false });
     lone.round();
     expect(lone.leaders()).toEqual([]);
@@ -37,7 +37,7 @@ describe('a vote', () => {
   });
 });
 
-it('whoever speaks in an earlier term is told of the later one', () => {
+it('a member answers a stale message with its current term, and adopts a later term from such an answer', () => {
   const member = new LoneRaft({ term: 7 });
   const append = { type: 'append', from: 0, termBefore: 0, entriesTerm: 0, entries: [], decidedIndex: 0 } as const;
   expect(member.receive(2, { ...append, term: 5 })).toEqual(['written: n2 outdated t7']);
@@ -49,7 +49,7 @@ it('whoever speaks in an earlier term is told of the later one', () => {
   expect(member.replica.heartbeat().term).toBe(9);
 });
 
-it('a term far above all that is known is damage', () => {
+it('a member ignores and reports an implausibly high term', () => {
   const member = new LoneRaft({ term: 7 });
   expect(member.receive(2, { type: 'ask-vote', term: 2 ** 40, lastTerm: 0, logLength: 0 })).toEqual([]);
   expect(member.events).toEqual(['implausible']);
@@ -72,7 +72,7 @@ describe('PreVote', () => {
     ]);
   });
 
-  it('is refused by who heard from a leader lately, and given once the leader is silent', () => {
+  it('is refused while the member hears from a leader, and granted once it no longer does', () => {
     const member = new LoneRaft({ term: 4 });
     member.round({ 3: leads(4) });
     expect(member.replica.seesLeader).toBe(true);
@@ -102,7 +102,7 @@ describe('PreVote', () => {
 });
 
 describe('CheckQuorum', () => {
-  it('a leader that reaches no majority says so, takes nothing more, and then leads no more', () => {
+  it('a leader without a majority reports it, refuses proposals, and steps down a round later', () => {
     const member = new LoneRaft();
     member.lead();
     expect(member.replica.hasQuorum).toBe(true);
@@ -115,7 +115,7 @@ describe('CheckQuorum', () => {
     expect(member.replica.leading).toBe(false);
   });
 
-  it('goes on when it reaches one again in time', () => {
+  it('a leader regains its quorum if a majority answers in the next round', () => {
     const member = new LoneRaft();
     member.lead();
     member.round();
@@ -124,7 +124,7 @@ describe('CheckQuorum', () => {
   });
 });
 
-it('rule R4: a leader with a stalled disk makes room, and does not stand again', () => {
+it('rule R4: a leader with a stalled disk transfers leadership and does not campaign while stalled', () => {
   const member = new LoneRaft();
   member.lead();
   const replies = new Map([[2, follows(1)]]);
@@ -136,7 +136,7 @@ it('rule R4: a leader with a stalled disk makes room, and does not stand again',
 });
 
 describe('leadership transfer', () => {
-  it('goes to the member that has most of the log, of those within reach', () => {
+  it('picks the follower with the longest matching log', () => {
     const member = new LoneRaft();
     member.lead();
     member.propose('x');
@@ -146,7 +146,7 @@ describe('leadership transfer', () => {
     expect(member.step({ type: 'heartbeat-round', replies: answered, stalled: true })).toContain('n3 timeout-now t1');
   });
 
-  it('lets the successor stand at once, though it hears the leader', () => {
+  it('makes the successor campaign without PreVote, even while it hears the leader', () => {
     const member = new LoneRaft({ term: 4 });
     member.round({ 3: leads(4) });
     const asks = ['written: n2 ask-vote t5 log 0@0', 'written: n3 ask-vote t5 log 0@0'];
@@ -157,13 +157,13 @@ describe('leadership transfer', () => {
     expect(member.replica.leading).toBe(true);
   });
 
-  it('that comes late does nothing', () => {
+  it('is rejected if it comes from an earlier term', () => {
     expect(new LoneRaft({ term: 5 }).receive(3, { type: 'timeout-now', term: 4 })).toEqual(['written: n3 outdated t5']);
   });
 });
 
 /** What Raft is known for: who has the whole log reaches no majority, and who reaches one lacks an entry. */
-it('rule R6: stands still while the only member that reaches a majority lacks a decided entry', () => {
+it('rule R6: no leader is elected while the only member that reaches a majority lacks a decided entry', () => {
   const cluster = new RaftCluster([1, 2, 3, 4, 5]);
   cluster.elect(1);
   cluster.cut(1, 5);

@@ -22,7 +22,7 @@ const rare = [
   'commit',
 ];
 
-describe('random schedules of Raft keep every promise and heal', () => {
+describe('random schedules of Raft keep all invariants and recover', () => {
   const counts = new Map<string, number>();
 
   it.each(batches)('$schedules schedules of $ids', ({ ids, schedules, steps }) => {
@@ -34,7 +34,7 @@ describe('random schedules of Raft keep every promise and heal', () => {
     }
   });
 
-  it('also while leaders have others take their place', () => {
+  it('when stalled leaders transfer leadership', () => {
     let asked = 0;
     for (let seed = 1; seed <= 40; seed += 1) {
       asked += runStallingSchedule([7, 2, 40], seed, 400).counts.get('timeout-now') ?? 0;

@@ -19,7 +19,7 @@ function append(
   return { type: 'append', term, from, termBefore, entriesTerm, entries: commands, decidedIndex };
 }
 
-it('one write, from the proposal to the decision', () => {
+it('a write takes one append, one acknowledgement and one commit per follower', () => {
   const cluster = new RaftCluster([1, 2, 3]);
   cluster.elect(1);
   cluster.rounds(1);
@@ -37,7 +37,7 @@ it('one write, from the proposal to the decision', () => {
 });
 
 describe('a follower', () => {
-  it('cuts what differs, and only that', () => {
+  it('truncates its log only from the first conflicting entry', () => {
     const member = new LoneRaft({ log: 'a1 b1 c2 d2', decided: 1 });
     expect(member.receive(2, append(3, 1, 1, 'b1'))).toEqual(['written: n2 appended t3 2']);
     expect(member.log).toBe('a1 | b1 c2 d2');
@@ -45,13 +45,13 @@ describe('a follower', () => {
     expect(member.log).toBe('a1 b1 x3 |');
   });
 
-  it('keeps what came later when an append comes late', () => {
+  it('keeps later entries when a stale append arrives', () => {
     const member = new LoneRaft();
     member.receive(2, append(1, 0, 0, 'a1 b1 c1'), append(1, 0, 0, 'a1'));
     expect(member.log).toBe('| a1 b1 c1');
   });
 
-  it('takes for decided no more than what it knows to be the same', () => {
+  it("commits only the prefix that it knows to match the leader's log", () => {
     const member = new LoneRaft({ log: 'a1 b1 c1' });
     member.receive(2, append(2, 0, 0, 'a1', 3));
     expect(member.log).toBe('a1 | b1 c1');
@@ -69,7 +69,7 @@ describe('a follower', () => {
 });
 
 describe('a leader', () => {
-  it('rule R5: finds with one question for each term where a log agrees with its own', () => {
+  it('rule R5: backs up a whole term on a rejected append, and ignores a duplicate rejection', () => {
     const member = new LoneRaft({ log: 'a1 b1 c1 d4 e4 f4' });
     expect(member.lead()).toEqual(['n2 append t5 6@4:[-@5] decided 0', 'n3 append t5 6@4:[-@5] decided 0']);
     const unmatched = { type: 'unmatched', term: 5, from: 6, hintIndex: 6, hintTerm: 3 } as const;
@@ -78,7 +78,7 @@ describe('a leader', () => {
     expect(member.receive(3, unmatched)).toEqual([]);
   });
 
-  it('goes back for no late answer', () => {
+  it('ignores a stale rejection from a follower that has since matched', () => {
     const member = new LoneRaft({ log: 'a1 b1 c1' });
     member.lead();
     member.receive(2, { type: 'appended', term: 2, matchedIndex: 4 });
@@ -86,7 +86,7 @@ describe('a leader', () => {
     expect(member.propose('d')).toEqual(['n2 append t2 4@2:[d@2] decided 0']);
   });
 
-  it('sends before its own disk has the entry, and counts itself after', () => {
+  it('counts itself towards the majority only after its own write', () => {
     const member = new LoneRaft();
     member.lead();
     member.receive(2, { type: 'appended', term: 1, matchedIndex: 1 });
@@ -106,7 +106,7 @@ describe('a leader', () => {
     expect(member.log).toBe('a1 b2 -4 |');
   });
 
-  it('rule R3: renews a stop-sign of an earlier term, which nothing can follow', () => {
+  it('rule R3: decides a stop-sign of an earlier term without appending after it', () => {
     const cluster = new RaftCluster([1, 2, 3]);
     cluster.elect(1);
     cluster.propose(1, stopSign('end'));
@@ -121,7 +121,7 @@ describe('a leader', () => {
     expect(cluster.outcomeOf(ticket)).toBe('index 2');
   });
 
-  it('repeats no entries to a member that may be gone', () => {
+  it('probes a silent follower with empty appends, and resends entries once it answers', () => {
     const member = new LoneRaft();
     expect(member.lead()).toContain('n3 append t1 0@0:[-@1] decided 0');
     const alive = { 2: { term: 1, leading: false, decidedIndex: 0 } };
@@ -132,7 +132,7 @@ describe('a leader', () => {
     ]);
   });
 
-  it('takes what stays unanswered for lost, and asks where the member is', () => {
+  it('resends an append that stays unacknowledged for three rounds', () => {
     const member = new LoneRaft();
     const alive = { 2: { term: 1, leading: false, decidedIndex: 0 } };
     member.lead();
@@ -161,7 +161,7 @@ describe('a read', () => {
     expect(member.effects?.reads).toEqual([{ ticket: 7, index: 3 }]);
   });
 
-  it('is asked again under a new number: an answer to the earlier one says nothing of it', () => {
+  it('repeats its leadership check under a new number, and ignores answers to the old one', () => {
     const member = new LoneRaft({ log: 'a1 b2', term: 3 });
     member.lead();
     member.written();
@@ -174,7 +174,7 @@ describe('a read', () => {
     expect(member.effects?.reads).toEqual([{ ticket: 7, index: 3 }]);
   });
 
-  it('is not confirmed by an answer to the question of an earlier one', () => {
+  it("is not confirmed by a late answer to an earlier read's leadership check", () => {
     const member = new LoneRaft({ log: 'a1 b2', term: 3 });
     member.lead();
     member.written();
@@ -203,7 +203,7 @@ describe('a snapshot', () => {
     { from: 2, term: 3 },
   ];
 
-  it('is offered to a member whose log ends before the leader begins, which goes on from it', () => {
+  it('catches up a follower that needs entries which the leader has compacted', () => {
     const cluster = new RaftCluster([1, 2, 3], { autoSnapshot: true });
     cluster.elect(1);
     cluster.cut(1, 3);
@@ -217,13 +217,13 @@ describe('a snapshot', () => {
     expect(cluster.log(3)).toBe('(4) d |');
   });
 
-  it('leaves what follows its last entry, if that is in the log', () => {
+  it('keeps the entries after it if the log matches its last entry', () => {
     const member = new LoneRaft({ log: 'a1 b1 c3 d3' });
     member.step({ type: 'snapshot-installed', index: 3, proof });
     expect(member.log).toBe('| d3');
   });
 
-  it('takes the place of another log', () => {
+  it('replaces the whole log if the log conflicts with its last entry', () => {
     const member = new LoneRaft({ log: 'a1 b1 c2 d2' });
     member.step({ type: 'snapshot-installed', index: 3, proof });
     expect(member.log).toBe('|');
@@ -231,7 +231,7 @@ describe('a snapshot', () => {
     expect(member.replica.heartbeat().term).toBe(3);
   });
 
-  it('that is older than what is decided is of no use', () => {
+  it('is ignored if it ends below the decided index', () => {
     const member = new LoneRaft({ log: 'a1 b1 c3 d3', decided: 4 });
     expect(member.step({ type: 'snapshot-installed', index: 3, proof })).toEqual([]);
     expect(member.receive(2, { type: 'offer-snapshot', term: 3, index: 2 })).toEqual(['written: n2 appended t3 4']);

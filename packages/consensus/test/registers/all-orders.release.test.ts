@@ -84,7 +84,7 @@ const searches: readonly Search[] = [
   },
 ];
 
-it.each(searches)('$name', ({ create, questions, bounds }) => {
+it.each(searches)('answers are consistent in every explored delivery order: $name', ({ create, questions, bounds }) => {
   expect(goThroughAllOrders(() => create(questions), bounds)).toBeGreaterThan(300);
 });
 
@@ -94,13 +94,16 @@ const colliding = [
   ['fast-paxos-uncoordinated', paxos('anyone', 'uncoordinated')],
 ] as const;
 
-it.each(colliding)('%s answers two clients that make one key at once, whatever the order', (_, create) => {
-  let world = create([a, b]);
-  let both = 0;
-  const next = (): typeof world => {
-    if (world.answered === 2) both += 1;
-    return (world = create([a, b]));
-  };
-  expect(goThroughAllOrders(next, { stepsMax: 60, detoursMax: 3 })).toBeGreaterThan(5000);
-  expect(both).toBeGreaterThan(500);
-});
+it.each(colliding)(
+  '%s stays consistent when two clients create one key at once, and often answers both',
+  (_, create) => {
+    let world = create([a, b]);
+    let both = 0;
+    const next = (): typeof world => {
+      if (world.answered === 2) both += 1;
+      return (world = create([a, b]));
+    };
+    expect(goThroughAllOrders(next, { stepsMax: 60, detoursMax: 3 })).toBeGreaterThan(5000);
+    expect(both).toBeGreaterThan(500);
+  },
+);

@@ -65,7 +65,7 @@ it('a write waits for every member', () => {
   expect(trio.answered).toEqual([1]);
 });
 
-it('a member that was started again answers no read before it has heard how far the others are', () => {
+it("a restarted member serves no read until it has heard the other members' progress", () => {
   const trio = new Trio();
   trio.ask(1, 'a', [1, 2, 3]);
   trio.ask(1, 'read', []);

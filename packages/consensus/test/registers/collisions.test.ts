@@ -22,7 +22,7 @@ function accept(from: number): PaxosRegisterTypes['message'] {
 const votesIn = (messages: RegisterEffects<PaxosRegisterTypes>['send']): number[] =>
   messages.filter(({ message }) => message.type === 'voted').map(({ to }) => to);
 
-it('the vote leaves once it is on disk', () => {
+it('after a collision, an acceptor sends its vote only once the vote is on disk', () => {
   const acceptor = new PaxosRegisters(options, 'anyone', 'uncoordinated');
   const first = acceptor.step([{ type: 'message', from: 1, message: accept(1) }]);
   const second = acceptor.step([{ type: 'message', from: 2, message: accept(2) }]);
@@ -31,14 +31,14 @@ it('the vote leaves once it is on disk', () => {
   expect(votesIn(second.sendAfterPersist)).toEqual([1, 2]);
 });
 
-it('where one member picks, the vote goes to that one', () => {
+it('with coordinated recovery, an acceptor sends its vote only to the coordinator', () => {
   const acceptor = new PaxosRegisters(options, 'anyone', 'coordinated');
   const inputs = [1, 2].map((from) => ({ type: 'message', from, message: accept(from) }) as const);
   const effects = acceptor.step(inputs);
   expect(votesIn([...effects.send, ...effects.sendAfterPersist])).toEqual([1]);
 });
 
-it('the vote is told once, however often others want another state', () => {
+it('an acceptor sends its vote once, however many conflicting accepts arrive', () => {
   const acceptor = new PaxosRegisters(options, 'anyone', 'uncoordinated');
   const inputs = [1, 2, 2, 2].map((from) => ({ type: 'message', from, message: accept(from) }) as const);
   const effects = acceptor.step(inputs);

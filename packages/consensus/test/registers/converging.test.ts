@@ -80,6 +80,6 @@ class ThreeWriters implements SmallWorld {
   }
 }
 
-it('members that answer alone have the same in the end, whatever came first', () => {
+it('last-writer-wins replicas converge on the latest write in every delivery order', () => {
   expect(goThroughAllOrders(() => new ThreeWriters())).toBeGreaterThan(100);
 });

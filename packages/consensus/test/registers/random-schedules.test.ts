@@ -9,7 +9,7 @@ const MEMBERS = [
   [3, 9, 1, 12, 5],
 ];
 
-it.each(Object.entries(runRegister))('random schedules of one register: %s', (_, run) => {
+it.each(Object.entries(runRegister))('a register stays consistent under random schedules: %s', (_, run) => {
   let answered = 0;
   for (let seed = 1; seed <= SCHEDULES; seed += 1) {
     answered += run(MEMBERS[seed % MEMBERS.length] ?? [], seed, STEPS);
