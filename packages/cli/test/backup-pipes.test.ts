@@ -53,7 +53,7 @@ describe('backup', () => {
     expect(JSON.parse(streams.err)).toMatchObject({ error: { code: 'unavailable' } });
   });
 
-  test('never shares the stream with other commands', async () => {
+  test('sends no other output to its stream, and fails if an earlier command has written there', async () => {
     const later = await setUp();
     expect(await later.runText('backup -; put a 1')).toBe(0);
     expect(later.streams.out).toBe('first, second');
@@ -117,7 +117,7 @@ describe.skipIf(process.platform === 'win32')('a FIFO', () => {
     expect(passes).toEqual(['backup', 'backup']);
   });
 
-  test.each(['backup', 'restore'])('without a peer does not keep %s from being cancelled', async (command) => {
+  test.each(['backup', 'restore'])('lets %s be cancelled while no process has opened the other end', async (command) => {
     const { run } = await setUp({ signal: AbortSignal.abort() });
     expect(await run(command, makeFifo())).toBe(130);
   });

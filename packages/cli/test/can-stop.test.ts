@@ -33,7 +33,7 @@ async function run(answers: readonly (StopVerdict | KvorumError)[], { wait = fal
   return { status, out: streams.out, err: streams.err };
 }
 
-it('answers by its exit status, and names the blockers', async () => {
+it('exits with 0 if the node can stop, and otherwise with 3 and the blockers', async () => {
   expect(await run([yes])).toMatchObject({ status: 0, out: 'OK every group keeps a caught-up majority without n3\n' });
   const refused = await run([no]);
   expect(refused.status).toBe(3);
@@ -41,7 +41,7 @@ it('answers by its exit status, and names the blockers', async () => {
   expect(JSON.parse((await run([no], { json: true })).out)).toEqual({ command: 'can-stop', ...no });
 });
 
-it('--wait outlasts refusals and silence, and shows each new reason once', async () => {
+it('--wait retries after refusals and outages, and prints each new reason once', async () => {
   const { status, err } = await run([new KvorumError('unavailable', 'no server answers'), no, no, yes], { wait: true });
   expect([status, err]).toEqual([0, 'waiting: no server answers\nwaiting: groups 0 1: n2 does not answer\n']);
 });

@@ -13,7 +13,7 @@ const clientWith = async (answers: Answers) => scriptNodes(await cluster().conne
 const view = async (answers: Answers, seen = layout) =>
   viewCluster(await clientWith(answers), seen, { timeoutMs: 1000 });
 
-test('everything is well', async () => {
+test('with all nodes up, every group is "ok" and the view has leaders and hash ranges', async () => {
   const { nodes, groups } = await view(allUp);
   expect(groups.map((group) => group.state)).toEqual(['ok', 'ok', 'ok']);
   expect(groups[1]).toMatchObject({ leader: 1, ballot: 4, decidedIndex: 11, silent: [] });
@@ -22,14 +22,14 @@ test('everything is well', async () => {
   expect(nodes[0]).toMatchObject({ id: 1, leads: [0, 1, 2], holds: [0, 1, 2], suspectedBy: [] });
 });
 
-test('a leader that only this client cannot reach is named as such', async () => {
+test('a leader that only this client cannot reach is shown as "leader does not answer"', async () => {
   const answers = { 2: {}, 3: {} };
   const { nodes, groups } = await view(answers);
   expect(groups[1]).toMatchObject({ leader: 1, state: 'leader does not answer', silent: [1] });
   expect(nodes[0]).toMatchObject({ status: undefined, trouble: 'connection refused' });
 });
 
-test('a leader that nobody hears is none', async () => {
+test('a group has no leader if its leader is silent and both followers suspect it', async () => {
   const answers = { 2: { suspects: [1] }, 3: { suspects: [1] } };
   const { nodes, groups } = await view(answers);
   expect(groups[1]).toMatchObject({ leader: 0, state: 'no leader' });
@@ -37,7 +37,7 @@ test('a leader that nobody hears is none', async () => {
   expect(nodes[0]?.leads).toEqual([]);
 });
 
-test('of two that say they lead, the higher ballot does', async () => {
+test('if two nodes claim to lead, the one with the higher ballot is shown as leader', async () => {
   const answers = {
     1: { leading: true, ballot: 4, suspects: [2, 3] },
     2: { leading: true, leader: 2, ballot: 5, suspects: [1] },
@@ -46,7 +46,7 @@ test('of two that say they lead, the higher ballot does', async () => {
   expect((await view(answers)).groups[1]).toMatchObject({ leader: 2, ballot: 5, state: 'ok' });
 });
 
-test('the status sums up transactions, and names the home that holds up the oldest intent', async () => {
+test('status totals the transactions, and names the home group that blocks the oldest intent', async () => {
   const fields = { transactionAttempts: { decided: 5, conflict: 2, aborted: 1, unknown: 0 } };
   const groupFields = {
     1: { intents: 2, oldestIntentAgeMs: 42_500, oldestIntentHome: 2 },
@@ -75,13 +75,13 @@ test('a leader without a majority', async () => {
   expect((await view(answers)).groups[1]).toMatchObject({ leader: 1, state: 'no majority', silent: [2, 3] });
 });
 
-test('members that have forgotten something are no majority', async () => {
+test('learners do not count towards a majority', async () => {
   const one = { ...allUp, 2: { learner: true } };
   expect((await view(one)).groups[1]).toMatchObject({ leader: 1, state: 'ok' });
   expect((await view({ ...one, 3: { learner: true } })).groups[1]).toMatchObject({ leader: 1, state: 'no majority' });
 });
 
-test('where nobody leads, a group serves as long as a member says so', async () => {
+test('a leaderless ABD group is "ok" with all members up, and "does not serve" with one of three', async () => {
   const groups = layout.groups.map((group) => ({ ...group, protocol: 'abd' }));
   const of = async (answers: Answers) => (await view(answers, { ...layout, groups })).groups[1];
   expect(await of(allUp)).toMatchObject({ isLed: false, leader: 0, state: 'ok' });

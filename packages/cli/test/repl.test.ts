@@ -51,7 +51,7 @@ async function start(
   return repl;
 }
 
-test('commands, one after the other', async () => {
+test('each command prints its result, followed by a new prompt', async () => {
   const { terminal } = await start();
   terminal.type('put a 1\r');
   await terminal.see('OK version 2\n');
@@ -71,13 +71,13 @@ test('a paste of many lines runs all of them in order', async () => {
   expect(terminal.err).toContain('put needs VALUE');
 });
 
-test('Ctrl-D leaves with 0', async () => {
+test('Ctrl-D exits with status 0', async () => {
   const { terminal, status } = await start();
   terminal.type(CTRL_D);
   expect(await status).toBe(0);
 });
 
-test('exit leaves with 0, and does not run what comes after it', async () => {
+test('"exit" ends with status 0, and later lines do not run', async () => {
   const { calls, terminal, status } = await start();
   terminal.type('exit\rput a 1\r');
   expect(await status).toBe(0);
@@ -91,7 +91,7 @@ test('when the input ends, what was typed still runs', async () => {
   expect(calls).toEqual(['put a', 'put b']);
 });
 
-test('Ctrl-C cancels the running command, drops the lines behind it, and says what that means', async () => {
+test('Ctrl-C during a put drops the queued lines and reports the outcome as unknown', async () => {
   const { cluster, calls, terminal } = await start();
   // A first write opens the session, without which the put would not be sent.
   await cluster.client.persist('a');
@@ -120,7 +120,7 @@ test('Ctrl-C clears the line', async () => {
   expect(calls).toEqual(['get b']);
 });
 
-test('what is typed while a command runs is kept', async () => {
+test('text typed during a command stays on the line after Ctrl-C cancels that command', async () => {
   const { cluster, calls, terminal } = await start();
   cluster.partition([1], [cluster.client]);
   terminal.type('get a\r');
@@ -145,7 +145,7 @@ test('"history" lists the typed commands, and with a word also the changes of th
   await terminal.see('\nget other\nhistory oth\n');
 });
 
-test('the history is kept, and searched with Ctrl-R', async () => {
+test('a new session recalls saved commands with Ctrl-R and the up arrow', async () => {
   const first = await start();
   first.terminal.type('put city 1\rget other\rexit\r');
   await first.status;
@@ -163,7 +163,7 @@ test('the history is kept, and searched with Ctrl-R', async () => {
   expect(second.calls[2]).toBe('get other');
 });
 
-test('arguments that were left out are asked for, also when the answers were typed ahead', async () => {
+test('the REPL prompts for missing arguments, and accepts answers typed ahead', async () => {
   const { calls, terminal } = await start();
   terminal.type('put\r');
   await terminal.see('KEY:');
@@ -176,7 +176,7 @@ test('arguments that were left out are asked for, also when the answers were typ
 test.each([
   ['Ctrl-C', CTRL_C],
   ['Ctrl-D', CTRL_D],
-])('%s at a question goes back to the prompt', async (_name, key) => {
+])('%s at an argument prompt cancels the command', async (_name, key) => {
   const { calls, terminal } = await start();
   terminal.type('get\r');
   await terminal.see('KEY:');
@@ -188,7 +188,7 @@ test.each([
   expect(calls).toEqual(['put a']);
 });
 
-test('a guided delete asks whether that is meant', async () => {
+test('a delete that prompted for its key asks for confirmation, and defaults to no', async () => {
   const { calls, terminal } = await start();
   terminal.type('put a 1\r');
   await terminal.see('OK');
@@ -202,7 +202,7 @@ test('a guided delete asks whether that is meant', async () => {
   expect(calls).toEqual(['put a']);
 });
 
-test('a node to look at is chosen from a list', async () => {
+test('"node" without an argument offers a list and shows the chosen node', async () => {
   const { terminal } = await start(undefined, undefined, 3);
   terminal.type('node\r');
   await terminal.see('Which node?');
@@ -212,7 +212,7 @@ test('a node to look at is chosen from a list', async () => {
   await terminal.see(' node-2.invalid:45678\nstate ');
 });
 
-test('news about the connection stand above the line that is being typed', async () => {
+test('a disconnect and a reconnect are reported, and the half-typed line is redrawn', async () => {
   const { cluster, terminal } = await start();
   terminal.type('get ci');
   await terminal.see('get ci');
@@ -223,7 +223,7 @@ test('news about the connection stand above the line that is being typed', async
   await terminal.seeError('connected to node-1.invalid:45678');
 });
 
-test('news of the program around it stand above the line too, those of a search behind it', async () => {
+test('a notification keeps the half-typed line, and is deferred during a Ctrl-R search', async () => {
   const { terminal, news } = await start();
   terminal.type('get ci');
   await terminal.see('get ci');
@@ -240,7 +240,7 @@ test('news of the program around it stand above the line too, those of a search 
   await terminal.seeError('n3 died\n');
 });
 
-test('nothing is coloured where it is not a terminal', async () => {
+test('output to a stream that is not a terminal has no colours', async () => {
   const { terminal } = await start();
   terminal.type('put a 1\r');
   await terminal.see('OK version 2');
@@ -264,7 +264,7 @@ test('semicolons separate commands', async () => {
   expect(calls).toEqual(['put a', 'get a', 'get b']);
 });
 
-test('Ctrl-C drops the rest of the line too', async () => {
+test('Ctrl-C also drops the later commands of the same line', async () => {
   const { cluster, calls, terminal } = await start();
   cluster.partition([1], [cluster.client]);
   terminal.type('put a 1; put b 1\r');
@@ -282,7 +282,7 @@ test('JSON and apostrophes are stored as they were typed', async () => {
   await terminal.see("\nit's\n");
 });
 
-test('what is open goes on in the next line, and Ctrl-C drops it', async () => {
+test('an unclosed quote continues on the next line, and Ctrl-C discards the command', async () => {
   const { calls, terminal } = await start();
   terminal.type('put a "one\r');
   await terminal.seeError('a double quote is open and continues on the next line; Ctrl-C discards it');
@@ -301,14 +301,14 @@ test('what is open goes on in the next line, and Ctrl-C drops it', async () => {
   expect(calls).toEqual(['put a', 'get a', 'get b']);
 });
 
-test('a pasted value of several lines', async () => {
+test('pasted multi-line JSON is stored as one value', async () => {
   const { calls, terminal } = await start();
   terminal.type('put j {\n  "a": 1\n}\nget j\n');
   await terminal.see('{\\x0a  "a": 1\\x0a}\n');
   expect(calls).toEqual(['put j', 'get j']);
 });
 
-test('when the input ends with a quote open, that is said', async () => {
+test('input that ends inside a quote reports an error and does not run the command', async () => {
   const { calls, terminal, status } = await start();
   terminal.input.end('put a "one\n');
   expect(await status).toBe(0);

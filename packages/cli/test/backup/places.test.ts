@@ -86,7 +86,7 @@ describe('encryption', () => {
     expect((await run(['verify', FIXTURE, '--identity', second])).err).toContain('encrypted for another key');
   });
 
-  test('verify and restore warn once if --identity meets a plain backup', async () => {
+  test('verify and restore warn once if --identity is given for an unencrypted backup', async () => {
     const folder = await folderWith(-1);
     const client = await newClient();
     for (const command of ['verify', 'restore']) {
@@ -114,7 +114,7 @@ describe('encryption', () => {
     expect(backupsIn(folder)).toEqual([]);
   });
 
-  test('the stored folder restores, and its receipt is accepted', async () => {
+  test('the encrypted fixture restores, and its receipt is accepted', async () => {
     const client = await newClient();
     expect((await run(['restore', FIXTURE, '--identity', KEY_FILE], { client })).status).toBe(0);
     expect((await run(['get', 'greeting'], { client })).out).toBe('hello\n');
@@ -218,7 +218,7 @@ describe('the choice of a backup', () => {
     expect((await run(['verify', folder, '--before', /--before (\S+)/.exec(err)![1]!])).status).toBe(0);
   });
 
-  test('is left to the user once an empty replacement has written to the place', async () => {
+  test('requires --cluster-id once a second cluster has written to the folder', async () => {
     const folder = await folderWith(-4, -3, -2, -1);
     const client = await newClient();
     await run(['backup', folder, '--keep', '1s'], { client });
@@ -242,7 +242,7 @@ describe('a backup during an unfinished restore', () => {
     return { client, interrupt, complete: () => client.restore(() => Readable.from([bytes])) };
   }
 
-  test('succeeds, verifies and restores with a warning, but justifies no --delete', async () => {
+  test('succeeds, verifies and restores with a warning, but is refused with --delete', async () => {
     const { client, interrupt, complete } = await setUp();
     const file = join(temporaryDirectory(), 'backup');
     await interrupt();
@@ -352,7 +352,7 @@ describe('the agent', () => {
     expect(streams.err).toMatch(PROGRESS_LINES);
   });
 
-  test('rests until an interrupted restore is complete', async () => {
+  test('takes no backup until an interrupted restore is complete', async () => {
     const client = await newClient();
     const bytes = await buffer(cluster().client.backup());
     const passes = [bytes, bytes.subarray(0, 50)];
@@ -379,7 +379,7 @@ describe('S3', () => {
     return { s3, stop, bucket, command: (...words: string[]) => run(words, { env: s3.env }) };
   }
 
-  test('a backup follows 1,001 others despite a wrong clock, and discards a killed upload', async () => {
+  test('a backup is numbered after 1,001 others despite clock skew, and aborts an abandoned upload', async () => {
     const { s3, command } = await setUp();
     s3.clockOffsetMs = 3 * YEAR;
     for (let sequence = 1; sequence <= 1001; sequence += 1) s3.objects.set(`${PATH}/${nameOf(sequence)}`, Buffer.of());
@@ -446,7 +446,7 @@ describe('S3', () => {
   });
 
   test.each(['s3://id:hunter2@bucket/x', 's3:/bucket', 'gs://bucket', 's3://bucket/../x', '-', ''])(
-    '"%s" is refused as a place',
+    '"%s" is refused as a backup destination',
     async (place) => {
       const { command } = await setUp();
       expect(await command('backup', place, '--keep', '1d')).toEqual({
