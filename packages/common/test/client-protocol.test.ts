@@ -76,7 +76,7 @@ describe('requests', () => {
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });
 
-  it('of one frame have a limit of operations together', () => {
+  it('are refused if one frame holds more than 65,536 operations in total', () => {
     const query = encodeGets(Array.from({ length: 1024 }, () => Uint8Array.of(1)));
     const body = { type: 'group', forward: false, request: { type: 'read', group: 1, query } } as const;
     const frame = (length: number): Uint8Array => encodeRequests(Array.from({ length }, (_, id) => ({ id, body })));
@@ -84,7 +84,7 @@ describe('requests', () => {
     expect(() => decodeRequests(frame(65))).toThrow('more than 65536 operations in a frame');
   });
 
-  it('have their place in the wire: golden bytes', () => {
+  it('encode to the golden bytes', () => {
     const key = Uint8Array.of(0x6b);
     const sent: Request[] = [
       { id: 1, body: { type: 'layout' } },
@@ -143,7 +143,7 @@ describe('requests', () => {
     );
   });
 
-  it('of more than a frame may hold are refused', () => {
+  it('are refused if one frame holds too many of them', () => {
     const many = (count: number): Request[] =>
       Array.from({ length: count }, (_, id) => ({ id, body: { type: 'layout' } }));
     expect(decodeRequests(encodeRequests(many(REQUESTS_PER_FRAME_MAX)))).toHaveLength(REQUESTS_PER_FRAME_MAX);
@@ -152,7 +152,7 @@ describe('requests', () => {
     );
   });
 
-  it('may have keys and values over their limits: the router refuses them by name', () => {
+  it('decode even if their keys and values exceed the size limits', () => {
     const key = new Uint8Array(defaultLimits.keyBytesMax + 1);
     const value = new Uint8Array(defaultLimits.valueBytesMax + 1);
     const request = { type: 'execute', group: 1, session: 1, floor: 1, after: 0 } as const;
@@ -184,7 +184,7 @@ describe('replies', () => {
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });
 
-  it('that are not a group’s are not taken for one', () => {
+  it('of the kind status do not decode as a group reply', () => {
     const [frame] = [encodeReplies([{ id: 0, body: { type: 'status', json: '{}' } }])];
     expect(() => decodeAll(frame.subarray(2), readGroupReply)).toThrow('status is not a group');
   });
@@ -203,7 +203,7 @@ function truncationsOf<T>(whole: readonly T[], frame: Uint8Array, decode: (bytes
 describe('damaged frames', () => {
   const some = { ...fixed, numRuns: 60 };
 
-  it('that were cut give a prefix of their messages or a DecodeError', () => {
+  it('decode to a prefix of their messages or throw a DecodeError when truncated', () => {
     fc.assert(
       fc.property(requests, (sent) => truncationsOf<Request>(sent, encodeRequests(sent), decodeRequests)),
       some,
@@ -239,7 +239,7 @@ describe('single values', () => {
     ['layout', layout, writeLayout, readLayout],
   ] as const;
 
-  it.each(cases)('a %s survives, and no truncation of it does', (_name, arbitrary, write, read) => {
+  it.each(cases)('a %s round-trips, and every truncation of it is refused', (_name, arbitrary, write, read) => {
     const property = fc.property(arbitrary as fc.Arbitrary<never>, (value) => {
       const writer = new Writer();
       write(writer, value);

@@ -111,11 +111,11 @@ describe('round trips', () => {
     expect(decoded).toBeGreaterThan(runsOf(1000));
   });
 
-  it('insists that nothing follows', () => {
+  it('refuses trailing bytes', () => {
     expect(() => decodeAll(Uint8Array.of(1, 2), (reader) => reader.u8())).toThrow('1 bytes after the end');
   });
 
-  it('holds when writers are nested and come one after the other: none sees another one’s bytes', () => {
+  it('keeps the bytes of nested and successive writers separate', () => {
     const property = fc.property(fc.array(fc.array(bytes, { maxLength: 5 }), { maxLength: 6 }), (lists) => {
       const outer = new Writer();
       const finished: [Uint8Array, Uint8Array][] = [];
@@ -172,7 +172,7 @@ describe('varints', () => {
     expect(() => new Reader(Uint8Array.from(encoding)).uint()).toThrow(DecodeError);
   });
 
-  it('refuse a number over the limit of its place, and take the limit itself', () => {
+  it("accept the caller's maximum and refuse anything above it", () => {
     const property = fc.property(fc.nat(2 ** 31), fc.nat(1000), (max, above) => {
       expect(new Reader(encoded(max)).uint(max)).toBe(max);
       expect(() => new Reader(encoded(max + 1 + above)).uint(max)).toThrow(`number over its limit of ${max}`);
@@ -208,7 +208,7 @@ describe('hostile lengths', () => {
   });
 });
 
-describe('values that are no values', () => {
+describe('the reader throws a DecodeError for', () => {
   it.each([
     ['a boolean of 2', (r: Reader) => r.bool(), [2]],
     ['NaN', (r: Reader) => r.f64(), [0x7f, 0xf8, 0, 0, 0, 0, 0, 0]],
@@ -222,7 +222,7 @@ describe('values that are no values', () => {
 });
 
 describe('bytes', () => {
-  it('are keys of maps and back', () => {
+  it('round-trip through map keys, which are equal only for equal bytes', () => {
     const property = fc.property(bytes, bytes, (a, b) => {
       expect(mapKeyToBytes(bytesToMapKey(a))).toStrictEqual(a);
       expect(bytesToMapKey(a) === bytesToMapKey(b)).toBe(equalBytes(a, b));
@@ -231,7 +231,7 @@ describe('bytes', () => {
     fc.assert(property, fixed);
   });
 
-  it('that are the same as before are those, and all others are read, or refused as ever', () => {
+  it('read by bytesOr reuse the given array if equal, and are still checked for length', () => {
     const frame = new Writer().bytes(Uint8Array.of(1, 2, 3)).finish();
     const same = Uint8Array.of(1, 2, 3);
     expect(new Reader(frame).bytesOr(same, 3)).toBe(same);

@@ -18,7 +18,7 @@ import {
 
 const numbered = fc.array(fc.record({ sequence: fc.nat(), command }), { minLength: 1 });
 
-it('a block has its commands, and shows their types, keys and weights where they stand', () => {
+it("a block round-trips its commands, and a cursor reports each one's type, key and weight", () => {
   const property = fc.property(numbered, (commands) => {
     const block = encodeCommands(commands);
     expect(decodeCommands(block)).toEqual(commands);
@@ -32,7 +32,7 @@ it('a block has its commands, and shows their types, keys and weights where they
   fc.assert(property, fixed);
 });
 
-it('a block with a changed byte is refused, or decodes to what it was counted as', () => {
+it('a block with a changed byte is refused, or its count and weight match its decoded commands', () => {
   const property = fc.property(numbered, fc.nat(), fc.nat(255), (commands, at, byte) => {
     const bytes = Uint8Array.of(commands.length, ...encodeCommands(commands).bytes);
     bytes[at % bytes.length] = byte;
@@ -49,14 +49,14 @@ it('a block with a changed byte is refused, or decodes to what it was counted as
 });
 
 it.each(['k', 'seven-b', 'a{tag}b', '{open', 'close}', '{}'])(
-  'the key %s has its hash whatever stands around it',
+  'the hash of the key %s does not depend on the bytes around it',
   (key) => {
     const layout = { routing: 'tag' } as const;
     expect(keyHash(layout, encodeUtf8(`{x${key}y}`), 2, 2 + key.length)).toBe(keyHash(layout, encodeUtf8(key)));
   },
 );
 
-it('versions that follow each other take a byte each in a reply', () => {
+it('consecutive versions take about one byte each in a reply', () => {
   const results = Array.from({ length: 100 }, (_, place) => ({ type: 'written', version: 2 ** 40 + place }) as const);
   const replies = [{ id: 1, body: { type: 'results', results, served: { node: 1, ballot: 1, revision: 1 } } }] as const;
   expect(decodeReplies(encodeReplies(replies))).toEqual(replies);

@@ -90,7 +90,7 @@ describe('add', () => {
     expect(textOf(to)).toBe(before.toString());
   });
 
-  it('does not take what is not UTF-8 for a number', () => {
+  it('does not parse invalid UTF-8 as a number', () => {
     expect(parseCounter(Uint8Array.of(0xff, 0x31))).toBeUndefined();
   });
 });
@@ -112,12 +112,12 @@ describe('an operation', () => {
     });
   });
 
-  it.each(commands)('within its limits is not ($type)', (command) => {
+  it.each(commands)('within its limits is accepted ($type)', (command) => {
     expect(operationProblem(command, defaultLimits)).toBeUndefined();
     expect(commandBytes(command)).toBeGreaterThan(40);
   });
 
-  it('that asks for a range may begin before every key and right behind the longest, and has no longer ends', () => {
+  it('on a range accepts bounds from empty to one byte over the key limit, and refuses longer ones', () => {
     const scan = { type: 'scan', end: undefined, reverse: false, detail: 'keys', keysMax: 1 } as const;
     expect(operationProblem({ ...scan, key: value(0) }, limits)).toBeUndefined();
     expect(operationProblem({ ...scan, key: value(5), end: value(5) }, limits)).toBeUndefined();

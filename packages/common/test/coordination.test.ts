@@ -36,7 +36,7 @@ const atomic = (...operations: TransactionOperation[]): AtomicCommand => ({
 });
 
 describe('a lease id', () => {
-  it('names its home and survives as text', () => {
+  it('encodes its home partition and round-trips through text', () => {
     const word = fc.oneof(fc.nat(2 ** 32 - 1), fc.constantFrom(0, 2 ** 32 - 1));
     const property = fc.property(word, fc.integer({ min: 1, max: PARTITIONS_MAX }), (bits, home) => {
       const lease = drawLeaseId({ nextUint32: () => bits }, home);
@@ -47,7 +47,7 @@ describe('a lease id', () => {
   });
 
   it.each(['', '400', '00000000000000', 'ffffffffffffff', '0x000000000400', '0000000000400 ', '000000000000400'])(
-    'is not "%s"',
+    'cannot be parsed from "%s"',
     (text) => expect(parseLeaseId(text)).toBeUndefined(),
   );
 });
@@ -66,7 +66,7 @@ describe('the tag rule', () => {
     expect(groupsOfPrefix(layoutOf(64), b('a{b}'))).toHaveLength(1);
   });
 
-  it('does not depend on a lucky hash', () => {
+  it('refuses untagged keys that share a partition by chance, unless there is only one partition', () => {
     const layout = layoutOf(2);
     const lucky = ['a', 'b', 'c', 'd', 'e', 'f']
       .map(b)
@@ -76,13 +76,13 @@ describe('the tag rule', () => {
     expect(tagProblem(layoutOf(1), transaction)).toBeUndefined();
   });
 
-  it('pairs a name with its tag, unless the cluster routes by whole keys', () => {
+  it('accepts the keys k and {k}/n together, unless the cluster routes by whole keys', () => {
     const transaction = atomic({ type: 'get', key: b('{k}/n') });
     expect(tagProblem(layoutOf(3), transaction)).toBeUndefined();
     expect(tagProblem(layoutOf(3, 'key'), transaction)?.message).toMatch(/"k" and "\{k\}\/n".*routes by whole keys/);
   });
 
-  it('explains itself within the size of a refusal, whatever the keys', () => {
+  it('keeps its error message within 1,024 bytes for long keys, and escapes control characters', () => {
     const long = new Uint8Array(1024).fill(0xff);
     for (const mode of ['tag', 'key'] as const)
       expect(b(crossPartition(layoutOf(3, mode), long, long).message).length).toBeLessThanOrEqual(1024);
@@ -119,7 +119,7 @@ describe('the arguments of a command', () => {
       expect(operationProblem(each, defaultLimits)).toBeUndefined();
   });
 
-  it.each([0, -1, 100.5, NaN, Infinity, 2 ** 50])('include no TTL of %d', (ttlMs) => {
+  it.each([0, -1, 100.5, NaN, Infinity, 2 ** 50])('are refused with a TTL of %d', (ttlMs) => {
     expect(operationProblem(withTtl(ttlMs), defaultLimits)?.code).toBe('bad-request');
   });
 

@@ -20,7 +20,7 @@ test('a duration is the sum of its terms, whatever a bare number means', () => {
   fc.assert(property, options);
 });
 
-test('a shown duration reads as itself', () => {
+test('a formatted duration parses back to the same value', () => {
   const property = fc.property(fc.maxSafeNat(), (ms) => Math.round(readDuration(showDuration(ms)) ?? NaN) === ms);
   fc.assert(property, options);
 });

@@ -55,7 +55,7 @@ describe('errors', () => {
     expect(new KvorumError('timeout', 'too late', { cause }).cause).toBe(cause);
   });
 
-  it('take another outcome where more is known', () => {
+  it("let the caller override the code's default outcome", () => {
     const error = new KvorumError('timeout', 'nothing was sent', { outcome: 'not-applied' });
     expect(error).toMatchObject({ code: 'timeout', retryable: true, outcome: 'not-applied' });
   });

@@ -39,13 +39,13 @@ it('divides a token’s share among its hosts, and gives it no more for having m
   expect(contend(12, times(20, 'a/1', 'a/2', 'a/3', 'b/1'))).toEqual({ 'a/1': 2, 'a/2': 2, 'a/3': 2, 'b/1': 6 });
 });
 
-it('admits a holder with an allowance where everyone else has one unit', () => {
+it('admits a holder with an allowance even if the resource is full and all others hold one unit', () => {
   const shares = new Holdings<number>((key) => (key === 'admin' ? 2 : 0));
   const held = contend(4, ['a', 'b', 'c', 'd', 'e', ...times(4, 'admin'), 'a', 'b'], shares);
   expect(held).toEqual({ c: 1, d: 1, admin: 2 });
 });
 
-it('forgets a holder with its last item', () => {
+it("moves an item's weight to its new holder, and forgets a holder when its last item is deleted", () => {
   const shares = new Holdings<string>();
   shares.set('item', ['a', '1'], 5);
   shares.set('item', ['b', '1'], 7);

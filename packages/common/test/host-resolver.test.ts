@@ -39,7 +39,7 @@ it('prefers a fresh address, and uses the last good one when a lookup fails or i
   expect(answers).toEqual(['a not found', 'a 10.0.0.1', 'a 10.0.0.2', 'a 10.0.0.2', 'a 10.0.0.2', 'a 10.0.0.3']);
 });
 
-it('gives a new caller no address that is older than itself', () => {
+it("does not fall back to an address that was cached before the caller's start time", () => {
   const { ask, finish, clock, answers } = rig();
   ask('a');
   finish('a', '10.0.0.1');
@@ -60,7 +60,7 @@ it('drops a queued lookup that nobody waits for', () => {
   expect(inFlight()).toEqual(['b']);
 });
 
-it('keeps a slot free of names that fail slowly', () => {
+it('does not let names that fail slowly occupy both lookup slots', () => {
   const { ask, finish, clock, inFlight } = rig();
   for (const host of ['dead-1', 'dead-2']) ask(host);
   clock.advance(10_000);

@@ -45,7 +45,7 @@ describe('addresses', () => {
     'http://localhost:80',
     'localhost/x:80',
     'localhost:80\n',
-  ])('%j is none', (text) => {
+  ])('%j is refused', (text) => {
     expect(parseAddress(text)).toBeUndefined();
   });
 
@@ -58,6 +58,6 @@ describe('addresses', () => {
   });
 });
 
-it('nodes have a name for people', () => {
+it('nodeName prefixes the node id with n', () => {
   expect(nodeName(3)).toBe('n3');
 });

@@ -19,7 +19,7 @@ it.each([
   [10, 1],
   [11, 3],
   [12, 4],
-])('a client of protocol %i gets it in format %i', (protocol, format) => {
+])('a client of protocol %i gets the layout in format %i', (protocol, format) => {
   const writer = new Writer();
   writeLayout(writer, (dialectOf(protocol).downgradeReply(body) as typeof body).layout);
   expect(writer.finish()[0]).toBe(format);

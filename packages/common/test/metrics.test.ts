@@ -34,7 +34,7 @@ describe('a histogram', () => {
     expect([exposedBounds('bytes')[0], exposedBounds('bytes').at(-1)]).toEqual([256, 16 * 1024 * 1024]);
   });
 
-  it.each(['seconds', 'bytes'] as const)('counts %s on a bound below it, and what is more above it', (unit) => {
+  it.each(['seconds', 'bytes'] as const)('treats the upper bounds of its buckets of %s as inclusive', (unit) => {
     for (const [place, bound] of exposedBounds(unit).entries()) {
       const histogram = new LogLinearHistogram(unit);
       histogram.observe(bound);
@@ -46,7 +46,7 @@ describe('a histogram', () => {
     }
   });
 
-  it('folds into buckets exactly what is at most their bounds', () => {
+  it('counts in each cumulative bucket exactly the values up to its bound', () => {
     const durations = fc.double({ min: 0, max: 100, noNaN: true });
     fc.assert(
       fc.property(fc.array(durations, { maxLength: 200 }), (values) => {
@@ -60,7 +60,7 @@ describe('a histogram', () => {
     );
   });
 
-  it('knows quantiles to a sixteenth, between 1 µs and 64 s', () => {
+  it('overestimates quantiles by at most a sixteenth, between 1 µs and 64 s', () => {
     const durations = fc.double({ min: 1e-6, max: 64, noNaN: true });
     fc.assert(
       fc.property(
@@ -79,7 +79,7 @@ describe('a histogram', () => {
     );
   });
 
-  it('takes whatever is measured: nothing, less than 1 µs, more than 64 s, and no nonsense', () => {
+  it('counts zero and out-of-range values, and ignores NaN and negative ones', () => {
     const histogram = seconds();
     expect(histogram.quantile(0.5)).toBe(0);
     for (const value of [0, 1e-12, 1e9, Infinity]) histogram.observe(value);
@@ -103,7 +103,7 @@ describe('the registry', () => {
     expect(metrics.quantile('log_sync_duration_seconds', 0.99)).toBeCloseTo(0.002);
   });
 
-  it('gives whoever binds the same labels the same series', () => {
+  it('returns the same series for the same labels in any order', () => {
     const metrics = new MetricsRegistry();
     const labels = { version: '1', node: 'n1', cluster: 'c' };
     metrics.gauge('build_info', labels).set(1);
@@ -113,7 +113,7 @@ describe('the registry', () => {
     ]);
   });
 
-  it('shows nothing of families that nobody feeds: no data is not zero', () => {
+  it('omits a metric family until a series of it is bound', () => {
     const metrics = new MetricsRegistry();
     expect(metrics.families().map(({ name }) => name)).toEqual(['metric_series_folded_total']);
     metrics.gauge('heap_bytes');
@@ -122,7 +122,7 @@ describe('the registry', () => {
     expect(metrics.quantile('log_sync_duration_seconds', 0.5)).toBeUndefined();
   });
 
-  it('folds what is beyond the limit into "other", and counts it', () => {
+  it('merges the series beyond its limit into "other", and counts them', () => {
     const metrics = new MetricsRegistry(10);
     const dropped = Array.from({ length: 20 }, (_, n) =>
       metrics.counter('peer_frames_dropped_total', { peer: `n${n}` }),
@@ -150,7 +150,7 @@ describe('the registry', () => {
     expect(metrics.value('peer_backlog_bytes', { peer: 'other' })).toBe(3 * SERIES_MAX + 1);
   });
 
-  it('escapes what labels may hold', () => {
+  it('escapes quotes, backslashes and newlines in label values', () => {
     const metrics = new MetricsRegistry();
     metrics.gauge('peer_backlog_bytes', { peer: 'a"b\\c\nd' });
     expect(metrics.families()[0]?.series[0]?.labels).toBe('peer="a\\"b\\\\c\\nd"');

@@ -8,7 +8,7 @@ const number = fc.oneof(fc.integer({ min: 0, max: 60 }), fc.integer({ min: 0, ma
 const change = fc.tuple(fc.constantFrom('set', 'set', 'delete', 'deleteBelow'), number);
 
 describe('a NumberMap', () => {
-  it('equals a Map, in the order of its numbers', () => {
+  it('behaves like a Map and lists its values in key order', () => {
     fc.assert(
       fc.property(fc.array(change, { maxLength: 300 }), (changes) => {
         const [map, model] = [new NumberMap<{ place: number }>(), new Map<number, { place: number }>()];
@@ -33,7 +33,7 @@ describe('a NumberMap', () => {
     );
   });
 
-  it('is as it was while one stays and many pass', () => {
+  it('keeps an old entry while 100,000 later keys are added and deleted', () => {
     const map = new NumberMap<{ n: number }>();
     for (let n = 0; n < 100_000; n += 1) {
       map.set(n, { n });

@@ -7,7 +7,7 @@ function streamOver(tcp: { bytesRead: number } | undefined) {
   return Object.assign(new EventEmitter(), { bytesRead: 0, _handle: { _parent: tcp } });
 }
 
-it('reports bytes that TLS withholds, and neither delivered bytes nor silence', () => {
+it('reports progress only when TCP bytes arrive that TLS has not delivered yet', () => {
   const [clock, tcp, onBytes] = [new ManualClock(), { bytesRead: 500 }, vi.fn()];
   const stream = streamOver(tcp);
   new PartialRecords(clock, 10).watch(stream, onBytes);

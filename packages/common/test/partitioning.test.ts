@@ -83,7 +83,7 @@ describe('the group of a key', () => {
     ['user:2', 15, 7, 929],
     ['ключ', 10, 5, 618],
     ['0000000000000042', 9, 4, 567],
-  ])('%j: golden', (key, of16, of7, of1024) => {
+  ])('matches the golden values for %j', (key, of16, of7, of1024) => {
     const layout = (partitions: number): Layout => ({
       clusterId: 'c',
       epoch: 1,

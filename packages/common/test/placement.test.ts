@@ -51,20 +51,20 @@ describe('a layout', () => {
     expect(() => place(0, 4, 1)).toThrow(RangeError);
   });
 
-  it('does not touch the nodes it was given', () => {
+  it("does not reorder the caller's array of nodes", () => {
     const given = [node(3), node(1), node(2)];
     computeLayout('c', given, { partitions: 4, replication: 3 });
     expect(given.map(({ id }) => id)).toEqual([3, 1, 2]);
   });
 
-  it('golden', () => {
+  it('matches the golden placements for three and five nodes', () => {
     const golden = (layout: Layout): string => layout.groups.map(({ members }) => members.join('')).join(' ');
     expect(golden(place(3, 8, 3))).toBe('321 213 132 213 132 312 213 312 123');
     expect(golden(place(5, 16, 3))).toBe('254 253 543 421 514 123 245 432 321 143 541 231 431 352 512 345 154');
   });
 });
 
-describe('one node more', () => {
+describe('adding a node', () => {
   const partitions = 1023;
 
   it.each([1, 3, 4, 5, 8, 12, 20, 40])('moves only its share of the replicas, from %i nodes', (count) => {

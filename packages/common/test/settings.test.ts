@@ -12,7 +12,7 @@ function problem(changes: Parameters<typeof settingsWith>[0]): InvalidSettings {
 }
 
 describe('settings', () => {
-  it('are by default in order', () => {
+  it('have valid defaults', () => {
     expect(() => checkSettings(defaultSettings)).not.toThrow();
     expect(settingsWith()).toEqual(defaultSettings);
   });

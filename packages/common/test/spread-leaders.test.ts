@@ -29,7 +29,7 @@ function leastUneven(groups: readonly (readonly NodeId[])[]): number {
   return Math.min(...choices.map(unevenness));
 }
 
-it('hands leads along where no single exchange would help', () => {
+it('balances leaders through a chain of transfers when no single transfer helps', () => {
   expect(spreadPartitions([[1, 2], [1, 2], [2, 3], [2, 3], [1], [1]]).map(([first]) => first)).toEqual([
     2, 2, 3, 3, 1, 1,
   ]);

@@ -31,20 +31,20 @@ describe('a failure that missed indeterminate writes', () => {
   const failed = new FailedConfigurations();
   failed.add(set(0, [1]), 1, state, { usedOf: (write) => (write === 8 ? 2 : 0) }, [8]);
 
-  it('holds where at least as many of them are used', () => {
+  it('matches only if at least as many of those writes are used', () => {
     expect(failed.find(set(0, [1]), 1, state, { usedOf: () => 2 })).toEqual([8]);
     expect(failed.find(set(0, [1]), 1, state, { usedOf: () => 3 })).toEqual([8]);
     expect(failed.find(set(0, [1]), 1, state, { usedOf: (write) => (write === 8 ? 1 : 5) })).toBeUndefined();
   });
 
-  it('gives way to one that missed nothing', () => {
+  it('is superseded by a failure that missed no write', () => {
     failed.add(set(0, [1]), 1, state, nothingUsed, []);
     expect(failed.find(set(0, [1]), 1, state, nothingUsed)).toEqual([]);
   });
 });
 
 describe('many failures', () => {
-  it('are all kept, apart from further conditions of one configuration', () => {
+  it('are all found again among 5,000 with colliding hashes', () => {
     const failed = new FailedConfigurations();
     const configurations = Array.from({ length: 5_000 }, (_, at) => ({ ...set(at, [at, 1]), hash: at % 100 }));
     for (const pending of configurations) failed.add(pending, 1, state, nothingUsed, []);

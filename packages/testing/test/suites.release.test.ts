@@ -78,7 +78,7 @@ describe('the replicated log suite notices a storage that', () => {
     expect(found.some((name) => failed.test(name))).toBe(true);
   });
 
-  it('writes at once', async () => {
+  it('exposes a commit before it completes', async () => {
     const open = () => {
       const port = new MemoryLogStorage();
       port.commits.immediate = true;
@@ -139,7 +139,7 @@ describe('the applied state suite notices a storage that', () => {
     expect(found).toContain('an install replaces a state as a whole; the old one is in force until it is done');
   });
 
-  it('shows a view what came later', async () => {
+  it('shows later commits in an open snapshot', async () => {
     class Live extends MemoryStateStorage {
       override snapshot(group: number) {
         let from = 0;
@@ -157,7 +157,7 @@ describe('the applied state suite notices a storage that', () => {
     expect(found).toContain('a snapshot is of one moment while commits go on');
   });
 
-  it('gives all records where some are asked for', async () => {
+  it('ignores the range or prefix of a snapshot', async () => {
     class Whole extends MemoryStateStorage {
       override snapshot(group: number) {
         return super.snapshot(group);
@@ -171,7 +171,7 @@ describe('the applied state suite notices a storage that', () => {
   });
 });
 
-it('the node records suite notices a store that writes only the first of them', async () => {
+it('the node records suite notices a store that writes only the first record of a batch', async () => {
   class First extends MemoryNodeRecords {
     override write(records: readonly NodeRecord[], done: () => void): void {
       super.write(records.slice(0, 1), done);

@@ -13,13 +13,13 @@ function linesOf(pieces: readonly string[], lengthMax?: number): readonly string
   return taken;
 }
 
-it('text in any pieces is cut into its lines', () => {
+it('input is split into lines across chunk boundaries', () => {
   expect(linesOf(['on', 'e\ntwo\n\n', '  \nthr', 'ee'])).toEqual(['one', 'two', '', '  ', 'three']);
   expect(linesOf(['one\n'])).toEqual(['one']);
   expect(linesOf([''])).toEqual([]);
 });
 
-it('a line that is too long is left out, and not kept meanwhile', () => {
+it('an overlong line is reported and skipped, and the next line is read', () => {
   expect(linesOf(['12345', '678', '9\nnext\n12345678\n123456789\n'], 8)).toEqual([
     '(too long)',
     'next',

@@ -57,7 +57,7 @@ class Cluster {
   }
 }
 
-it('what is sent arrives once and in order, though messages overtake each other', async () => {
+it('messages arrive once and in order on a network that reorders them', async () => {
   const cluster = new Cluster();
   await cluster.pass(1000);
   const texts = Array.from({ length: 200 }, (_, number) => `${number}`);
@@ -69,7 +69,7 @@ it('what is sent arrives once and in order, though messages overtake each other'
   expect(cluster.heard).toEqual(texts.map((text) => `n0 to n1: ${text}`));
 });
 
-it('where every link has one direction only, all reach each other by way of others', async () => {
+it('all nodes reach each other through relays in a ring of one-way links', async () => {
   const cluster = new Cluster();
   cluster.network.cut(ring);
   await cluster.pass(3000);
@@ -86,7 +86,7 @@ it('where every link has one direction only, all reach each other by way of othe
   expect(cluster.links.get('n0')?.reaches('n2')).toBe(true);
 });
 
-it('a short cut loses nothing; what a long one held back is lost, and the rest goes on', async () => {
+it('a message survives a short partition but not a long one, and the link recovers from both', async () => {
   const cluster = new Cluster();
   await cluster.pass(1000);
   cluster.network.cut(allOf('n0'));
@@ -106,7 +106,7 @@ it('a short cut loses nothing; what a long one held back is lost, and the rest g
   expect(cluster.links.get('n0')?.reaches('n1')).toBe(true);
 });
 
-it('large messages are not repeated with each other', async () => {
+it('a stream of large messages causes less than twice its size in traffic', async () => {
   const cluster = new Cluster();
   await cluster.pass(1000);
   const text = 'x'.repeat(20_000);
@@ -172,7 +172,7 @@ it('a large message that is not confirmed is not repeated in every interval', as
 it.each([
   ['cut off from all', allOf('n0')],
   ['in a circle of one-way links', ring],
-])('a node that is %s from its start on learns how long messages take all the same', async (_, cut) => {
+])('a node that starts %s measures the message latency once it can reach a peer', async (_, cut) => {
   const cluster = new Cluster();
   cluster.network.cut(cut);
   const hops = names.map((id) => new HopTime(cluster.nodes.get(id) as MaelstromNode, cluster.links.get(id) as Links));
@@ -186,7 +186,7 @@ it.each([
   expect(hops[0]?.ms).toBeGreaterThan(20);
 });
 
-it('a node that claims to have lost more words than anybody says is not believed', async () => {
+it('an implausible count of lost messages is logged and ignored', async () => {
   const logged: string[] = [];
   const cluster = new Cluster((text) => logged.push(text));
   const body = { type: 'words', received: 0, lost: 1e15, words: [] };

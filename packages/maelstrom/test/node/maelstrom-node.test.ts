@@ -40,7 +40,7 @@ class Harness {
 }
 
 describe('requests', () => {
-  it('of nodes that want no reply and are malformed are told on stderr', async () => {
+  it('from peers are logged if they are malformed and expect no reply', async () => {
     const harness = new Harness();
     harness.node.handlePeers('spread', (body) => void fieldOf(body, 'items'));
     harness.init();
@@ -70,7 +70,7 @@ describe('requests', () => {
     expect((await harness.heard()).map(({ body }) => body.type)).toEqual(['init_ok', 'ask_ok']);
   });
 
-  it('that waited for init for so long that their clients may be gone are not answered', async () => {
+  it('are dropped if they waited too long for init', async () => {
     const harness = new Harness();
     harness.node.handle('ask', () => ({ type: 'ask_ok' }));
     harness.say('c1', { type: 'ask', msg_id: 1 });
@@ -82,7 +82,7 @@ describe('requests', () => {
     expect(harness.logged.join()).toContain('init came too late for it: a message of c1');
   });
 
-  it('that waited to be read for so long that their clients may be gone are not answered, unless clients stay', async () => {
+  it('are dropped if they waited too long in the input, unless replyMsMax is unlimited', async () => {
     const harness = new Harness();
     harness.node.handle('ask', () => ({ type: 'ask_ok' }));
     harness.init();
@@ -94,7 +94,7 @@ describe('requests', () => {
     expect(await harness.heard()).toHaveLength(1);
   });
 
-  it('that nobody can answer without init are told', () => {
+  it('before init are logged once, and counted if init never comes', () => {
     const harness = new Harness();
     harness.say('c1', { type: 'ask', msg_id: 1 });
     harness.say('c1', { type: 'ask', msg_id: 2 });
@@ -103,7 +103,7 @@ describe('requests', () => {
     expect(harness.logged[1]).toContain('init never came: 2 messages');
   });
 
-  it('for another node are told, and not answered', async () => {
+  it('for another node are logged and not answered', async () => {
     const harness = new Harness();
     harness.node.handle('ask', () => ({ type: 'ask_ok' }));
     harness.init();
@@ -137,7 +137,7 @@ describe('requests', () => {
     expect(reply?.body['text']).toBeTypeOf('string');
   });
 
-  it('are not answered any more when the client may be gone', async () => {
+  it('get no reply if their handler finishes after the reply deadline', async () => {
     const harness = new Harness();
     let answer = (): void => undefined;
     harness.node.handle('slow', () => new Promise((resolve) => (answer = () => resolve({ type: 'slow_ok' }))));
@@ -149,7 +149,7 @@ describe('requests', () => {
     expect(harness.logged.join()).toContain('c1 is not answered any more');
   });
 
-  it('a topology names neighbours', async () => {
+  it("of the type topology set the node's neighbours, and are refused if malformed", async () => {
     const harness = new Harness();
     harness.init();
     expect(harness.node.neighbours).toEqual([]);
@@ -163,7 +163,7 @@ describe('requests', () => {
     expect((await harness.heard())[0]?.body.type).toBe('topology_ok');
   });
 
-  it('that want no reply get none', async () => {
+  it('without a msg_id get no reply', async () => {
     const harness = new Harness();
     harness.node.handle('tell', () => ({ type: 'tell_ok' }));
     harness.init();
@@ -174,7 +174,7 @@ describe('requests', () => {
   });
 });
 
-describe('what cannot be taken', () => {
+describe('invalid input', () => {
   it.each([
     ['no JSON', 'hello'],
     ['half a message', '{"src": "c1", "dest"'],
@@ -183,7 +183,7 @@ describe('what cannot be taken', () => {
     ['no body', '{"src": "c1", "dest": "n1"}'],
     ['a body that is none', '{"src": "c1", "dest": "n1", "body": [1]}'],
     ['an id that is no integer', '{"src": "c1", "dest": "n1", "body": {"type": "echo", "msg_id": "1"}}'],
-  ])('is told, and the node goes on: %s', async (_, line) => {
+  ])('is logged, and the node keeps serving: %s', async (_, line) => {
     const harness = new Harness();
     harness.node.handle('echo', ({ echo }) => ({ type: 'echo_ok', echo }));
     harness.init();
@@ -194,7 +194,7 @@ describe('what cannot be taken', () => {
     expect(await harness.heard()).toHaveLength(1);
   });
 
-  it('is a second init, or one that does not name the node', async () => {
+  it('includes a second init, and an init that does not list the node', async () => {
     const harness = new Harness();
     harness.say('c0', { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n2'] });
     harness.say('c0', { type: 'init', msg_id: 1 });
@@ -207,8 +207,8 @@ describe('what cannot be taken', () => {
   });
 });
 
-describe('what the harness would go deaf of', () => {
-  it('is not sent: to somebody who is not there, or what is no JSON', async () => {
+describe('a message that would break the Maelstrom harness', () => {
+  it('is logged instead of sent if its destination is unknown or its body is not JSON', async () => {
     const harness = new Harness();
     harness.node.handle('big', () => ({ type: 'big_ok', value: 1n }));
     harness.init();
@@ -224,7 +224,7 @@ describe('what the harness would go deaf of', () => {
   });
 });
 
-it('a node whose parts fail at init says that it is there', () => {
+it('a node answers init and runs the remaining init handlers if one of them throws', () => {
   const harness = new Harness();
   let isCalled = false;
   harness.node.onInit(() => {
@@ -236,11 +236,11 @@ it('a node whose parts fail at init says that it is there', () => {
   expect(harness.logged[0]).toContain('a mistake');
 });
 
-describe('what is for other nodes', () => {
+describe('a message to a peer', () => {
   it.each([
     ['a second after init', (harness: Harness) => harness.clock.advance(1000)],
     ['as soon as a client asks for something', (harness: Harness) => harness.say('c1', { type: 'zork', msg_id: 1 })],
-  ])('leaves when they are there for certain: %s', async (_, pass) => {
+  ])('is held back until the peers have started: %s', async (_, pass) => {
     const harness = new Harness();
     harness.node.onReady(() => harness.node.send('n2', { type: 'ready' }));
     harness.node.onInit(() => harness.node.send('n2', { type: 'hello' }));
@@ -251,8 +251,8 @@ describe('what is for other nodes', () => {
   });
 });
 
-describe('questions to others', () => {
-  it('are settled by the reply, an error or the time', async () => {
+describe('outgoing RPCs', () => {
+  it('resolve on a reply, and reject on an error, a timeout or an unknown destination', async () => {
     const harness = new Harness();
     harness.init();
     const found = harness.node.rpc('lin-kv', { type: 'read', key: 1 });

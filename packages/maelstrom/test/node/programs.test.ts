@@ -36,7 +36,7 @@ it.each(['lin-kv', 'kafka'])('%s takes any name for a node', async (program) => 
 });
 
 it.each([null, 1, [], ['n0', 1, 1, [['x']]], ['n9', 1, 1, []]])(
-  'what is no command is refused, and the log goes on: %j',
+  'a malformed command from a peer is refused, and the next transaction succeeds: %j',
   async (command) => {
     const bodies = [
       { type: 'transactions: offer', msg_id: 2, command },
@@ -52,7 +52,7 @@ it.each([
   ['txn-list-append', (value: unknown) => ({ type: 'txn', txn: [['append', 1, value]] })],
   ['broadcast', (value: unknown) => ({ type: 'broadcast', message: value })],
   ['kafka-single', (value: unknown) => ({ type: 'send', key: '1', msg: value })],
-])('%s refuses what is nested so deep that it could not be passed on, and goes on', async (program, request) => {
+])('%s refuses a value that is nested too deeply, and keeps serving', async (program, request) => {
   const nested = (levels: number): unknown => JSON.parse('['.repeat(levels) + ']'.repeat(levels));
   const replies = await repliesOf(program, 'n0', [
     { ...request(nested(5000)), msg_id: 2 },
@@ -70,17 +70,17 @@ it.each([
   ['echo', { type: 'echo', echo: 2 ** 53 }],
   ['lin-kv', { type: 'write', key: 1, value: { deep: [2 ** 53] } }],
   ['txn-rw-register', { type: 'txn', txn: [['w', 1, -(2 ** 53)]] }],
-])('%s refuses a number that may be another one by now', async (program, request) => {
+])('%s refuses an integer outside the safe range', async (program, request) => {
   const replies = await repliesOf(program, 'n0', [{ ...request, msg_id: 2 }]);
   expect(replies.get(2)).toMatchObject({ type: 'error', code: 12 });
 });
 
-it('what nodes say to each other is not taken from a client', async () => {
+it('a peer-only message from a client is refused as unsupported', async () => {
   const replies = await repliesOf('broadcast', 'n0', [{ type: 'check', msg_id: 2, has: { n0: -1e8 } }]);
   expect(replies.get(2)).toMatchObject({ type: 'error', code: 10 });
 });
 
-it('a counter refuses what it cannot count', async () => {
+it('a counter refuses an addition that would leave the safe integer range', async () => {
   const add = { type: 'add', delta: Number.MAX_SAFE_INTEGER };
   const replies = await repliesOf('pn-counter', 'n0', [
     { ...add, msg_id: 2 },
@@ -91,7 +91,7 @@ it('a counter refuses what it cannot count', async () => {
   expect(replies.get(4)).toMatchObject({ value: Number.MAX_SAFE_INTEGER });
 });
 
-it('lin-kv refuses a value that fits no frame', async () => {
+it('lin-kv refuses a value that is too large for a frame', async () => {
   const replies = await repliesOf('lin-kv', 'n0', [
     { type: 'write', key: 1, value: 'x'.repeat(9 * 1024 * 1024), msg_id: 2 },
   ]);
@@ -101,7 +101,7 @@ it('lin-kv refuses a value that fits no frame', async () => {
 it.each([
   ['kafka', (text: string) => ({ type: 'send', key: '1', msg: text })],
   ['txn-list-append', (text: string) => ({ type: 'txn', txn: [['append', 1, text]] })],
-])('%s refuses what no log would take, and goes on', async (program, request) => {
+])('%s refuses a value that is too large for the log, and keeps serving', async (program, request) => {
   const replies = await repliesOf(program, 'n0', [
     { ...request('x'.repeat(9 * 1024 * 1024)), msg_id: 2 },
     { ...request('x'), msg_id: 3 },
@@ -110,7 +110,7 @@ it.each([
   expect(replies.get(3)?.type).toMatch(/_ok$/);
 });
 
-it('lin-kv says little to each of many nodes as long as all hear each other', async () => {
+it('lin-kv keeps its first link reports under 3,000 characters in a cluster of 100 nodes', async () => {
   const clock = new VirtualClock();
   const lines: string[] = [];
   const write = (line: string): void => void lines.push(line);

@@ -51,7 +51,7 @@ function script(name: string, text: string): string {
   return file;
 }
 
-it('a node answers what it is asked, and ends with its input', async () => {
+it('a node answers its requests and exits at the end of its input', async () => {
   const init = '{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}';
   const echo = '{"src":"c1","dest":"n1","body":{"type":"echo","msg_id":2,"echo":"hi"}}';
   const { status, output } = await run('echo.js', [], `${init}\n${echo}`);
@@ -60,7 +60,7 @@ it('a node answers what it is asked, and ends with its input', async () => {
   expect(output).toContain('"echo":"hi"');
 });
 
-it('what was answered is written whole before the end, however slowly it is read', async () => {
+it('a node flushes a large reply to a slow reader before it exits', async () => {
   const init = '{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}';
   const echo = `{"src":"c1","dest":"n1","body":{"type":"echo","msg_id":2,"echo":"${'x'.repeat(1_000_000)}"}}`;
   const slowly = script('slowly', `printf '%s' "$(cat)" | '${path.join(bin, 'echo.js')}' | (sleep 1; wc -c)`);
@@ -68,13 +68,13 @@ it('what was answered is written whole before the end, however slowly it is read
   expect(Number(output)).toBeGreaterThan(1_000_000);
 });
 
-it('the program of a node is looked for here, and runs in the temporary directory', async () => {
+it('--bin is resolved in the working directory, and the node runs in the temporary directory', async () => {
   script('own-node', `pwd >&2; exec '${path.join(bin, 'echo.js')}'`);
   const ended = await test('-w', 'echo', '--bin', 'own-node', '--node-count', '1', '--time-limit', '1', '--log-stderr');
   expect(ended).toMatchObject({ status: 0, errors: `n0: ${realpathSync(tmpdir())}\n` });
 });
 
-it('what a handler prints does not reach the harness', async () => {
+it("a handler's writes to stdout are redirected to stderr", async () => {
   const library = new URL('../../dist/index.js', import.meta.url).href;
   const file = path.join(folder, 'talkative.mjs');
   const handler = `() => { console.log('asked'); process.stdout.write('so it was\\n'); return { type: 'echo_ok', echo: 1 }; }`;
@@ -94,14 +94,14 @@ it('what a handler prints does not reach the harness', async () => {
   expect(errors).toBe('asked\nso it was\n');
 });
 
-it('nodes may say to each other what they like', async () => {
+it('messages between nodes may have a msg_id and in_reply_to that are not integers', async () => {
   const gossip = '{"src": "n0", "dest": "n0", "body": {"type": "gossip", "msg_id": "a", "in_reply_to": null}}';
   const name = script('gossip', `echo '${gossip}'; exec '${path.join(bin, 'echo.js')}'`);
   const ended = await test('-w', 'echo', '--bin', name, '--node-count', '1', '--time-limit', '1');
   expect(ended).toMatchObject({ status: 0, errors: '' });
 });
 
-it('a run is valid, from its processes to its verdict', async () => {
+it('a lin-kv run on three processes ends with the verdict Valid', async () => {
   const ended = await test(
     '-w',
     'lin-kv',
@@ -118,7 +118,7 @@ it('a run is valid, from its processes to its verdict', async () => {
   expect(ended.output).toMatch(/operations, \d+\.\d % ok.*\nValid\n$/s);
 });
 
-describe('what a node must not do ends the run, with a sentence', () => {
+describe('a run fails with an explanation if its nodes', () => {
   const run = (command: string): Promise<unknown> => {
     const options = { ...usual, nodes: ['n0'], workers: 1, partitions: [] };
     const startNode = processHost(command, [], () => undefined);
@@ -160,7 +160,7 @@ describe('what a node must not do ends the run, with a sentence', () => {
     await expect(run(script(name.replaceAll(' ', '-'), text))).rejects.toThrow(reason);
   });
 
-  it('not be there', async () => {
+  it('cannot be started', async () => {
     await expect(run(path.join(script('file', ''), 'in-a-file'))).rejects.toThrow('n0 cannot be started');
     await expect(run('./nothing')).rejects.toThrow('n0 cannot be started');
   });
@@ -193,7 +193,7 @@ async function pidOfNode(): Promise<number> {
   return pid;
 }
 
-it('a node within a script ends with the run', async () => {
+it('stopping a node also ends the process that its wrapper script started', async () => {
   const host = processHost(wrapper(), [], () => undefined)(
     'n0',
     () => undefined,
@@ -214,7 +214,7 @@ it('a signal ends the workbench and its nodes', async () => {
   expect(await isGone(pid)).toBe(true);
 });
 
-it('the workbench ends when it has told the result', async () => {
+it('the workbench exits without waiting for timers if a node cannot be started', async () => {
   // Long timers last an hour here, so one that is left pending keeps the process alive.
   const slowTimers = preload(`
     const { setTimeout } = globalThis;
@@ -224,7 +224,7 @@ it('the workbench ends when it has told the result', async () => {
   expect(ended).toMatchObject({ status: 255, output: '' });
 });
 
-it('wrong flags are told, with a status of their own', async () => {
+it('an invalid flag is reported with exit status 254', async () => {
   const ended = await test('-w', 'broadcast', '--', '--within', '0');
   expect(ended).toMatchObject({ status: 254, output: '' });
   expect(ended.errors).toContain('--within takes a whole number from 1');

@@ -48,7 +48,7 @@ function isAnswered({ outcome, error = '' }: Operation): boolean {
   return outcome !== 'info' && !error.includes('did not answer within');
 }
 
-it('slow messages leave more time for an answer', async () => {
+it('over 85 percent of operations are served at a latency of 250 ms', async () => {
   const { operations, verdict } = await simulate(linKv, await loadProgram('lin-kv', []), {
     nodes: five,
     workers: 10,
@@ -60,7 +60,7 @@ it('slow messages leave more time for an answer', async () => {
   expect(shareOf(operations, isServed)).toBeGreaterThan(0.85);
 });
 
-it('without cuts five nodes answer nearly all, and as many of them ok as a single one', async () => {
+it("without partitions, five nodes reach at least 95 percent of a single node's success rate", async () => {
   const runs = [five, ['n0']].map(async (nodes) => {
     const program = await loadProgram('lin-kv', []);
     return simulate(linKv, program, { nodes, workers: 10, rate: 50, timeLimitMs: 30_000, partitions: [] });
@@ -72,7 +72,7 @@ it('without cuts five nodes answer nearly all, and as many of them ok as a singl
   expect(shareOf(together, isOk)).toBeGreaterThanOrEqual(0.95 * shareOf(alone, isOk));
 });
 
-it('who has no way to a majority refuses in time', async () => {
+it('a node that reaches no majority refuses requests within 500 ms', async () => {
   /** When each request was heard, and how long its refusal took: on its way it may have waited for slow messages of others. */
   const heardMs = new Map<string, number>();
   const tookMs: number[] = [];
@@ -106,7 +106,7 @@ const latencies = [
 ] as const;
 
 it.each(latencies)(
-  'messages of %i ms, %s, and cuts: most are answered, and of those with a majority a share of %f served',
+  'under partitions with a latency of %i ms (%s), the majority serves a share of at least %f',
   async (ms, dist, least) => {
     const { cuts, watcher } = watchCuts();
     const { operations, verdict } = await simulate(
@@ -142,7 +142,7 @@ const rings = [
 ];
 
 it.each(rings)(
-  '%i nodes in a ring, %i ms from each to the next, serve all in %i s, or a share of %f',
+  'a ring of %i nodes with a latency of %i ms, run for %i s, serves a share of at least %f',
   async (size, ms, seconds, least) => {
     const nodes = Array.from({ length: size }, (_, node) => `n${node}`);
     const { cuts, watcher } = watchCuts();
@@ -174,7 +174,7 @@ const partitions = [
 ] as const;
 
 it.each(partitions)(
-  'of %i nodes in a partition of the kind "%s" those with a majority serve all',
+  'with %i nodes and a "%s" partition, the majority side serves every request',
   async (size, shape) => {
     const nodes = five.slice(0, size);
     const { cuts, watcher } = watchCuts();

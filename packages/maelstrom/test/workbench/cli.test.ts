@@ -29,19 +29,19 @@ it('the first command of the README cuts the network, and the result says how of
   expect(output).toMatch(/ partitions +[2-9]\n/);
 });
 
-it('a network that was never cut is told', async () => {
+it('a run in which no partition happened suggests a shorter --nemesis-interval', async () => {
   await run('-w echo --node-count 3 --time-limit 2 --nemesis partition --nemesis-interval 1000 --seeds 1');
   expect(output).toContain('none: try a shorter --nemesis-interval');
 });
 
-it('the keys may be spread over several groups; nodes on virtual time speak, too', async () => {
+it('lin-kv accepts --partitions, and --log-stderr shows the logs of simulated nodes', async () => {
   const flags = '-w lin-kv --node-count 3 --time-limit 5 --rate 40 --nemesis partition --nemesis-interval 1';
   expect(await run(`${flags} --seeds 2 --log-stderr -- --partitions 4`)).toBe(0);
   expect(errors).toContain('n1: cluster maelstrom is formed: 3 nodes, 4 partitions; this is n1\n');
   expect(errors).toContain('leads groups 1, 3');
 });
 
-it('many runs say how far they are', async () => {
+it('a long series of runs reports its progress on stderr', async () => {
   let nowMs = 0;
   vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 2000));
   expect(await run(`${echo} --seeds 10`)).toBe(0);
@@ -52,7 +52,7 @@ it('a run without operations is not valid', async () => {
   expect(await run(`${echo} --rate 0 --seeds 1`)).toBe(2);
 });
 
-it('a file that cannot be written is told at once, or else after the result', async () => {
+it('--json fails before the run if the directory is missing, and reports a failed write after it', async () => {
   expect(await run(`${echo} --seeds 1 --json ${tmpdir()}/not/there.json`)).toBe(254);
   expect({ output, errors }).toEqual({ output: '', errors: expect.stringContaining('ENOENT') as string });
   expect(await run(`${echo} --seeds 1 --json ${tmpdir()}`)).toBe(0);
@@ -60,7 +60,7 @@ it('a file that cannot be written is told at once, or else after the result', as
   expect(errors).toContain('EISDIR');
 });
 
-it('operations that all fail are told with a reason', async () => {
+it('a run whose operations all fail prints the reason', async () => {
   expect(await run('-w broadcast --program echo --node-count 1 --time-limit 2 --seeds 1')).not.toBe(0);
   expect(output + errors).toContain('does not know');
 });

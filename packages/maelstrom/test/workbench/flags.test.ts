@@ -11,7 +11,7 @@ beforeEach(() => {
 });
 afterEach(() => vi.restoreAllMocks());
 
-it('the flags of the harness mean what they mean there', () => {
+it("Maelstrom's flags are parsed with Maelstrom's meanings and units", () => {
   const text =
     '-w broadcast --node-count 25 --time-limit 20 --rate 100 --latency 100 --nemesis partition --concurrency 2n --availability total';
   const { run, availability, args } = parseFlags([...text.split(' '), '--', '--within', '300']);
@@ -26,7 +26,7 @@ it('the flags of the harness mean what they mean there', () => {
   expect({ availability, args }).toEqual({ availability: 1, args: ['--within', '300'] });
 });
 
-it('nodes can have names', () => {
+it('node names come from --nodes or --node-count, and default to n1 to n5', () => {
   expect(parseFlags(['-w', 'echo']).run.nodes).toEqual(['n1', 'n2', 'n3', 'n4', 'n5']);
   expect(parseFlags(['-w', 'echo', '--node-count', '2']).run.nodes).toEqual(['n0', 'n1']);
   expect(parseFlags(['-w', 'echo', '--nodes', 'a, b']).run).toMatchObject({ nodes: ['a', 'b'], workers: 2 });
@@ -53,7 +53,7 @@ it.each([
   ['-w echo --bin x --seeds 3', 'processes know no virtual time'],
   ['-w echo --report x --report-window 3..2', 'It must be two numbers of seconds'],
   ['-w echo --report-window 2..3', '--report-window needs --report'],
-])('are refused with a reason: %s', (text, reason) => {
+])('invalid flags are refused with a reason: %s', (text, reason) => {
   expect(() => parseFlags(text.split(' ').filter((word) => word !== ''))).toThrow();
   expect(told).toContain(reason);
 });

@@ -43,7 +43,7 @@ it.each(['kafka', 'kafka-lin-kv'])('%s is valid where one commit names hundreds 
   expect(keysMax).toBeGreaterThan(200);
 });
 
-it('the node that the broken ones are made from is valid', async () => {
+it('the node that the broken variants derive from passes the workload', async () => {
   expect(await runManyKeys(broken.soundKafka)).toMatchObject({ valid: true, problems: [] });
 });
 

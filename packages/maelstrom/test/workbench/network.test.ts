@@ -18,7 +18,7 @@ describe('messages', () => {
     return { clock, network, heard, say };
   };
 
-  it('between nodes take their time, those of clients none', () => {
+  it('are delayed between nodes, but not to or from clients', () => {
     const { clock, network, heard, say } = start();
     say('n1', 'n2');
     say('c1', 'n1');
@@ -28,7 +28,7 @@ describe('messages', () => {
     expect(network.counts).toEqual({ clients: 2, servers: 1 });
   });
 
-  it('are lost where the link is cut when they are read, in that direction', () => {
+  it('are dropped only in the direction of a cut, until it heals', () => {
     const { clock, network, heard, say } = start();
     network.cut([['n1', 'n2']]);
     say('n1', 'n2');
@@ -114,16 +114,16 @@ describe('services', () => {
     ]);
   });
 
-  it('the order of fields makes no other value', () => {
+  it('lin-kv ignores the order of object fields when it compares values', () => {
     const cas = { type: 'cas', key: 5, from: { b: 2, a: 1 }, to: 'x' };
     expect(ask('lin-kv', [write({ a: 1, b: 2 }), cas])[1]?.type).toBe('cas_ok');
   });
 
-  it('lin-tso counts', () => {
+  it('lin-tso returns consecutive timestamps', () => {
     expect(ask('lin-tso', [{ type: 'ts' }, { type: 'ts' }]).map(({ ts }) => ts)).toEqual([0, 1]);
   });
 
-  it('seq-kv may show what was, but not before what the caller did', () => {
+  it('seq-kv lets a client read its own latest write', () => {
     for (let seed = 1; seed < 30; seed += 1)
       expect(
         ask('seq-kv', [write(1), write(2), read, read], seed)
@@ -132,7 +132,7 @@ describe('services', () => {
       ).toEqual([2, 2]);
   });
 
-  it('lww-kv forgets a write now and then, until its copies have met', () => {
+  it('lww-kv sometimes misses a write in the read that follows it', () => {
     const seen = new Set<unknown>();
     for (let seed = 1; seed < 30; seed += 1) seen.add(ask('lww-kv', [write(1), read], seed)[1]?.type);
     expect(seen).toEqual(new Set(['read_ok', 'error']));

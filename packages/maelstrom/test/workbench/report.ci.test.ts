@@ -49,7 +49,7 @@ function dataOf(page: string): Drawn {
   return JSON.parse(gunzipSync(Buffer.from(packed, 'base64')).toString()) as Drawn;
 }
 
-it('has the nodes, what they and the clients say, what was cut, and the operations of each key', async () => {
+it("the report shows the nodes, messages, partitions and each key's verdict", async () => {
   const data = dataOf(await pageOf('lin-kv', await loadProgram('lin-kv', [])));
   expect(data.nodes.map(({ name }) => name)).toEqual(['n0', 'n1', 'n2']);
   expect(new Set(data.parts.map(([kind]) => data.kinds[kind]))).toEqual(new Set(['request', 'reply', 'message']));
@@ -60,7 +60,7 @@ it('has the nodes, what they and the clients say, what was cut, and the operatio
   expect(data.verdicts).toMatchObject([{ passed: true }]);
 });
 
-it('opens where the history has no linearization', async () => {
+it('the report opens at the first linearizability violation', async () => {
   const [setUp] = Object.values(broken.linKv);
   const data = dataOf(await pageOf('lin-kv', setUp as (node: MaelstromNode) => void));
   expect(data.opening.why).toBe('the first problem');
@@ -68,7 +68,7 @@ it('opens where the history has no linearization', async () => {
   expect(data.verdicts).toMatchObject([{ passed: false }]);
 });
 
-it('stays small, however much is said', async () => {
+it('the report of a busy nine-node run stays under 1.5 MB', async () => {
   const nodes = Array.from({ length: 9 }, (_, node) => `n${node}`);
   const page = await pageOf('lin-kv', await loadProgram('lin-kv', []), {
     nodes,
@@ -81,7 +81,7 @@ it('stays small, however much is said', async () => {
   expect(page.length).toBeLessThan(PAGE_BYTES_MAX);
 });
 
-it('has the seconds that were asked for, and services as nodes', async () => {
+it('the report covers the requested time window and shows services as nodes', async () => {
   const setUp = (node: MaelstromNode): void => {
     node.handle('echo', async ({ echo }) => {
       await node.rpc('lin-tso', { type: 'ts' });
@@ -93,7 +93,7 @@ it('has the seconds that were asked for, and services as nodes', async () => {
   expect(nodes.at(-1)).toMatchObject({ name: 'lin-tso' });
 });
 
-it('finds the time of a problem in its words', () => {
+it('firstTimeIn extracts the invocation time from the text of a problem', () => {
   const times = { invokedMs: 1204, endedMs: 1207.5, isFinal: false };
   const operation = {
     process: 3,
@@ -108,7 +108,7 @@ it('finds the time of a problem in its words', () => {
   expect(firstTimeIn('no read was ever answered with ok')).toBeUndefined();
 });
 
-it('says a message in a few words, however large it is', () => {
+it('textOf summarizes a message and abbreviates long arrays', () => {
   const body = { type: 'write', msg_id: 3, key: 'k', value: [1, { a: null }] };
   expect(textOf(body)).toBe('write key "k", value [1, {a: null}]');
   const numbers = Array.from({ length: 1000 }, (_, i) => i);
@@ -123,7 +123,7 @@ describePage('the page of a run without elections', () => {
   }, 60_000);
   afterAll(() => browser?.close());
 
-  it.each(['broadcast', 'lin-kv'])('opens without complaints and speaks of none: %s', async (name) => {
+  it.each(['broadcast', 'lin-kv'])('opens without browser errors and does not mention elections: %s', async (name) => {
     const page = await open(browser, await pageOf(name, await loadProgram(name, [])));
     expect(page.complaints).toEqual([]);
     const seen = await page.ask<string>('document.body.innerText');

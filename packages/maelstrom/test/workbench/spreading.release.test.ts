@@ -49,39 +49,42 @@ it.each([
   ['broadcast', 'broadcast', 0],
   ['broadcast', 'broadcast', 600],
   ['g-set', 'add', 0],
-])('%s: five seconds after the links are back everybody has everything (%s, %i ms)', async (name, add, latencyMs) => {
-  const { watcher, healedMs } = watchHealing();
-  const workload = workloads[name] as Workload;
-  const { operations, verdict } = await simulate(
-    workload,
-    await loadProgram(workload.program, []),
-    {
-      nodes: namesOf(5),
-      workers: 5,
-      timeLimitMs: 60_000,
-      latency: { ms: latencyMs, distribution: 'constant' },
-      nemesisIntervalMs: 8000,
-    },
-    watcher,
-  );
-  expect(verdict.problems).toEqual([]);
-  let checked = 0;
-  for (const { f, outcome, result, invokedMs } of operations) {
-    const sinceMs = healedMs(invokedMs);
-    if (f !== 'read' || outcome !== 'ok' || sinceMs === undefined || invokedMs < sinceMs + 5000) continue;
-    const added = operations.filter((each) => each.f === add && each.outcome === 'ok' && each.endedMs < sinceMs);
-    const seen = new Set(result as readonly unknown[]);
-    expect(added.filter(({ value }) => !seen.has(value))).toEqual([]);
-    checked += 1;
-  }
-  expect(checked).toBeGreaterThan(20);
-});
+])(
+  '%s: reads see all earlier additions five seconds after a partition heals (%s, %i ms)',
+  async (name, add, latencyMs) => {
+    const { watcher, healedMs } = watchHealing();
+    const workload = workloads[name] as Workload;
+    const { operations, verdict } = await simulate(
+      workload,
+      await loadProgram(workload.program, []),
+      {
+        nodes: namesOf(5),
+        workers: 5,
+        timeLimitMs: 60_000,
+        latency: { ms: latencyMs, distribution: 'constant' },
+        nemesisIntervalMs: 8000,
+      },
+      watcher,
+    );
+    expect(verdict.problems).toEqual([]);
+    let checked = 0;
+    for (const { f, outcome, result, invokedMs } of operations) {
+      const sinceMs = healedMs(invokedMs);
+      if (f !== 'read' || outcome !== 'ok' || sinceMs === undefined || invokedMs < sinceMs + 5000) continue;
+      const added = operations.filter((each) => each.f === add && each.outcome === 'ok' && each.endedMs < sinceMs);
+      const seen = new Set(result as readonly unknown[]);
+      expect(added.filter(({ value }) => !seen.has(value))).toEqual([]);
+      checked += 1;
+    }
+    expect(checked).toBeGreaterThan(20);
+  },
+);
 
 it.each([
   ['g-counter', 0],
   ['pn-counter', 0],
   ['pn-counter', 600],
-])('%s: five seconds after the links are back everybody has the same sum (%i ms)', async (name, latencyMs) => {
+])('%s: sums include all earlier additions five seconds after a partition heals (%i ms)', async (name, latencyMs) => {
   const { watcher, healedMs } = watchHealing();
   const { operations, verdict } = await simulate(
     workloads[name] as Workload,
@@ -113,7 +116,7 @@ it.each([
   expect(checked).toBeGreaterThan(20);
 });
 
-it('a set tells each node a change once, also where messages take 600 ms', async () => {
+it('a set sends each addition to each peer once, even at a latency of 600 ms', async () => {
   let told = 0;
   const onPassage = ({ message: { body } }: Passage): void => {
     if (body.type === 'delta') told += (body['entries'] as readonly unknown[]).length;
@@ -127,7 +130,7 @@ it('a set tells each node a change once, also where messages take 600 ms', async
   expect(told).toBe(2 * operations.filter(({ f }) => f === 'add').length);
 });
 
-it('a counter takes as many bytes for a thousand additions a second as for ten, also while somebody is cut off', async () => {
+it("a counter's traffic grows less than fourfold when its request rate grows a hundredfold", async () => {
   const bytesAt = async (rate: number): Promise<number> => {
     let bytes = 0;
     const onPassage = ({ message: { src, dest, body } }: Passage): void => {

@@ -26,7 +26,7 @@ function refusedBy(write: 'append' | 'w', rows: readonly Row[]): readonly string
 const all = consistencyModels;
 const from = (model: string): readonly string[] => consistencyModels.slice(consistencyModels.indexOf(model));
 
-describe('lists', () => {
+describe('exactly the expected consistency models reject lists', () => {
   it.each<[string, readonly Row[], readonly string[]]>([
     [
       'in one order',
@@ -264,7 +264,7 @@ describe('lists', () => {
   });
 });
 
-describe('registers', () => {
+describe('exactly the expected consistency models reject register values', () => {
   it.each<[string, readonly Row[], readonly string[]]>([
     [
       'in one order',
@@ -360,6 +360,6 @@ describe('registers', () => {
   });
 });
 
-it('transactions that have nothing to do with each other tell nothing', () => {
+it('the verdict is unknown for a history without dependencies between transactions', () => {
   expect(checkTransactions(history([[0, [['r', 1, null]]]]), 'w', ['serializable']).valid).toBe('unknown');
 });

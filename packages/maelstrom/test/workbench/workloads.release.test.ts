@@ -44,15 +44,18 @@ describe.each(Object.entries(workloads))('%s', (name, workload) => {
   });
 });
 
-it.each(['kafka', 'txn-list-append'])('%s goes on where a message takes 300 ms', async (name) => {
-  const workload = workloads[name] as Workload;
-  const slow = { latency: { ms: 300, distribution: 'constant' }, partitions: [] } as const;
-  const { operations, verdict } = await simulate(workload, await loadProgram(workload.program, []), slow);
-  expect(verdict.valid).toBe(true);
-  expect(operations.filter(({ outcome }) => outcome === 'ok').length).toBeGreaterThan(0.9 * operations.length);
-});
+it.each(['kafka', 'txn-list-append'])(
+  '%s completes over 90 percent of its operations at a latency of 300 ms',
+  async (name) => {
+    const workload = workloads[name] as Workload;
+    const slow = { latency: { ms: 300, distribution: 'constant' }, partitions: [] } as const;
+    const { operations, verdict } = await simulate(workload, await loadProgram(workload.program, []), slow);
+    expect(verdict.valid).toBe(true);
+    expect(operations.filter(({ outcome }) => outcome === 'ok').length).toBeGreaterThan(0.9 * operations.length);
+  },
+);
 
-it('other programs pass, too', async () => {
+it('txn-rw-register, kafka-lin-kv and kafka-single pass their workloads', async () => {
   const run = async (name: string, program: string, changes = {}) =>
     (await simulate(workloads[name] as Workload, await loadProgram(program, []), changes)).verdict;
   const readCommitted = { consistencyModels: ['read-committed'] };
