@@ -138,8 +138,11 @@ export interface KvorumErrorOptions {
 /** A failure that a caller is expected to handle; `code`, `reason`, `retryable` and `outcome` are its contract. */
 export class KvorumError extends Error {
   override readonly name = 'KvorumError';
+  /** The kind of failure. Codes are stable, so test this instead of the message. */
   readonly code: ErrorCode;
+  /** Whether a later attempt may succeed. Check `outcome` before repeating a write, which may have been applied. */
   readonly retryable: boolean;
+  /** `not-applied` if the operation had no effect; `unknown` if a write may have taken effect, or still may. */
   readonly outcome: Outcome;
   /** Which cause of its code the error has, such as `quota` for `too-large`. Most codes have no reasons. */
   declare readonly reason?: ErrorReason;

@@ -1,7 +1,7 @@
 /**
- * The file that describes a cluster for the lab: where its nodes are, what they run, and how long messages between them take.
- * TOML, or JSON where its name ends so or it begins with a brace; the fields are the same. The files of `kvorum levels` will do, too: they say how many
- * servers there are and what their ports are.
+ * The file that describes a cluster for the lab: where its nodes are, what they run, and how long messages between them
+ * take. TOML, or JSON where its name ends so or it begins with a brace; the fields are the same. The files of
+ * `kvorum levels` will do, too: they say how many servers there are and what their ports are.
  */
 import type { Address } from '@kvorum/common';
 import { formatAddress, isWildcard, NODES_MAX, parseAddress, protocolNames, readDuration } from '@kvorum/common';
@@ -10,34 +10,43 @@ import { fail, FileProblem, readSource, wholeNumber } from './file-source.ts';
 
 export { FileProblem };
 
+/** The validated contents of a cluster file. */
 export interface ClusterFile {
-  /** What replicates the keys; undefined where the file leaves it open. */
+  /** The name of the replication protocol; undefined if the file names none. */
   readonly protocol: string | undefined;
-  /** Members of each group. */
+  /** The number of members of each group. Default: the number of nodes. */
   readonly replication: number;
-  /** By id. */
+  /** The nodes, ordered by id. */
   readonly nodes: readonly ClusterNode[];
-  /** Added to what a node sends to another one, milliseconds: a row for each node that sends, in the order of the nodes. */
+  /** The delay added to each message, in milliseconds, as `delaysMs[sender][receiver]` with indexes into `nodes`. */
   readonly delaysMs: readonly (readonly number[])[];
 }
 
+/** A node of a cluster file. */
 export interface ClusterNode {
+  /** The node's id, at least 1. */
   readonly id: number;
-  /** Where it listens. */
+  /** The address that the node listens on. */
   readonly source: Address;
-  /** Where others reach it. */
+  /** The address at which the other nodes reach it. Default: `source`. */
   readonly destination: Address;
 }
 
+/** The largest `num_servers` in a file of `kvorum levels`. */
 export const SERVERS_MAX = 9;
 const LOOPBACK = '127.0.0.1';
-/** Of the first server, where the file names none. */
+/** The port of the first server, if the file names none. */
 const FIRST_PORT = 45_678;
 
-/** Several of them fit into the longest round of heartbeats. */
+/** The longest message delay, in milliseconds. Several such delays fit into the longest heartbeat round. */
 export const DELAY_MS_MAX = 10_000;
 
-/** Throws a FileProblem, whose message says where in the file it is and what to do. */
+/**
+ * Reads and validates a cluster file, or a file of `kvorum levels`, in TOML or JSON.
+ *
+ * @returns The cluster that the file describes.
+ * @throws A `FileProblem` if the file cannot be read or is invalid. Its message names the place and the cause.
+ */
 export function readClusterFile(file: string): ClusterFile {
   const { root } = readSource(file);
   if (root.field('num_servers').value !== undefined) return clusterOfServers(root);
@@ -52,7 +61,7 @@ export function readClusterFile(file: string): ClusterFile {
   };
 }
 
-/** Server 0 is node 1. Clients and their level are not for here. */
+/** Converts a file of `kvorum levels`, in which server 0 is node 1. Ignores its clients and consistency level. */
 function clusterOfServers(root: Field): ClusterFile {
   root.allow(['num_servers', 'consistency_level', 'protocol', 'port_number', 'clients']);
   const servers = wholeNumber(root.field('num_servers'), 1, SERVERS_MAX);
@@ -69,23 +78,27 @@ function clusterOfServers(root: Field): ClusterFile {
   };
 }
 
-/** A server may have several there; it needs one. */
+/** Returns the port of a server: the first one, if the file lists several. */
 function portOf(field: Field, server: number): number {
   if (field.value === undefined) return FIRST_PORT + server;
   const port = Array.isArray(field.value) ? field.items()[0] : field;
   return port === undefined ? fail(field, 'it is empty; write [3000]') : wholeNumber(port, 1, 65_535);
 }
 
-/** So that a heartbeat gets there and back in a round, and has time left. */
+/** A round lasts this many delays, so that a heartbeat's round trip fits with time to spare. */
 const DELAYS_PER_ROUND = 4;
 const ROUND_MS_MIN = 100;
 
-/** How long a round of heartbeats is where a message takes so long, milliseconds. */
+/** Returns the length of a heartbeat round for a one-way message delay: four delays, and at least 100 ms. */
 export function roundMsFor(delayMs: number): number {
   return Math.max(ROUND_MS_MIN, Math.ceil(DELAYS_PER_ROUND * delayMs));
 }
 
-/** Such as `100ms`, `0.1s` or a number of milliseconds; undefined if it is none. */
+/**
+ * Parses a delay such as `100ms`, `0.1s` or a number of milliseconds.
+ *
+ * @returns The delay in milliseconds, or `undefined` if it is malformed or exceeds {@link DELAY_MS_MAX}.
+ */
 export function parseDelay(text: string | number): number | undefined {
   // A space may precede the unit, and a bare number may have a fraction.
   const duration = String(text).replace(
@@ -96,7 +109,11 @@ export function parseDelay(text: string | number): number | undefined {
   return ms <= DELAY_MS_MAX ? ms : undefined;
 }
 
-/** Undefined where the file leaves it open. */
+/**
+ * Returns the name of the replication protocol in a field, or `undefined` if the field is missing.
+ *
+ * @throws A `FileProblem` that lists the protocols, if the field names none of them.
+ */
 export function protocolOf(field: Field): string | undefined {
   const { value } = field;
   if (value === undefined) return undefined;
@@ -125,7 +142,7 @@ function nodesOf(field: Field): ClusterNode[] {
   return nodes;
 }
 
-/** `fieldOf` tells where an address stands. */
+/** Throws if two nodes have the same address. `fieldOf` returns the field to name in the error. */
 function refuseShared(
   nodes: readonly ClusterNode[],
   fieldOf: (node: ClusterNode, name: 'source' | 'destination') => Field,

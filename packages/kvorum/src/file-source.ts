@@ -8,7 +8,7 @@ import { explainJsonError, explainTomlError } from './syntax-errors.ts';
 import type { TextFile } from './text-file.ts';
 import { readTextFile } from './text-file.ts';
 
-/** The message is a sentence for whoever wrote the file. */
+/** The error for a file that cannot be read or is invalid. Its message is meant for the file's author. */
 export class FileProblem extends Error {}
 
 /** Names of fields, and places in lists. */
@@ -21,8 +21,10 @@ interface Source {
   lineOf(path: Path): number | undefined;
 }
 
+/** A position in a parsed file. It need not exist, and it knows its line for error messages. */
 export class Field {
   readonly #source: Source;
+  /** The field names and list indexes that lead from the root to this field. */
   readonly path: Path;
 
   constructor(source: Source, path: Path) {
@@ -30,34 +32,52 @@ export class Field {
     this.path = path;
   }
 
+  /** The parsed value; `undefined` if the field is missing. */
   get value(): unknown {
     return valueAt(this.#source.value, this.path);
   }
 
+  /** Returns the child with this name. It never throws: a missing child has the value `undefined`. */
   field(name: string): Field {
     return new Field(this.#source, [...this.path, name]);
   }
 
-  /** Of the fields in it; none where it is missing. */
+  /**
+   * Returns the names of this table's fields; an empty array if the table is missing.
+   *
+   * @throws A {@link FileProblem} if the value is not a TOML table or a JSON object.
+   */
   names(): readonly string[] {
     const { value } = this;
     if (value === undefined) return [];
     return isTable(value) ? Object.keys(value) : fail(this, 'it must be a table or an object');
   }
 
-  /** Of the list in it. */
+  /**
+   * Returns one field for each item of this list.
+   *
+   * @throws A {@link FileProblem} if the value is missing or is not a list.
+   */
   items(): readonly Field[] {
     const { value } = this;
     if (!Array.isArray(value)) return fail(this, 'it must be a list');
     return value.map((_, place) => new Field(this.#source, [...this.path, place]));
   }
 
+  /**
+   * Checks that this table has no fields other than `known`. A missing table passes.
+   *
+   * @throws A {@link FileProblem} for the first unknown field, or if the value is not a table.
+   */
   allow(known: readonly string[]): void {
     const unknown = this.names().find((name) => !known.includes(name));
     if (unknown !== undefined) fail(this.field(unknown), `there is no such field; the fields are ${known.join(', ')}`);
   }
 
-  /** `cluster.toml:7: nodes.2.source`; for a field that is not there the line of what it belongs to. */
+  /**
+   * Returns the file, line and path, as in `cluster.toml:7: nodes.2.source`. A missing field gets the line of its
+   * nearest ancestor below the root, or no line.
+   */
   toString(): string {
     const { file } = this.#source;
     const name = this.path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('');
@@ -69,21 +89,37 @@ export class Field {
   }
 }
 
+/**
+ * Reports an invalid field.
+ *
+ * @throws A {@link FileProblem}, always. Its message is the field's location followed by `what`.
+ */
 export function fail(field: Field, what: string): never {
   throw new FileProblem(`${String(field)}: ${what}`);
 }
 
+/**
+ * Returns the value of a field as an integer from `min` to `max`, inclusive.
+ *
+ * @throws A {@link FileProblem} if the field is missing or has any other value.
+ */
 export function wholeNumber(field: Field, min: number, max: number): number {
   const { value } = field;
   if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value;
   return fail(field, `${described(value)}; it takes a whole number from ${min} to ${max}`);
 }
 
+/** Returns a phrase for an error message: "it is missing" for `undefined`, or else "it is" and the value as JSON. */
 export function described(value: unknown): string {
   return value === undefined ? 'it is missing' : `it is ${JSON.stringify(value)}`;
 }
 
-/** Throws a FileProblem with the line of what cannot be read. */
+/**
+ * Reads and parses a file: as JSON if its name ends in `.json` or its text begins with a brace, otherwise as TOML.
+ *
+ * @returns The top-level table, as `root`.
+ * @throws A {@link FileProblem} if the file cannot be read, has a syntax error, or does not hold a table or object.
+ */
 export function readSource(file: string): { readonly root: Field } {
   const { text, malformed } = readText(file);
   // No TOML begins with a brace, which tells the format of a pipe or of "levels.json.txt".

@@ -13,14 +13,21 @@ export class SystemClock implements Clock {
   readonly #timers = new Set<RealTimer>();
   #released = false;
 
+  /** Returns `performance.now()`: a time in milliseconds that never goes back. */
   monotonicMs(): number {
     return performance.now();
   }
 
+  /** Returns the milliseconds since the Unix epoch. The value jumps when the system's clock is set. */
   wallMs(): number {
     return realWallMs();
   }
 
+  /**
+   * Calls `callback` once after `delayMs`, which may exceed the limit of `setTimeout`.
+   *
+   * @returns A function that cancels the timer.
+   */
   setTimer(delayMs: number, callback: () => void): CancelTimer {
     if (delayMs > DELAY_MS_MAX) return this.#setLongTimer(delayMs, callback);
     const timer = realTimers.setTimeout(() => {
@@ -40,6 +47,7 @@ export class SystemClock implements Clock {
     return () => cancel();
   }
 
+  /** Calls `callback` after the I/O events of the event loop's current turn, as `setImmediate` does. */
   defer(callback: () => void): void {
     realTimers.setImmediate(callback);
   }

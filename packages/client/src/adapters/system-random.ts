@@ -1,4 +1,7 @@
-/** Implements the Random port with the operating system's generator. It fetches numbers in blocks, because each call is expensive. */
+/**
+ * Implements the Random port with the operating system's generator. It fetches numbers in blocks, because each call is
+ * expensive.
+ */
 import { randomFillSync } from 'node:crypto';
 import type { Random } from '@kvorum/common';
 
@@ -9,6 +12,7 @@ export class SystemRandom implements Random {
   readonly #block = new Uint32Array(BLOCK_SIZE);
   #used = BLOCK_SIZE;
 
+  /** Returns a uniformly distributed unsigned 32-bit integer. */
   nextUint32(): number {
     if (this.#used === BLOCK_SIZE) {
       randomFillSync(this.#block);

@@ -1,8 +1,8 @@
 /**
  * Implements the Dialer port with WebSockets.
  *
- * Invariants: no handler is called before `dial` has returned; `onClose` is called once, and nothing after it. Every close completes,
- * because a socket whose other end does not answer the close frame is destroyed.
+ * Invariants: no handler is called before `dial` has returned; `onClose` is called once, and nothing after it. Every
+ * close completes, because a socket whose other end does not answer the close frame is destroyed.
  */
 import dns from 'node:dns';
 import type { LookupFunction, Socket } from 'node:net';
@@ -44,8 +44,11 @@ import { explainTlsError } from './tls-trouble.ts';
 
 /** What a TLS connection trusts and presents. */
 export interface DialCredentials {
-  /** A result of `tls.createSecureContext`. Its shape is spelled out, so that users need no type definitions of Node.js. */
+  /**
+   * A result of `tls.createSecureContext`. Its shape is spelled out, so that users need no type definitions of Node.js.
+   */
   readonly context: { readonly context: unknown };
+  /** The access token to present; `undefined` for none. */
   readonly token: string | undefined;
 }
 
@@ -71,7 +74,9 @@ const TEXT_FRAME_REASON = 'protocol error: the server sent a text frame';
 
 const clock = new SystemClock();
 const records = new PartialRecords(clock, CLIENT_RECORD_POLL_MS);
-/** The resolver of host names. All clients of the process share it, because they share the threads that run the lookups. */
+/**
+ * The resolver of host names. All clients of the process share it, because they share the threads that run the lookups.
+ */
 const resolver = new HostResolver(clock, (host, options, done) => dns.lookup(host, options, done));
 
 /** The `Dialer` port, implemented with WebSockets. */
@@ -81,7 +86,10 @@ export class WsDialer implements Dialer {
   readonly #sockets = new Set<WebSocket>();
   /** Why the last dial failed, for each address where it did. The cluster's addresses bound the size of this map. */
   readonly #troubles = new Map<string, DialTrouble>();
-  /** The addresses whose latest dials have had no outcome yet. A distant server may be dialled again before it has answered. */
+  /**
+   * The addresses whose latest dials have had no outcome yet. A distant server may be dialled again before it has
+   * answered.
+   */
   readonly #connecting = new Set<string>();
 
   constructor(options: Partial<WsDialerOptions> = {}) {
@@ -195,8 +203,9 @@ function secureOptions({ context, token }: DialCredentials, headers: Record<stri
 }
 
 /**
- * RFC 6455 masks frames so that a proxy cannot mistake their content for HTTP. No proxy reads them under TLS or on loopback, and there a
- * mask of zero lets both ends skip a pass over every byte. docs/reference/wire-protocol.md has the measurements.
+ * RFC 6455 masks frames so that a proxy cannot mistake their content for HTTP. No proxy reads them under TLS or on
+ * loopback, and there a mask of zero lets both ends skip a pass over every byte. docs/reference/wire-protocol.md has
+ * the measurements.
  */
 function maskOptions({ host }: Address, isEncrypted: boolean): ClientOptions {
   const isLoopback = host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'));

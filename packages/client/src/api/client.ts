@@ -41,18 +41,21 @@ import type { QuotaAdministration, UsageOptions, UsageReport } from './usage/usa
 export type * from './key-value.ts';
 
 /**
- * Certificates and keys in PEM format, each given as content or as the name of a file. A file is read again for each new
- * connection.
+ * Certificates and keys in PEM format, each given as content or as the name of a file. A file is read again for each
+ * new connection.
  */
 export interface TlsOptions {
   /** The CA certificates to trust. Default: the file in `KVORUM_CA_FILE`, or else the CAs that Node.js trusts. */
   readonly ca?: string | Uint8Array | undefined;
+  /** The name of a file that holds `ca`. */
   readonly caFile?: string | undefined;
   /** A node certificate, which has every right and needs no token. For recovery; applications use tokens. */
   readonly cert?: string | Uint8Array | undefined;
+  /** The name of a file that holds `cert`. */
   readonly certFile?: string | undefined;
   /** The private key of `cert`. */
   readonly key?: string | Uint8Array | undefined;
+  /** The name of a file that holds `key`. */
   readonly keyFile?: string | undefined;
 }
 
@@ -69,8 +72,8 @@ export interface ConnectOptions {
   readonly servers?: Servers;
   /**
    * `true` or an object makes every connection use TLS and verify the server's certificate and host name; there is no
-   * fallback to plaintext. `false` means plaintext, and ignores `KVORUM_CA_FILE` and `KVORUM_TOKEN_FILE`. Default: TLS if
-   * there is a `wss://` address, a token or one of those variables.
+   * fallback to plaintext. `false` means plaintext, and ignores `KVORUM_CA_FILE` and `KVORUM_TOKEN_FILE`. Default: TLS
+   * if there is a `wss://` address, a token or one of those variables.
    */
   readonly tls?: boolean | TlsOptions | undefined;
   /** An access token. Implies TLS. */
@@ -81,8 +84,8 @@ export interface ConnectOptions {
    */
   readonly tokenFile?: string | undefined;
   /**
-   * Names the program in `kvorum cluster clients`, the dashboard and the servers' logs. It is cut to 128 characters, and control
-   * characters become spaces. Default: `KVORUM_CLIENT_NAME`, or none.
+   * Names the program in `kvorum cluster clients`, the dashboard and the servers' logs. It is cut to 128 characters,
+   * and control characters become spaces. Default: `KVORUM_CLIENT_NAME`, or none.
    */
   readonly name?: string | undefined;
   /** The timeout of `connect`, and the default timeout of each operation, in milliseconds. Default: 5000. */
@@ -107,7 +110,10 @@ export interface ConnectOptions {
 export interface CloseOptions {
   /** How long started calls and the bodies of `run` may take to finish, in milliseconds; may be 0. Default: 3000. */
   readonly timeoutMs?: number | undefined;
-  /** If true, the client closes at once: started calls reject with `closed`, and leases and locks expire instead of being released. */
+  /**
+   * If true, the client closes at once: started calls reject with `closed`, and leases and locks expire instead of
+   * being released.
+   */
   readonly force?: boolean | undefined;
 }
 
@@ -123,8 +129,8 @@ export interface CloseOptions {
  * - `unavailable`: the timeout expired, and the operation had no effect.
  * - `timeout`, `outcome-unknown`: a write was sent, and its outcome is unknown.
  * - `busy`: the client's queue is full; reduce concurrency or retry later.
- * - `unauthenticated`: the token is missing, unknown, expired or revoked. `forbidden`: its role or prefixes do not allow
- *   the operation.
+ * - `unauthenticated`: the token is missing, unknown, expired or revoked. `forbidden`: its role or prefixes do not
+ *   allow the operation.
  * - `cancelled`, `closed`: the signal was aborted, or the client was closed.
  * - `foreign-session`: the session belongs to another cluster, or has seen revisions that this cluster lacks.
  * - `unsupported`, `unsupported-version`: the group's protocol or the servers' release does not support the operation.
@@ -165,23 +171,39 @@ export interface Client
    * read of one group, at the requested level and at the revision in `served`, so later pages may include concurrent
    * writes. With `snapshot`, all pages show the same instant. `timeoutMs` applies to each page.
    *
+   * @returns An iterator of the keys with their values and versions.
+   * @throws With `snapshot`, the iterator throws `snapshot-expired` if the snapshot ends before the scan does.
    * @example
    * ```ts
    * for await (const { keyText, text } of client.scan({ prefix: 'user:' })) console.log(keyText, text);
    * ```
    */
   scan(options?: ScanOptions): AsyncIterableIterator<ScanResult>;
-  /** Like {@link scan}, but transfers no values. */
+  /**
+   * Iterates over a range of keys like {@link Client.scan}, but transfers no values.
+   *
+   * @returns An iterator of the keys and their versions.
+   * @throws The errors of {@link Client.scan}.
+   */
   keys(options?: ScanOptions): AsyncIterableIterator<KeyResult>;
-  /** Counts the keys in a range. Like {@link scan}, it reads page by page, so the count is exact for one instant only with `snapshot`. */
+  /**
+   * Counts the keys in a range. Like {@link Client.scan}, it reads page by page, so the count is exact for one instant
+   * only with `snapshot`.
+   *
+   * @returns The number of keys.
+   * @throws The errors of {@link Client.scan}.
+   */
   count(options?: RangeOptions): Promise<number>;
   /**
-   * Tells what takes the space: sums the keys and their size by the next segment of the name, largest first. A token with prefixes sees
-   * only those. Needs cluster version 5.
+   * Reports space usage: counts the keys and sums their sizes, grouped by the next segment of their names. A token that
+   * is limited to prefixes sees only those.
    *
+   * @returns The totals, and the largest entries by descending size.
+   * @throws `forbidden` if `prefix` is outside the token's prefixes; `unsupported-version` below cluster version 5.
    * @example
    * ```ts
-   * for (const { nameText, keys, bytes } of (await client.du({ prefix: 'logs/' })).entries) console.log(nameText, keys, bytes);
+   * for (const { nameText, keys, bytes } of (await client.du({ prefix: 'logs/' })).entries)
+   *   console.log(nameText, keys, bytes);
    * ```
    */
   du(options?: UsageOptions): Promise<UsageReport>;
@@ -191,6 +213,8 @@ export interface Client
    * @param key - A non-empty key of at most `limits.keyBytesMax` bytes.
    * @param value - At most `limits.valueBytesMax` bytes.
    * @returns The key's new version.
+   * @throws `too-large` if the key or value exceeds its limit, or a quota or the disks are full; `lock-lost` if `guard`
+   *   no longer holds its lock; `lease-expired` if `lease` has ended.
    */
   put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<PutResult>;
   /**
@@ -199,12 +223,14 @@ export interface Client
    * @param expectation - Either `{ expected }` or `{ expectedVersion }`.
    * @param next - The new value.
    * @returns `applied: true` with the new version, or `applied: false` with the key's current value and version.
+   * @throws `bad-request` unless `expectation` has exactly one of its two fields; the errors of {@link Client.put}.
    */
   cas(key: Bytes, expectation: Expectation, next: Bytes, options?: WriteOptions): Promise<CasResult>;
   /**
    * Deletes a key. Deleting an absent key is not an error.
    *
    * @returns Whether the key existed.
+   * @throws `lock-lost` if `guard` no longer holds its lock.
    */
   delete(key: Bytes, options?: GuardOptions): Promise<DeleteResult>;
   /**
@@ -218,15 +244,17 @@ export interface Client
    */
   add(key: Bytes, delta: number | bigint, options?: WriteOptions): Promise<AddResult>;
   /**
-   * Streams a backup of all keys while the cluster keeps serving. The backup is a cluster snapshot: it shows one instant, includes every
-   * write acknowledged before the call, and never holds only part of a transaction. If the cluster does not support cluster snapshots, or
-   * if none can be taken and `snapshot` is `false`, it saves the partitions one after another and warns.
+   * Streams a backup of all keys while the cluster keeps serving. The backup is a cluster snapshot: it shows one
+   * instant, includes every write acknowledged before the call, and never holds only part of a transaction. If the
+   * cluster does not support cluster snapshots, or if none can be taken and `snapshot` is `false`, it saves the
+   * partitions one after another and warns.
    *
-   * Keys keep their remaining TTL; leased keys and locks are left out. An admin's backup also holds the tokens' hashes and the revocations.
+   * Keys keep their remaining TTL; leased keys and locks are left out. An admin's backup also holds the tokens' hashes
+   * and the revocations.
    *
-   * @returns The chunks of a backup file, for {@link restore}.
-   * @throws `unavailable` if a group stays unreachable after retries. `unsupported-version`, `unsupported`, `conflict` or
-   * `snapshot-expired` if no cluster snapshot can be taken and the backup does not fall back.
+   * @returns The chunks of a backup file, for {@link Client.restore}.
+   * @throws `unavailable` if a group stays unreachable after retries. `unsupported-version`, `unsupported`, `conflict`
+   *   or `snapshot-expired` if no cluster snapshot can be taken and the backup does not fall back.
    */
   backup(options?: TakeBackupOptions): AsyncIterableIterator<Uint8Array>;
   /**
@@ -258,30 +286,35 @@ export interface Client
    */
   status(): AsyncIterableIterator<ConnectionEvent>;
   /**
-   * Closes the client gracefully. First it ends all watches, stops the calls that wait for a lock, and aborts the signals of leases and
-   * locks. Started calls and the bodies of `run` then get `timeoutMs` to finish. Finally it releases leases and locks, and disconnects. A
-   * lock whose body is still running is not released; its lease expires.
+   * Closes the client gracefully. First it ends all watches, stops the calls that wait for a lock, and aborts the
+   * signals of leases and locks. Started calls and the bodies of `run` then get `timeoutMs` to finish. Finally it
+   * releases leases and locks, and disconnects. A lock whose body is still running is not released; its lease expires.
    *
-   * New calls reject with `closed`, unless a body of `run` makes them. If `close` is called inside such a body, it resolves once all other
-   * calls have ended, and the client disconnects after the body. It is safe to call more than once; the options of a later call can shorten
-   * the wait.
+   * New calls reject with `closed`, unless a body of `run` makes them. If `close` is called inside such a body, it
+   * resolves once all other calls have ended, and the client disconnects after the body. It is safe to call more than
+   * once; the options of a later call can shorten the wait.
+   *
+   * @throws `bad-request` if `timeoutMs` is negative or not a number. The client then stays open.
    */
   close(options?: CloseOptions): Promise<void>;
 
+  /** The client's session, which records the latest revision that it has seen of each partition. */
   readonly session: {
     /**
-     * Returns a session token that covers everything this client has written or read. Pass it as `after` to another client, in any process,
-     * to continue the session. Returns `undefined` until the client has connected, unless it started from a token.
+     * Returns a session token that covers everything this client has written or read. Pass it as `after` to another
+     * client, in any process, to continue the session. Returns `undefined` until the client has connected, unless it
+     * started from a token.
      */
     token(): string | undefined;
   };
 
+  /** Administers the cluster: its membership, upgrades, security, history and quotas. */
   readonly cluster: ClusterChanges &
     HistoryAdministration &
     QuotaAdministration & {
       /**
-       * Ends a rolling upgrade by raising the cluster version to the highest that all members support. Afterwards no node
-       * can roll back to an older release. Idempotent.
+       * Ends a rolling upgrade by raising the cluster version to the highest that all members support. Afterwards no
+       * node can roll back to an older release. Idempotent.
        *
        * @returns The cluster version, and whether this call changed it.
        * @throws `unsupported-version` while a member runs an older release; `unavailable` while a member is down.
@@ -291,6 +324,7 @@ export interface Client
        * Ends the transition to a secured cluster: every node permanently requires TLS and credentials. Needs the role
        * `admin`. Idempotent. Resolves once every member has persisted it.
        *
+       * @returns Whether this call changed the setting.
        * @throws `unavailable` unless every member is up and has certificates.
        */
       enforceSecurity(options?: ClusterOptions): Promise<EnforceResult>;
@@ -310,6 +344,7 @@ export interface Client
   /**
    * Waits until the client knows the layout. `connect` has already done so.
    *
+   * @returns The layout.
    * @throws `unavailable` if no server answers in time; `unsupported-version` if no seed speaks a compatible protocol
    *   version.
    */
@@ -318,6 +353,7 @@ export interface Client
    * Fetches the status of one node, for diagnostics.
    *
    * @param address - The node to ask; the request is not retried on another one.
+   * @returns The status that the node reports for itself and its replicas.
    * @throws `unavailable` if the node does not answer in time; `unsupported-version` if its protocol version is
    *   incompatible.
    */

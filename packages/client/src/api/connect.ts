@@ -30,7 +30,14 @@ import type { OpenTransport } from './connections/transport.ts';
 import { dialerTransport, webSocketTransport } from './connections/transport.ts';
 import { refuseRiskyOptions } from './options/unknown-options.ts';
 
-/** Connects to the cluster at an address, a URL, or a list of them. */
+/**
+ * Connects to the cluster at an address, a URL, or a list of them, and fetches its layout.
+ *
+ * @returns A ready client. Call `close` when done, or declare it with `await using`.
+ * @throws A `KvorumError`: `bad-request` for an invalid address or option, `unavailable` if no server answers within
+ *   `timeoutMs` or TLS fails, `unauthenticated` if the servers refuse the credentials, `unsupported-version` if no seed
+ *   speaks a compatible protocol version, `cancelled` if `signal` is aborted.
+ */
 export function connect(servers: Servers, options?: Omit<ConnectOptions, 'servers'>): Promise<Client>;
 /**
  * Connects to a cluster and fetches its layout.
@@ -53,7 +60,12 @@ export async function connect(...args: unknown[]): Promise<Client> {
   }
 }
 
-/** Creates a client of the cluster at an address, a URL, or a list of them. */
+/**
+ * Creates a client of the cluster at an address, a URL, or a list of them.
+ *
+ * @returns A client that connects on its first operation. Call `close` when done.
+ * @throws A `KvorumError` with the code `bad-request` for an invalid address or option.
+ */
 export function createClient(servers: Servers, options?: Omit<ConnectOptions, 'servers'>): Client;
 /**
  * Like {@link connect}, but returns at once; the first operation connects.
@@ -80,7 +92,8 @@ export function createClientOver(
 }
 
 /**
- * Resolves once `client`, a result of `createClientOver`, has seen at least as much of `groups` as the session `after` has.
+ * Resolves once `client`, a result of `createClientOver`, has seen at least as much of `groups` as the session `after`
+ * has.
  *
  * @internal
  */

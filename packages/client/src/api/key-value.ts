@@ -42,9 +42,9 @@ export interface ExpiryOptions {
 /** Options of a write that can be repeated safely. */
 export interface IdempotencyOptions {
   /**
-   * A key from `createIdempotencyKey`. Calls with the same key, arguments and access token apply the write only once, and all get the same
-   * result. Five minutes after its creation, the key is refused with `idempotency-expired`. Needs cluster version 2 and a protocol with a
-   * log.
+   * A key from `createIdempotencyKey`. Calls with the same key, arguments and access token apply the write only once,
+   * and all get the same result. Five minutes after its creation, the key is refused with `idempotency-expired`. Needs
+   * cluster version 2 and a protocol with a log.
    */
   readonly idempotencyKey?: string | undefined;
   /** Whether no other call has used `idempotencyKey`, so that this one may retry for its whole timeout. @internal */
@@ -56,8 +56,9 @@ export interface IdempotencyOptions {
 /** Options of a write that a lock may guard. */
 export interface GuardOptions extends CallOptions, IdempotencyOptions {
   /**
-   * Applies the write only while this fencing token holds the lock; otherwise the write rejects with `lock-lost`. Any lock can guard any
-   * key. An explicit `undefined`, as from a failed `tryAcquire`, is refused with `bad-request`; omit the option to write without a guard.
+   * Applies the write only while this fencing token holds the lock; otherwise the write rejects with `lock-lost`. Any
+   * lock can guard any key. An explicit `undefined`, as from a failed `tryAcquire`, is refused with `bad-request`; omit
+   * the option to write without a guard.
    */
   readonly guard?: Guard;
 }
@@ -86,8 +87,8 @@ export interface GetOptions extends CallOptions {
 /** Options of `getMany`. */
 export interface GetManyOptions extends GetOptions {
   /**
-   * If true, returns the values that all keys had at one instant during the call, even across partitions. It needs only the right to read,
-   * and allows no `level` other than `linearizable`. Default: false.
+   * If true, returns the values that all keys had at one instant during the call, even across partitions. It needs only
+   * the right to read, and allows no `level` other than `linearizable`. Default: false.
    */
   readonly snapshot?: boolean | undefined;
 }
@@ -101,9 +102,10 @@ export interface RangeOptions extends GetOptions {
   /** The upper bound, exclusive. */
   readonly to?: Bytes | undefined;
   /**
-   * If true, reads from a cluster snapshot: all partitions at one instant, so the result never holds part of a transaction. It allows no
-   * `level` other than `linearizable`. Opening the snapshot pauses writers briefly. The read rejects with `snapshot-expired` if the
-   * consumer takes no key for a minute, after six hours, or if a node that holds the snapshot stops or becomes unreachable. Default: false.
+   * If true, reads from a cluster snapshot: all partitions at one instant, so the result never holds part of a
+   * transaction. It allows no `level` other than `linearizable`. Opening the snapshot pauses writers briefly. The read
+   * rejects with `snapshot-expired` if the consumer takes no key for a minute, after six hours, or if a node that holds
+   * the snapshot stops or becomes unreachable. Default: false.
    */
   readonly snapshot?: boolean | undefined;
 }
@@ -120,7 +122,11 @@ export interface ScanOptions extends RangeOptions {
 
 /** The node that served an operation, the operation's position in the group's order, and its consistency level. */
 export interface ServedBy extends Served {
-  /** @deprecated Use `revision`, which has the same value. */
+  /**
+   * The operation's position in the group's order.
+   *
+   * @deprecated Use `revision`, which has the same value.
+   */
   readonly index: number;
   /** The replication group that served the operation. */
   readonly group: GroupId;
@@ -133,11 +139,13 @@ export interface ServedBy extends Served {
 
 /** The value of an existing key. */
 export interface GetResult {
+  /** The stored bytes. They are a copy, which the caller may modify. */
   readonly value: Uint8Array;
   /** The value decoded as UTF-8. Invalid sequences become U+FFFD; use `value` for binary data. */
   readonly text: string;
   /** The version of the key's last write. */
   readonly version: Version;
+  /** The node and revision that served the operation. */
   readonly served: ServedBy;
 }
 
@@ -148,6 +156,7 @@ export interface KeyResult {
   readonly keyText: string;
   /** The version of the key's last write. */
   readonly version: Version;
+  /** The node and revision that served the operation. */
   readonly served: ServedBy;
 }
 
@@ -161,6 +170,7 @@ export interface ScanResult extends GetResult, KeyResult {
 export interface PutResult {
   /** The key's new version. */
   readonly version: Version;
+  /** The node and revision that served the operation. */
   readonly served: ServedBy;
 }
 
@@ -189,6 +199,7 @@ export interface AddResult {
   readonly value: bigint;
   /** The key's new version. */
   readonly version: Version;
+  /** The node and revision that served the operation. */
   readonly served: ServedBy;
 }
 
@@ -196,6 +207,8 @@ export interface AddResult {
 export interface DeleteResult {
   /** False if the key was already absent. */
   readonly existed: boolean;
+  /** The revision of the deletion; 0 if the key was already absent. */
   readonly version: Version;
+  /** The node and revision that served the operation. */
   readonly served: ServedBy;
 }

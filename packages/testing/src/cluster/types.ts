@@ -27,18 +27,36 @@ export interface TestCluster extends AsyncDisposable {
   readonly client: Client;
   /** The numbers of the nodes, from 1. They match `served.node` in results. */
   readonly nodes: readonly number[];
-  /** Connects another client, for instance for a second instance of the application. `close` closes it too. */
+  /**
+   * Connects another client, for instance for a second instance of the application. `close` closes it too.
+   *
+   * @returns A ready client.
+   * @throws `unavailable` if no node answers within the client's timeout.
+   */
   connect(options?: TestClientOptions): Promise<Client>;
-  /** Returns the node that leads the partition of a key or lock name. Waits for an election in progress. */
+  /**
+   * Returns the node that leads the partition of a key or lock name. Waits for an election in progress.
+   *
+   * @throws `unavailable` if no leader answers within five seconds.
+   */
   leaderOf(key: Bytes): Promise<number>;
-  /** Stops nodes as a power failure would. Their disks keep what was synced. A node that is down stays down. */
+  /**
+   * Stops nodes as a power failure would. Their disks keep what was synced. A node that is down stays down.
+   *
+   * @throws `bad-request` if no node is given.
+   */
   kill(...nodes: readonly number[]): void;
-  /** Starts nodes again from their disks. A running node is killed first. */
+  /**
+   * Starts nodes again from their disks. A running node is killed first.
+   *
+   * @throws `bad-request` if no node is given.
+   */
   restart(...nodes: readonly number[]): void;
   /**
    * Splits the network into sides that cannot reach each other, replacing any earlier split. The nodes that are not
    * listed form one more side. A client that is not listed reaches every node.
    *
+   * @throws `bad-request` if no side is given, or a node or client is listed twice.
    * @example
    * ```ts
    * cluster.partition([1]); // cuts node 1 off from the other nodes

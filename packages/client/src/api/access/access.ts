@@ -9,8 +9,11 @@ import type { ClusterOptions } from '../cluster/cluster.ts';
 export interface TokenRequest {
   /** Unique in the cluster: 1 to 64 letters, digits, dots, hyphens and underscores. */
   readonly name: string;
+  /** The role, which determines the operations that the token allows. */
   readonly role: Role;
-  /** Limits a reader or writer to the keys that start with one of these. An empty list is an error. Default: all keys. */
+  /**
+   * Limits a reader or writer to the keys that start with one of these. An empty list is an error. Default: all keys.
+   */
   readonly prefixes?: readonly (string | Uint8Array)[] | undefined;
   /** When the token expires, in milliseconds since the Unix epoch. Default: never. */
   readonly expiresAtMs?: number | undefined;
@@ -63,6 +66,7 @@ export interface Tokens {
   /**
    * Generates a token, and registers its hash.
    *
+   * @returns The token's details and its secret, which cannot be retrieved later.
    * @throws `bad-request` if the name is taken. After the outcome `unknown`, use another name. Revoke the first
    *   one only if `list` shows that this call created it.
    */
@@ -72,6 +76,9 @@ export interface Tokens {
   /**
    * Deletes a token. Nodes close the connections that use it. After revoking the first admin token, also delete
    * `admin.token.sha256` from the host folders, or a new cluster that starts with them accepts that token.
+   *
+   * @returns Whether a token had this name. An unknown name is not an error.
+   * @throws `bad-request` if `name` is malformed, or is a token's secret.
    */
   revoke(name: string, options?: ClusterOptions): Promise<RevokeResult>;
 }

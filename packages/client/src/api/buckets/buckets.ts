@@ -30,9 +30,10 @@ export interface BucketOptions<Value = unknown> {
   /** The TTL of each write that gives none of `ttlMs`, `keepTtl` and `lease`. Default: none. */
   readonly ttlMs?: number | undefined;
   /**
-   * What `scan` does with an invalid stored value: `throw` (default) ends the scan, `skip` omits the key, and a function
-   * is called with the error before the key is omitted. Watches, mirrors and `history` always continue, and call the function too.
-   * Reads of single keys always reject, so that an invalid value is never mistaken for an absent one.
+   * What `scan` does with an invalid stored value: `throw` (default) ends the scan, `skip` omits the key, and a
+   * function is called with the error before the key is omitted. Watches, mirrors and `history` always continue, and
+   * call the function too. Reads of single keys always reject, so that an invalid value is never mistaken for an absent
+   * one.
    */
   readonly onInvalid?: 'throw' | 'skip' | ((error: InvalidValueError) => void) | undefined;
 }
@@ -50,6 +51,7 @@ export interface SchemaBucketOptions<Output, Input> extends BucketOptions<unknow
 export interface BucketEntry<Value> {
   /** The key without the bucket's prefix. */
   readonly key: string;
+  /** The decoded value. With a schema, it is the schema's output. */
   readonly value: Value;
   /** The version of the key's last write. */
   readonly version: Version;
@@ -57,21 +59,29 @@ export interface BucketEntry<Value> {
 
 /** An entry that a server has returned. */
 export interface BucketResult<Value> extends BucketEntry<Value> {
+  /** The node and revision that served the operation. */
   readonly served: ServedBy;
 }
 
 /** A range of a bucket's keys, given without the bucket's prefix. */
 export interface BucketRangeOptions extends RangeOptions {
+  /** Selects the keys that start with this prefix, given without the bucket's own. */
   readonly prefix?: string | undefined;
+  /** The lower bound, inclusive. */
   readonly from?: string | undefined;
+  /** The upper bound, exclusive. */
   readonly to?: string | undefined;
 }
 
 /** Options of a bucket's `scan` and `keys`. Keys are given without the bucket's prefix. */
 export interface BucketScanOptions extends ScanOptions {
+  /** Selects the keys that start with this prefix, given without the bucket's own. */
   readonly prefix?: string | undefined;
+  /** The lower bound, inclusive. */
   readonly from?: string | undefined;
+  /** The upper bound, exclusive. */
   readonly to?: string | undefined;
+  /** The last key of a previous scan. The scan resumes after it, in the direction of the scan. */
   readonly cursor?: string | undefined;
 }
 
@@ -99,7 +109,9 @@ export interface UpdateOptions extends Omit<WriteOptions, 'idempotencyKey' | 'is
 
 /** Options of a bucket's `watch`: a key, a prefix, or neither for the whole bucket. */
 export interface BucketWatchOptions extends WatchStartOptions {
+  /** Selects one key, given without the bucket's prefix. */
   readonly key?: string | undefined;
+  /** Selects the keys that start with this prefix, given without the bucket's own. */
   readonly prefix?: string | undefined;
 }
 
@@ -114,7 +126,9 @@ export type BucketEvent<Value> =
 
 /** Options of a bucket's `history`: a key, a prefix, or neither for the whole bucket. */
 export interface BucketHistoryOptions extends HistoryOptions {
+  /** Selects one key, given without the bucket's prefix. */
   readonly key?: string | undefined;
+  /** Selects the keys that start with this prefix, given without the bucket's own. */
   readonly prefix?: string | undefined;
 }
 
@@ -137,17 +151,23 @@ export type BucketHistoryEntry<Value> = Omit<
 
 /** A change of a bucket's mirror. */
 export interface BucketChange<Value> {
+  /** The kind of change. `invalid` is a write whose value fails the codec or schema. */
   readonly type: 'put' | 'delete' | 'expired' | 'invalid';
+  /** The key without the bucket's prefix. */
   readonly key: string;
   /** The new entry; undefined if the key was removed, or its value is invalid. */
   readonly entry: BucketEntry<Value> | undefined;
+  /** The former entry; undefined if the key is new, or its value was invalid. */
   readonly previous: BucketEntry<Value> | undefined;
 }
 
 /** A local copy of a bucket's valid entries. It has the guarantees of `Mirror`. */
 export interface BucketMirror<Value> extends AsyncDisposable {
+  /** Returns the entry of a key, or `undefined` if the key is absent or its value is invalid. Sends no request. */
   get(key: string): BucketEntry<Value> | undefined;
+  /** Returns whether the local copy has a valid value for the key. */
   has(key: string): boolean;
+  /** The number of keys with a valid value. */
   readonly size: number;
   /** Returns the current entries in byte order of their keys. */
   entries(): IterableIterator<[string, BucketEntry<Value>]>;
@@ -169,15 +189,43 @@ export interface BucketMirror<Value> extends AsyncDisposable {
 }
 
 /**
- * The keys under `NAME/`, with typed values. Reads return `Output` and writes take `Input`; they differ only if the schema
- * transforms values. Methods behave like those of `Client`, take keys without the prefix, and reject with an
+ * The keys under `NAME/`, with typed values. Reads return `Output` and writes take `Input`; they differ only if the
+ * schema transforms values. Methods behave like those of `Client`, take keys without the prefix, and reject with an
  * `InvalidValueError` for a value that fails the codec or schema.
  */
 export interface Bucket<Output = unknown, Input = Output> {
+  /** The name given to `client.bucket`, which is the keys' prefix without the final slash. */
   readonly name: string;
+  /**
+   * Reads a key and decodes its value.
+   *
+   * @returns The entry, or `undefined` if the key is absent.
+   * @throws An `InvalidValueError` if the stored value fails the codec or schema.
+   */
   get(key: string, options?: GetOptions): Promise<BucketResult<Output> | undefined>;
+  /**
+   * Reads several keys like `Client.getMany`, and decodes their values.
+   *
+   * @returns One entry per key, in input order; `undefined` for an absent key.
+   * @throws An `InvalidValueError` if any of the stored values fails the codec or schema.
+   */
   getMany(keys: readonly string[], options?: GetManyOptions): Promise<(BucketResult<Output> | undefined)[]>;
+  /**
+   * Validates, encodes and writes a value. Without `ttlMs`, `keepTtl` or `lease`, the key gets the bucket's TTL, or
+   * none if the bucket has none.
+   *
+   * @returns The key's new version.
+   * @throws An `InvalidValueError` if `value` fails the codec or schema; the errors of `Client.put`.
+   */
   put(key: string, value: Input, options?: WriteOptions): Promise<PutResult>;
+  /**
+   * Compare-and-swap: atomically writes `next` if the key matches `expectation`. A mismatch is not an error. The
+   * bucket's TTL applies as in {@link Bucket.put}.
+   *
+   * @returns `applied: true` with the new version, or `applied: false` with the key's current value and version.
+   * @throws An `InvalidValueError` if `expected` cannot be encoded, or if `next` or the value found by a mismatch fails
+   *   the codec or schema; the errors of `Client.cas`.
+   */
   cas(
     key: string,
     expectation: BucketExpectation<Input>,
@@ -185,37 +233,97 @@ export interface Bucket<Output = unknown, Input = Output> {
     options?: WriteOptions,
   ): Promise<BucketCasResult<Output>>;
   /**
-   * Replaces a value by a function of it, in a transaction; `change` runs again after a conflict. `undefined` stands for
-   * an absent key, so returning it deletes the key. The key keeps its TTL or lease, unless the options or the bucket set
-   * one; with `keepTtl`, that TTL applies only to a new key. A client runs its updates of one key in call order.
+   * Replaces a value by a function of it, in a transaction; `change` runs again after a conflict. `undefined` stands
+   * for an absent key, so returning it deletes the key. The key keeps its TTL or lease, unless the options or the
+   * bucket set one; with `keepTtl`, that TTL applies only to a new key. A client runs its updates of one key in call
+   * order.
    *
    * @returns The new value, as a read would return it.
+   * @throws An `InvalidValueError` if the current or the new value fails the codec or schema; `conflict` after the last
+   *   attempt; or what `change` threw. Nothing was written in these cases.
    */
   update<Next extends Input | undefined>(
     key: string,
     change: (current: Output | undefined) => Next | Promise<Next>,
     options?: UpdateOptions,
   ): Promise<undefined extends Next ? Output | undefined : Output>;
+  /**
+   * Deletes a key, even if its value is invalid. Deleting an absent key is not an error.
+   *
+   * @returns Whether the key existed.
+   * @throws `lock-lost` if `guard` no longer holds its lock.
+   */
   delete(key: string, options?: GuardOptions): Promise<DeleteResult>;
+  /**
+   * Makes a key expire `ttlMs` from now, in place of its current TTL or lease. Its value and version stay.
+   *
+   * @returns Whether the key existed.
+   * @throws `bad-request` for an invalid `ttlMs`; `lock-lost` if `guard` no longer holds its lock.
+   */
   touch(key: string, ttlMs: number, options?: GuardOptions): Promise<TouchResult>;
+  /**
+   * Removes the TTL or lease of a key. Its value and version stay. A later `put` applies the bucket's TTL again.
+   *
+   * @returns Whether the key existed.
+   * @throws `lock-lost` if `guard` no longer holds its lock.
+   */
   persist(key: string, options?: GuardOptions): Promise<TouchResult>;
+  /**
+   * Reads the remaining lifetime of a key.
+   *
+   * @returns The key's version, its remaining time and its lease, or `undefined` if the key is absent.
+   */
   ttl(key: string, options?: CallOptions): Promise<TtlResult | undefined>;
-  /** Iterates over the bucket's entries, like `Client.scan`. `limit` counts the entries returned, not the invalid values skipped. */
+  /**
+   * Iterates over the bucket's entries, like `Client.scan`. `limit` counts the entries returned, not the invalid values
+   * skipped.
+   *
+   * @throws An `InvalidValueError` from the iterator at the first invalid value, unless the bucket's `onInvalid` is
+   *   `skip` or a function.
+   */
   scan(options?: BucketScanOptions): AsyncIterableIterator<BucketResult<Output>>;
   /** Iterates over the bucket's keys. It reads no values, so it includes the keys whose values are invalid. */
   keys(options?: BucketScanOptions): AsyncIterableIterator<Omit<BucketResult<Output>, 'value'>>;
   /** Counts the bucket's keys. It reads no values, so it includes the keys whose values are invalid. */
   count(options?: BucketRangeOptions): Promise<number>;
-  /** Iterates over the retained changes, newest first. It continues past invalid values, such as those of an earlier schema. */
+  /**
+   * Iterates over the retained changes, newest first. It continues past invalid values, such as those of an earlier
+   * schema.
+   *
+   * @throws The iterator throws `bad-request` if both `key` and `prefix` are given, and `bad-cursor` if `cursor` is
+   *   malformed or belongs to another key or prefix.
+   */
   history(options?: BucketHistoryOptions): AsyncIterableIterator<BucketHistoryEntry<Output>>;
   /**
-   * Writes the value of an earlier version again, like `Client.revert`, unless that value is invalid now. An absent key gets the
-   * bucket's TTL, unless `restoreTtl` is set.
+   * Writes the value of an earlier version again, like `Client.revert`, unless that value is invalid now. An absent key
+   * gets the bucket's TTL, unless `restoreTtl` is set.
+   *
+   * @returns The kind and the version of the new change.
+   * @throws An `InvalidValueError` if the earlier value fails the codec or schema; `not-in-history` if the version is
+   *   not retained; `conflict` if the key changes meanwhile.
    */
   revert(key: string, version: Version, options?: RevertOptions): Promise<RevertResult>;
-  /** Deletes every key of the bucket, like `Client.deletePrefix`. */
+  /**
+   * Deletes every key of the bucket in batches, like `Client.deletePrefix`. It is not atomic.
+   *
+   * @returns The number of deleted keys, as `deleted`.
+   * @throws The errors of `Client.deletePrefix`. Once a key has been deleted, their outcome is `unknown`.
+   */
   clear(options?: Omit<DeletePrefixOptions, 'all'>): Promise<DeletePrefixResult>;
+  /**
+   * Watches a key, a prefix or the whole bucket, like `Client.watch`. A value that fails the codec or schema yields an
+   * `invalid` event, and the watch continues.
+   *
+   * @returns The open watch, whose events have decoded values.
+   * @throws `bad-request` at once if both `key` and `prefix` are given; the errors of `Client.watch`.
+   */
   watch(options?: BucketWatchOptions): Watch<BucketEvent<Output>>;
+  /**
+   * Loads the bucket's entries into memory and keeps them up to date.
+   *
+   * @returns The mirror, once it is loaded. Its `invalid` lists the keys whose values fail the codec or schema.
+   * @throws `unavailable` if loading makes no progress for `timeoutMs`; the errors of `Client.watch`.
+   */
   mirror(options?: MirrorOptions): Promise<BucketMirror<Output>>;
 }
 
@@ -224,7 +332,8 @@ export interface Buckets {
   /**
    * Returns a typed view of the keys under `name/`. It sends nothing: a bucket exists only in the client.
    *
-   * @param name - With a `{tag}` in it, all keys of the bucket are in one partition, which makes their transactions faster.
+   * @param name - With a `{tag}` in it, all keys of the bucket are in one partition, which makes their transactions
+   *   faster.
    * @throws `bad-request` for an invalid name or option.
    * @example
    * ```ts
@@ -233,6 +342,12 @@ export interface Buckets {
    * ```
    */
   bucket<Output, Input>(name: string, options: SchemaBucketOptions<Output, Input>): Bucket<Output, Input>;
+  /**
+   * Returns a view of the keys under `name/` without a schema. Only the codec checks values, so the type `Value` is not
+   * enforced at run time. Sends no request.
+   *
+   * @throws `bad-request` for an invalid name or option.
+   */
   bucket<Value = unknown>(
     name: string,
     options?: BucketOptions<Value> & { readonly schema?: undefined },

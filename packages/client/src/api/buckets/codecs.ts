@@ -8,16 +8,26 @@ import type { Bytes } from '../key-value.ts';
 
 /** Converts between values and stored bytes. An exception of either method becomes an `invalid-value` error. */
 export interface Codec<Value> {
-  /** Encodes a value for storage. A returned string is stored as UTF-8. */
+  /**
+   * Encodes a value for storage. A returned string is stored as UTF-8.
+   *
+   * @throws Any error, to refuse a value that cannot be stored.
+   */
   encode(value: Value): Bytes;
+  /**
+   * Returns the value that the stored bytes encode.
+   *
+   * @throws Any error, to report that the bytes are invalid.
+   */
   decode(bytes: Uint8Array): Value;
 }
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /**
- * Stores values as JSON text. It refuses everything but `null`, booleans, finite numbers, strings, arrays and plain
- * objects: for instance `undefined`, `NaN`, a `Date`, a bigint or a cycle. `-0` is stored as `0`.
+ * Returns the default codec, which stores values as JSON text. It refuses everything but `null`, booleans, finite
+ * numbers, strings, arrays and plain objects: for instance `undefined`, `NaN`, a `Date`, a bigint or a cycle. `-0` is
+ * stored as `0`.
  */
 export function json<Value = unknown>(): Codec<Value> {
   return {
@@ -30,8 +40,8 @@ export function json<Value = unknown>(): Codec<Value> {
 }
 
 /**
- * The start of a value that is stored with its types. `JSON.stringify` writes no space after a colon, so nothing that `json()` has
- * stored begins like this.
+ * The start of a value that is stored with its types. `JSON.stringify` writes no space after a colon, so nothing that
+ * `json()` has stored begins like this.
  */
 const ENVELOPE_START = '{"$types": ';
 
@@ -40,8 +50,9 @@ type RichType = 'date' | 'bigint' | 'undefined';
 type Types = RichType | { readonly [key: string]: Types };
 
 /**
- * Like {@link json}, but also stores dates, bigints, and `undefined` in objects and arrays. A value without these is stored as plain
- * JSON, and plain JSON is read as it is, so a bucket can switch to this codec from `json()`.
+ * Returns a codec like {@link json} that also stores dates, bigints, and `undefined` in objects and arrays. A value
+ * without these is stored as plain JSON, and plain JSON is read as it is, so a bucket can switch to this codec from
+ * `json()`.
  */
 export function richJson<Value = unknown>(): Codec<Value> {
   return {
@@ -60,7 +71,7 @@ export function richJson<Value = unknown>(): Codec<Value> {
   };
 }
 
-/** Stores strings as UTF-8. It refuses lone surrogates, and stored bytes that are not UTF-8. */
+/** Returns a codec that stores strings as UTF-8. It refuses lone surrogates, and stored bytes that are not UTF-8. */
 export function text(): Codec<string> {
   return {
     encode(value) {
@@ -73,7 +84,7 @@ export function text(): Codec<string> {
   };
 }
 
-/** Stores bytes as they are. */
+/** Returns a codec that stores bytes as they are. It refuses any value but a `Uint8Array`. */
 export function bytes(): Codec<Uint8Array> {
   return {
     encode(value) {
@@ -90,7 +101,10 @@ function richTypeOf(value: unknown): RichType | undefined {
   return typeof value === 'object' && types.isDate(value) && Object.keys(value).length === 0 ? 'date' : undefined;
 }
 
-/** The replacer of `richJson`. It reads the property again, because `JSON.stringify` passes what a `toJSON` method has made of it. */
+/**
+ * The replacer of `richJson`. It reads the property again, because `JSON.stringify` passes what a `toJSON` method has
+ * made of it.
+ */
 function replaceRich(this: Record<string, unknown>, key: string): unknown {
   const value = this[key];
   if (typeof value === 'bigint') return value.toString();
@@ -98,7 +112,10 @@ function replaceRich(this: Record<string, unknown>, key: string): unknown {
   return Number.isNaN(value.getTime()) ? null : Date.prototype.toISOString.call(value);
 }
 
-/** Restores the types in a parsed value. It changes only own properties, so a key such as `__proto__` is data like any other. */
+/**
+ * Restores the types in a parsed value. It changes only own properties, so a key such as `__proto__` is data like any
+ * other.
+ */
 function revive(value: unknown, type: unknown): unknown {
   if (type === 'undefined' && value === null) return undefined;
   if (type === 'bigint' && typeof value === 'string' && /^-?\d+$/.test(value)) return BigInt(value);
@@ -111,8 +128,8 @@ function revive(value: unknown, type: unknown): unknown {
 }
 
 /**
- * Returns the types that `typeOf` finds in a value, and throws for anything else that JSON would change. `path` and `ancestors` lead
- * from the root to `value`; both are restored on return.
+ * Returns the types that `typeOf` finds in a value, and throws for anything else that JSON would change. `path` and
+ * `ancestors` lead from the root to `value`; both are restored on return.
  */
 function typesIn(value: unknown, typeOf: typeof richTypeOf, path: string[], ancestors: Set<object>): Types | undefined {
   if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))

@@ -1,10 +1,11 @@
 /**
- * The part of the Standard Schema specification (https://standardschema.dev, version 1) that buckets use. Zod, Valibot, ArkType and
- * other libraries implement it.
+ * The part of the Standard Schema specification (https://standardschema.dev, version 1) that buckets use. Zod, Valibot,
+ * ArkType and other libraries implement it.
  */
 
 /** A validator that accepts an `Input` and returns an `Output`. */
 export interface StandardSchema<Input = unknown, Output = Input> {
+  /** The property that the Standard Schema specification defines. Libraries such as Zod and Valibot provide it. */
   readonly '~standard': {
     readonly version: 1;
     readonly vendor: string;

@@ -7,7 +7,9 @@ import type { GroupId, NodeId, Version } from '@kvorum/common';
 export type ChangeRequest =
   /** Makes members of the spares at these addresses ("HOST:PORT"), and rebalances. */
   | { readonly type: 'add'; readonly addresses: readonly string[] }
-  /** Moves all replicas off these nodes, alive or dead, and removes them. A node is an id, a name ("n3") or an address. */
+  /**
+   * Moves all replicas off these nodes, alive or dead, and removes them. A node is an id, a name ("n3") or an address.
+   */
   | { readonly type: 'drain'; readonly nodes: readonly (NodeId | string)[] }
   /** Evens out the replicas and leaders per node, and spreads each group over the zones. */
   | { readonly type: 'rebalance' }
@@ -33,18 +35,24 @@ export interface ChangeOptions extends ClusterOptions {
 /** A change of one group's members. Both lists are in order of preference as leader. */
 export interface GroupMove {
   readonly group: GroupId;
+  /** The group's members before the move. */
   readonly from: readonly NodeId[];
+  /** The group's members after the move. */
   readonly to: readonly NodeId[];
 }
 
 /** The effect of a change on one node. */
 export interface NodePlan {
   readonly id: NodeId;
+  /** The node's address, as "HOST:PORT". */
   readonly address: string;
+  /** The node's failure zone; `undefined` if it has none. */
   readonly zone: string | undefined;
+  /** Whether the node joins the cluster, stays in it or leaves it. */
   readonly action: 'add' | 'keep' | 'remove';
   /** Whether the node is a member that does not answer. */
   readonly down: boolean;
+  /** The number of groups that have a replica on the node. */
   readonly replicas: { readonly before: number; readonly after: number };
   /** The number of groups that prefer the node as leader. */
   readonly leaders: { readonly before: number; readonly after: number };
@@ -54,12 +62,15 @@ export interface NodePlan {
 export interface ChangePlan {
   /** False if the cluster is already in the requested state, or already moving towards it. */
   readonly changed: boolean;
+  /** Every node that is a member before or after the change, ordered by id. */
   readonly nodes: readonly NodePlan[];
+  /** The pending moves, at most one for each group. */
   readonly moves: readonly GroupMove[];
   /** The hosts that will hold a group's majority on several nodes. Absent if there are none, or no other hosts. */
   readonly majorityHosts?: readonly string[];
 }
 
+/** The state of a move that is not complete. */
 export interface MoveProgress extends GroupMove {
   /** The stage of the move. A `planned` move has not begun. A `cancelled` one is being undone. */
   readonly state: 'planned' | 'copying' | 'cancelled';
@@ -93,12 +104,16 @@ export interface GroupRecoveryPlan {
 
 /** The nodes and data that `recover` abandons. */
 export interface RecoveryPlan {
+  /** The id of the cluster. `recover` refuses the plan of another cluster. */
   readonly clusterId: string;
   /** The nodes that do not answer. They are removed permanently. */
   readonly lost: readonly { readonly id: NodeId; readonly address: string }[];
   /** The groups without a quorum. */
   readonly groups: readonly GroupRecoveryPlan[];
-  /** The addresses of the waiting spares that become members, so that the replication factor stays. Absent if there are none. */
+  /**
+   * The addresses of the waiting spares that become members, so that the replication factor stays. Absent if there are
+   * none.
+   */
   readonly spares?: readonly string[];
   /** The hosts that will hold a group's majority on several nodes. Absent if there are none, or no other hosts. */
   readonly majorityHosts?: readonly string[];
@@ -106,7 +121,9 @@ export interface RecoveryPlan {
 
 /** Why some groups have no caught-up majority without a node. */
 export interface StopBlocker {
+  /** The groups that would lack a caught-up majority. */
   readonly groups: readonly GroupId[];
+  /** A readable description of the cause. */
   readonly reason: string;
 }
 
@@ -123,11 +140,11 @@ export interface StopVerdict {
 }
 
 /**
- * Changes of a running cluster. They need cluster version 2 and Sequence Paxos. A refusal has the outcome `not-applied`, and its
- * message gives the reason and the remedy.
+ * Changes of a running cluster. They need cluster version 2 and Sequence Paxos. A refusal has the outcome
+ * `not-applied`, and its message gives the reason and the remedy.
  */
 export interface ClusterChanges {
-  /** Returns what {@link change} would do, or rejects as it would. Changes nothing. */
+  /** Returns what {@link ClusterChanges.change} would do, or rejects as it would. Changes nothing. */
   plan(request: ChangeRequest, options?: ClusterOptions): Promise<ChangePlan>;
   /**
    * Starts a change and waits until it is complete. Repeating a request is safe, and resumes waiting.
@@ -138,32 +155,37 @@ export interface ClusterChanges {
    * await client.cluster.change({ type: 'drain', nodes: ['n1'] });
    * ```
    * @returns The plan that the cluster accepted.
-   * @throws `cancelled` if the change was cancelled or rolled back. Any error with the outcome `unknown` means that the change
-   *   may still be in progress.
+   * @throws `cancelled` if the change was cancelled or rolled back. Any error with the outcome `unknown` means that the
+   *   change may still be in progress.
    */
   change(request: ChangeRequest, options?: ChangeOptions): Promise<ChangePlan>;
-  /** Asks all nodes for the state of the change in progress, and brings `client.layout` up to date. */
+  /**
+   * Asks all nodes for the state of the change in progress, and brings `client.layout` up to date.
+   *
+   * @returns Whether a change is in progress, its remaining moves, and what blocks them.
+   */
   progress(options?: ClusterOptions): Promise<ChangeProgress>;
   /**
-   * Checks whether every group keeps a caught-up majority without the node, which may be down already. It reserves nothing: stop
-   * one node or host at a time.
+   * Checks whether every group keeps a caught-up majority without the node, which may be down already. It reserves
+   * nothing: stop one node or host at a time.
    *
    * @param node - An id, a name ("n3"), an address, or a host without a port, which stands for all its nodes.
+   * @returns The verdict and its blockers. A node that cannot be stopped safely is not an error.
    * @throws `bad-request` if the cluster has no such node or host.
    */
   canStop(node: NodeId | string, options?: ClusterOptions): Promise<StopVerdict>;
   /**
-   * Returns the nodes and data that {@link recover} would abandon. Changes nothing.
+   * Returns the nodes and data that {@link ClusterChanges.recover} would abandon. Changes nothing.
    *
    * @throws `bad-request` if every group has a live majority.
    */
   planRecovery(options?: ClusterOptions): Promise<RecoveryPlan>;
   /**
-   * Restarts the groups that have permanently lost their quorum from the survivors' data, and waits until they are replicated
-   * again. Acknowledged writes may be lost, and a transaction across partitions may be left applied in part. In all groups, leases and
-   * locks end and watches are reset.
+   * Restarts the groups that have permanently lost their quorum from the survivors' data, and waits until they are
+   * replicated again. Acknowledged writes may be lost, and a transaction across partitions may be left applied in part.
+   * In all groups, leases and locks end and watches are reset.
    *
-   * @param plan - The result of {@link planRecovery}, as confirmation.
+   * @param plan - The result of {@link ClusterChanges.planRecovery}, as confirmation.
    * @throws `bad-request` if the lost nodes or groups no longer match the plan.
    */
   recover(plan: RecoveryPlan, options?: ChangeOptions): Promise<void>;

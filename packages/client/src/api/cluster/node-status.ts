@@ -1,6 +1,6 @@
 /**
- * Reads the status of a node, which may run another release. A field that is missing or has the wrong type is left out or gets an empty
- * default, and unknown fields are kept in `raw`.
+ * Reads the status of a node, which may run another release. A field that is missing or has the wrong type is left out
+ * or gets an empty default, and unknown fields are kept in `raw`.
  */
 import type { NodeId, SecurityStatus } from '@kvorum/common';
 import type {
@@ -39,6 +39,7 @@ export interface NodeStatus
   readonly state: string;
   /** The peers that this node suspects to be down. */
   readonly suspected: readonly NodeId[];
+  /** The status of each replica on this node. */
   readonly groups: readonly GroupStatus[];
   /** The complete status as parsed from JSON, including fields that this client does not know. */
   readonly raw: Readonly<Record<string, unknown>>;

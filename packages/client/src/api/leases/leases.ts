@@ -32,29 +32,32 @@ export interface LeaseOptions extends RequestOptions {
 export interface Lease extends AsyncDisposable {
   /** The lease's id. Any client of the same principal, such as one with the same access token, can use it. */
   readonly id: string;
+  /** The time that the lease lives after each renewal, in milliseconds. */
   readonly ttlMs: number;
   /**
    * Aborts when the lease can no longer be relied on, with a `KvorumError` as its reason: `lease-expired` if the lease
    * was lost or `heldUntil` has passed, even if no server answers; `closed` if the client was closed; `cancelled` after
-   * {@link revoke}. `signal.aborted` consults the clock, so it is correct right after the process was paused.
+   * {@link Lease.revoke}. `signal.aborted` consults the clock, so it is correct right after the process was paused.
    */
   readonly signal: AbortSignal;
   /**
-   * The time until which the lease is guaranteed not to expire, on the clock of `performance.now()`. Each renewal extends it. It is in the
-   * past once `signal` has aborted.
+   * The time until which the lease is guaranteed not to expire, on the clock of `performance.now()`. Each renewal
+   * extends it. It is in the past once `signal` has aborted.
    */
   readonly heldUntil: number;
   /**
-   * Ends the lease and deletes its keys. It is idempotent, and succeeds even if the lease has already expired. `options.signal` only ends
-   * the wait, and is ignored if it has already aborted. If the call rejects because the cluster is unreachable, the client keeps retrying
-   * until it is closed.
+   * Ends the lease and deletes its keys. It is idempotent, and succeeds even if the lease has already expired.
+   * `options.signal` only ends the wait, and is ignored if it has already aborted. If the call rejects because the
+   * cluster is unreachable, the client keeps retrying until it is closed.
    */
   revoke(options?: RequestOptions): Promise<void>;
 }
 
 /** The state of a lease in the cluster. */
 export interface LeaseInfo {
+  /** The lease's id: 14 hexadecimal digits. */
   readonly id: string;
+  /** The time that the lease lives after each renewal, in milliseconds. */
   readonly ttlMs: number;
   /** The time until the lease expires, unless it is renewed. */
   readonly remainingMs: number;
@@ -66,25 +69,39 @@ export interface LeaseDetails extends LeaseInfo {
   readonly keyCount: number;
 }
 
-/** Manages leases by id, for processes that hold no {@link Lease}. A call on a lease of another principal rejects with `forbidden`. */
+/**
+ * Manages leases by id, for processes that hold no {@link Lease}. A call on a lease of another principal rejects with
+ * `forbidden`.
+ */
 export interface Leases {
-  /** Returns the state of a lease, or `undefined` if it has expired or was revoked. */
+  /**
+   * Returns the state of a lease, or `undefined` if it has expired or was revoked.
+   *
+   * @throws `bad-request` for a malformed id.
+   */
   get(id: string, options?: RequestOptions): Promise<LeaseDetails | undefined>;
   /** Returns this principal's leases, including those of its locks. The partitions are not read at one instant. */
   list(options?: RequestOptions): Promise<LeaseInfo[]>;
   /**
    * Renews a lease once.
    *
+   * @returns The renewed lease, whose `remainingMs` is its full TTL.
    * @throws `lease-expired` if the lease has expired or was revoked.
    */
   renew(id: string, options?: RequestOptions): Promise<LeaseInfo>;
   /**
    * Renews a lease, and keeps renewing it in the background. `close` stops the renewals, but does not revoke the lease.
    *
+   * @returns The lease, whose `signal` aborts if it is lost.
    * @throws `lease-expired` if the lease has expired or was revoked.
    */
   keep(id: string, options?: RequestOptions): Promise<Lease>;
-  /** Ends a lease and deletes its keys. `existed` is false if it had already ended. */
+  /**
+   * Ends a lease and deletes its keys.
+   *
+   * @returns `existed: false` if the lease had already ended, which is not an error.
+   * @throws `bad-request` for a malformed id.
+   */
   revoke(id: string, options?: RequestOptions): Promise<{ readonly existed: boolean }>;
 }
 
@@ -93,6 +110,8 @@ export interface LeaseClient {
   /**
    * Grants a lease, and renews it until it is revoked or lost, or the client is closed.
    *
+   * @returns The lease. Pass it as the option `lease` of a write to attach the key to it.
+   * @throws `bad-request` for a missing or invalid `ttlMs`; `limit-exceeded` if the limit on leases is reached.
    * @example
    * ```ts
    * await using lease = await client.lease({ ttlMs: 10_000 });
@@ -100,5 +119,6 @@ export interface LeaseClient {
    * ```
    */
   lease(options: LeaseOptions): Promise<Lease>;
+  /** Inspects, renews and revokes leases by id. */
   readonly leases: Leases;
 }

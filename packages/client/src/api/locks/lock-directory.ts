@@ -11,13 +11,16 @@ export interface LockHolderInfo {
   readonly value: Uint8Array;
   /** The value decoded as UTF-8. */
   readonly text: string;
-  /** The `label` of the holder's claim. `undefined` if that is empty, or if the claim was made before release 0.3 or its finalize. */
+  /**
+   * The `label` of the holder's claim. `undefined` if that is empty, or if the claim was made before release 0.3 or its
+   * finalize.
+   */
   readonly label: string | undefined;
   /** The id of the holder's lease. */
   readonly lease: string;
   /**
-   * How long the holder has had the lock, in milliseconds, not counting its time in the queue. For a claim without a label, it is
-   * `undefined` once the server has restarted.
+   * How long the holder has had the lock, in milliseconds, not counting its time in the queue. For a claim without a
+   * label, it is `undefined` once the server has restarted.
    */
   readonly ageMs: number | undefined;
 }
@@ -27,6 +30,7 @@ export interface LockInfo {
   readonly name: Uint8Array;
   /** The name decoded as UTF-8. */
   readonly nameText: string;
+  /** The maximum number of holders at a time; 1 for a mutex or an election. */
   readonly permits: number;
   /** The holders, in the order of their fencing tokens. */
   readonly holders: readonly LockHolderInfo[];
@@ -36,9 +40,15 @@ export interface LockInfo {
 
 /** Options of `locks.list`. */
 export interface ListLocksOptions extends RequestOptions {
-  /** Lists only the names that begin with this prefix. An access token that is limited to prefixes must stay within one of them. */
+  /**
+   * Lists only the names that begin with this prefix. An access token that is limited to prefixes must stay within one
+   * of them.
+   */
   readonly prefix?: string | Uint8Array | undefined;
-  /** The maximum number of locks in the page, from 1 to 1,000. Default: 100. A page with long names or many holders ends earlier. */
+  /**
+   * The maximum number of locks in the page, from 1 to 1,000. Default: 100. A page with long names or many holders ends
+   * earlier.
+   */
   readonly limit?: number | undefined;
   /** The `cursor` of the previous page, which is its last name. */
   readonly cursor?: string | Uint8Array | undefined;
@@ -63,7 +73,11 @@ export interface BreakLockOptions extends RequestOptions {
 
 /** Lists and breaks the locks of all clients. Every call fails with `unsupported-version` below cluster version 3. */
 export interface Locks {
-  /** Returns one page of the locks that are held. Each partition is read linearizably, but not all at the same instant. */
+  /**
+   * Returns one page of the locks that are held. Each partition is read linearizably, but not all at the same instant.
+   *
+   * @throws `bad-request` if `limit` is not an integer from 1 to 1,000.
+   */
   list(options?: ListLocksOptions): Promise<LockPage>;
   /** Returns one lock, or `undefined` if it is free. Linearizable. */
   get(name: string | Uint8Array, options?: RequestOptions): Promise<LockInfo | undefined>;

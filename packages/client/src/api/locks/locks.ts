@@ -41,15 +41,16 @@ export interface HeldLock extends AsyncDisposable {
   readonly token: number;
   /**
    * Aborts if the lock is lost, with a `KvorumError` as its reason: `lock-lost`, or `closed` if the client was closed.
-   * {@link release} does not abort it. `signal.aborted` consults the clock, so it is correct right after the process
-   * was paused.
+   * {@link HeldLock.release} does not abort it. `signal.aborted` consults the clock, so it is correct right after the
+   * process was paused.
    */
   readonly signal: AbortSignal;
   /** The lease behind the claim. Keys that are written with it are deleted when the lock is released or lost. */
   readonly lease: Lease;
   /**
-   * Releases the lock. It is idempotent, and succeeds even if the lock was lost. If the call rejects because the cluster is unreachable,
-   * the client keeps retrying until it is closed. `options.signal` only ends the wait, and is ignored if it has already aborted.
+   * Releases the lock. It is idempotent, and succeeds even if the lock was lost. If the call rejects because the
+   * cluster is unreachable, the client keeps retrying until it is closed. `options.signal` only ends the wait, and is
+   * ignored if it has already aborted.
    */
   release(options?: RequestOptions): Promise<void>;
 }
@@ -72,16 +73,25 @@ export interface LockState {
   readonly waiting: number;
 }
 
-/** A mutex or semaphore. Each attempt to acquire it queues a claim, and claims are served in order of arrival. It is not reentrant. */
+/**
+ * A mutex or semaphore. Each attempt to acquire it queues a claim, and claims are served in order of arrival. It is not
+ * reentrant.
+ */
 export interface Lock {
   /**
    * Waits for the lock, even while the cluster is unavailable.
    *
+   * @returns The held lock. Call `release` when done, or declare it with `await using`.
    * @throws `timeout` or `cancelled`, after which the claim is withdrawn; `permits-mismatch` if the lock's other claims
    *   have a different number of permits.
    */
   acquire(options?: AcquireOptions): Promise<HeldLock>;
-  /** Takes the lock if it is free. Returns `undefined` otherwise. */
+  /**
+   * Takes the lock if it has a free permit, without waiting in the queue.
+   *
+   * @returns The held lock, or `undefined` if no permit is free.
+   * @throws `permits-mismatch` if the lock's other claims have a different number of permits.
+   */
   tryAcquire(options?: RequestOptions & Pick<AcquireOptions, 'idempotency'>): Promise<HeldLock | undefined>;
   /**
    * Acquires the lock, calls `body`, and releases the lock.
@@ -107,6 +117,8 @@ export interface Election {
    * Waits until this candidate leads. Candidates lead in the order of their arrival.
    *
    * @param value - At most 1 KiB.
+   * @returns The leadership. Its `signal` aborts if it is lost; call `resign` to give it up.
+   * @throws `too-large` if `value` exceeds its limit; the errors of {@link Lock.acquire}.
    */
   campaign(value: string | Uint8Array, options?: AcquireOptions): Promise<Leadership>;
   /** Returns the leader, or `undefined` if there is none. Linearizable. */
@@ -123,6 +135,7 @@ export interface LockClient {
   /**
    * Returns a lock with one holder at a time. Sends no request.
    *
+   * @throws `bad-request` or `too-large` for an invalid name or option.
    * @example
    * ```ts
    * await using held = await client.mutex('report').acquire();
@@ -130,9 +143,17 @@ export interface LockClient {
    * ```
    */
   mutex(name: string | Uint8Array, options?: LockOptions): Lock;
-  /** Returns a lock with up to `permits` holders at a time, from 1 to 1,000. Sends no request. */
+  /**
+   * Returns a lock with up to `permits` holders at a time, from 1 to 1,000. Sends no request.
+   *
+   * @throws `bad-request` or `too-large` for an invalid name, number of permits or option.
+   */
   semaphore(name: string | Uint8Array, permits: number, options?: LockOptions): Lock;
-  /** Returns a leader election. Sends no request. */
+  /**
+   * Returns a leader election. Sends no request.
+   *
+   * @throws `bad-request` or `too-large` for an invalid name or option.
+   */
   election(name: string | Uint8Array, options?: LockOptions): Election;
   /** Lists and breaks the locks of all clients. */
   readonly locks: Locks;

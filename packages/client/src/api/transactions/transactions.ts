@@ -28,8 +28,12 @@ export interface KeyState {
   readonly key: Uint8Array;
   /** The key decoded as UTF-8. */
   readonly keyText: string;
+  /** The version of the key's last write; 0 if the key is absent. */
   readonly version: Version;
-  /** The key's value; `undefined` if it is absent. For a failed check, it is also `undefined` once earlier values have filled the reply (about 1 MiB). */
+  /**
+   * The key's value; `undefined` if it is absent. For a failed check, it is also `undefined` once earlier values have
+   * filled the reply (about 1 MiB).
+   */
   readonly value: Uint8Array | undefined;
   /** The value decoded as UTF-8. */
   readonly text: string | undefined;
@@ -60,66 +64,150 @@ export type AtomicResult =
   | { readonly applied: false; readonly failed: readonly KeyState[]; readonly served: ServedBy };
 
 /**
- * Collects checks and operations, and commits them all or nothing. Each method validates and copies its arguments, and
- * throws a `KvorumError` for an invalid one.
+ * Collects checks and operations, and commits them all or nothing. Each method that adds a step copies its arguments
+ * and returns the builder. It throws a `KvorumError` at once for an invalid argument, and `bad-request` after `commit`.
  */
 export interface Atomic {
-  /** Requires a condition. All checks are evaluated before the first operation. */
+  /**
+   * Requires a condition. All checks are evaluated before the first operation.
+   *
+   * @throws `bad-request` unless `check` has exactly one condition.
+   */
   check(key: Bytes, check: Check): this;
   /** Requires that a fencing token still holds its lock; otherwise `commit` rejects with `lock-lost`. */
   guard(guard: Guard): this;
+  /**
+   * Sets the value of a key. Without `ttlMs`, `keepTtl` or `lease` the key no longer expires.
+   *
+   * @throws `too-large` if the key or value exceeds its limit.
+   */
   put(key: Bytes, value: Bytes, options?: StepOptions): this;
-  /** Adds to a counter, like `Client.add`. */
+  /**
+   * Adds to a counter, like `Client.add`. The sum is in the `results` of the commit.
+   *
+   * @throws `bad-request` if `min` is above `max`.
+   */
   add(key: Bytes, delta: number | bigint, options?: CounterOptions): this;
+  /** Deletes a key. The `results` of the commit say whether it existed. */
   delete(key: Bytes): this;
-  /** Reads a key as the preceding operations have left it. */
+  /** Reads a key as the preceding operations have left it. Its state is in the `results` of the commit. */
   get(key: Bytes): this;
-  /** Returns a view of this builder that takes the keys and values of a bucket. */
+  /**
+   * Returns a view of this builder that takes the keys and values of a bucket.
+   *
+   * @throws `bad-request` if `bucket` is not a result of `client.bucket`.
+   */
   in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input>;
   /**
    * Executes the transaction exactly once. A failed check is not an error. A builder can be committed only once.
    *
+   * @returns `applied: true` with one result per operation, or `applied: false` with the current state of each key
+   *   whose check failed.
    * @throws `lock-lost`, `lease-expired`, `not-a-number`, `out-of-range`, `too-large` or `limit-exceeded`; before
    *   `cluster finalize`, `cross-partition` if the keys do not share a `{tag}`. Nothing was applied in these cases.
    */
   commit(options?: GuardOptions): Promise<AtomicResult>;
 }
 
-/** Adds steps on the keys of one bucket to an {@link Atomic}. An asynchronous schema makes `commit` reject instead of `put`. */
+/**
+ * Adds steps on the keys of one bucket to an {@link Atomic}. An asynchronous schema makes `commit` reject instead of
+ * `put`.
+ */
 export interface BucketAtomic<Input> extends Pick<Atomic, 'in' | 'commit'> {
-  /** Requires a condition, like `Atomic.check`. A `{ value }` is encoded and compared byte by byte. */
+  /**
+   * Requires a condition, like `Atomic.check`. A `{ value }` is encoded and compared byte by byte.
+   *
+   * @returns This view.
+   * @throws `bad-request` unless `check` has exactly one condition; an `InvalidValueError` if its value cannot be
+   *   encoded.
+   */
   check(key: string, check: Check<Input>): this;
+  /**
+   * Sets the value of a key. The bucket's TTL applies as in {@link Bucket.put}.
+   *
+   * @returns This view.
+   * @throws An `InvalidValueError` if `value` fails the codec or a synchronous schema.
+   */
   put(key: string, value: Input, options?: StepOptions): this;
+  /**
+   * Deletes a key. The `results` of the commit say whether it existed.
+   *
+   * @returns This view.
+   */
   delete(key: string): this;
 }
 
 /** A value that a transaction has read. After the transaction's own write, `version` is 0: the commit assigns it. */
 export type TransactionRead = Omit<GetResult, 'served'>;
 
-/** The reads and buffered writes of one attempt of `Client.transaction`. */
+/**
+ * The reads and buffered writes of one attempt of `Client.transaction`. Use it only while the body runs: once the
+ * attempt is ready to commit, its reads and writes fail with `bad-request`.
+ */
 export interface Transaction {
   /** The number of this attempt, starting at 1. */
   readonly attempt: number;
-  /** Reads a key, including this transaction's earlier writes. The commit checks that the key has not changed. */
+  /**
+   * Reads a key, including this transaction's earlier writes. The commit checks that the key has not changed.
+   *
+   * @returns The value and its version, or `undefined` if the key is absent.
+   * @throws `not-a-number` if this transaction has added to the key, and its value is not a counter.
+   */
   get(key: Bytes): Promise<TransactionRead | undefined>;
+  /**
+   * Sets the value of a key at commit. Later reads of this transaction see the value. Without `ttlMs`, `keepTtl` or
+   * `lease` the key no longer expires.
+   *
+   * @throws `bad-request` or `too-large` at once for an invalid argument.
+   */
   put(key: Bytes, value: Bytes, options?: StepOptions): void;
-  /** Adds to a counter at commit. It does not read the key, so concurrent additions do not conflict. */
+  /**
+   * Adds to a counter at commit. It does not read the key, so concurrent additions do not conflict.
+   *
+   * @throws `bad-request` or `too-large` at once for an invalid argument. The commit checks the sum against its bounds.
+   */
   add(key: Bytes, delta: number | bigint, options?: CounterOptions): void;
+  /**
+   * Deletes a key at commit. Later reads of this transaction find it absent.
+   *
+   * @throws `bad-request` or `too-large` at once for an invalid key.
+   */
   delete(key: Bytes): void;
-  /** Returns a view of this transaction that takes the keys and values of a bucket. */
+  /**
+   * Returns a view of this transaction that takes the keys and values of a bucket.
+   *
+   * @throws `bad-request` if `bucket` is not a result of `client.bucket`.
+   */
   in<Output, Input>(bucket: Bucket<Output, Input>): BucketTransaction<Output, Input>;
 }
 
 /** Reads and writes the keys of one bucket within a {@link Transaction}. */
 export interface BucketTransaction<Output, Input = Output> {
+  /**
+   * Reads a key like {@link Transaction.get}, and decodes its value.
+   *
+   * @returns The entry, or `undefined` if the key is absent.
+   * @throws An `InvalidValueError` if the value fails the codec or schema.
+   */
   get(key: string): Promise<BucketEntry<Output> | undefined>;
+  /**
+   * Sets the value of a key at commit. The bucket's TTL applies as in {@link Bucket.put}.
+   *
+   * @throws An `InvalidValueError` at once if `value` fails the codec or a synchronous schema. An asynchronous schema
+   *   makes the transaction reject instead.
+   */
   put(key: string, value: Input, options?: StepOptions): void;
+  /**
+   * Deletes a key at commit. Later reads of this transaction find it absent.
+   *
+   * @throws `bad-request` or `too-large` at once for an invalid key.
+   */
   delete(key: string): void;
 }
 
 /**
- * Options of `Client.transaction`. `timeoutMs` limits all attempts together. Without it, each read and each commit has the
- * client's default timeout.
+ * Options of `Client.transaction`. `timeoutMs` limits all attempts together. Without it, each read and each commit has
+ * the client's default timeout.
  */
 export interface TransactionOptions extends Omit<GuardOptions, 'idempotencyKey' | 'isFirstAttempt'> {
   /** How many times the body may run before the call rejects with `conflict`; `Infinity` for no limit. Default: 100. */
@@ -127,13 +215,14 @@ export interface TransactionOptions extends Omit<GuardOptions, 'idempotencyKey' 
 }
 
 /**
- * The part of `Client` that runs transactions. They are strictly serializable, and can name any keys and locks in any partitions. A
- * transaction within one partition is faster; keys with the same `{tag}` share a partition.
+ * The part of `Client` that runs transactions. They are strictly serializable, and can name any keys and locks in any
+ * partitions. A transaction within one partition is faster; keys with the same `{tag}` share a partition.
  */
 export interface Transactions {
   /**
    * Starts a transaction that is sent in one request.
    *
+   * @returns An empty builder, which sends nothing until `commit`.
    * @example
    * ```ts
    * const result = await client.atomic().check('ann', { absent: true }).put('ann', '1').add('users', 1).commit();

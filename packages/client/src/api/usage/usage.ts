@@ -42,13 +42,16 @@ export interface UsageReport extends Usage {
 export interface QuotaLimits<Size extends number | string = number> {
   /** A number of bytes. `setQuota` also takes a size such as `'16G'`. */
   readonly bytes?: Size | null | undefined;
+  /** The maximum number of keys. */
   readonly keys?: number | null | undefined;
 }
 
 /** A quota, and what its prefix holds in all databases. */
 export interface QuotaUsage extends Usage {
   readonly prefix: string;
+  /** The limit on `bytes`; `undefined` if there is none. */
   readonly bytesMax?: number | undefined;
+  /** The limit on `keys`; `undefined` if there is none. */
   readonly keysMax?: number | undefined;
   /** Whether the figures are too low, because a partition does not answer or still counts for a new quota. */
   readonly isEstimate: boolean;
@@ -56,12 +59,17 @@ export interface QuotaUsage extends Usage {
 
 /** The calls of `client.cluster` for quotas. They need cluster version 5. */
 export interface QuotaAdministration {
-  /** Lists the quotas with their present use, ordered by prefix. */
+  /**
+   * Returns the quotas with their current usage, ordered by prefix. A partition that does not answer sets `isEstimate`
+   * instead of failing the call.
+   */
   quotas(options?: ClusterOptions): Promise<QuotaUsage[]>;
   /**
-   * Limits what the keys under a prefix may take, or removes the quota with `null`. A write that would exceed it fails with `too-large`.
-   * Resolves to the quota once the present keys are counted. Needs the role `admin`.
+   * Limits the number or size of the keys under a prefix, or removes the quota with `null`. A write that would exceed
+   * the quota fails with `too-large`. Needs the role `admin`.
    *
+   * @returns The quota and its usage, once the existing keys are counted; `undefined` if the quota was removed.
+   * @throws `bad-request` if `limits` has neither `bytes` nor `keys`; `unsupported-version` below cluster version 5.
    * @example
    * ```ts
    * await client.cluster.setQuota('logs/', { bytes: '16GiB', keys: 1_000_000 });

@@ -6,7 +6,9 @@ import type { GroupId, KvorumError, Version } from '@kvorum/common';
 
 /** Where a watch starts, and what ends it. */
 export interface WatchStartOptions {
-  /** The `cursor` of an earlier watch of the same key or prefix. The watch resumes right after it, and ignores `start`. */
+  /**
+   * The `cursor` of an earlier watch of the same key or prefix. The watch resumes right after it, and ignores `start`.
+   */
   readonly from?: string | undefined;
   /** `now` (default) delivers later changes. `state` also delivers the existing keys, followed by `synced`. */
   readonly start?: 'now' | 'state' | undefined;
@@ -34,7 +36,10 @@ export interface WatchKeyEvent extends WatchPoint {
   readonly keyText: string;
   /** The key's version after the change; for a removal, the revision of the removal. */
   readonly version: Version;
-  /** The position of the change in its partition. All changes of a transaction in one partition share a revision, unless it is a large one. */
+  /**
+   * The position of the change in its partition. All changes of a transaction in one partition share a revision, unless
+   * it is a large one.
+   */
   readonly revision: Version;
   /** The partition of the key. Revisions of different partitions are not comparable. */
   readonly group: GroupId;
@@ -54,17 +59,24 @@ export interface WatchPutEvent extends WatchKeyEvent {
 
 /** A key was deleted, or its TTL or lease expired. */
 export interface WatchRemoveEvent extends WatchKeyEvent {
+  /** The cause of the removal: a deletion, or the expiry of the key's TTL or lease. */
   readonly type: 'delete' | 'expired';
 }
 
-/** The initial state is complete: the events so far add up to exactly the keys that each partition had at one revision. */
+/**
+ * The initial state is complete: the events so far add up to exactly the keys that each partition had at one revision.
+ */
 export interface WatchSyncedEvent extends WatchPoint {
   readonly type: 'synced';
 }
 
-/** For two seconds, the watch could not confirm that some partitions are up to date. It keeps trying, and loses no changes. */
+/**
+ * For two seconds, the watch could not confirm that some partitions are up to date. It keeps trying, and loses no
+ * changes.
+ */
 export interface WatchStaleEvent extends WatchPoint {
   readonly type: 'stale';
+  /** The partitions that could not be confirmed. */
   readonly groups: readonly GroupId[];
   /** The time since the oldest of them was last known to be current. */
   readonly ageMs: number;
@@ -81,7 +93,9 @@ export interface WatchResumedEvent extends WatchPoint {
  */
 export interface WatchResetEvent extends WatchPoint {
   readonly type: 'reset';
-  /** Why changes were missed. `compacted`: no replica retains them. `recovered`: the cluster was restored or recovered. */
+  /**
+   * Why changes were missed. `compacted`: no replica retains them. `recovered`: the cluster was restored or recovered.
+   */
   readonly reason: 'compacted' | 'recovered';
   /** The partition that caused the reset. */
   readonly group: GroupId;
@@ -99,18 +113,19 @@ export type WatchEvent = WatchPutEvent | WatchRemoveEvent | WatchStatusEvent;
  */
 export interface Watch<Event = WatchEvent> extends AsyncIterableIterator<Event>, AsyncDisposable {
   /**
-   * Resolves once every partition has accepted the watch; later writes of any client are delivered. Rejects if the watch
-   * ends first. It need not be awaited.
+   * Resolves once every partition has accepted the watch; later writes of any client are delivered. Rejects if the
+   * watch ends first. It need not be awaited.
    */
   readonly ready: Promise<void>;
   /** The position after the last event that the iterator returned. Undefined until the starting point is known. */
   readonly cursor: string | undefined;
   /**
-   * Iterates over the same events in arrays, which is several times faster. A batch has the events that have arrived: at
-   * least one, and at most 256 unless it needs more to complete a revision. Leaving the loop ends the watch.
+   * Iterates over the same events in arrays, which is several times faster. A batch has the events that have arrived:
+   * at least one, and at most 256 unless it needs more to complete a revision. Leaving the loop ends the watch.
    *
-   * In a batch, `key`, `keyText`, `value`, `text` and `cursor` are inherited getters, which a spread and `structuredClone`
-   * omit. Watches of the same keys may share an event object, so each access to `key` or `value` may return a new copy.
+   * In a batch, `key`, `keyText`, `value`, `text` and `cursor` are inherited getters, which a spread and
+   * `structuredClone` omit. Watches of the same keys may share an event object, so each access to `key` or `value` may
+   * return a new copy.
    *
    * @example
    * ```ts
@@ -124,18 +139,24 @@ export interface Watch<Event = WatchEvent> extends AsyncIterableIterator<Event>,
 
 /** A key and its value in a mirror. */
 export interface MirrorEntry {
+  /** The full key, including the prefix. */
   readonly key: Uint8Array;
+  /** The key decoded as UTF-8. */
   readonly keyText: string;
   readonly value: Uint8Array;
   /** The value decoded as UTF-8 on access. */
   readonly text: string;
+  /** The version of the key's last write. */
   readonly version: Version;
 }
 
 /** A change of a mirror. */
 export interface MirrorChange<Entry = MirrorEntry> {
+  /** The kind of change. A key that is missing after a reload is reported as `delete`, even if it expired. */
   readonly type: 'put' | 'delete' | 'expired';
+  /** The full key, including the prefix. */
   readonly key: Uint8Array;
+  /** The key decoded as UTF-8. */
   readonly keyText: string;
   /** The new entry; undefined if the key was removed. */
   readonly entry: Entry | undefined;
@@ -156,9 +177,19 @@ export interface MirrorOptions {
  * partition. It can show a transaction in one partition before it does in another.
  */
 export interface Mirror<Entry = MirrorEntry> extends AsyncDisposable {
-  /** Returns the entry of a key, given in full, or `undefined` if the key is absent. */
+  /**
+   * Returns the entry of a key, given in full, or `undefined` if the key is absent.
+   *
+   * @throws `bad-request` or `too-large` for an invalid key.
+   */
   get(key: string | Uint8Array): Entry | undefined;
+  /**
+   * Returns whether the local copy has a key, given in full.
+   *
+   * @throws `bad-request` or `too-large` for an invalid key.
+   */
   has(key: string | Uint8Array): boolean;
+  /** The number of keys in the local copy. */
   readonly size: number;
   /** Returns the current keys, as text, with their entries, in byte order of the keys. */
   entries(): IterableIterator<[string, Entry]>;
@@ -191,9 +222,10 @@ export interface Watching {
    * Iterates over the changes of a key or prefix: in order within each partition, without gaps or duplicates. Writes
    * that this client starts after the call are always delivered.
    *
-   * @throws `bad-request` or `bad-cursor` at once for an invalid option. The iterator throws `bad-cursor` for a cursor of
-   *   the future, or of another cluster unless this one was restored from a backup, and `forbidden`, `unauthenticated`,
-   *   `unsupported` or `unsupported-version`.
+   * @returns The watch, at once. Its `ready` resolves when every partition has accepted it.
+   * @throws `bad-request` or `bad-cursor` at once for an invalid option. The iterator throws `bad-cursor` for a cursor
+   *   of the future, or of another cluster unless this one was restored from a backup, and `forbidden`,
+   *   `unauthenticated`, `unsupported` or `unsupported-version`.
    * @example
    * ```ts
    * for await (const event of client.watch({ prefix: 'config/', start: 'state' }))
@@ -204,7 +236,8 @@ export interface Watching {
   /**
    * Loads the keys under a prefix into memory and keeps them up to date.
    *
-   * @throws `unavailable` if loading makes no progress for `timeoutMs`, and the errors of {@link watch}.
+   * @returns The mirror, once it is loaded. Call `close` when done, or declare it with `await using`.
+   * @throws `unavailable` if loading makes no progress for `timeoutMs`, and the errors of {@link Watching.watch}.
    */
   mirror(prefix: string | Uint8Array, options?: MirrorOptions): Promise<Mirror>;
   /**
@@ -212,7 +245,7 @@ export interface Watching {
    * stands for an absent key.
    *
    * @returns The entry that satisfied the predicate.
-   * @throws `timeout`, `cancelled`, `closed`, whatever the predicate throws, and the errors of {@link watch}.
+   * @throws `timeout`, `cancelled`, `closed`, whatever the predicate throws, and the errors of {@link Watching.watch}.
    */
   waitFor(
     key: string | Uint8Array,

@@ -8,6 +8,7 @@ import type { Bytes, CallOptions, GuardOptions, ServedBy } from '../key-value.ts
 export interface TouchResult {
   /** False if the key is absent; nothing was changed then. */
   readonly existed: boolean;
+  /** The node and revision that served the operation. */
   readonly served: ServedBy;
 }
 
@@ -19,6 +20,7 @@ export interface TtlResult {
   readonly expiresInMs: number | undefined;
   /** The id of the lease that the key is attached to. */
   readonly lease: string | undefined;
+  /** The node and revision that served the operation. */
   readonly served: ServedBy;
 }
 
@@ -29,14 +31,21 @@ export interface KeyExpiry {
    * get no event.
    *
    * @param ttlMs - From 100 ms to 10,000 years.
+   * @returns Whether the key existed. An absent key is not an error.
+   * @throws `bad-request` for an invalid `ttlMs`; `lock-lost` if `guard` no longer holds its lock.
    */
   touch(key: Bytes, ttlMs: number, options?: GuardOptions): Promise<TouchResult>;
-  /** Removes the TTL or lease of a key, so that it no longer expires. Its value and version stay. */
+  /**
+   * Removes the TTL or lease of a key, so that it no longer expires. Its value and version stay.
+   *
+   * @returns Whether the key existed. An absent key is not an error.
+   * @throws `lock-lost` if `guard` no longer holds its lock.
+   */
   persist(key: Bytes, options?: GuardOptions): Promise<TouchResult>;
   /**
    * Reads the remaining lifetime of a key.
    *
-   * @returns `undefined` if the key is absent.
+   * @returns The key's version, its remaining time and its lease, or `undefined` if the key is absent.
    */
   ttl(key: Bytes, options?: CallOptions): Promise<TtlResult | undefined>;
 }

@@ -24,6 +24,7 @@ export interface PrefixDeletion {
    * deleted and others not, and a key that is written meanwhile may survive. A second call after a failure deletes the
    * rest, and any key written under the prefix since.
    *
+   * @returns The number of deleted keys, as `deleted`.
    * @throws `bad-request` for an empty prefix without `all`. Once a key has been deleted, every error has the outcome
    *   `unknown`, and its message gives the last count of `onProgress`.
    */
