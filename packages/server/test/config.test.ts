@@ -36,7 +36,7 @@ it.each(['--redis-sentinel-name=two words', '--redis-advertise=0.0.0.0'])('refus
   expect(() => parse([flag])).toThrow('is invalid');
 });
 
-describe('the three sources', () => {
+describe('flags, variables and the configuration file', () => {
   const samples: Record<string, string | number | true | string[]> = {
     port: 7000,
     server: 'db-9:7000',
@@ -83,7 +83,7 @@ describe('the three sources', () => {
     expect(parse(base)).toEqual(expected);
   });
 
-  it('take each option from the first source that has it', () => {
+  it('take precedence in that order', () => {
     const zone = fc.option(fc.stringMatching(/^[a-z]{1,8}$/), { nil: undefined });
     const property = fc.property(zone, zone, zone, (flag, variable, key) => {
       const flags = [...config(stringify({ zone: key })), ...(flag === undefined ? [] : ['--zone', flag])];
@@ -211,7 +211,7 @@ describe('security options', () => {
     expect(parse([], { KVORUM_SECURITY_TRANSITION: 'false' })).not.toHaveProperty('security');
   });
 
-  it('take from the directory what no flag names', () => {
+  it('default to the files in --security-dir, unless a flag names another', () => {
     expect(parse(['--security-dir', at('db-1'), '--tls-ca', 'bundle.pem']).security).toEqual({
       certFile: at('db-1', 'node.crt'),
       keyFile: at('db-1', 'node.key'),

@@ -20,7 +20,7 @@ function refusal(flags: readonly string[]): { readonly status: unknown; readonly
   return { status: exit.mock.calls[0]?.[0], said };
 }
 
-describe('refuses with status 1 and a sentence', () => {
+describe('exits with status 1 and an explanation for', () => {
   it.each([
     ['an unknown flag', ['--no-such-flag'], /unknown option '--no-such-flag'/],
     ['a flag that is nearly one', ['--prot', '1'], /unknown option '--prot'[\s\S]*Did you mean --port/],
@@ -93,12 +93,12 @@ describe('refuses with status 1 and a sentence', () => {
 });
 
 describe('listening beyond loopback', () => {
-  it.each(['127.0.0.1', '127.0.0.2', 'localhost', '::1'])('listening on %s is not warned of', (host) => {
+  it.each(['127.0.0.1', '127.0.0.2', 'localhost', '::1'])('gives no warning for the loopback host %s', (host) => {
     expect(exposureWarning(host)).toBeUndefined();
   });
 
   it.each(['0.0.0.0', '::', '10.0.0.1', 'db.example', '::ffff:10.0.0.1', '127.evil.example', '0'])(
-    'listening on %s is',
+    'warns that %s has no authentication',
     (host) => {
       expect(exposureWarning(host)).toContain(`listens on ${host} without authentication`);
     },

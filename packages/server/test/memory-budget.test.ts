@@ -25,7 +25,7 @@ test('no limit of the state machine depends on the budget', () => {
   );
 });
 
-test('the default budget keeps the limits that bear on speed', () => {
+test('the default budget keeps the default flush, cache and pending-write limits', () => {
   const { flushBytes, flushBytesPerNode, blockCacheBytes, recordCacheBytes, pendingBytesPerNodeMax } = defaultLimits;
   const kept = { flushBytes, flushBytesPerNode, blockCacheBytes, recordCacheBytes, pendingBytesPerNodeMax };
   expect(limitsWithin(1024 * MIB)).toMatchObject(kept);
@@ -66,13 +66,16 @@ test.for([
   ['v2 that throttles', '0::/a.service\n', v2('/a.service', 'max'), 512, 4096],
   ['v2 with both limits', '0::/\n', v2('', 2048 * MIB), 512, 2048],
   ['no cgroups', undefined, {}, 1024, 4096],
-] as const)('%s gives the default, and bounds --memory by the hard limit', ([, own, files, byDefault, atMost]) => {
-  const cgroup = cgroupMemory((file) => ({ '/proc/self/cgroup': own, ...files })[file]);
-  const budgets = [undefined, 4096 * MIB].map((given) => memoryBudget(given, cgroup, MACHINE).bytes / MIB);
-  expect(budgets).toEqual([byDefault, atMost]);
-});
+] as const)(
+  'with %s, picks the default budget and caps --memory at any hard limit',
+  ([, own, files, byDefault, atMost]) => {
+    const cgroup = cgroupMemory((file) => ({ '/proc/self/cgroup': own, ...files })[file]);
+    const budgets = [undefined, 4096 * MIB].map((given) => memoryBudget(given, cgroup, MACHINE).bytes / MIB);
+    expect(budgets).toEqual([byDefault, atMost]);
+  },
+);
 
-test('--memory needs a unit and 256 MiB', () => {
+test('--memory requires a unit and at least 256 MiB', () => {
   expect(['256MiB', '512Mi', '1.5GiB', '1GB'].map(memory)).toEqual([256 * MIB, 512 * MIB, 1536 * MIB, 1e9]);
   for (const text of ['255MiB', '256MB', '1073741824', '', '-1GiB', '99999999TiB'])
     expect(() => memory(text)).toThrow('at least 256MiB');

@@ -38,7 +38,7 @@ test('the vitals count reads, writes and fsyncs by latency', () => {
   });
 });
 
-test('the vitals count failed requests apart', () => {
+test('the vitals count failed requests separately from reads', () => {
   const { metrics, activity } = rig();
   const requests = new RequestMetrics(metrics);
   const get = { type: 'read', group: 1, query: { type: 'get', key: Uint8Array.of(1) } } as const;

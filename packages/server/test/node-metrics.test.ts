@@ -3,7 +3,7 @@ import { declareMarks, MetricsRegistry } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { NodeMetrics } from '../src/node-metrics.ts';
 
-it('coverage marks are told when that is asked for, each with how often it was passed', () => {
+it('marks_total counts the coverage marks that were passed, and only if it is enabled', () => {
   const mark = declareMarks('this test', ['here', 'there']);
   const [silent, telling] = [new MetricsRegistry(), new MetricsRegistry()];
   const nodes = [new NodeMetrics(silent, '1', false), new NodeMetrics(telling, '1', true)];

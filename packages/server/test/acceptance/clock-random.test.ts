@@ -34,7 +34,7 @@ describe.each([
   for (const { name, run } of cases) it(name, run);
 });
 
-it('simulated randomness is the same for the same seed and purpose, and another for others', () => {
+it('simulated randomness repeats for the same seed and purpose, and differs if either changes', () => {
   const draw = (seed: number, purpose: string): number[] => {
     const stream = new RandomStream(seed, purpose);
     return Array.from({ length: 8 }, () => stream.nextUint32());

@@ -22,7 +22,7 @@ describe.each(storageKinds)('$name', ({ create }) => {
     for (const { name, run } of nodeRecordsSuite(async () => portOf(await create(), 'records'))) it(name, run);
   });
 
-  it('keeps the three apart', async () => {
+  it('keeps the log, the applied state and the node records separate', async () => {
     const rig = await create();
     try {
       const value = Uint8Array.of(1);

@@ -53,8 +53,8 @@ function rig(clientConnectionsMax: number) {
   return { clock, metrics, lines, budget, registry, accept, open, leak, list };
 }
 
-describe('a full node', () => {
-  it('closes the least used connection of the largest token for another token, and names the first', () => {
+describe('a node at its connection limit', () => {
+  it('admits another token by closing the least used connection of the token with the most, and logs it', () => {
     const { clock, metrics, lines, budget, open, leak } = rig(4);
     const leaked = leak('shop', 5) as [ClientConnection, ClientConnection, ...(ClientConnection | undefined)[]];
     leaked[0].requests += 1;
@@ -66,7 +66,7 @@ describe('a full node', () => {
     expect(lines[0]).toContain('limit of connections, and refused some to token shop at 10.0.0.1');
   });
 
-  it('spares the new, still silent connection of a modest client', () => {
+  it('protects the silent connection of a token with few connections only while it is new', () => {
     const { clock, open, leak } = rig(4);
     leak('shop', 4);
     const modest = open('mail', {}, true);
@@ -75,7 +75,7 @@ describe('a full node', () => {
     expect([open('shop'), modest].map(isOpen)).toEqual([true, false]);
   });
 
-  it('spares the unused Redis connection of a modest token, and names a token that leaks silent ones', () => {
+  it("keeps a token's only, idle Redis connection, and counts refusals for a token that leaks silent ones", () => {
     const { clock, metrics, open } = rig(4);
     const pooled = open('mail', { protocol: 'redis' }, true);
     clock.advance(3000);
@@ -98,14 +98,14 @@ describe('a full node', () => {
     expect(budget.held).toBeLessThanOrEqual(33);
   });
 
-  it('gives a writer nothing for the name of the operator’s tool', () => {
+  it('gives no priority to a writer token that calls itself kvorum-admin', () => {
     const { open, leak } = rig(4);
     leak('mail', 4);
     const posing = Array.from({ length: 4 }, () => open('shop', { name: 'kvorum-admin' }));
     expect(posing.map(isOpen)).toEqual([true, true, false, false]);
   });
 
-  it('replaces an unused connection of an admin that has leaked them all', () => {
+  it('admits an admin that holds every slot once one of its connections has been idle for a while', () => {
     const { clock, budget, open, leak } = rig(4);
     expect(leak('admin', 5).map(isOpen)).toEqual([true, true, true, true, false]);
     clock.advance(3000);
@@ -120,14 +120,14 @@ describe('a full node', () => {
     expect(pending.map(({ destroyed }) => destroyed)).toEqual([false, true, false, false]);
   });
 
-  it('bounds the tokens in the metrics', () => {
+  it('counts refusals under "(other)" once the metrics name too many tokens', () => {
     const { metrics, leak } = rig(1);
     for (let n = 0; n <= 70; n += 1) leak(`token-${n}`, 1);
     expect(metrics.value('client_refusals_total', { token: '(other)', resource: 'connections' })).toBe(6);
   });
 });
 
-describe('the list', () => {
+describe('the client list', () => {
   it('shows other tokens only to an admin', () => {
     const { open, list } = rig(10);
     for (const token of ['shop', 'mail', '']) open(token);
@@ -146,7 +146,7 @@ describe('the list', () => {
     expect([list(), clock.timers]).toEqual([[], 0]);
   });
 
-  it('follows a connection that presents another token, as a proxy’s does', () => {
+  it("moves a connection to another token when it presents one, as a proxy's connection does", () => {
     const { budget, registry, open, list } = rig(1);
     const { sockets, claim } = open('shop', { protocol: 'http' }) as ClientConnection;
     registry.admit(sockets, { ...claim, credential: credentialOf('mail') });
@@ -166,7 +166,7 @@ it('disconnects the largest buffer of the token that buffers the most', () => {
   expect([1, 2, 3].map(() => registry.disconnectLargest('memory is short'))).toEqual([50, 30, 0]);
 });
 
-it('counts the metered bytes of a connection', () => {
+it("includes a connection's meters in the bytes that disconnecting it frees", () => {
   const { registry, open } = rig(10);
   Object.assign(open('shop') as ClientConnection, { heldBytes: 1, meters: new Set([() => 20, () => 300]) });
   expect(registry.disconnectLargest('memory is short')).toBe(321);

@@ -159,7 +159,7 @@ describe('unfinished frames', () => {
     expect(metrics.value('unfinished_frame_bytes')).toBe(71);
   });
 
-  it('of a modest token outlast those of the largest, which is named', () => {
+  it('are evicted from the token that buffers the most, and the refusal is charged to that token', () => {
     const { frames, evicted, refused, sender, a, b, c } = rig();
     frames.grow(sender('slow', 'mail'), 40);
     for (const each of [a, b, c]) frames.grow(each, 25);
@@ -211,7 +211,7 @@ describe('the frame scheduler', () => {
     expect(endTurn()).toEqual(['a', 'pause a']);
   });
 
-  it('bounds the bytes that wait', () => {
+  it('handles a queued frame at once when the queued bytes exceed the limit', () => {
     const { scheduler, events, a, b, c } = rig(settingsWith({ limits: { unfinishedFrameBytesMax: HEAVY.length } }));
     for (const source of [a, b, c]) scheduler.onFrame(source, HEAVY);
     expect(events).toEqual(['a', 'pause b', 'pause c', 'resume b', 'b']);

@@ -47,18 +47,18 @@ describe('a data directory is refused when', () => {
       '/dev',
       '/dev/a/b',
       '/dev/shm',
-    ])("it is %s, which is the system's", (directory) => {
+    ])('it is %s, on a system file system', (directory) => {
     expect(refusal(directory)).toBe(
       `the data directory ${directory} cannot be used: it is on a system file system that cannot store data; choose another --data-dir`,
     );
   });
 
-  it.runIf(isLinux)('a link leads to the system', () => {
+  it.runIf(isLinux)('a symbolic link leads to a system file system', () => {
     symlinkSync('/proc', path.join(base, 'link'));
     expect(refusal(path.join(base, 'link', 'a'))).toContain('it is on a system file system');
   });
 
-  it('a file is in its place, or above it', () => {
+  it('it or its parent is a regular file', () => {
     const file = path.join(base, 'file');
     writeFileSync(file, '');
     expect(refusal(file)).toBe(
@@ -67,14 +67,14 @@ describe('a data directory is refused when', () => {
     expect(refusal(path.join(file, 'below'))).toMatch(/file\/below cannot be used: .*; choose another --data-dir$/);
   });
 
-  it.runIf(isPosix)('a FIFO is in its place, or above it', () => {
+  it.runIf(isPosix)('it or its parent is a FIFO', () => {
     const fifo = path.join(base, 'fifo');
     execFileSync('mkfifo', [fifo]);
     expect(refusal(fifo)).toContain(`${fifo} is not a directory`);
     expect(refusal(path.join(fifo, 'below'))).toContain('choose another --data-dir');
   });
 
-  it('a link leads nowhere, or in a circle', () => {
+  it('its path has a dangling or circular symbolic link', () => {
     symlinkSync(path.join(base, 'nowhere'), path.join(base, 'dangling'));
     expect(refusal(path.join(base, 'dangling'))).toContain('choose another --data-dir');
     symlinkSync(path.join(base, 'circle'), path.join(base, 'circle'));
@@ -85,7 +85,7 @@ describe('a data directory is refused when', () => {
     expect(refusal(path.join(base, 'a'.repeat(300)))).toContain('(ENAMETOOLONG); choose another --data-dir');
   });
 
-  it('there is hardly any room left', ({ skip }) => {
+  it('its disk has only 512 KiB free', ({ skip }) => {
     const disk = path.join(base, 'disk');
     mkdirSync(disk);
     const { status } = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=512k', 'none', disk]);
@@ -111,8 +111,8 @@ describe('a data directory is refused when', () => {
   });
 });
 
-describe('a data directory is taken', () => {
-  it.runIf(isPosix)('with every directory above it that is missing, for nobody else to read', () => {
+describe('a data directory is claimed', () => {
+  it.runIf(isPosix)('after it and its missing parents are created with mode 0700', () => {
     const directory = path.join(base, 'a', 'b', 'c');
     const claimed = claimDirectory(directory);
     expect(statSync(path.join(base, 'a')).mode & 0o777).toBe(0o700);
@@ -136,7 +136,7 @@ describe('a data directory is taken', () => {
     claimDirectory(base).release();
   });
 
-  it.runIf(isLinux)('by one process at a time, also where the other one cannot be seen', () => {
+  it.runIf(isLinux)('by one process at a time, even if the owner runs in another container', () => {
     const claimed = claimDirectory(base);
     const unseen = { pid: 2 ** 22 + 1, startedAt: '1' };
     writeFileSync(path.join(base, 'LOCK'), JSON.stringify(unseen));
@@ -152,7 +152,7 @@ describe('a data directory is taken', () => {
 });
 
 it.runIf(isLinux)(
-  'without enough file descriptors a directory is neither taken without its lock nor called in use',
+  'a claim that runs out of file descriptors fails with EMFILE, whether or not the directory is in use',
   () => {
     const module = new URL('../../dist/adapters/storage/data-directory.js', import.meta.url);
     // Takes all descriptors, and gives more back after each attempt.

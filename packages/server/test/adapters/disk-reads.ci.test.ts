@@ -65,7 +65,7 @@ const recordsOf = (keys, bytes, fill = 1) => keys.map((key) => ({ key: keyOf(key
 const linesOf = (records) => records.map(({ key, value }) => `${Buffer.from(key)} ${value.length} ${value[0]}`);
 
 describe('on a slow disk', () => {
-  test.each([1, 2, 3])('gets and scans agree with a model and never wait (seed %i)', async (seed) => {
+  test.each([1, 2, 3])('gets and scans agree with a model and never read on the event loop (seed %i)', async (seed) => {
     const noise = new Noise(seed);
     const { tree, finish } = await slowTree();
     const model = new Map();
@@ -96,7 +96,7 @@ describe('on a slow disk', () => {
     }
   });
 
-  test('the loads of many gets overlap, and a long scan needs few', async () => {
+  test('100 gets need two rounds of loads, and a scan of 1000 records fewer than 20', async () => {
     const { tree, finish } = await slowTree();
     await tree.commit(recordsOf(numbers(0, 1000), 1000));
     const keys = numbers(0, 100).map((key) => keyOf(10 * key));
@@ -161,7 +161,7 @@ describe('the speed of reads', () => {
   };
   const times = (count, ...durations) => numbers(0, count).flatMap(() => durations);
 
-  test('is slow after a few reads from the disk, or one that hangs, until many were fast', () => {
+  test('counts as slow after a few slow reads or one that hangs, and as fast only after many fast reads', () => {
     const speed = after(times(6, 1));
     expect([speed.isSlow, after([200]).isSlow]).toEqual([true, true]);
     expect(after(times(10, 0.005), speed).isSlow).toBe(true);
@@ -172,7 +172,7 @@ describe('the speed of reads', () => {
     expect(after(times(20, 1, ...times(9, 0.005))).isSlow).toBe(true);
   });
 
-  test('stays fast through suspensions of the process, and for large reads', () => {
+  test('counts as fast despite occasional process pauses, and when only large reads take longer', () => {
     expect(after(times(20, 20, ...times(100, 0.005))).isSlow).toBe(false);
     expect(after(times(100, 0.5), new ReadSpeed(), MIB).isSlow).toBe(false);
   });

@@ -66,7 +66,7 @@ it.for([
   expect(disk.capacityBytes(0) > 0).toBe(countsFreeSpace);
 });
 
-it('drops what came before the erasure, and keeps what follows', async () => {
+it('an erasure drops the groups written before it, and later writes survive a restart', async () => {
   const { open, storages } = await setUp();
   storages.rebuild.abandonWrites();
   await write(storages, 2, 'abandoned');
@@ -79,7 +79,7 @@ it('drops what came before the erasure, and keeps what follows', async () => {
   await reopened.close();
 });
 
-it('holds the space for a start again before it fetches anything', async () => {
+it('an erasure leaves a ballast file that is large enough for the next start', async () => {
   const { directory, storages } = await setUp();
   storages.rebuild.abandonWrites();
   await new Promise<void>((done) => storages.rebuild.erase([MARK], done));
@@ -97,7 +97,7 @@ it('keeps the data of a node that stops before the erasure', async () => {
   await reopened.close();
 });
 
-it.for([[], ['log'], ['log', 'state']])('completes an erasure that ended after emptying %j', async (emptied) => {
+it.for([[], ['log'], ['log', 'state']])('a restart completes an erasure that had emptied %j', async (emptied) => {
   const { directory, open, storages } = await setUp();
   storages.rebuild.abandonWrites();
   await new Promise<void>((done) => storages.records.write([logRecord(ERASED_LOG)], done));

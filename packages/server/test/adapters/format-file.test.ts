@@ -6,7 +6,7 @@ import { claimDirectory, DirectoryUnusable } from '../../src/adapters/storage/da
 import { checkDataFormat, DATA_FORMAT, raiseDataFormat } from '../../src/adapters/storage/format-file.ts';
 import { UnknownFormat } from '../../src/core/index.ts';
 
-describe('the format of a data directory', () => {
+describe('the FORMAT file of a data directory', () => {
   let directory: string;
   beforeEach(() => {
     directory = mkdtempSync(path.join(tmpdir(), 'kvorum-format-'));
@@ -15,7 +15,7 @@ describe('the format of a data directory', () => {
 
   const file = (): string => path.join(directory, 'FORMAT');
 
-  it('is noted in a new one, for people too, and found again', () => {
+  it('is written as plain text in a new directory, and accepted at the next start', () => {
     checkDataFormat(directory);
     expect(readFileSync(file(), 'utf8')).toBe('4\n');
     expect(readdirSync(directory)).toEqual(['FORMAT']);
@@ -24,7 +24,7 @@ describe('the format of a data directory', () => {
     expect(readFileSync(file(), 'utf8')).toBe('4\n');
   });
 
-  it('rises with the cluster version and never falls', () => {
+  it('can be raised to a newer format, but never lowered', () => {
     checkDataFormat(directory);
     raiseDataFormat(directory, 5);
     raiseDataFormat(directory, 4);
@@ -32,7 +32,7 @@ describe('the format of a data directory', () => {
     expect(readFileSync(file(), 'utf8')).toBe('5\n');
   });
 
-  it('is noted although an earlier start died while it wrote it down', () => {
+  it('is written even if a crashed start left FORMAT.new behind', () => {
     writeFileSync(`${file()}.new`, '');
     checkDataFormat(directory);
     expect(readFileSync(file(), 'utf8')).toBe('4\n');
@@ -47,7 +47,7 @@ describe('the format of a data directory', () => {
     expect(readFileSync(file(), 'utf8')).toBe(`${DATA_FORMAT + 1}\n`);
   });
 
-  it.each(['records', 'log', 'state'])('that is missing beside files in %s is not made up', (name) => {
+  it.each(['records', 'log', 'state'])('is not recreated if it is missing and %s holds files', (name) => {
     mkdirSync(path.join(directory, name));
     writeFileSync(path.join(directory, name, 'any'), '');
     expect(() => checkDataFormat(directory)).toThrow(DirectoryUnusable);
@@ -58,7 +58,7 @@ describe('the format of a data directory', () => {
   });
 
   it.each(['', 'lost+found', '.snapshot', 'System Volume Information'])(
-    'is noted beside empty volumes that have "%s"',
+    'is written if the subdirectories hold nothing but "%s"',
     (name) => {
       for (const part of ['records', 'log', 'state']) mkdirSync(path.join(directory, part, name), { recursive: true });
       checkDataFormat(directory);
@@ -74,7 +74,7 @@ describe('the format of a data directory', () => {
     ['a link to nothing', () => link('log', 'absent'), /log is a link to .*absent.*, which does not exist; .* Mount/],
     ['a file', () => writeFileSync(path.join(directory, 'log'), ''), /log is not a directory/],
     ['the same directory as state', () => link('log', 'state'), /log and .*state are the same directory/],
-  ])('is not noted where log is %s', (_what, arrange, message) => {
+  ])('is not written if log is %s', (_what, arrange, message) => {
     mkdirSync(path.join(directory, 'state'));
     arrange();
     expect(() => checkDataFormat(directory)).toThrow(message);
@@ -102,7 +102,7 @@ describe('the format of a data directory', () => {
     ['', ['n1/log/data.mdb']],
     ['n1/log', ['n1/log/data.mdb']],
     ['n1/state', ['n1/FORMAT', 'n1/records/journal-000000000001', 'n1/state/journal-000000000001']],
-  ])('is not written to "%s", one level from %j', (named, files) => {
+  ])('is not written to "%s", a parent or child of the data directory that holds %j', (named, files) => {
     plant(...files);
     rmSync(file());
     expect(() => checkDataFormat(path.join(directory, named))).toThrow(`but ${path.join(directory, 'n1')} is;`);
@@ -114,7 +114,7 @@ describe('the format of a data directory', () => {
     expect(() => checkDataFormat(directory)).not.toThrow();
   });
 
-  it('may be copied from another node only if the node records are present', () => {
+  it('that is missing beside node records is reported with the advice to copy it from another node', () => {
     mkdirSync(path.join(directory, 'records'));
     writeFileSync(path.join(directory, 'records', 'journal-000000000001'), '');
     expect(() => checkDataFormat(directory)).toThrow('Copy FORMAT from another node of the same cluster');
@@ -124,13 +124,13 @@ describe('the format of a data directory', () => {
     [1, 'never released'],
     [3, 'never released'],
     [DATA_FORMAT + 1, 'A newer version'],
-  ])('%i is refused before the lock is taken', (format, cause) => {
+  ])('with format %i is refused before the lock is taken', (format, cause) => {
     writeFileSync(file(), `${format}\n`);
     expect(() => claimDirectory(directory)).toThrow(cause);
     expect(readdirSync(directory)).toEqual(['FORMAT']);
   });
 
-  it.each([undefined, '', '2', '4', '99'])('%j does not hide LMDB files', (format) => {
+  it.each([undefined, '', '2', '4', '99'])('with content %j still lets LMDB files be detected', (format) => {
     const old = path.join(directory, "it's old");
     mkdirSync(path.join(old, 'state'), { recursive: true });
     writeFileSync(path.join(old, 'state', 'data.mdb'), '');
@@ -149,7 +149,7 @@ describe('the format of a data directory', () => {
     ['more than a number', '1\n2\n'],
     ['a number that no version has', '1'.repeat(30)],
     ['zero bytes', '\0\0\0\0'],
-  ])('that is %s is damage', (_what, content) => {
+  ])('that holds %s is reported as corrupt', (_what, content) => {
     writeFileSync(file(), content);
     expect(() => checkDataFormat(directory)).toThrow(DirectoryUnusable);
     expect(() => checkDataFormat(directory)).toThrow(`${file()} is corrupt`);

@@ -28,7 +28,7 @@ async function openLog(failsAt?: number): Promise<{ log: WriteAheadLog; files: S
   return { files, log: await WriteAheadLog.open(files, { known: undefined, newId: 1, segmentBytes: 4096 }) };
 }
 
-it('a write that fails is told once, and nothing is written after it', async () => {
+it('a failed WAL write is reported once, and nothing is written after it', async () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-log-storage-'));
   const failures: Error[] = [];
   const onFailure = (error: Error): void => void failures.push(error);
@@ -52,7 +52,7 @@ it('a write that fails is told once, and nothing is written after it', async () 
   expect(files.calls).toBe(callsToOpen + 3);
 });
 
-it('how far the log has come is noted a second after a commit, and at the end', async () => {
+it('the WAL position is saved no sooner than a second after a commit, and on close', async () => {
   const { log } = await openLog();
   const clock = new ManualClock();
   const noted: number[] = [];

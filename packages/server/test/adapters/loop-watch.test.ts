@@ -15,7 +15,7 @@ function start(): { watch: LoopWatch; clock: ManualClock; periods: [number, numb
   return { watch, clock, periods };
 }
 
-it('a loop that turns is never far behind', () => {
+it('a responsive event loop reports no stall, and its last turn is at most one period old', () => {
   const { watch, clock, periods } = start();
   for (let n = 0; n < 100; n += 1) {
     clock.advance(100);
@@ -25,7 +25,7 @@ it('a loop that turns is never far behind', () => {
   expect(periods.every(([utilization, stoodStillMs]) => utilization === 0.5 && stoodStillMs === 0)).toBe(true);
 });
 
-it('a loop that does not turn falls behind, and what it missed is counted once it turns again', () => {
+it('a blocked event loop reports the length of the stall once it runs again', () => {
   const { watch, clock, periods } = start();
   clock.advance(250);
   clock.standStill(249);
@@ -35,7 +35,7 @@ it('a loop that does not turn falls behind, and what it missed is counted once i
   expect(watch.sinceTurnMs).toBe(0);
 });
 
-it('a timer that is a little late did not stand still', () => {
+it('a timer that fires one period late does not count as a stall', () => {
   const { clock, periods } = start();
   clock.standStill(500);
   expect(periods).toEqual([[0.5, 0]]);

@@ -45,18 +45,18 @@ function rig(held: { live: number; garbage?: number; cache?: number; clients?: n
   return { state, step, settle };
 }
 
-test('a node with room does nothing, and has no timer', () => {
+test('a node below its memory ceiling takes no action and sets no timer', () => {
   const { step, settle } = rig({ live: 30, garbage: 50 });
   expect([step(), settle()]).toEqual([[], []]);
 });
 
-test('garbage alone costs no cache and no client', () => {
+test('if garbage collection frees enough, no cache is dropped and no client is disconnected', () => {
   const { state, step } = rig({ live: 30, garbage: 60, cache: 10, clients: [10] });
   expect(step()).toEqual(['young']);
   expect(state).toMatchObject({ garbage: 0, cache: 10, clients: [10] });
 });
 
-test('caches go first, then as few clients as needed, and the pressure ends by itself', () => {
+test('memory pressure drops the caches, then disconnects as few clients as needed, and then ends', () => {
   const { state, step, settle } = rig({ live: 40, cache: 10, clients: [40, 10, 5] });
   expect(step()).toEqual(['young', 'all', 'short']);
   expect(state).toMatchObject({ cache: 0, clients: [40, 10, 5] });
@@ -66,7 +66,7 @@ test('caches go first, then as few clients as needed, and the pressure ends by i
   expect(settle()).toEqual(['all', 'none']);
 });
 
-test('memory is full when there is nobody to disconnect, until it is freed', () => {
+test('reports full memory when no client is left to disconnect, and recovers once memory is freed', () => {
   const { state, step, settle } = rig({ live: 101 });
   step();
   state.live += 10;
@@ -75,7 +75,7 @@ test('memory is full when there is nobody to disconnect, until it is freed', () 
   expect(settle()).toEqual(['all', 'none']);
 });
 
-test("V8's heap limit and a resident size that rises near the budget count too", () => {
+test("reacts when the heap nears V8's limit, or the resident size rises close to the budget", () => {
   expect(rig({ live: 10, limitShare: 0.85 }).step()).toContain('short');
   const { state, step } = rig({ live: 30, garbage: 30 });
   state.resident = 190;

@@ -138,7 +138,7 @@ function filled(): MetricsRegistry {
 }
 
 describe('metrics as text', () => {
-  it('are read by a strict reader, each family as the table has it', () => {
+  it('parse strictly, and each family has its declared type, help and labels', () => {
     const families = parseMetrics(metricsText(filled()));
     const byName = (a: { readonly name: string }, b: { readonly name: string }): number => (a.name < b.name ? -1 : 1);
     expect(families.map(({ name, type, help }) => ({ name, type, help })).sort(byName)).toEqual(
@@ -155,7 +155,7 @@ describe('metrics as text', () => {
     }
   });
 
-  it('say what was measured', () => {
+  it('report the recorded values, labels and histogram buckets', () => {
     const text = metricsText(filled());
     const samples = parseMetrics(text).flatMap((family) => family.samples);
     const value = (name: string, labels: Record<string, string> = {}): number | undefined =>

@@ -95,11 +95,11 @@ describe('a Host', () => {
   });
 
   it.each(['http://evil.example/status', 'http://127.0.0.1/status', '*', '', 'status', '127.0.0.1:45678'])(
-    'is not overruled by the target "%s"',
+    'that is allowed does not prevent a 400 for the target "%s"',
     (target) => expect(ask({ target })).toBe(400),
   );
 
-  it('is named in the refusal, with what to do', () => {
+  it('that is refused is named in the reason, with the --allowed-host flag that permits it', () => {
     const asked = { method: 'GET', target: '/', hosts: ['evil.example:80'], origins: [], upgrade: false };
     expect(refusalByOrigin(asked, names)?.reason).toBe(
       'this server does not accept the host name evil.example; to allow it, start the server with --allowed-host evil.example',
@@ -175,7 +175,7 @@ describe('behind a proxy that rewrites Host', () => {
     });
   });
 
-  it('a Host with another port of the same name is no rewrite', () => {
+  it('a PUT gets 403 if Host and Origin have the same name but different ports', () => {
     expect(ask({ method: 'PUT', hosts: ['proxy.example:45678'], origins: [page] })).toBe(403);
   });
 

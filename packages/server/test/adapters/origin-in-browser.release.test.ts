@@ -70,13 +70,13 @@ describePage('pages in a browser', () => {
     expect(node.clients).toEqual([]);
   });
 
-  it('a page of localhost is not one of 127.0.0.1', async () => {
+  it('a page from localhost is refused the upgrade at 127.0.0.1', async () => {
     await page.goto(`http://localhost:${web.address.port}/status`);
     expect(await dial('127.0.0.1')).toContain('403');
     expect(node.clients).toEqual([]);
   });
 
-  it('a page of another origin cannot act by a request either', async () => {
+  it('a POST from a page of another origin gets 403', async () => {
     const seen: (number | undefined)[] = [];
     page.on('response', (response) => seen.push(response.status()));
     await foreignPage('127.0.0.2');
@@ -85,7 +85,7 @@ describePage('pages in a browser', () => {
     expect(seen).toContain(403);
   });
 
-  it('a name that was rebound to this address is refused pages and upgrade', async () => {
+  it('a DNS-rebound name gets 421 for pages and for the upgrade', async () => {
     const { port } = web.address;
     const answer = await page.goto(`http://evil.example:${port}/status`);
     expect(answer?.status()).toBe(421);
@@ -97,13 +97,13 @@ describePage('pages in a browser', () => {
     expect(node.clients).toEqual([]);
   });
 
-  it('a page of this origin is let in', async () => {
+  it("a page of the server's own origin can open a WebSocket", async () => {
     await page.goto(`http://127.0.0.1:${web.address.port}/status`);
     expect(await dial('127.0.0.1')).toBe('open');
     expect(node.clients.length).toBe(1);
   });
 
-  it('a program without Origin is let in', async () => {
+  it('a program that sends no Origin can open a WebSocket', async () => {
     const socket = new WebSocket(`ws://127.0.0.1:${web.address.port}${CLIENT_PATH}`, CLIENT_SUBPROTOCOL);
     await new Promise((resolve, reject) => socket.once('open', resolve).once('error', reject));
     expect(node.clients.length).toBe(1);

@@ -25,7 +25,7 @@ function openTree(files: StorageFiles, options: Partial<TreeOptions>): Promise<L
   return LsmTree.open(files, { ...defaults, onFailure: (error) => expect.fail(error.message), ...options });
 }
 
-it('the WAL keeps its live entries, also after a lack of space and with commits between the steps', async () => {
+it('a WAL purge erases trimmed entries and keeps live ones, despite a full disk and interleaved commits', async () => {
   const files = new CountedFiles();
   const options = { known: undefined, newId: 1, segmentBytes: 8 * KIB };
   const log = await WriteAheadLog.open(files, options);
@@ -85,7 +85,7 @@ it('a tree drops a large value of a former generation from its journal', async (
   await tree.close();
 });
 
-it('a retry skips the steps that are finished, and a new erasure does not', async () => {
+it('a retried erasure skips its finished steps, and a new erasure repeats them', async () => {
   const state = vi.fn(() => Promise.resolve());
   const log = vi.fn(() => Promise.resolve()).mockRejectedValueOnce(new NoRoom('full'));
   const files = purgedFiles('', { purgeSteps: [state, log], awaitsReaders: () => false }, (error) =>

@@ -53,7 +53,7 @@ it('finishes erasing before the storage closes', async () => {
   expect(filesWithValue()).toEqual([]);
 });
 
-it('leaves only a complete copy, after a crash and after a failure', async () => {
+it('setting data aside leaves no partial copy after a failure, and replaces one that a crash left', async () => {
   const { directory, storages, logger, disposal, filesWithValue } = await setUp();
   await storages.close();
   const copies = (): string[] => readdirSync(directory).filter((name) => name.startsWith('removed'));

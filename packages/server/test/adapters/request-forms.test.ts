@@ -51,7 +51,7 @@ it.each(['/livez', '/readyz', '/servingz', '/healthz', '/status', '/metrics', '/
 );
 
 it.each(['OPTIONS /', 'OPTIONS *', 'HEAD /'])(
-  'the health check "%s" follows the probe for load balancers',
+  'the health check "%s" answers 200 while the node serves, and 503 otherwise',
   async (line) => {
     const sent = `${line} HTTP/1.0\r\n\r\n`;
     expect(await exchange(sent)).toMatch(/^HTTP\/1\.1 200 /);
@@ -68,13 +68,13 @@ it('a target in absolute form keeps its path as it is', async () => {
 it.each([
   ['Content-Length: 200000', 'v'.repeat(200_000)],
   ['Transfer-Encoding: chunked', `30d40\r\n${'v'.repeat(200_000)}\r\n0\r\n\r\n`],
-])('an h2c offer keeps its body, with %s', async (header, body) => {
+])('a request that offers an h2c upgrade keeps its body, with %s', async (header, body) => {
   const offer = 'Upgrade: h2c\r\nConnection: Upgrade, close';
   const answer = await exchange(`PUT /v1/kv/k HTTP/1.1\r\n${HOST}${offer}\r\n${header}\r\n\r\n${body}`);
   expect(/ (v+)>/.exec(answer)?.[1]?.length).toBe(200_000);
 });
 
-it('a handshake that lost its upgrade in a proxy is told so', async () => {
+it('a request to the client path without a WebSocket upgrade gets a 400 that says so', async () => {
   const answer = await exchange(`GET ${CLIENT_PATH} HTTP/1.0\r\n\r\n`);
   expect(answer).toMatch(/^HTTP\/1\.1 400 .*\r\n\r\nthe request reached this server without its WebSocket upgrade/s);
 });
@@ -95,7 +95,7 @@ it.each<[string, number, string]>([
   expect(await exchange(sent)).toMatch(new RegExp(`^HTTP/1.1 ${status} .*\\{"error":"[^"]*${reason}`, 's'));
 });
 
-it('a request that does not arrive in time gets a reason', async () => {
+it('a request whose headers do not arrive in time gets 408 with "request-timeout"', async () => {
   const settings = settingsWith({ timings: { headersTimeoutMs: 50 } });
   expect(await exchange('GET /status HTTP/1.1\r\n', { settings })).toMatch(/^HTTP\/1\.1 408 .*"request-timeout"/s);
 });

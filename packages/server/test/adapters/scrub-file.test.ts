@@ -32,7 +32,7 @@ it.each([
   ['is truncated', '}]}', ''],
   ['names an unknown part', '"state"', '"State"'],
   ['has no time', '1798700000000', 'null'],
-])('warns and makes a pass due if the file %s', (_fault, intact, faulty) => {
+])('warns and makes a scrub due if the SCRUB file %s', (_fault, intact, faulty) => {
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   const directory = directoryWith(fixture('damaged').replace(intact, faulty));
   expect(readScrubRecord(directory, LOG_ID, logger)).toEqual({ endedAtMs: 0, damage: [] });

@@ -170,7 +170,7 @@ it('ends a pass although a writer adds more values after each step than a step r
   }
 });
 
-it('reads exactly the rest of the WAL and of the state from the key that a step has returned', async () => {
+it("a scrub that resumes from a step's key reads exactly the remaining bytes of the WAL and of the state", async () => {
   const node = await setUp();
   await node.append();
   await node.append();

@@ -17,9 +17,9 @@ function failureOf(code: string, syscall: string): Error {
   return Object.assign(new Error(`getaddrinfo ${code} db-1`), { code, syscall });
 }
 
-describe('of the system', () => {
+describe('the message for a system error', () => {
   it.each(['ENOSPC', 'EACCES', 'EROFS', 'EIO'])(
-    'after %s, a node with data is not sent to an empty directory',
+    'advises moving the whole data directory after %s, if the node has data',
     (code) => {
       const dataDir = mkdtempSync(path.join(tmpdir(), 'kvorum-failure-'));
       onTestFinished(() => rmSync(dataDir, { recursive: true }));
@@ -54,13 +54,13 @@ describe('of the system', () => {
     ['ENFILE', 'open', /^too many files are open: the system is out of file descriptors; .*fs\.file-max/],
     ['ENOMEM', 'mmap', /^the system is out of memory: .*; free some and start again$/],
     ['EIO', 'read', /^disk I\/O failed: .*; replace the disk, or choose another --data-dir$/],
-  ])('%s in %s', (code, syscall, sentence) => {
+  ])('gives cause and remedy for %s in %s, without a stack', (code, syscall, sentence) => {
     const { message, fields } = describeFailure(failureOf(code, syscall), where);
     expect(message).toMatch(sentence);
     expect(fields).toBeUndefined();
   });
 
-  it('without permission on a port that is not reserved', () => {
+  it('suggests another host or port for EACCES on an unprivileged port', () => {
     const { message } = describeFailure(systemError('EACCES', 'listen'), { ...where, port: 45678 });
     expect(message).toBe('no permission to listen on 127.0.0.1:45678; choose another with --host or -p');
   });
@@ -69,19 +69,19 @@ describe('of the system', () => {
     ['ENOLCK', 'system error'],
     ['ESTALE', 'stale file handle'],
     ['E2BIG', 'argument list too long'],
-  ])('that nobody thought of, such as %s', (code, words) => {
+  ])('quotes an unexpected error such as %s, with the stack in a field', (code, words) => {
     const { message, fields } = describeFailure(systemError(code, 'frobnicate'), where);
     expect(message).toBe(`cannot continue: ${code}: ${words}, frobnicate`);
     expect(fields?.['stack']).toContain('start-failure.test');
   });
 
-  it('without words', () => {
+  it('adds the error code if the error text lacks it', () => {
     const saying = (message: string): Error => Object.assign(systemError('E2BIG', 'read'), { message });
     expect(describeFailure(saying(''), where).message).toBe('cannot continue: E2BIG');
     expect(describeFailure(saying('odd'), where).message).toBe('cannot continue: odd (E2BIG)');
   });
 
-  it('a quota as `writeSync` reports it on Node.js 20, after its way from the storage thread', () => {
+  it('names the disk quota if the storage thread reports EDQUOT as UNKNOWN, as on Node.js 20', () => {
     const thrown = Object.assign(systemError('EDQUOT', 'write'), {
       code: 'UNKNOWN',
       message: 'UNKNOWN: unknown error, write',
@@ -92,14 +92,14 @@ describe('of the system', () => {
   });
 });
 
-it('of stored data names the directory and what to do', () => {
+it('the message for corrupt data names the directory and the damage, and says that other nodes keep serving', () => {
   const { message } = describeFailure(new CorruptRecord('the log of group 1 is damaged'), where);
   expect(message).toMatch(
     /^the data in \/data cannot be used: the log of group 1 is damaged\. The other nodes keep serving/,
   );
 });
 
-describe('of our own', () => {
+describe('the message for an internal error', () => {
   it.each<[string, unknown, RegExp]>([
     ['an error', new Error('a broken invariant'), /internal error: a broken invariant;/],
     ['an error of several lines', new Error('first\nsecond'), /internal error: first second;/],
@@ -120,27 +120,27 @@ describe('of our own', () => {
   });
 });
 
-it('a disk without room for the first file of the log is told as one', () => {
+it('the message for NoRoom at start says that the disk is full, and gives the remedy', () => {
   const cause = systemError('ENOSPC', 'write');
   const { message } = describeFailure(new NoRoom(cause.message, { cause }), where);
   expect(message).toBe(`there is no disk space left in ${where.dataDir}; free some, or choose another --data-dir`);
 });
 
-describe('of a storage write', () => {
+describe('the message for a failed storage write', () => {
   const messageOf = (error: Error): string => describeStorageFailure(error, '/data', where).message;
 
-  it.each(['EMFILE', 'ENFILE'])('%s is a lack of file descriptors, and no fault of the disk', (code) => {
+  it.each(['EMFILE', 'ENFILE'])('blames %s on a lack of file descriptors, and not on the disk', (code) => {
     const message = messageOf(systemError(code, 'open'));
     expect(message).toMatch(/out of file descriptors; .*\. The data in \/data is intact \(E[MN]FILE: /);
     expect(message).not.toMatch(/disk|room|repair/);
   });
 
-  it('EIO is a fault of the disk', () => {
+  it('advises replacing the disk after EIO', () => {
     expect(messageOf(systemError('EIO', 'write'))).toMatch(/^a write to \/data failed: EIO.*replace the disk/);
   });
 
   it.each([new CorruptRecord('a table is damaged'), systemError('EFBIG', 'write')])(
-    '%s is told as at a start',
+    'is the same as at start for %s',
     (error) => {
       expect(messageOf(error)).toBe(describeFailure(error, where).message);
     },

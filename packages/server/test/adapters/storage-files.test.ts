@@ -16,7 +16,7 @@ import { showStored } from './write-ahead-log/log-model.ts';
 
 const SEGMENT_BYTES = 20_000;
 
-it('a log is the same when it is opened again, after many segments and larger ones', async () => {
+it('a WAL reopens unchanged after many segments and oversized entries, and keeps few files', async () => {
   const directory = path.join(mkdtempSync(path.join(tmpdir(), 'kvorum-log-')), 'log');
   onTestFinished(() => rmSync(path.dirname(directory), { recursive: true }));
   const openLog = (known?: KnownLog): Promise<WriteAheadLog> =>
@@ -42,7 +42,7 @@ it('a log is the same when it is opened again, after many segments and larger on
   expect(names.filter((name) => statSync(path.join(directory, name)).size === SEGMENT_BYTES).length).toBeGreaterThan(2);
 });
 
-it.runIf(isPosix)('a file that cannot be made as a whole takes no room', () => {
+it.runIf(isPosix)('a file whose preallocation fails is truncated to zero bytes', () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-log-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   // As on a full disk, what is written behind the middle of the file fails. In a process of its own: the limit comes with a signal.
@@ -53,7 +53,7 @@ it.runIf(isPosix)('a file that cannot be made as a whole takes no room', () => {
   expect(statSync(path.join(directory, 'fresh')).size).toBe(0);
 });
 
-it('what the disk cannot read is named with its place', async () => {
+it('a read error names the WAL segment and the offset', async () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-log-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   // A directory can be opened and not read, as a file on a broken disk.

@@ -122,7 +122,7 @@ describe('a reader', () => {
     expect(fillsIn(tree)).toEqual(KEYS.map(() => 2));
   });
 
-  it('holds up a compaction in parts, which would shorten its file', async () => {
+  it('delays a compaction in parts that would truncate its file, until it is closed', async () => {
     const { tree, tables } = await setUp(spaceOf(MIB / 2));
     await write(tree, KEYS, 1);
     const [file = ''] = tables();
@@ -143,7 +143,7 @@ describe('a reader', () => {
   });
 });
 
-it('begins value files when the calling thread allows them, and shortens none under a reader', async () => {
+it('uses value files once the calling thread enables them, and truncates none that a reader has pinned', async () => {
   let bytesMin = Infinity;
   const { directory, tree, open } = await setUp(spaceOf(MIB / 2), () => bytesMin);
   const valueFiles = (): string[] => readdirSync(directory).filter((name) => name.startsWith('values-'));
@@ -167,7 +167,7 @@ it('begins value files when the calling thread allows them, and shortens none un
   expect(fillsIn(await open())).toEqual(expected);
 });
 
-it('learns that a compaction has ended, without any call', async () => {
+it('the calling thread learns that a background compaction has ended, without asking', async () => {
   const { tree, tables } = await setUp();
   for (let table = 0; table < 14; table += 1) await write(tree, numbers(300 * table, 300 * (table + 1)), 1);
   expect(tree.isCompacting).toBe(true);
@@ -175,7 +175,7 @@ it('learns that a compaction has ended, without any call', async () => {
   expect(tables()).toHaveLength(1);
 });
 
-it.runIf(isLinux)('needs none of the threads that write the WAL', async () => {
+it.runIf(isLinux)('commits and compacts while every thread of the libuv pool is blocked', async () => {
   const { directory, tree } = await setUp();
   const pipe = path.join(directory, 'pipe');
   execFileSync('mkfifo', [pipe]);
@@ -188,7 +188,7 @@ it.runIf(isLinux)('needs none of the threads that write the WAL', async () => {
   closeSync(writer);
 });
 
-describe('an error keeps its meaning', () => {
+describe('an error from the storage thread keeps its type or code', () => {
   it.runIf(isLinux)('NoRoom of a commit, which leaves nothing behind and can be repeated', async () => {
     const { directory, tree, onFailure } = await setUp();
     symlinkSync('/dev/full', path.join(directory, tableName(2)));
@@ -248,7 +248,7 @@ describe('the thread', () => {
     expect(fillsIn(await open())).toEqual(KEYS.map(() => 1));
   });
 
-  it('ends with the tree, after the calls in flight', async () => {
+  it('exits when the tree closes, after finishing the calls in flight', async () => {
     const { tree, worker, open, onFailure } = await setUp();
     await write(tree, KEYS, 1);
     const calls = [write(tree, KEYS, 2), tree.compact(), tree.estimateGarbage()];

@@ -69,13 +69,13 @@ describe('reader threads', () => {
     expect(warn.mock.calls).toEqual([[expect.stringMatching(/has failed \(E[A-Z]+\).*check the limits/)]]);
   });
 
-  it('go on with those that have started', async () => {
+  it('serve all reads with the running thread, and warn once, if no further thread can start', async () => {
     const { read, warn } = setUp(vi.fn<typeof startThread>(refuse).mockImplementationOnce(startSlow));
     expect(new Set(await Promise.all(Array.from({ length: 8 }, read)))).toEqual(new Set([97]));
     expect(warn).toHaveBeenCalledOnce();
   });
 
-  it('leave the descriptors of a small limit to the storage', async () => {
+  it('are limited to one if the process may open only 128 files', async () => {
     const start = vi.fn(startSlow);
     const { read } = setUp(start, 128);
     await Promise.all(Array.from({ length: 8 }, read));
@@ -83,7 +83,7 @@ describe('reader threads', () => {
   });
 });
 
-it('a later storage thread runs the program of the first, whatever has replaced its file', async () => {
+it('a later storage thread runs the same code as the first, even if the file was replaced', async () => {
   const root = temporaryDirectory();
   const sources = path.join(root, 'src/adapters/process');
   cpSync(new URL('../../src/adapters/process', import.meta.url), sources, { recursive: true });

@@ -20,7 +20,7 @@ function start(): { log: ReturnType<typeof throttledLogger>; lines: Line[]; cloc
 
 const suspected = (peer: string): LogFields => ({ event: 'peer.suspected', peer });
 
-it('the first of its kind is written at once, the rest as a count when ten seconds are over', () => {
+it('logs the first occurrence of an event at once, and a count of its repeats after ten seconds', () => {
   const { log, lines, clock } = start();
   for (let n = 0; n <= 37; n += 1) log.warn(`n3 is suspected, ${n}`, suspected('n3'));
   expect(lines.map(({ message }) => message)).toEqual(['n3 is suspected, 0']);
@@ -35,7 +35,7 @@ it('the first of its kind is written at once, the rest as a count when ten secon
   });
 });
 
-it('what goes on for long is counted every ten seconds, and is written anew after ten quiet ones', () => {
+it('summarizes a recurring event every ten seconds, and logs it at once again after ten quiet seconds', () => {
   const { log, lines, clock } = start();
   for (let second = 0; second < 30; second += 1) {
     log.warn('flaps', suspected('n3'));
@@ -49,7 +49,7 @@ it('what goes on for long is counted every ten seconds, and is written anew afte
   expect(lines.at(-1)?.message).toBe('flaps again');
 });
 
-it('kinds, peers and groups are told apart', () => {
+it('throttles each combination of event, peer and group separately', () => {
   const { log, lines } = start();
   log.warn('a', { event: 'one', peer: 'n1' });
   log.warn('b', { event: 'one', peer: 'n2' });
@@ -68,7 +68,7 @@ it('lines without an event are all written', () => {
   expect(lines.length).toBe(6);
 });
 
-it('what is counted when the process ends is not lost', () => {
+it('flush writes the pending repeat counts once', () => {
   const { log, lines } = start();
   for (let n = 0; n < 3; n += 1) log.info('lost', { event: 'peer.lost', peer: 'n2' });
   log.flush();
@@ -77,7 +77,7 @@ it('what is counted when the process ends is not lost', () => {
   expect(lines.length).toBe(2);
 });
 
-it('remembers no more subjects than it must, whatever it is given', () => {
+it('bounds its lines and timers when events name 10,000 different peers', () => {
   const { log, lines, clock } = start();
   for (let n = 0; n < 10_000; n += 1) log.warn('x', { event: 'peer.suspected', peer: `n${n}` });
   expect(lines.length).toBeLessThanOrEqual(4097);
@@ -88,7 +88,7 @@ it('remembers no more subjects than it must, whatever it is given', () => {
   expect(clock.timers).toBe(0);
 });
 
-it('events of different layouts are no repetitions', () => {
+it('does not count events of different layout epochs as repeats', () => {
   const { log, lines } = start();
   for (const epoch of [4, 9, 9]) log.info(`complete in ${epoch}`, { event: 'change.complete', epoch });
   expect(lines.map(({ message }) => message)).toEqual(['complete in 4', 'complete in 9']);

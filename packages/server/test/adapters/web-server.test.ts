@@ -87,7 +87,7 @@ describe('pipelined requests', () => {
     expect(status).toHaveBeenCalledTimes(16);
   });
 
-  it('do not count once they are answered', async () => {
+  it('do not count against that limit once they are answered', async () => {
     const { host, port } = await serve(fakeNode());
     const socket = connect(port, host, () => socket.write(REQUEST));
     let answers = 0;
@@ -103,7 +103,7 @@ describe('pipelined requests', () => {
 
 describe('Host and Origin', () => {
   it.each(['/status', '/healthz', '/livez', '/readyz', '/metrics', '/nothing'])(
-    'are looked at before %s is',
+    'are checked before a request for %s is routed',
     async (path) => {
       const at = await serve(fakeNode());
       const refused = await ask(at, path, { host: 'evil.example' });
@@ -120,7 +120,7 @@ describe('Host and Origin', () => {
     [CLIENT_PATH, CLIENT_SUBPROTOCOL],
     [PEER_PATH, PEER_SUBPROTOCOL],
     ['/nothing', CLIENT_SUBPROTOCOL],
-  ])('are looked at before an upgrade at %s is', async (path, protocol) => {
+  ])('are checked before an upgrade at %s is routed', async (path, protocol) => {
     const node = fakeNode();
     const at = await serve(node);
     expect(await upgrade(at, path, [protocol], { host: `evil.example:${at.port}` })).toMatch(/^421 .*evil\.example/);
@@ -130,7 +130,7 @@ describe('Host and Origin', () => {
     expect(node.clients).toEqual([]);
   });
 
-  it('let programs in, and pages of this server', async () => {
+  it('allow an upgrade without Origin, or from a page of this server', async () => {
     const node = fakeNode({}, ['db.example']);
     const at = await serve(node);
     const own = `http://127.0.0.1:${at.port}`;
@@ -173,7 +173,7 @@ describe('Host and Origin', () => {
   });
 });
 
-it('a refused upgrade is over, also for a client that keeps its half of the connection open', async () => {
+it('a refused upgrade closes the socket, even if the client keeps its half of the connection open', async () => {
   const { host, port } = await serve(fakeNode());
   const socket = connect({ host, port, allowHalfOpen: true });
   onTestFinished(() => void socket.destroy());
@@ -205,7 +205,7 @@ describe('another protocol version', () => {
     [CLIENT_PATH, [PEER_SUBPROTOCOL], `client protocol 10 to ${client}, you offered ${PEER_SUBPROTOCOL}`],
     [PEER_PATH, [`kvorum.peer.${peer + 1}`], `peer protocol 9 to ${peer}, you offered ${peer + 1}`],
     [PEER_PATH, [CLIENT_SUBPROTOCOL], `peer protocol 9 to ${peer}, you offered ${CLIENT_SUBPROTOCOL}`],
-  ])('at %s, %j: both are named', async (path, protocols, reason) => {
+  ])('at %s, offered as %j, gets a 426 that names the versions', async (path, protocols, reason) => {
     const refused = await upgrade(await serve(fakeNode()), path, protocols);
     expect(refused).toMatch(/^426 this server speaks /);
     expect(refused).toContain(reason);
@@ -273,7 +273,7 @@ describe('probes', () => {
     ],
     ['/healthz', { health: () => healthChecks(false, [], { state: 'removed' }) }, /has been removed from the cluster/],
     ['/healthz', { health: () => healthChecks(false, []) }, /not a member of a cluster yet/],
-  ])('%s answers 503 with the reason otherwise', async (path, pages, reason) => {
+  ])('%s answers 503 with the reason when a check fails', async (path, pages, reason) => {
     const at = await serve(fakeNode({ ...well, ...pages }));
     const answer = await ask(at, path);
     expect(answer.status).toBe(503);

@@ -81,7 +81,7 @@ async function receive(seed: number, hasShortcut: boolean) {
   return seen;
 }
 
-it('changes no event of a WebSocket, and spares the streams some chunks', async () => {
+it('the whole-message shortcut changes no WebSocket event, and bypasses the stream for some chunks', async () => {
   let spared = 0;
   for (let seed = 1; seed <= 300; seed += 1) {
     const [usual, short] = [await receive(seed, false), await receive(seed, true)];
@@ -91,12 +91,15 @@ it('changes no event of a WebSocket, and spares the streams some chunks', async 
   expect(spared).toBeGreaterThan(300);
 });
 
-it.each([0, 1, 125, 126, 4000])('finds a message of %i bytes only in its whole frame, from its own side', (length) => {
-  for (const isDialler of [true, false]) {
-    const frame = frameShortMessage(new Uint8Array(length), isDialler, (bytes) => new Uint8Array(bytes));
-    expect(messageStartIn(frame, isDialler)).toBe(frame.length - length);
-    expect(messageStartIn(frame, !isDialler)).toBe(0);
-    expect(messageStartIn(frame.subarray(0, -1), isDialler)).toBe(0);
-    expect(messageStartIn(Uint8Array.of(...frame, 0), isDialler)).toBe(0);
-  }
-});
+it.each([0, 1, 125, 126, 4000])(
+  'finds a message of %i bytes only in exactly one frame of the right direction',
+  (length) => {
+    for (const isDialler of [true, false]) {
+      const frame = frameShortMessage(new Uint8Array(length), isDialler, (bytes) => new Uint8Array(bytes));
+      expect(messageStartIn(frame, isDialler)).toBe(frame.length - length);
+      expect(messageStartIn(frame, !isDialler)).toBe(0);
+      expect(messageStartIn(frame.subarray(0, -1), isDialler)).toBe(0);
+      expect(messageStartIn(Uint8Array.of(...frame, 0), isDialler)).toBe(0);
+    }
+  },
+);

@@ -23,13 +23,13 @@ const CALLS = `
   logger.warn('n3 is suspected', { event: 'peer.suspected', peer: 'n3' });
   logger.error('a fault', { stack: 'Error: a fault\\n    at somewhere' });`;
 
-it('text is for people: time, level and what happened, and no stack', () => {
+it('the text format prints time, level and message, and no stack', () => {
   expect(written({ format: 'text' }, CALLS).replaceAll(/\d\d:\d\d:\d\d\.\d{3}/g, 'TIME')).toBe(
     'TIME info listens on 127.0.0.1:1\nTIME warn n3 is suspected\nTIME error a fault\n',
   );
 });
 
-it('text at level debug has the stack below', () => {
+it('the text format prints the stack below the message at level debug', () => {
   const text = written({ format: 'text', level: 'debug' }, CALLS);
   expect(text).toContain('debug not at this level\n');
   expect(text).toMatch(/error a fault\nError: a fault\n {4}at somewhere\n$/);
@@ -39,11 +39,11 @@ it('text in colour has the level coloured', () => {
   expect(written({ format: 'text', color: true }, CALLS)).toContain('\u001b[');
 });
 
-it('what comes after its end is dropped', () => {
+it('a line that is logged after end() is dropped', () => {
   expect(written({ format: 'text' }, "setImmediate(() => logger.error('too late'));")).toBe('');
 });
 
-it('json is for programs: one object per line, with all fields', () => {
+it('the JSON format prints one object per line, with all fields', () => {
   const lines = written({ format: 'json' }, CALLS).trim().split('\n');
   const [first, second, third] = lines.map((line) => JSON.parse(line) as Record<string, string>);
   expect(first).toEqual({ level: 'info', message: 'listens on 127.0.0.1:1', timestamp: first?.['timestamp'] });

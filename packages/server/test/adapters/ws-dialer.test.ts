@@ -33,7 +33,7 @@ it.each<[string, string, ErrorCode?]>([
   ['503 Service Unavailable', 'this server has its limit of 4096 connections\n', 'busy'],
   ['503 Service Unavailable\r\nX-Kvorum-Error: busy', 'no connection is free\n', 'busy'],
   ['503 Service Unavailable', 'no healthy upstream\n'],
-])('a refusal with %s is told as it is', async (status, body, code) => {
+])("a refusal with %s passes on the server's reason", async (status, body, code) => {
   expect(await refusalBy(status, body)).toEqual([body.trim(), code]);
 });
 
@@ -42,6 +42,6 @@ it.each([
   ['200 OK', ''],
   ['426 Upgrade Required', '<html>use another protocol</html>'],
   ['400 Bad Request', `\u0007${'x'.repeat(10_000)}`],
-])('something else than a server, with %s, is told by its status', async (status, body) => {
+])('a foreign response with %s is reported as "not a Kvorum server"', async (status, body) => {
   expect(await refusalBy(status, body)).toEqual([`not a Kvorum server (http status ${status.slice(0, 3)})`, undefined]);
 });

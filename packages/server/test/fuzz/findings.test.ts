@@ -46,13 +46,13 @@ describe('a snapshot', () => {
     value: seal(1, (writer) => writer.uint(index).uint(revision).uint(0).uint(0)),
   });
 
-  it('loads only with its position, readable sessions and room to count on', () => {
+  it('loads only with a matching applied index, readable sessions and a revision that can still grow', () => {
     const session = { key: encodeUtf8('s1'), value: seal(1, (writer) => writer.uint(1)) };
     const states = [[position(9, 1)], [], [position(8, 1)], [position(9, MAX_SAFE_INTEGER)], [position(9, 1), session]];
     expect(states.map((records) => canLoad(seatOf(1), 9, records))).toEqual([true, false, false, false, false]);
   });
 
-  it('has no key that the storage cannot hold', () => {
+  it('is rejected if a key is too long for the storage', () => {
     expect(areStorable([{ key: new Uint8Array(2 ** 14), value: key }], () => undefined)).toBe(false);
   });
 });

@@ -273,7 +273,7 @@ describe('peer transport on websockets', () => {
     }
   });
 
-  it('keeps the newer one of two that the same peer dialled: the older is one that it has given up', async () => {
+  it('keeps only the newest connection when the same peer dials several times', async () => {
     const [one] = (await ends(1)) as [RealEnd];
     const nowhere = { host: '127.0.0.1', port: 1 };
     one.transport.setPeers(1, 'ours', [{ id: 2, address: nowhere }], handlersOf(one));
@@ -331,7 +331,7 @@ describe('peer transport on websockets', () => {
     expect([one.accepted, two.accepted]).toEqual([[], []]);
   });
 
-  it('tells the operator of the refused node why', async () => {
+  it('logs the reason on the node that was refused', async () => {
     const [one, two] = (await ends()) as [RealEnd, RealEnd];
     one.transport.setPeers(1, 'ours', [{ id: 2, address: two.address }], handlersOf(one));
     two.transport.setPeers(2, 'theirs', [{ id: 1, address: one.address }], handlersOf(two));
@@ -359,7 +359,7 @@ describe('peer transport on websockets', () => {
     ]);
   });
 
-  it('tells of an address that cannot be one, and goes on', async () => {
+  it('logs an invalid peer address, and connects once the address is corrected', async () => {
     const [one, two] = (await ends()) as [RealEnd, RealEnd];
     one.transport.setPeers(1, 'ours', [{ id: 2, address: { host: '1.2.3.999', port: 1 } }], handlersOf(one));
     expect(one.logger.lines.join()).toContain('1.2.3.999:1, the address of n2');
@@ -367,7 +367,7 @@ describe('peer transport on websockets', () => {
     await reach(rig, one, two, 2, Uint8Array.of(1));
   });
 
-  it('logs a connection that is lost, and measures what is on its way', async () => {
+  it('reports the backlog and dropped frames in metrics, and logs a lost connection', async () => {
     const [one, two] = (await ends()) as [RealEnd, RealEnd];
     connect([one, two]);
     await reach(rig, one, two, 2, Uint8Array.of(1));
@@ -404,7 +404,7 @@ describe('peer transport on websockets', () => {
     await reach(rig, one, two, 2, Uint8Array.of(1));
   });
 
-  it('does not take a node for another that listens at its address', async () => {
+  it("sends nothing to a different node that listens at a peer's address", async () => {
     const [one, two] = (await ends()) as [RealEnd, RealEnd];
     two.transport.setPeers(3, 'ours', [{ id: 1, address: { host: '127.0.0.1', port: 1 } }], handlersOf(two));
     one.transport.setPeers(
@@ -423,7 +423,7 @@ describe('peer transport on websockets', () => {
   });
 });
 
-it('on websockets keeps a link that is seldom used, however long nothing comes', async () => {
+it('the WebSocket transport keeps a link open through idle periods of a minute', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   const rig = new RealRig();
   onTestFinished(() => rig.close().then(() => void vi.useRealTimers()));

@@ -13,8 +13,8 @@ import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { mockServerDns } from '@kvorum/test-support/servers/host-names';
 import { packageVersion } from '../../src/flags.ts';
 
-describe('refuses with status 1 and a sentence', () => {
-  it('a flag that is wrong: flags.test.ts has them all', async () => {
+describe('exits with status 1 and an explanation for', () => {
+  it('an unknown flag', async () => {
     const bench = testBench();
     const server = bench.start('--no-such-flag', '--data-dir', bench.directory('data'));
     expect(await server.exit()).toEqual({ code: 1, signal: null });
@@ -79,7 +79,7 @@ it('--version prints the version and ends with status 0', async () => {
 });
 
 describe('listening beyond loopback', () => {
-  it.each(['0.0.0.0', '::'])('on %s is warned of, and a name that is allowed is taken', async (host) => {
+  it.each(['0.0.0.0', '::'])('on %s logs a warning, and accepts only the allowed host names', async (host) => {
     const bench = testBench();
     const server = bench.start(
       ...['-p', '0', '--host', host, '--data-dir', bench.directory('data')],
@@ -124,7 +124,7 @@ it('a cluster of one serves alone', async () => {
   await expectServing(cluster, cluster.client());
 });
 
-it('a bootstrap node that is not there is tried until it is, and the log says so', async () => {
+it('a node logs that its bootstrap node is down, and retries until it can join', async () => {
   const bench = testBench();
   const cluster = await Cluster.plan(bench, 2, { partitions: 2 });
   const joiner = cluster.start(1);

@@ -44,7 +44,7 @@ afterEach(async () => {
 const open = (): Promise<RawClient> => RawClient.open(bench, cluster.address(0));
 const badFrames = async (): Promise<number> => (await cluster.server(0).status()).badFrames;
 
-describe('frames that do not decode', () => {
+describe('the server closes a connection on malformed input', () => {
   const request = encodeRequests([
     { id: 1, body: { type: 'group', forward: true, request: putTo(1, 'key', 'value') } },
   ]);
@@ -102,13 +102,13 @@ describe('frames that do not decode', () => {
     expect(closes).toBeGreaterThan(190);
   });
 
-  it('text', async () => {
+  it('a text frame', async () => {
     const client = await open();
     client.send('get key');
     expect(await client.closing()).toEqual({ code: 1003, reason: 'binary frames only' });
   });
 
-  it('a frame over the limit, unread beyond it', async () => {
+  it('a frame over the size limit', async () => {
     const client = await open();
     client.send(new Uint8Array(FRAME_BYTES_MAX + 1));
     expect((await client.closing()).code).toBe(1009);
@@ -130,7 +130,7 @@ describe('frames that do not decode', () => {
     expect((await client.closing()).code).toBe(1008);
   });
 
-  it('an id that does not grow: a repetition, which is not executed', async () => {
+  it('a repeated request id, whose request is not executed', async () => {
     const key = 'repeated';
     const group = groupOfKey(await normal.layout(), encodeUtf8(key));
     const client = await RawClient.open(bench, (await cluster.leaderOf(group)).address);
@@ -149,7 +149,7 @@ describe('frames that do not decode', () => {
     expect((await client.closing()).code).toBe(1002);
   });
 
-  it('nothing of a connection is heeded after a bad frame', async () => {
+  it('a bad frame, after which a valid request is not executed', async () => {
     const key = 'after a bad frame';
     const group = groupOfKey(await normal.layout(), encodeUtf8(key));
     const leader = await cluster.leaderOf(group);
@@ -163,7 +163,7 @@ describe('frames that do not decode', () => {
     expect(await normal.get(key)).toBeUndefined();
   });
 
-  it('bytes that are no http', async () => {
+  it('bytes that are not HTTP, which get a 400', async () => {
     const socket = await openTcp(cluster.address(0));
     bench.atEnd(() => void socket.destroy());
     let answer = '';
@@ -247,7 +247,7 @@ describe('requests that are refused', () => {
     expect(reply.message).toBe('the value has 1048577 bytes, the limit is 1048576');
   });
 
-  it('a value and a key of just the limit are not', async () => {
+  it('do not include a key and a value exactly at their size limits', async () => {
     const [longKey, longValue] = ['k'.repeat(defaultLimits.keyBytesMax), 'v'.repeat(defaultLimits.valueBytesMax)];
     await normal.put(longKey, longValue);
     expect((await normal.get(longKey))?.value).toBe(longValue);

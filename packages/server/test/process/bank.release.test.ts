@@ -17,59 +17,63 @@ import { print } from '@kvorum/test-support/servers/print';
 const ROUNDS = 6;
 const CLEAN_UP_MS = 5000;
 
-it.runIf(isPosix)('keeps its total, and the order of two writes', { timeout: 300_000 * ROUNDS }, async () => {
-  const bench = testBench();
-  const [cluster, target] = await Promise.all([
-    Cluster.form(bench, 3, { partitions: 12 }),
-    Cluster.form(bench, 1, { partitions: 2 }),
-  ]);
-  const members = [...cluster.nodes];
-  const restorer = await target.connect(PATIENT);
-  const bank = await startBank(cluster);
-  const { workers, auditor } = bank;
-  workers.repeat('backup', 200, async () => {
-    const backup = await unlessSnapshotFails(() => buffer(auditor.backup({ snapshot: true })));
-    await restorer.restore(() => Readable.from([backup]));
-    const restored = await contentsOf(restorer.scan());
-    bank.audit(restored);
-    await Promise.all([...restored.keys()].map((key) => restorer.delete(key)));
-  });
-  await bank.progress();
+it.runIf(isPosix)(
+  'transfers keep their total and write order through kills, pauses, adds and drains',
+  { timeout: 300_000 * ROUNDS },
+  async () => {
+    const bench = testBench();
+    const [cluster, target] = await Promise.all([
+      Cluster.form(bench, 3, { partitions: 12 }),
+      Cluster.form(bench, 1, { partitions: 2 }),
+    ]);
+    const members = [...cluster.nodes];
+    const restorer = await target.connect(PATIENT);
+    const bank = await startBank(cluster);
+    const { workers, auditor } = bank;
+    workers.repeat('backup', 200, async () => {
+      const backup = await unlessSnapshotFails(() => buffer(auditor.backup({ snapshot: true })));
+      await restorer.restore(() => Readable.from([backup]));
+      const restored = await contentsOf(restorer.scan());
+      bank.audit(restored);
+      await Promise.all([...restored.keys()].map((key) => restorer.delete(key)));
+    });
+    await bank.progress();
 
-  for (const round of seedsUpTo(ROUNDS)) {
-    const [oldest, second, third] = members as [ClusterNode, ClusterNode, ClusterNode];
-    for (const victim of [oldest, second]) {
-      await victim.kill();
+    for (const round of seedsUpTo(ROUNDS)) {
+      const [oldest, second, third] = members as [ClusterNode, ClusterNode, ClusterNode];
+      for (const victim of [oldest, second]) {
+        await victim.kill();
+        await bank.progress();
+        victim.start();
+        await until('the restarted node', WAIT_MS_MAX, () => victim.server.healthy());
+        await bank.progress();
+      }
+
+      third.server.signal('SIGSTOP');
+      await cluster.untilSuspected(third, oldest);
       await bank.progress();
-      victim.start();
-      await until('the restarted node', WAIT_MS_MAX, () => victim.server.healthy());
+      third.server.signal('SIGCONT');
+      await cluster.untilSuspected(third, oldest, false);
       await bank.progress();
+
+      const added = await cluster.spare(second);
+      await second.change('add', added.endpoint);
+      await second.change('drain', oldest.endpoint);
+      await oldest.kill();
+      members.shift();
+      members.push(added);
+      await bank.progress();
+      print(`round ${round}: ${[...workers.steps].map(([name, steps]) => `${name} ${steps}`).join(', ')}`);
     }
 
-    third.server.signal('SIGSTOP');
-    await cluster.untilSuspected(third, oldest);
-    await bank.progress();
-    third.server.signal('SIGCONT');
-    await cluster.untilSuspected(third, oldest, false);
-    await bank.progress();
-
-    const added = await cluster.spare(second);
-    await second.change('add', added.endpoint);
-    await second.change('drain', oldest.endpoint);
-    await oldest.kill();
-    members.shift();
-    members.push(added);
-    await bank.progress();
-    print(`round ${round}: ${[...workers.steps].map(([name, steps]) => `${name} ${steps}`).join(', ')}`);
-  }
-
-  await workers.stop();
-  await until('end of all transactions', CLEAN_UP_MS, async () => {
-    const statuses = await Promise.all(members.map(({ address }) => auditor.inspect(address)));
-    return statuses.every(({ groups }) =>
-      groups.every(({ intents = 0, commitRecords = 0 }) => intents + commitRecords === 0),
-    );
-  });
-  await bank.check();
-  expect(await auditor.verify()).toMatchObject({ differing: 0 });
-});
+    await workers.stop();
+    await until('end of all transactions', CLEAN_UP_MS, async () => {
+      const statuses = await Promise.all(members.map(({ address }) => auditor.inspect(address)));
+      return statuses.every(({ groups }) =>
+        groups.every(({ intents = 0, commitRecords = 0 }) => intents + commitRecords === 0),
+      );
+    });
+    await bank.check();
+    expect(await auditor.verify()).toMatchObject({ differing: 0 });
+  },
+);

@@ -90,7 +90,7 @@ describe('damaged', () => {
     expect(server.output).toMatch(/the log ends at offset \d+ of \S+ with commit \d+, but had reached commit \d+/);
   });
 
-  it('without its log: the node stops', async () => {
+  it('by the loss of its WAL: the node stops', async () => {
     const cluster = template.copyTo(testBench());
     const { directory } = cluster.node(0);
     rmSync(path.join(directory, 'log'), { recursive: true });
@@ -98,7 +98,7 @@ describe('damaged', () => {
     expect(server.output).toMatch(/the segments of the log in \S+ are missing/);
   });
 
-  it('without its records: the node stops, rather than be a new one with the data of the old', async () => {
+  it('by the loss of its node records: the node stops instead of starting as a new node', async () => {
     const cluster = template.copyTo(testBench());
     const { directory } = cluster.node(0);
     rmSync(path.join(directory, 'records'), { recursive: true });
@@ -131,7 +131,7 @@ describe('damaged', () => {
     expect(server.output).not.toContain('internal error');
   });
 
-  it.each([SEGMENT, 'records/journal-', 'state/journal-'])('%s, cut in half: the node stops', async (name) => {
+  it.each([SEGMENT, 'records/journal-', 'state/journal-'])('by truncating %s: the node stops', async (name) => {
     const cluster = template.copyTo(testBench());
     const { directory } = cluster.node(0);
     const file = fileIn(directory, name);
@@ -139,7 +139,7 @@ describe('damaged', () => {
     await expectStop(cluster, directory);
   });
 
-  it('in the state, which is that of another node: the node stops', async () => {
+  it("by swapping in another node's state: the node stops", async () => {
     const cluster = template.copyTo(testBench());
     const foreign = await stoppedCluster(testBench(), 'SIGTERM');
     const { directory } = cluster.node(0);
@@ -149,7 +149,7 @@ describe('damaged', () => {
     expect(server.output).toMatch(/the state in \S+ belongs to another node or another point in time/);
   });
 
-  it.each([SEGMENT, 'records/journal-', 'state/journal-'])('%s, something else: the node stops', async (name) => {
+  it.each([SEGMENT, 'records/journal-', 'state/journal-'])('by overwriting %s: the node stops', async (name) => {
     const cluster = template.copyTo(testBench());
     const { directory } = cluster.node(0);
     writeFileSync(fileIn(directory, name), Buffer.alloc(65536, 'no database '));
@@ -166,7 +166,7 @@ function repair(directory: string): string {
   return stdout + stderr;
 }
 
-describe('forgotten', () => {
+describe('durable state that is lost', () => {
   const before = 'before';
   const after = 'after';
 
@@ -211,7 +211,7 @@ describe('forgotten', () => {
     await client.put('key-0', 'written with its vote');
   }
 
-  it('by an older copy of the data: the node hears of it, and votes only once it has caught up', async () => {
+  it('to a stale copy of the directory: the node learns so from a peer, recovers and votes again', async () => {
     const { cluster, client, directory, older } = stoppedThree();
     rmSync(directory, { recursive: true });
     cpSync(older, directory, { recursive: true });
@@ -222,7 +222,7 @@ describe('forgotten', () => {
     await expectVote(cluster, client);
   });
 
-  it('by a disk that was damaged: the node says how to repair that, and gets everything from the others', async () => {
+  it('to corruption: the node names the repair command, and recovers from its peers after it', async () => {
     const { cluster, client, directory } = stoppedThree();
     expect(repair(directory)).toMatch(/was not repaired: no corruption was found; use --force to repair it anyway\n$/);
     flipBitAt(path.join(directory, SEGMENT), after);
@@ -245,7 +245,7 @@ describe('forgotten', () => {
   const chosen = sampleOf(changes, 5);
 
   it(
-    'by a repair that is killed between any two writes: the node never votes on what is left, and it can be repaired again',
+    'to a repair that is killed midway: the node does not vote on the remains, and the repair can be repeated',
     { timeout: 300_000 },
     async () => {
       const { cluster, client, directory } = stoppedThree();
@@ -283,7 +283,7 @@ describe('forgotten', () => {
     },
   );
 
-  it('by a lost disk: a new node takes the place, and the lost one has none when it turns up', async () => {
+  it('with the disk: --replace adds a new node, and the old directory starts as removed', async () => {
     const { cluster, client, directory, older } = stoppedThree();
     rmSync(directory, { recursive: true });
     cluster.startAll();
@@ -299,7 +299,7 @@ describe('forgotten', () => {
     await until('its removal', WAIT_MS_MAX, async () => (await lost.status()).state === 'removed');
   });
 
-  it('by most members: nobody leads, and they name the backup', async () => {
+  it('on a majority: no node is healthy, and the logs advise restoring a backup', async () => {
     const { cluster, directory, older } = stoppedThree();
     rmSync(directory, { recursive: true });
     cpSync(older, directory, { recursive: true });
@@ -317,7 +317,7 @@ describe('forgotten', () => {
     expect(healthy).toEqual([false, false, false]);
   });
 
-  it('by a server alone: nobody can help it', () => {
+  it('on a single-node cluster: repair refuses, because no other member exists', () => {
     const cluster = template.copyTo(testBench());
     const { directory } = cluster.node(0);
     flipBitAt(path.join(directory, SEGMENT), 'sequence-paxos');
@@ -326,7 +326,7 @@ describe('forgotten', () => {
   });
 });
 
-describe('of another version', () => {
+describe('a data directory with another format', () => {
   const refused = async (cluster: Cluster, what: string, known: number): Promise<void> => {
     const server = cluster.start(0);
     expect(await server.exit(), server.output).toEqual({ code: 1, signal: null });
@@ -335,7 +335,7 @@ describe('of another version', () => {
     expect(server.output).not.toMatch(/\n\s+at /);
   };
 
-  it('that is newer: the node says both formats and stops, and starts again when it is its own', async () => {
+  it('that is newer: the node names both formats and stops, and starts once FORMAT is restored', async () => {
     const cluster = template.copyTo(testBench());
     const { directory } = cluster.node(0);
     const file = path.join(directory, 'FORMAT');
@@ -347,14 +347,14 @@ describe('of another version', () => {
     await cluster.healthy();
   });
 
-  it('that is the one before: the node says both formats and stops', async () => {
+  it('that is too old: the node names both formats and stops', async () => {
     const cluster = template.copyTo(testBench());
     const { directory } = cluster.node(0);
     writeFileSync(path.join(directory, 'FORMAT'), '3\n');
     await refused(cluster, `the data directory ${directory} has format 3`, DATA_FORMAT);
   });
 
-  it('in one of its records: the node says both formats and stops', async () => {
+  it('in one of its records: the node names both formats and stops', async () => {
     const cluster = template.copyTo(testBench());
     await makeNewer(path.join(cluster.node(0).directory, 'records'), OwnRecord.identity);
     await refused(cluster, 'has format 2', 1);

@@ -35,7 +35,7 @@ describe('the lock', () => {
     await expectServing(cluster, cluster.client());
   });
 
-  it('lets one of several in that start at the same time', async () => {
+  it('admits exactly one of four servers that start at the same time', async () => {
     const bench = testBench();
     const directory = bench.directory('contended');
     const servers = Array.from({ length: 4 }, () =>
@@ -91,8 +91,8 @@ async function firstEnds(
   return ended.slice(0, count);
 }
 
-describe('of another cluster', () => {
-  it('stops a node that is started with -s of a cluster that is not its own', async () => {
+describe('-s with the address of another cluster', () => {
+  it('stops the node with an error that names both clusters', async () => {
     const bench = testBench();
     const own = await Cluster.form(bench, 1, SMALL);
     const other = await Cluster.form(bench, 1, SMALL);
@@ -110,7 +110,7 @@ describe('of another cluster', () => {
     await expectServing(own, own.client());
   });
 
-  it('-s of a node that was once started without it, and still waits for others, is not ignored silently', async () => {
+  it('is reported by a node that had begun to bootstrap its own cluster', async () => {
     const bench = testBench();
     const other = await Cluster.form(bench, 1, SMALL);
     const forming = await Cluster.plan(bench, 3, SMALL);
@@ -124,7 +124,7 @@ describe('of another cluster', () => {
   });
 });
 
-describe('that cannot be one', () => {
+describe('an unusable data directory', () => {
   it
     .runIf(isLinux)
     .each([
@@ -135,7 +135,7 @@ describe('that cannot be one', () => {
       '/dev/kvorum',
       '/dev/null',
       '/dev/null/below',
-    ])('%s: refused with a sentence', async (directory) => {
+    ])('at %s is refused with the cause and a remedy', async (directory) => {
     const server = testBench().start('-p', '0', '--data-dir', directory);
     const { code } = await server.exit();
     expect(code).toBe(1);
@@ -144,7 +144,7 @@ describe('that cannot be one', () => {
     );
   });
 
-  it('a data directory that cannot be written: a sentence, no stack trace', async () => {
+  it('below a regular file is refused with a message and no stack trace', async () => {
     const bench = testBench();
     const file = bench.directory('a-file');
     bench.directory('.');

@@ -93,7 +93,7 @@ it('three volumes that fill together recover together', async ({ skip }) => {
   await until('free space', WAIT_MS_MAX, () => disks.every((disk) => usedShare(disk) < 0.72));
 });
 
-it('one full node stops nothing, and two stop growing writes although the third has space', async ({ skip }) => {
+it('growing writes continue with one of three disks full, and are refused with two', async ({ skip }) => {
   const { cluster, client } = await onVolumes(skip, [16, 32, 256], 3);
   const writtenBytes = (await writeUntilRefused(client)) * VALUE.length;
   expect(writtenBytes).toBeGreaterThan(16 * 2 ** 20);

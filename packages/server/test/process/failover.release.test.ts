@@ -59,7 +59,7 @@ it('a server that comes back leads its share again', async () => {
   await expectRecovery();
 });
 
-it.each([1, 2])('SIGKILL of server %i, which leads', async (place) => {
+it.each([1, 2])('every group keeps serving after a SIGKILL of leader %i, which then catches up', async (place) => {
   await until(`group led by server ${place}`, WAIT_MS_MAX, async () => (await leaderships())[place] !== 0);
   await cluster.node(place).kill();
   await load.progressOfEach();
@@ -67,7 +67,7 @@ it.each([1, 2])('SIGKILL of server %i, which leads', async (place) => {
   await expectRecovery();
 });
 
-it.runIf(isPosix)('SIGSTOP of one leader after the other', async () => {
+it.runIf(isPosix)('every group keeps serving while SIGSTOP pauses one leader after another', async () => {
   for (let turn = 0; turn < 3; turn += 1) {
     const server = cluster.server(await busiestLeader());
     server.signal('SIGSTOP');
@@ -78,7 +78,7 @@ it.runIf(isPosix)('SIGSTOP of one leader after the other', async () => {
   await expectRecovery();
 });
 
-it('SIGTERM of a server that leads', async () => {
+it('a leader exits with status 0 on SIGTERM, and every group keeps serving', async () => {
   const place = await busiestLeader();
   expect(await cluster.server(place).end('SIGTERM')).toEqual({ code: 0, signal: null });
   await load.progressOfEach();

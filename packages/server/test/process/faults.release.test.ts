@@ -99,7 +99,11 @@ function fullDisk(disk: string): Fault {
   };
 }
 
-it.runIf(isPosix).concurrent.each(seedsUpTo(COMBINATIONS))('combination %i', { timeout: 300_000 }, endureFaults);
+it.runIf(isPosix).concurrent.each(seedsUpTo(COMBINATIONS))(
+  'stays linearizable under mixed faults (seed %i)',
+  { timeout: 300_000 },
+  endureFaults,
+);
 
 const soakMinutes = Number(process.env['SOAK_MINUTES'] ?? 0);
 it.runIf(soakMinutes > 0)('soak', { timeout: (soakMinutes + 5) * 60_000 }, async () => {

@@ -18,7 +18,7 @@ describe('a cluster of three', () => {
     cluster = await Cluster.plan(bench, 3);
   });
 
-  it('says who is missing, and serves when the last one is there', async () => {
+  it('reports how many nodes are missing, and serves once the last one has joined', async () => {
     const first = cluster.start(0);
     const second = cluster.start(1);
     await Promise.all([first.logged(/joined, 2 of 3, waiting for 1 more/), second.address()]);
@@ -34,7 +34,7 @@ describe('a cluster of three', () => {
     await expectServing(cluster, cluster.client());
   });
 
-  it('tells over http how it is', async () => {
+  it('reports its members and groups at /status, and its health at /healthz', async () => {
     const statuses = await cluster.statuses();
     expect(statuses.map((status) => status.node).sort()).toEqual([1, 2, 3]);
     expect(new Set(statuses.map((status) => status.clusterId)).size).toBe(1);
@@ -69,7 +69,7 @@ describe('a cluster of three', () => {
     expect((await cluster.server(1).http('/status', 'POST')).headers.get('allow')).toBe('GET, HEAD');
   });
 
-  it('has no place for a fourth, which says so, sends clients on and is told again who asks', async () => {
+  it('keeps a fourth node as a spare, through which clients can still read and write', async () => {
     const server = bench.start('-p', '0', '-s', cluster.node(1).endpoint, '--data-dir', bench.directory('4'));
     const { level } = await server.logged(/cluster \w+ is complete with its 3 nodes; this node waits as a spare/);
     expect(level).toBe('warn');
@@ -81,7 +81,7 @@ describe('a cluster of three', () => {
     expect(await server.end('SIGTERM')).toEqual({ code: 0, signal: null });
   });
 
-  it('ends on SIGTERM with status 0, gives its directory free, and finds its data again', async () => {
+  it('exits with status 0 on SIGTERM, releases its directory locks, and keeps its data over the restart', async () => {
     const client = cluster.client();
     for (let n = 0; n < 100; n += 1) await client.put(`kept-${n}`, `${n}`);
     const locks = cluster.nodes.map(({ directory }) => path.join(directory, 'LOCK'));
@@ -126,7 +126,7 @@ it('a bootstrap node that comes back on another port, with its plain command, fi
   await expectServing(cluster, new TestClient(bench, [await cluster.server(0).address()]));
 });
 
-it('forms whatever the order of the starts, and though one dies in between', async () => {
+it('a cluster forms if the bootstrap node starts last, or if nodes are killed during bootstrap', async () => {
   const bench = testBench();
   const cluster = await Cluster.plan(bench, 3, { partitions: 3 });
   cluster.start(2);
@@ -146,7 +146,7 @@ it('forms whatever the order of the starts, and though one dies in between', asy
   expect((await other.statuses()).map(({ node }) => node).sort()).toEqual([1, 2, 3]);
 });
 
-it('a cluster that comes back whole on other ports finds itself by -s', async () => {
+it('a cluster whose nodes all restart on new ports reconnects through -s', async () => {
   const bench = testBench();
   const cluster = await Cluster.form(bench, 3, { partitions: 3 });
   await cluster.client().put('kept', 'yes');

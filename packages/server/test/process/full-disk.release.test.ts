@@ -18,7 +18,7 @@ const FILE_KIB_MAX = 8 * 1024;
 const VALUE = 'v'.repeat(256 * 1024);
 
 it.runIf(isPosix)(
-  'stops with status 1 and a reason, and has every acknowledged write after a restart with room',
+  'a server at the file size limit exits with status 1, and has every acknowledged write after a restart',
   async () => {
     const bench = testBench();
     const cluster = await Cluster.plan(bench, 1, { partitions: 2 });
@@ -46,7 +46,7 @@ it.runIf(isPosix)(
   },
 );
 
-it.runIf(isPosix)('of one of three: the others go on, and it catches up when there is room again', async () => {
+it.runIf(isPosix)('if one of three servers exits at the file size limit, writes go on and it catches up', async () => {
   const bench = testBench();
   const cluster = await Cluster.plan(bench, 3, { partitions: 2 });
   cluster.start(0);
@@ -68,9 +68,7 @@ it.runIf(isPosix)('of one of three: the others go on, and it catches up when the
   expect(await missing(client, acked)).toEqual([]);
 });
 
-it('that is full for a while: the server stays, others lead, and it writes again once there is room', async ({
-  skip,
-}) => {
+it('a server with a full disk stays up without leading, and writes again once space is freed', async ({ skip }) => {
   const bench = testBench();
   const disk = smallDisk(bench, 'small-disk', 64);
   if (disk === undefined) return skip('only root may mount a small disk');

@@ -25,7 +25,7 @@ beforeAll(async () => {
 
 afterEach(() => expectServing(cluster, normal));
 
-describe('of clients', () => {
+describe('the client handshake', () => {
   it.each([
     [
       `kvorum.client.${client + 1}`,
@@ -33,11 +33,11 @@ describe('of clients', () => {
     ],
     ['', `this server speaks client protocol 10 to ${client}, you offered none`],
     ['kvorum.peer.1', `this server speaks client protocol 10 to ${client}, you offered kvorum.peer.1`],
-  ])('version "%s" is refused with 426', async (protocol, body) => {
+  ])('refuses version "%s" with 426', async (protocol, body) => {
     expect(await refusedUpgrade(cluster.address(0), { protocol })).toEqual({ status: 426, body });
   });
 
-  it('a client that speaks several versions is answered in the one that is understood', async () => {
+  it('selects the supported version when a client offers several', async () => {
     const protocol = `kvorum.client.${client}`;
     const one = await RawClient.open(bench, cluster.address(0), { protocol });
     expect(one.socket.protocol).toBe(protocol);
@@ -49,14 +49,14 @@ describe('of clients', () => {
     expect(both.socket.protocol).toBe(protocol);
   });
 
-  it('another path is refused with 404', async () => {
+  it('refuses an unknown path with 404', async () => {
     const refused = await refusedUpgrade(cluster.address(0), { path: '/nowhere' });
     expect(refused).toEqual({ status: 404, body: 'no websocket at /nowhere' });
   });
 });
 
-describe('of peers', () => {
-  it('a call for a lost node that had this address is refused, and so cannot replace a link', async () => {
+describe('the peer handshake', () => {
+  it('refuses a connection that is meant for another node id with 403', async () => {
     const handshake = peerHandshake(clusterId, 2);
     const headers = { ...handshake.headers, 'x-kvorum-callee': '9' };
     const refused = await refusedUpgrade(cluster.address(0), { ...handshake, headers });
@@ -93,13 +93,13 @@ describe('of peers', () => {
       403,
       /but the caller belongs to cluster/,
     ],
-  ] as const)('one %s is refused with a reason', async (_what, handshake, status, reason) => {
+  ] as const)('refuses a peer %s, with a reason', async (_what, handshake, status, reason) => {
     const refused = await refusedUpgrade(cluster.address(0), handshake());
     expect(refused.status).toBe(status);
     expect(refused.body).toMatch(reason);
   });
 
-  it.runIf(isPosix)('frames of an impostor that do not decode are counted, and change nothing', async () => {
+  it.runIf(isPosix)('is followed by frame checks: an impostor’s undecodable frames are counted', async () => {
     // To a node of a higher id: of two connections the one that the lower id dialled stays, so the impostor's is taken.
     const victim = cluster.server(1);
     const { badFrames } = await victim.status();

@@ -80,7 +80,7 @@ it('applies the Host and Origin rules', async () => {
   expect(await admin.get('n')).toBeUndefined();
 });
 
-it('serves nothing with --no-http-api', async () => {
+it('answers 404 for the HTTP API and the dashboard with --no-http-api', async () => {
   for (const path of ['/v1/kv/curl', '/ui/']) {
     const { status, body } = await cluster.security.https(cluster.address(1).port, path);
     expect([status, body]).toEqual([404, expect.stringContaining('--no-http-api')]);

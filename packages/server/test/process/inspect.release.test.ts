@@ -65,7 +65,7 @@ it('names the largest routing tags, whose keys stay together', async () => {
   ]);
 });
 
-it('works beside a server that writes', async () => {
+it('finds no damage in the directory of a running server, and names its process', async () => {
   const cluster = await Cluster.form(testBench(), 1, SMALL);
   const client = cluster.client();
   let isDone = false;
@@ -96,7 +96,7 @@ it('names what is damaged, and still shows the rest', async () => {
   expect(groups.filter(({ keys }) => keys !== undefined)).toHaveLength(2);
 });
 
-it('says what is missing', () => {
+it('exits with status 1 if the argument is missing or is not a data directory', () => {
   const empty = testBench().directory('.');
   expect(inspect(empty)).toMatchObject({
     status: 1,

@@ -10,14 +10,14 @@ it.each([
   ['auto', /^\{"level":"info","message":"listens on /],
   ['json', /^\{"level":"info","message":"listens on /],
   ['text', /^\d\d:\d\d:\d\d\.\d{3} info listens on /],
-])('without a terminal, --log-format %s', async (format, line) => {
+])('without a terminal, --log-format %s writes JSON unless it is text', async (format, line) => {
   const bench = testBench();
   const server = bench.start('-p', '0', '--data-dir', bench.directory('data'), '--log-format', format);
   await server.logged(/listens on /);
   expect(server.raw[0]).toMatch(line);
 });
 
-it('a node that comes and goes has one line of its peer for all its connections', async () => {
+it('repeated losses of a peer connection are logged once, and then as a count', async () => {
   const bench = testBench();
   const cluster = await Cluster.form(bench, 2, { partitions: 1, flags: ['--replication', '1'] });
   const first = cluster.server(0);
@@ -34,7 +34,7 @@ it('a node that comes and goes has one line of its peer for all its connections'
   expect(more.reduce((sum, count) => sum + Number(count), 0)).toBeGreaterThanOrEqual(2);
 });
 
-it('a server whose log nobody reads any more ends when it is asked to', async () => {
+it('a server whose stderr pipe is closed still exits with status 0 on SIGTERM', async () => {
   const args = [...UNBUNDLED, '-p', '0', '--cluster-size', '1', '--data-dir', testBench().directory('data')];
   const server = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'] });
   onTestFinished(() => void server.kill('SIGKILL'));

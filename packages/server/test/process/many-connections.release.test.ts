@@ -62,7 +62,7 @@ it('clients above the limit are refused with 503 and the limit; the others are s
   await expectServing(cluster, normal);
 });
 
-it('a server whose table is full of silent clients admits its peers and new clients', async () => {
+it('a server whose connection slots are full of silent clients admits its peers and new clients', async () => {
   const own = testBench();
   const sockets: WebSocket[] = [];
   own.atEnd(() => sockets.forEach((socket) => socket.terminate()));
@@ -79,7 +79,7 @@ it('a server whose table is full of silent clients admits its peers and new clie
   expect((await late.request({ type: 'layout' })).type).toBe('layout');
 });
 
-it('a client that floods a server with questions about its status does not stop the cluster', async () => {
+it('a flood of status requests from one client does not stop the cluster', async () => {
   const own = testBench();
   const load = await Load.onEveryGroup(own, normal, 24, 'flooded');
   await load.progressOfEach();

@@ -26,41 +26,49 @@ const cases = [
   { name: 'kills that wait for nobody', signal: 'SIGKILL', waits: false },
 ] as const;
 
-it.runIf(isPosix).each(cases)('$name', { timeout: (minutes + 2) * 60_000 }, async ({ name, signal, waits }) => {
-  const bench = testBench();
-  const cluster = await Cluster.form(bench, 3);
-  const noise = new Noise(1);
-  const load = new Load(
-    bench,
-    Array.from({ length: CLIENTS }, () => cluster.client()),
-    { pauseMs: PAUSE_MS, keyOf: sharedKeys(CLIENTS), timeoutMs: waits ? WAIT_MS_MAX : 5000 },
-  );
-  await load.progress(12 * CLIENTS);
-  let faults = 0;
-  for (const endMs = performance.now() + minutes * 60_000; faults < FAULTS || performance.now() < endMs; faults += 1) {
-    const nextMs = performance.now() + PERIOD_MS;
-    const place = faults < FAULTS ? faults : noise.below(3);
-    const server = cluster.server(place);
-    server.signal(signal);
-    if (signal === 'SIGKILL') {
-      await server.exited;
-      cluster.start(place);
-    } else {
-      await pause(STANDSTILL_MS[0] + noise.below(STANDSTILL_MS[1] - STANDSTILL_MS[0]));
-      server.signal('SIGCONT');
-    }
-    if (!waits) {
-      await pause(noise.below(2 * PERIOD_MS));
-      continue;
+it.runIf(isPosix).each(cases)(
+  'the history stays linearizable under $name',
+  { timeout: (minutes + 2) * 60_000 },
+  async ({ name, signal, waits }) => {
+    const bench = testBench();
+    const cluster = await Cluster.form(bench, 3);
+    const noise = new Noise(1);
+    const load = new Load(
+      bench,
+      Array.from({ length: CLIENTS }, () => cluster.client()),
+      { pauseMs: PAUSE_MS, keyOf: sharedKeys(CLIENTS), timeoutMs: waits ? WAIT_MS_MAX : 5000 },
+    );
+    await load.progress(12 * CLIENTS);
+    let faults = 0;
+    for (
+      const endMs = performance.now() + minutes * 60_000;
+      faults < FAULTS || performance.now() < endMs;
+      faults += 1
+    ) {
+      const nextMs = performance.now() + PERIOD_MS;
+      const place = faults < FAULTS ? faults : noise.below(3);
+      const server = cluster.server(place);
+      server.signal(signal);
+      if (signal === 'SIGKILL') {
+        await server.exited;
+        cluster.start(place);
+      } else {
+        await pause(STANDSTILL_MS[0] + noise.below(STANDSTILL_MS[1] - STANDSTILL_MS[0]));
+        server.signal('SIGCONT');
+      }
+      if (!waits) {
+        await pause(noise.below(2 * PERIOD_MS));
+        continue;
+      }
+      await cluster.healthy();
+      await pause(Math.max(0, nextMs - performance.now()));
     }
     await cluster.healthy();
-    await pause(Math.max(0, nextMs - performance.now()));
-  }
-  await cluster.healthy();
-  await load.progress(4 * CLIENTS);
-  await load.stop();
-  print(`${name}, ${faults} times: ${load.calls.length} operations, ${load.failures.length} without an answer`);
-  if (waits) await load.check(cluster.client());
-  else load.expectLinearizable();
-  await cluster.caughtUp();
-});
+    await load.progress(4 * CLIENTS);
+    await load.stop();
+    print(`${name}, ${faults} times: ${load.calls.length} operations, ${load.failures.length} without an answer`);
+    if (waits) await load.check(cluster.client());
+    else load.expectLinearizable();
+    await cluster.caughtUp();
+  },
+);

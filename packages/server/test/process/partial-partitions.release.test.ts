@@ -40,7 +40,7 @@ const cases = Object.keys(shapes).flatMap((shape) =>
   (shape.startsWith('quorum loss') ? [5] : [3, 5]).map((nodes) => [nodes, shape] as const),
 );
 
-it.each(cases)('%i servers, %s', async (nodes, shape) => {
+it.each(cases)('writes continue among %i servers under %s', async (nodes, shape) => {
   const bench = testBench();
   const cluster = await Cluster.plan(bench, nodes, {
     partitions: 1,

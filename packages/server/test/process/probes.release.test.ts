@@ -26,7 +26,7 @@ it('a node that waits for others is alive, and not ready', async () => {
   });
 });
 
-it('a lost majority makes the one that is left unhealthy, and neither dead nor unready', async () => {
+it('without a quorum, the last node fails /healthz and /servingz but passes /livez and /readyz', async () => {
   const bench = testBench();
   const cluster = await Cluster.form(bench, 3, { partitions: 2 });
   for (const server of cluster.servers) {
@@ -90,7 +90,7 @@ it.runIf(isPosix)('an expired certificate fails /healthz and /servingz, and neit
 describe('/metrics of a server', () => {
   const bench = sharedBench();
 
-  it('has what the process, its links and its disk did', async () => {
+  it('reports process, peer link, WAL and disk metrics', async () => {
     const cluster = await Cluster.form(bench, 2, { partitions: 1, flags: ['--replication', '2'] });
     const client = cluster.client();
     await client.put('key', 'value');

@@ -79,7 +79,7 @@ async function finals(members: readonly TestClient[], calls: readonly Call[]): P
   );
 }
 
-it.runIf(isPosix).each(weaker)('%s converges, and is sequential where it says so', async (protocol) => {
+it.runIf(isPosix).each(weaker)('%s converges, and is sequentially consistent if it claims to be', async (protocol) => {
   // Groups that are sequential need not be so together.
   const cluster = await formed(protocol, 1);
   // Only the first server has the flag.

@@ -63,7 +63,7 @@ describe.runIf(isEnabled)('an open cluster', () => {
   });
 
   describe.each(PROXIES)('behind %s', (proxy) => {
-    it('keeps keys as they are', async () => {
+    it('preserves keys with percent signs, dot segments and special characters', async () => {
       const keys = ['%2F', './b', '/b', 'a b+ö?', 'x/../b'].map((name) => `${proxy}/${name}`);
       for (const key of keys) await send(proxies[proxy], `PUT /v1/kv/${encodeURI(key).replace('?', '%3F')}`);
       expect(await json(proxies[proxy], `GET /v1/kv?prefix=${proxy}/`)).toMatchObject({
@@ -80,7 +80,7 @@ describe.runIf(isEnabled)('an open cluster', () => {
       expect(await send(proxies[proxy], 'POST /v1/txn', { body: padded })).toMatchObject({ status: 200 });
     });
 
-    it("takes writes of its own pages, and no other site's", async () => {
+    it('accepts a same-origin write, and refuses a foreign Origin or Host', async () => {
       const statusOf = async (host: string, origin: string) =>
         (await send(proxies[proxy], 'POST /v1/add/n', { headers: { host, origin } })).status;
       expect(await statusOf('db.example:8080', 'http://db.example:8080')).toBe(200);

@@ -59,7 +59,7 @@ it('erases a prefix on every node, and names a node that is down until it has er
   expect((await client.get('secret/small'))?.text).toBe('redacted');
 });
 
-it('goes on after a crash, and names an open snapshot and a folder that was set aside', async () => {
+it('a purge resumes after a crash, and reports an open snapshot and a set-aside folder as holders', async () => {
   const cluster = await Cluster.form(testBench(), 1, { partitions: 2, formation: ['--replication', '1'] });
   const node = cluster.node(0);
   const client = await cluster.connect({ timeoutMs: WAIT_MS_MAX / 2 });

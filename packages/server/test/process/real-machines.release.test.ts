@@ -64,7 +64,7 @@ describe.runIf(has('cc'))('a volume', () => {
     await client.put('after', 'written');
   });
 
-  it('with a transfer size is measured as df does, and warned of before writes are refused', async () => {
+  it('with an unusual block size reports its true free space, and warns before writes are refused', async () => {
     const { cluster, server } = await startOnOddVolume(testBench(), 'FREE_MIB=150');
     await expect.poll(() => metricOf(server, 'disk_free_bytes'), POLL).toBe(150 * MIB);
     await server.logged(/^only 1\d\d\.\d MiB is free/);
@@ -72,7 +72,7 @@ describe.runIf(has('cc'))('a volume', () => {
     await cluster.client().put('key', 'still accepted');
   });
 
-  it('with a transfer size is used without df, with a warning', async () => {
+  it('with an unusual block size and no df logs a warning if its free space is inexact', async () => {
     const { server } = await startOnOddVolume(testBench(), 'FREE_MIB=150', 'PATH=/nowhere');
     // Later versions of Node.js report the unit themselves.
     const isExact = (await metricOf(server, 'disk_free_bytes')) === 150 * MIB;

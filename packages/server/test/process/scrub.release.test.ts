@@ -84,7 +84,7 @@ it('with damage on two nodes, all tools name it, and repairing one lets the othe
   await expectRebuilt(cluster, second);
 });
 
-it('damage that a request meets stops the node, which rebuilds after its restart', async () => {
+it('a node that reads corrupt data exits, and rebuilds after its restart', async () => {
   const cluster = await started();
   const node = await cluster.leaderOf(1);
   damage(node);
@@ -98,7 +98,7 @@ it('damage that a request meets stops the node, which rebuilds after its restart
   await expectRebuilt(cluster, node);
 });
 
-it('damage that a write meets stops the node, and does not stop it again before it has rebuilt', async () => {
+it('a node that finds corrupt data during a write exits once, and rebuilds after its restart', async () => {
   const cluster = await started();
   const node = cluster.node(2);
   damage(node);

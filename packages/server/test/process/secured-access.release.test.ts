@@ -84,7 +84,7 @@ function upgrade(path: string, protocol: string, caller: Caller, headers: Record
   return cluster.security.https(port, path, { ...caller, headers: { ...handshake, ...headers, ...caller.headers } });
 }
 
-it('has no route that the table lacks', async () => {
+it('the 404 page lists only the routes whose access rules are tested', async () => {
   const { status, body } = await cluster.security.https(port, '/other', callers.admin);
   expect(status).toBe(404);
   // The tests of the HTTP API cover who may use these.

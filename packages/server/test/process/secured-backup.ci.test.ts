@@ -42,7 +42,7 @@ function runClient(cluster: Cluster, ...words: string[]): Promise<string> {
 
 const omitted = (reason: string) => [{ status: 'omitted', reason }];
 
-it('restores format 3 with the very token that it revokes, also after an interruption', async () => {
+it('a token can restore a format 3 backup that revokes it, also after an interruption', async () => {
   const cluster = await Cluster.plan(testBench(), 1, { partitions: 3, mode: 'secured' });
   await cluster.security.init();
   writeFileSync(cluster.security.file('admin.token'), LEAKED);
@@ -75,7 +75,7 @@ it('restores format 3 with the very token that it revokes, also after an interru
   expect((await client.inspect({ host: HOST, port })).groups.flatMap((group) => group.restore ?? [])).toEqual([]);
 });
 
-it('moves tokens only for an admin who wants them, and tells everyone else', async () => {
+it('backs up and restores tokens only for an admin who does not opt out, and reports why it omits them', async () => {
   const [source, target] = await Promise.all([form('secured'), form('transitional')]);
   const [from, to] = [
     await source.connectWith(source.security.adminToken),

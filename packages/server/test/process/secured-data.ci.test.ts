@@ -14,7 +14,7 @@ import { HOST } from '@kvorum/test-support/servers/platform';
 /** The initial admin token of the fixture. */
 const TOKEN = `kvorum_${'fixture'.padEnd(43, '0')}`;
 
-it('keeps the tokens, the enforcement, the sessions and the keys', async () => {
+it('a stored secured cluster reopens with its tokens, TLS enforcement, sessions and keys', async () => {
   const bench = testBench();
   const cluster = await Cluster.plan(bench, 3, { mode: 'secured' });
   mkdirSync(bench.directory('fixture'));

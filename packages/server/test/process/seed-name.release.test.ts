@@ -60,7 +60,7 @@ describe.runIf(isLinux)('servers behind a seed name', () => {
     expect((await later.get('kept'))?.text).toBe('yes');
   });
 
-  it('survey each other over TLS with certificates that name no IP address', async () => {
+  it('form a one-node cluster over TLS with a certificate that names no IP address', async () => {
     const { bench, publish, start } = await pods();
     const security = new SecurityDirectory(bench.directory('certs'));
     await security.run('init', '--hosts', 'a.peers.test');

@@ -17,7 +17,7 @@ const orders = [
   [1, 2, 0],
 ];
 
-it.each(orders)('form a cluster when they are started in the order %i, %i, %i', async (...order) => {
+it.each(orders)('seeds form one cluster when they are started in the order %i, %i, %i', async (...order) => {
   const cluster = await Cluster.plan(testBench(), 3, SEEDED);
   for (const place of order) await cluster.start(place).address();
   await cluster.healthy();
@@ -26,7 +26,7 @@ it.each(orders)('form a cluster when they are started in the order %i, %i, %i', 
   expect(new Set(statuses.map(({ clusterId }) => clusterId)).size).toBe(1);
 });
 
-it('run one protocol: who was started with another one ends before it counts, and another node takes its place', async () => {
+it('a seed with a different --protocol exits, and a fresh node can take its place', async () => {
   const cluster = await Cluster.plan(testBench(), 3, SEEDED);
   for (const place of [0, 1]) cluster.start(place, { flags: ['--protocol', 'raft'] });
   const other = cluster.start(2, { flags: ['--protocol', 'abd'] });
@@ -37,7 +37,7 @@ it('run one protocol: who was started with another one ends before it counts, an
   await cluster.healthy();
 });
 
-it('serve on when the first one comes back without its data, as a spare', async () => {
+it('the cluster keeps serving when the first seed returns without its data and becomes a spare', async () => {
   const bench = testBench();
   const cluster = await Cluster.form(bench, 3, SEEDED);
   const client = new TestClient(bench, cluster.addresses.slice(1));
@@ -52,7 +52,7 @@ it('serve on when the first one comes back without its data, as a spare', async 
   expect((await client.get('kept'))?.value).toBe('yes');
 });
 
-it('keep their links to a new node at the address of a lost one', async () => {
+it('a member keeps its link to a new node at the address of a lost one', async () => {
   const cluster = await Cluster.form(testBench(), 3, SEEDED);
   await cluster.node(2).kill();
   rmSync(cluster.node(2).directory, { recursive: true });
@@ -64,7 +64,7 @@ it('keep their links to a new node at the address of a lost one', async () => {
   expect(cluster.server(0).output).not.toMatch(/connection to n4 .* was lost/);
 });
 
-it('a bootstrap server without them finds its cluster, too, once a member has called it', async () => {
+it('a wiped bootstrap node without --seeds finds its cluster and waits as a spare', async () => {
   const bench = testBench();
   const cluster = await Cluster.form(bench, 3, { partitions: 2 });
   await cluster.server(0).end('SIGKILL');
@@ -72,7 +72,7 @@ it('a bootstrap server without them finds its cluster, too, once a member has ca
   await cluster.start(0).logged(/this node waits as a spare; n\d had this address, but its data directory is gone/);
 });
 
-it('say whom they wait for', async () => {
+it('seeds log the addresses that they are still waiting for', async () => {
   const cluster = await Cluster.plan(testBench(), 3, SEEDED);
   const second = cluster.start(1);
   const [first, , third] = cluster.endpoints;
@@ -80,7 +80,7 @@ it('say whom they wait for', async () => {
   await cluster.start(0).logged(new RegExp(`n2 at .* joined, 2 of 3, waiting for ${third}`));
 });
 
-it('end with the missing flag when they cannot find themselves in the list', async () => {
+it('a server whose advertised address is not in --seeds exits and suggests --advertise', async () => {
   const bench = testBench();
   const port = await freePort();
   const flags = ['-p', `${port}`, '--data-dir', bench.directory('data'), '--seeds', `localhost:${port}`];

@@ -57,7 +57,7 @@ describe.runIf(isPosix)('a SIGTERM during startup ends the server', () => {
   });
 });
 
-it.runIf(isPosix)('a server stops when its log is removed', async () => {
+it.runIf(isPosix)('a server exits with status 1 when its WAL directory is removed', async () => {
   const cluster = await Cluster.form(testBench(), 1, SMALL);
   rmSync(path.join(cluster.node(0).directory, 'log'), { recursive: true, maxRetries: 5 });
   expect(await cluster.server(0).exit()).toEqual({ code: 1, signal: null });

@@ -32,7 +32,7 @@ beforeAll(async () => {
 afterEach(() => expectServing(cluster, normal));
 
 it.runIf(isLinux)(
-  'connections that say nothing are closed: 10,000 of TCP, and websocket clients that ask for nothing',
+  'closes up to 10,000 silent TCP connections, and WebSocket clients that send no request',
   async () => {
     // The websockets are counted first: on a busy machine, the flood can outlast their timeout.
     const expectClosed = await silentWebsockets();

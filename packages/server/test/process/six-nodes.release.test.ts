@@ -60,7 +60,7 @@ describe('six servers, three replicas', () => {
     await cluster.healthy();
   });
 
-  it('is whole again afterwards', async () => {
+  it('serves and catches up every replica after those restarts', async () => {
     await expectServing(cluster, cluster.client());
     await cluster.caughtUp();
   });
@@ -74,19 +74,22 @@ describe('three servers', () => {
     cluster = await Cluster.form(bench, 3);
   }, WAIT_MS_MAX);
 
-  it.each([0, 1, 2])('serve a client that reaches server %i only, and its counter counts', async (place) => {
-    const address = cluster.address(place);
-    const client = new TestClient(bench, [address], onlyTo(address));
-    for (const key of keyOfEachGroup(await client.layout(), 'three')) {
-      await client.put(key, `${place}`);
-      expect((await client.get(key))?.value).toBe(`${place}`);
-      const found = await client.get(`${key}-counter`);
-      expect(await client.cas(`${key}-counter`, found?.version ?? 0, `${Number(found?.value ?? 0) + 1}`)).toBe(true);
-      expect((await client.get(`${key}-counter`))?.value).toBe(`${place + 1}`);
-    }
-  });
+  it.each([0, 1, 2])(
+    'serve puts, gets and compare-and-swaps to a client that reaches only server %i',
+    async (place) => {
+      const address = cluster.address(place);
+      const client = new TestClient(bench, [address], onlyTo(address));
+      for (const key of keyOfEachGroup(await client.layout(), 'three')) {
+        await client.put(key, `${place}`);
+        expect((await client.get(key))?.value).toBe(`${place}`);
+        const found = await client.get(`${key}-counter`);
+        expect(await client.cas(`${key}-counter`, found?.version ?? 0, `${Number(found?.value ?? 0) + 1}`)).toBe(true);
+        expect((await client.get(`${key}-counter`))?.value).toBe(`${place + 1}`);
+      }
+    },
+  );
 
-  it('serve it while a server that it could not reach anyway is dead', async () => {
+  it('serve a client that reaches only one server while another server is down', async () => {
     await cluster.server(2).end('SIGKILL');
     const address = cluster.address(0);
     const client = new TestClient(bench, [address], onlyTo(address));

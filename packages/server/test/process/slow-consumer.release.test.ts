@@ -26,42 +26,47 @@ beforeAll(async () => {
   cluster = await Cluster.form(bench, 1);
 }, WAIT_MS_MAX);
 
-it.runIf(isLinux)('is closed with a reason once its replies pile up', async () => {
-  const own = testBench();
-  const normal = cluster.client();
-  const layout = await normal.layout();
-  await normal.put('large', 'v'.repeat(defaultLimits.valueBytesMax));
-  const server = cluster.server(0);
-  const before = server.rssBytes;
+it.runIf(isLinux)(
+  'a client that reads no replies is disconnected with a reason, and memory stays bounded',
+  async () => {
+    const own = testBench();
+    const normal = cluster.client();
+    const layout = await normal.layout();
+    await normal.put('large', 'v'.repeat(defaultLimits.valueBytesMax));
+    const server = cluster.server(0);
+    const before = server.rssBytes;
 
-  const slow = await RawClient.open(own, cluster.address(0));
-  const { _socket: tcp } = slow.socket as unknown as { _socket: Socket };
-  let received = 0;
-  slow.socket.removeAllListeners('message').on('message', (data: Buffer) => (received += data.length));
-  tcp.pause();
-  // 2.5 GiB of answers, were they all given.
-  for (let n = 0; n < FRAMES; n += 1) slow.send(readsOf(layout, 'large', READS_PER_FRAME, 1 + n * READS_PER_FRAME));
+    const slow = await RawClient.open(own, cluster.address(0));
+    const { _socket: tcp } = slow.socket as unknown as { _socket: Socket };
+    let received = 0;
+    slow.socket.removeAllListeners('message').on('message', (data: Buffer) => (received += data.length));
+    tcp.pause();
+    // 2.5 GiB of answers, were they all given.
+    for (let n = 0; n < FRAMES; n += 1) slow.send(readsOf(layout, 'large', READS_PER_FRAME, 1 + n * READS_PER_FRAME));
 
-  // It is served in between, and after.
-  await expectServing(cluster, normal);
-  const piled = server.rssBytesMax;
-  print(
-    `a client that reads nothing of ${FRAMES * READS_PER_FRAME} MiB: rss ${Math.round(before / MIB)} MiB before, ` +
-      `at most ${Math.round(piled / MIB)} MiB`,
-  );
-  expect(piled).toBeLessThan(RSS_BYTES_MAX);
+    // It is served in between, and after.
+    await expectServing(cluster, normal);
+    const piled = server.rssBytesMax;
+    print(
+      `a client that reads nothing of ${FRAMES * READS_PER_FRAME} MiB: rss ${Math.round(before / MIB)} MiB before, ` +
+        `at most ${Math.round(piled / MIB)} MiB`,
+    );
+    expect(piled).toBeLessThan(RSS_BYTES_MAX);
 
-  await until('its eviction', 4 * defaultTimings.clientStallMsMax, async () =>
-    /^kvorum_connections_evicted_total\{reason="slow-reader"\} 1$/m.test(await (await server.http('/metrics')).text()),
-  );
-  tcp.resume();
-  expect(await slow.closing()).toEqual({ code: 1008, reason: 'replies are not being read' });
-  expect(received).toBeLessThan(3 * defaultLimits.clientBacklogBytesMax);
-  await until('no such client', WAIT_MS_MAX, async () => (await server.status()).clients === 1);
-  await expectServing(cluster, normal);
-});
+    await until('its eviction', 4 * defaultTimings.clientStallMsMax, async () =>
+      /^kvorum_connections_evicted_total\{reason="slow-reader"\} 1$/m.test(
+        await (await server.http('/metrics')).text(),
+      ),
+    );
+    tcp.resume();
+    expect(await slow.closing()).toEqual({ code: 1008, reason: 'replies are not being read' });
+    expect(received).toBeLessThan(3 * defaultLimits.clientBacklogBytesMax);
+    await until('no such client', WAIT_MS_MAX, async () => (await server.status()).clients === 1);
+    await expectServing(cluster, normal);
+  },
+);
 
-it.runIf(isLinux)('and many of them, too, cost a bounded amount', async () => {
+it.runIf(isLinux)('eight clients that read no replies cost the server a bounded amount of memory', async () => {
   const own = testBench();
   const normal = cluster.client();
   await normal.put('medium', 'v'.repeat(64 * 1024));

@@ -38,7 +38,7 @@ async function launch(options: ClusterOptions, quality: Partial<LinkQuality> = {
   return { client: await connect(), connect, servers: cluster.servers, proxies };
 }
 
-it('writes and reads a value that takes longer than any silence may, over the same connections', async () => {
+it('writes and reads a 1 MB value at 250 kB/s without losing a peer connection', async () => {
   const { client, servers, proxies } = await launch({});
   await client.put('key', 'small');
   for (const { quality } of proxies) quality.bytesPerSecond = 250_000;

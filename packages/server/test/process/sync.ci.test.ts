@@ -254,13 +254,13 @@ it('as on macOS, a put is answered after an explicit sync of its record', async 
   expect(await faultsOfPuts(testBench(), undefined, 'darwin')).toEqual(noFaults);
 });
 
-it('as on macOS, a server that does not wait for the sync is found out', async (context) => {
+it('as on macOS, the trace check catches a server that does not wait for the sync', async (context) => {
   needTrace(context);
   const faults = await faultsOfPuts(testBench(), unawaitedSync, 'darwin');
   expect(faults.join('\n')).toMatch(NOT_SYNCED);
 });
 
-it.for(bugs)('a server is found out if $wrong', async ({ bug, found }, context) => {
+it.for(bugs)('the trace check catches a server if $wrong', async ({ bug, found }, context) => {
   needTrace(context);
   const faults = await faultsOfPuts(testBench(), bug);
   expect(faults.join('\n')).toMatch(found);
@@ -274,18 +274,18 @@ it.for([1, 200])(
   },
 );
 
-it('servers that answer too early are found out with 200 at a time, too', async (context) => {
+it('the trace check catches early acknowledgements with 200 puts in flight', async (context) => {
   needTrace(context);
   const faults = await faultsUnderLoad(testBench(), 200, earlyCommits(2));
   expect(faults).toContain('acknowledged before a majority had synced it');
 });
 
-it('a follower answers that it has accepted after the record was synced', async (context) => {
+it('a follower sends accepted only after the record was synced', async (context) => {
   needTrace(context);
   expect(await faultsOfAccepts(testBench())).toEqual(noFaults);
 });
 
-it.for(bugs)('a follower is found out if $wrong', async ({ bug, found }, context) => {
+it.for(bugs)('the trace check catches a follower if $wrong', async ({ bug, found }, context) => {
   needTrace(context);
   const faults = await faultsOfAccepts(testBench(), bug);
   expect(faults.join('\n')).toMatch(found);

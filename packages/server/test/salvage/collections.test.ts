@@ -48,6 +48,6 @@ it('reports a link without a head as torn, unless its groups are complete', asyn
   expect((await check({ [head]: undefined }, true)).torn).toEqual([]);
 });
 
-it('reports a link as torn if its head names a key without one', async () => {
+it("reports a link as torn if the collection's head names another key, which has no link", async () => {
   expect((await check({ [name]: undefined, renamed: stored[name] })).torn).toEqual(['renamed']);
 });

@@ -42,12 +42,12 @@ async function backUpAndRestore(servers: Release) {
   return { verified, restored, replies: replies.map((reply) => reply.trim()) };
 }
 
-it('gives the backup job of 0.3 all Redis data', async () => {
+it('a backup that the 0.3 client takes from current servers restores all Redis data', async () => {
   const whole = { verified: { status: 0 }, restored: { status: 0 }, replies: [':1500', ':1', '+OK', ':1'] };
   expect(await backUpAndRestore(Release.current)).toMatchObject(whole);
 });
 
-it('names the collection that the job has omitted on 0.4, and restores the rest', async () => {
+it('verify and restore name the collection that a 0.3 client omitted from a backup of 0.4', async () => {
   const named = { status: 3, output: expect.stringContaining('large Redis collection "orders"') };
   const incomplete = { verified: named, restored: named, replies: [':0', ':1', '+OK', ':0'] };
   expect(await backUpAndRestore(await Release.of('0.4'))).toMatchObject(incomplete);

@@ -8,7 +8,7 @@ import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { Release } from '@kvorum/test-support/servers/release';
 import { secureLiveCluster } from '@kvorum/test-support/servers/secure-live-cluster';
 
-it('serves the client throughout the transition, and tells it the cause after enforcement', async () => {
+it('a 0.1 client works throughout the security transition, and is told to use TLS after enforcement', async () => {
   const oldest = await Release.of('0.1');
   const cluster = await Cluster.form(testBench(), 1, { partitions: 3 });
   await secureLiveCluster(cluster, await cluster.connect({ timeoutMs: WAIT_MS_MAX / 2 }, oldest));

@@ -30,7 +30,7 @@ async function kindOfBackup(client: Client): Promise<BackupKind | undefined> {
   return kind;
 }
 
-it('refuses them before finalize, rolls back, and serves them afterwards to a client that was connected all along', async () => {
+it('cross-partition transactions and snapshot backups are refused until finalize, and then work', async () => {
   const cluster = await Cluster.plan(testBench(), 3, { partitions: 4 });
   cluster.startAll({ program: v02.server });
   await cluster.healthy();
@@ -60,7 +60,7 @@ it('refuses them before finalize, rolls back, and serves them afterwards to a cl
   expect((await cluster.statuses()).map(({ badFrames }) => badFrames)).toEqual([0, 0, 0]);
 });
 
-it('never shows half of one to the clients of earlier releases, and loses none of their writes', async () => {
+it('clients of earlier releases never see half of a cross-partition transaction, and lose no write', async () => {
   const cluster = await Cluster.form(testBench(), 3, { partitions: 4 });
   const client = await cluster.connect(PATIENT);
   const [ofOldest, ofPrevious] = [await cluster.connect(PATIENT, oldest), await cluster.connect(PATIENT, v02)];

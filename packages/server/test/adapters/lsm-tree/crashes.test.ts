@@ -101,12 +101,12 @@ function troubleOf(noise: Noise, losesPower: boolean): Trouble {
   };
 }
 
-it(`a tree has what it acknowledged, with each of ${seeds.length} seeds`, async () => {
+it(`a tree keeps every acknowledged commit through crashes and I/O errors (${seeds.length} seeds)`, async () => {
   for (const seed of seeds) await live(seed);
   expect.assertions(0);
 });
 
-it.each<Lie>(['writes', 'names'])('a disk is found out that does not sync %s', async (lie) => {
+it.each<Lie>(['writes', 'names'])('the crash test fails on a disk that does not sync %s', async (lie) => {
   const all = async (): Promise<void> => {
     for (let seed = 1; seed <= 100; seed += 1) await live(seed, lie);
   };

@@ -46,7 +46,7 @@ function damage(noise: Noise, directory: SimulatedDirectory): () => void {
   return () => directory.rewrite(file, () => original);
 }
 
-it(`is found out, with each of ${SEEDS} seeds`, async () => {
+it(`a damaged tree throws CorruptRecord or returns a state that was committed (${SEEDS} seeds)`, async () => {
   const found = { error: 0, same: 0, earlier: 0 };
   let { directory, content, earlier } = await makeTree(new Noise(0));
   for (let seed = 1; seed <= SEEDS; seed += 1) {

@@ -55,7 +55,7 @@ it.each(
     { ...kind, which: 'scattered', deleted: all.filter((key) => key % 5 < 2) },
   ]),
 )(
-  'frees the space of $which keys of one large $kind file, and uses little meanwhile',
+  'frees the space after $which keys of one large $kind file are deleted, with little scratch space',
   async ({ deleted, separatedBytesMin }) => {
     const files = new CountedFiles();
     let peakBytes = 0;
@@ -86,7 +86,7 @@ it.each(
   },
 );
 
-it('holds commits back while tombstones crowd the reserve, until their compaction has ended', async () => {
+it('delays commits while tombstones fill the disk reserve, until their compaction has ended', async () => {
   const space = { ...tight(100 * KIB), headroomBytes: -KIB };
   const tree = await open(new CountedFiles(), space);
   await write(tree, all, KIB);
@@ -142,7 +142,7 @@ it('keeps deletes waiting for two retries of a compaction that found no space', 
   }
 });
 
-it('merges neighbours when the parts become many', async () => {
+it('a compaction in many small parts keeps the contents and leaves fewer than 50 files', async () => {
   const files = new CountedFiles();
   const tree = await open(files, tight(30 * KIB));
   await write(tree, all, 2 * KIB);
@@ -157,7 +157,7 @@ it('merges neighbours when the parts become many', async () => {
 });
 
 it.each(kinds)(
-  'waits for an open reader of a $kind file, which sees what it began with',
+  'a snapshot of a $kind file keeps its contents during a compaction, which then frees the space',
   async ({ separatedBytesMin }) => {
     const files = new CountedFiles();
     const tree = await open(files, tight(100 * KIB), separatedBytesMin);
@@ -175,7 +175,7 @@ it.each(kinds)(
 );
 
 it.each(kinds)(
-  'leaves the bytes of a $kind file alone that a copy shares by a hard link',
+  'a compaction does not modify a $kind file that has another hard link',
   async ({ kind, separatedBytesMin }) => {
     const noise = new Noise(1);
     const directory = new SimulatedDirectory(noise);

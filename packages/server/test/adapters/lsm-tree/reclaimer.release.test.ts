@@ -44,7 +44,7 @@ describe('an idle tree', () => {
     expect(keysIn(tree)).toBe(left);
   });
 
-  it('finds after a restart that a few small overwrites shadow most of it', async () => {
+  it('reclaims, after a restart, the space of large values that small ones overwrote', async () => {
     const files = new CountedFiles();
     const before = await openTree(files);
     await write(before, all, 10);
@@ -67,7 +67,7 @@ describe('an idle tree', () => {
     expect(tree.bytes).toBe(live);
   });
 
-  it('drops little garbage only where the volume has little space left', async () => {
+  it('reclaims a small share of garbage only if the volume is nearly full', async () => {
     const files = new CountedFiles();
     const tree = await openTree(files);
     const reclaimerWith = (headroomBytes: number) => {
@@ -158,7 +158,7 @@ describe('a full compaction', () => {
 it.each([
   { work: 'a sweep, which may leave it', garbageBytes: 300 * MIB, announced: [] },
   { work: 'a full compaction', garbageBytes: 900 * MIB, announced: [[900 * MIB]] },
-])('announces the garbage of a busy tree only if it will go: $work', async ({ garbageBytes, announced }) => {
+])('announces garbage only if it is certain to be freed: $work', async ({ garbageBytes, announced }) => {
   const estimateGarbage = () => Promise.resolve({ bytes: garbageBytes, tombstones: 0, tableBytes: MIB });
   const tree = { bytes: 1000 * MIB, committedBytes: 0, estimateGarbage, compact: vi.fn() };
   const host = { onStarted: vi.fn(), onReclaimed: vi.fn() };

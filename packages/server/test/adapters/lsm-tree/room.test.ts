@@ -6,7 +6,7 @@ import { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import { SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
 import { name } from './tree-model.ts';
 
-it('leaves nothing of a table behind whose journal has no room, and foreign files alone', async () => {
+it('a commit without space for a new journal leaves no file behind, keeps foreign files and can be retried', async () => {
   const noise = new Noise(1);
   const directory = new SimulatedDirectory(noise);
   const files = new SimulatedFiles(directory, noise);

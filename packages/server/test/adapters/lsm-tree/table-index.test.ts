@@ -30,12 +30,12 @@ beforeAll(async () => {
   made = make.mock.calls.map(([name]) => name).filter((name) => name.startsWith('table'));
 });
 
-it('passes through a temporary file, which is removed', () => {
+it('a large index is written through a temporary file, which is then removed', () => {
   const [table] = tablesIn(directory);
   expect([made, tablesIn(directory)]).toEqual([[table, `${table}-index`], [table]]);
 });
 
-it('leaves no file when the disk has no room for the temporary one', async () => {
+it('a commit leaves no table file if the disk has no space for the temporary index file', async () => {
   const own = new SimulatedDirectory(noise);
   const full = new CountedFiles(noise, own);
   const make = full.make.bind(full);
@@ -48,7 +48,7 @@ it('leaves no file when the disk has no room for the temporary one', async () =>
   expect(tablesIn(own)).toEqual([]);
 });
 
-it('finds every key and range, with room for one page', async () => {
+it('finds every key and range when only one index page fits into the cache', async () => {
   const tree = await openTree(files);
   for (let number = 0; number <= 2 * KEYS; number += 1) {
     const found = tree.get(longKey(number));

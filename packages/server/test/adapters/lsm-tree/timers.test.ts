@@ -78,7 +78,7 @@ it.each([1, 2, 3])('timers fire in order, with few of them in memory (seed %i)',
   expect(sizeMax).toBeGreaterThan(4 * QUEUED_TIMERS_MAX);
 });
 
-it('delete-range does not pause at tombstones, as a scan does', async () => {
+it('delete-range passes 6000 tombstones in one step, whereas a scan stops early', async () => {
   const tree = await openTree(new CountedFiles());
   const replica = new Replica(storageOf(tree));
   const prefixes = ['a', 'b', 'c', 'd', 'e', 'f'];

@@ -71,7 +71,7 @@ function contents(tree: LsmTree): readonly string[] {
 const linesOf = (keys: readonly number[]): string[] =>
   keys.map((key) => `${keyOf(key).toString()}=${valueOf(key).toString()}`);
 
-it('writes a value once and reads it never, however often its table is merged', async () => {
+it('compactions neither read nor rewrite the live values in value files', async () => {
   const files = new WatchedFiles();
   const tree = await open(files);
   for (let key = 0; key < 60; key += 1) await put(tree, [key, 60 + key]);
@@ -83,7 +83,7 @@ it('writes a value once and reads it never, however often its table is merged', 
   expect(contents(await open(files))).toEqual(linesOf(numbers(0, 120)));
 });
 
-it('begins value files only once it may, without a restart', async () => {
+it('starts to use value files as soon as they are enabled, without a restart', async () => {
   const files = new WatchedFiles();
   let bytesMin = Infinity;
   const tree = await open(files, { separatedBytesMin: () => bytesMin });
@@ -241,7 +241,7 @@ it('moves only the values of files with more garbage than it tolerates', async (
   expect(contents(tree)).toEqual(linesOf([...numbers(0, 9), 18, 19]));
 });
 
-it('frees obsolete values, and a pinned reader still gets them', async () => {
+it('a compaction deletes obsolete value files, which a pinned reader can still read', async () => {
   const files = new WatchedFiles();
   let isObsolete = false;
   const tree = await open(files, { isObsolete: () => isObsolete });
@@ -256,7 +256,7 @@ it('frees obsolete values, and a pinned reader still gets them', async () => {
   expect(files.openViews).toBe(0);
 });
 
-it('keeps what is committed while a collection moves the former values', async () => {
+it('keeps writes and deletes that are committed while garbage collection moves the old values', async () => {
   const files = new WatchedFiles();
   const tree = await open(files);
   await put(tree, numbers(0, 100), 2 * KIB);
@@ -272,7 +272,7 @@ it('keeps what is committed while a collection moves the former values', async (
   expect(contents(tree)).toEqual(linesOf(numbers(0, 20)));
 });
 
-it('keeps the files few, however often it restarts', async () => {
+it('keeps the number of open value files bounded over many restarts', async () => {
   const files = new WatchedFiles();
   for (let key = 0; key < 80; key += 1) {
     const tree = await open(files);

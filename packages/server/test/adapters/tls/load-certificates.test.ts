@@ -64,7 +64,7 @@ describe('at start', () => {
     expect(fields).toBeUndefined();
   });
 
-  it('a chain and a bundle are accepted, and the first issuer to expire counts', async () => {
+  it('a chain and a bundle are accepted, and the CA expiry is that of the first issuer to expire', async () => {
     const notAfter = inDays(100);
     const host = await underIntermediate(notAfter);
     writeFileSync(host.caFile, `# Another CA\n${(await createAuthority()).cert}${host.ca}`.replaceAll('\n', '\r\n'));

@@ -58,7 +58,7 @@ describe('a joining node', () => {
     expect(await join(from, { ...misnamed.address, host: 'localhost' })).toContain('127.0.0.1, not for localhost');
   });
 
-  it('is told to use TLS if it is open', async () => {
+  it('is told to use TLS if it has no certificates', async () => {
     expect(await join(await End.start(undefined), (await End.start(host)).address)).toContain('requires TLS');
   });
 
@@ -86,7 +86,7 @@ describe('peers', () => {
     expect(one.transport.isSecure(2)).toBe(false);
   });
 
-  it('link with an open node in plaintext, until enforcement', async () => {
+  it('link in plaintext with a node that has no certificates, until TLS is enforced', async () => {
     const [one, two] = [await End.start(host, transitional), await End.start(undefined)];
     await link(one, two);
     expect(one.transport.isSecure(2)).toBe(false);

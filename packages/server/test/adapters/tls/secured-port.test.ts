@@ -99,7 +99,7 @@ describe('a secured port', () => {
     expect(await get(await End.start(host, { node: () => undefined }), '/status', host)).toMatch(/^503/);
   });
 
-  it('hands on the hash of a token, and the hosts of a node certificate', async () => {
+  it('passes the node the hash of a token, or the hosts of a node certificate', async () => {
     const end = await End.start(host);
     await expectEcho(await opened(end, bearer(TOKEN)));
     await opened(end, misnamed);
@@ -109,7 +109,7 @@ describe('a secured port', () => {
     expect([HOST, 'elsewhere.test'].map((name) => node?.type === 'node' && node.mayClaim(name))).toEqual([false, true]);
   });
 
-  it('takes only the peer names for nodes, if there are any', async () => {
+  it('accepts a node certificate only if it matches --tls-peer-names, when that is set', async () => {
     const end = await End.start({ ...host, peerNames: ['localhost'] });
     expect(await open(end, misnamed)).toMatch(/^401 .*--tls-peer-names/);
     expect(await open(end, host)).toBeInstanceOf(WebSocket);
@@ -172,7 +172,7 @@ describe('a connection that has not finished its handshake', () => {
     expect(end.log).toMatch(/TLS handshake failed: [a-z ]+$/);
   });
 
-  it('gives way to a client, which the budget then counts until it closes', async () => {
+  it('is evicted when slots run out, so a client can connect and holds a slot until it closes', async () => {
     const { budget, registry } = admission(settingsWith(), 0);
     const end = await End.start(host, { handlers: { budget, registry } });
     const idle = Array.from({ length: 20 }, () => closedAfterSending(end, '\x16'));
@@ -193,7 +193,7 @@ describe('a transitional port', () => {
     for (const caller of [bearer('other'), foreign]) expect(await open(end, caller)).toMatch(/^401/);
   });
 
-  it('closes and refuses plaintext from enforcement on', async () => {
+  it('closes and refuses plaintext connections once TLS is enforced', async () => {
     const end = await End.start(host, { isTransitional: true });
     const [plain, encrypted] = [await opened(end, {}), await opened(end, bearer(TOKEN))];
     end.tls?.forbidPlaintext();
@@ -240,7 +240,7 @@ describe('the relay', () => {
     expect(target.credentials).toEqual([]);
   });
 
-  it("vouches for a node certificate, which cannot join as the relay's host", async () => {
+  it("forwards the identity of a node certificate, without the right to claim the relay's host", async () => {
     const target = await End.start(host);
     await expectEcho((await via(target, misnamed)) as WebSocket);
     const [credential] = target.credentials;
@@ -255,7 +255,7 @@ describe('the relay', () => {
     expect(target.credentials).toHaveLength(1);
   });
 
-  it('verifies the target', async () => {
+  it("answers 502 if the target's certificate is from another CA", async () => {
     expect(await via(await End.start(await otherCa.host()), bearer(TOKEN))).toMatch(/^502 .*certificate/);
   });
 });

@@ -72,12 +72,12 @@ function troubleOf(noise: Noise): Trouble {
 
 const chosen = sampleOf(seedsUpTo(SEEDS), 7);
 
-it(`a log has what it acknowledged, with each of ${chosen.length} seeds`, async () => {
+it(`a WAL keeps every acknowledged commit through crashes and I/O errors (${chosen.length} seeds)`, async () => {
   for (const seed of chosen) await live(seed);
   expect.assertions(0);
 });
 
-it.each<Lie>(['writes', 'names'])('a disk is found out that does not sync %s', async (lie) => {
+it.each<Lie>(['writes', 'names'])('the crash test fails on a disk that does not sync %s', async (lie) => {
   const all = async (): Promise<void> => {
     for (let seed = 1; seed <= 100; seed += 1) await live(seed, lie);
   };
@@ -110,7 +110,7 @@ it.each([
   ['the tail is cut too far', /end: (\w+)\.end,/g, 'end: $1.last ?? $1.end,'],
   ['the name of a new segment is not synced', /await this\.#\w+\.syncNames\(\);(?=\s*await this\.#\w+\?\.close)/g, ''],
   ['what a start has read is not synced', /await \w+\(files, read, replayed\);/g, ''],
-])('a planted bug is found out: %s', async (_, find, replace) => {
+])('the crash test catches a planted bug: %s', async (_, find, replace) => {
   const Log = await logWith(find, replace);
   const all = async (): Promise<void> => {
     for (let seed = 1; seed <= SEEDS; seed += 1) await live(seed, undefined, Log);

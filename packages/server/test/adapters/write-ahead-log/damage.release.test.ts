@@ -98,7 +98,7 @@ function damage(directory: SimulatedDirectory, noise: Noise, former: ReadonlyMap
   kinds[noise.below(kinds.length)]?.();
 }
 
-it(`is never taken for data, with each of ${SEEDS} seeds`, async () => {
+it(`a damaged WAL is refused, or keeps every commit up to its saved position (${SEEDS} seeds)`, async () => {
   const outcomes = { refused: 0, whole: 0, shorter: 0 };
   for (let seed = 1; seed <= SEEDS; seed += 1) outcomes[await damaged(seed)] += 1;
   // Each of them happens.

@@ -8,7 +8,7 @@ const need = (oldestSegment: number, bytes = 0, oldestBytes = SEGMENT): GroupNee
 };
 
 describe('the segments that the log keeps', () => {
-  it('are those from the oldest on that a group needs', () => {
+  it('start with the oldest segment that any group needs', () => {
     expect(retention([need(7), need(5), need(9)], 9, SEGMENT).oldest).toBe(5);
     expect(retention([need(9)], 9, SEGMENT).oldest).toBe(9);
   });
@@ -17,7 +17,7 @@ describe('the segments that the log keeps', () => {
     expect(retention([], 3, SEGMENT)).toEqual({ oldest: 3, copies: false, filesMax: 4 });
   });
 
-  it('are too many when there are more than four and twice what the groups need', () => {
+  it('are compacted by copying once they exceed four plus twice the live data', () => {
     expect(retention([need(1)], 4, SEGMENT).copies).toBe(false);
     expect(retention([need(1)], 5, SEGMENT).copies).toBe(true);
     const busy = need(20, 3 * SEGMENT);
@@ -25,7 +25,7 @@ describe('the segments that the log keeps', () => {
     expect(retention([need(10), busy], 20, SEGMENT)).toEqual({ oldest: 10, copies: true, filesMax: 10 });
   });
 
-  it('are more than four only if more than next to nothing is needed of the oldest', () => {
+  it('are compacted by copying if there are more than four and the oldest holds almost no live data', () => {
     const busy = need(20, 9 * SEGMENT);
     expect(retention([need(10, 0, 10), need(10, 0, 5), busy], 20, SEGMENT).copies).toBe(true);
     expect(retention([need(10, 0, 10), need(10, 0, 6), busy], 20, SEGMENT).copies).toBe(false);

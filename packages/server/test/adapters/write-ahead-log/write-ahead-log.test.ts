@@ -58,7 +58,7 @@ describe('damage', () => {
   const found = async (noted = known()): Promise<string> =>
     showStored((await openLog(directory, { known: noted })).read(1));
 
-  it('of any byte is refused, but in the last commit, which is as if it had not been written', async () => {
+  it('to any byte is refused, except in the last commit, which is discarded', async () => {
     const last = directory.names.get(nameOf(3))?.shown ?? Buffer.alloc(0);
     const end = last.lastIndexOf('.') + 1;
     const lastCommit = last.lastIndexOf(Buffer.of(0, 0, 0, 7), end);
@@ -83,7 +83,7 @@ describe('damage', () => {
   const isRefusal = (error: unknown): boolean =>
     (error instanceof CorruptRecord || error instanceof UnknownFormat) && /\/data\/log\//.test(error.message);
 
-  it('of what was noted to be on disk is refused, even if that was the last commit', async () => {
+  it('to the last commit is refused if the saved WAL position includes that commit', async () => {
     expect(await found(end)).toBe(after);
     directory.rewrite(nameOf(3), (bytes) => bytes.fill(0, bytes.lastIndexOf('.')));
     expect(await found(known(end.sequence - 1))).toBe(before);
@@ -94,7 +94,7 @@ describe('damage', () => {
     );
   });
 
-  it('that took the newest segment away is refused once it was noted', async () => {
+  it('that removed the newest segment is refused if the saved WAL position lies in it', async () => {
     directory.change((names) => names.delete(nameOf(3)));
     await expect(found(end)).rejects.toThrow(
       /ends at offset \d+ of \S+segment-0+2 .*: the rest is corrupt or missing$/,
@@ -128,16 +128,16 @@ describe('damage', () => {
     await expect(found()).rejects.toThrow(`/data/log/${nameOf(segment)} is missing`);
   });
 
-  it('that took all segments away is refused where there was a log', async () => {
+  it('that removed all segments is refused if the node records refer to a WAL', async () => {
     directory.change((names) => names.clear());
     await expect(found()).rejects.toThrow('the segments of the log in /data/log/ are missing');
   });
 
-  it('to the records of the node, which do not know its log any more, is refused', async () => {
+  it('that left the node records without a reference to the WAL is refused', async () => {
     await expect(openLog(directory)).rejects.toThrow('the node records do not refer to it');
   });
 
-  it('by another log is refused, in part and as a whole', async () => {
+  it('that replaced one or all segments with those of another WAL is refused', async () => {
     const other = new SimulatedDirectory(noise);
     const log = await openLog(other, { newId: 8 });
     for (let index = 0; !other.names.has(nameOf(3)); index += 1)
@@ -150,7 +150,7 @@ describe('damage', () => {
     );
   });
 
-  it('is not a segment of a newer format, which is refused with both formats', async () => {
+  it('is distinguished from a segment of a newer format, whose error names both formats', async () => {
     directory.rewrite(nameOf(3), (bytes) =>
       Buffer.concat([bytes.subarray(0, 11), asNewerFormat(bytes.subarray(11, 64)), bytes.subarray(64)]),
     );
@@ -158,8 +158,8 @@ describe('damage', () => {
   });
 });
 
-describe('room', () => {
-  it('is not taken by groups that write seldom: what they need moves on', async () => {
+describe('disk space', () => {
+  it('stays bounded while some groups are idle, and their entries survive', async () => {
     const directory = new SimulatedDirectory(noise);
     const log = await openLog(directory);
     const names = Array.from({ length: 30 }, (_, place) => `seldom-${place}`).join(' ');
@@ -177,7 +177,7 @@ describe('room', () => {
     expect([1, 2, 3].map((group) => showStored(again.read(group)))).toEqual(idle);
   });
 
-  it('that was missing when the next file was made ahead of time is asked for again when that is needed', async () => {
+  it('that runs out once while the next segment is preallocated fails no commit', async () => {
     const files = new SimulatedFiles(new SimulatedDirectory(noise), noise);
     const log = await WriteAheadLog.open(files, { known: undefined, newId: 7, segmentBytes: SEGMENT_BYTES });
     const create = vi.spyOn(files, 'create').mockRejectedValueOnce(asNoRoom(systemError('ENOSPC', 'write')));
@@ -185,7 +185,7 @@ describe('room', () => {
     expect(create).toHaveBeenCalled();
   });
 
-  it('is used again: nothing is written but commits and headers once there are enough files', async () => {
+  it('is reused: once there are enough segments, the WAL recycles them and still reopens unchanged', async () => {
     const directory = new SimulatedDirectory(noise);
     const log = await openLog(directory);
     const work = async (from: number, to: number): Promise<void> => {

@@ -41,7 +41,7 @@ describe('a batch', () => {
     expect(decodeBatch(stored)).toEqual({ elapsedMs: 12, outageMs: 0, commands: [], expiredKeysMax: 128 });
   });
 
-  it('is read as it was written', () => {
+  it('decodes to what was encoded', () => {
     for (const batch of [
       { elapsedMs: 0, outageMs: 0, commands: [] },
       { elapsedMs: 12, outageMs: 12, commands },
@@ -60,15 +60,15 @@ describe('a batch', () => {
     ['more time than any cluster lives', { elapsedMs: 2 ** 42 + 1, outageMs: 0 }],
     ['time that goes back', { elapsedMs: -1, outageMs: 0 }],
     ['a part of a millisecond', { elapsedMs: 0.5, outageMs: 0 }],
-  ])('with %s is not written: it could not be read', (_what, elapsed) => {
+  ])('with %s cannot be encoded', (_what, elapsed) => {
     expect(() => encodeBatch({ ...elapsed, commands: [] })).toThrow(RangeError);
   });
 
-  it('with more outage than time is not read', () => {
+  it('whose outage exceeds its elapsed time cannot be decoded', () => {
     expect(() => decodeBatch(Uint8Array.of(5, 6, 0))).toThrow(DecodeError);
   });
 
-  it('of noise is nothing but a DecodeError', () => {
+  it('of random bytes either decodes or throws a DecodeError', () => {
     const noise = new Noise(17);
     let decoded: Batch[] = [];
     for (let round = 0; round < 20_000; round += 1) {
@@ -81,7 +81,7 @@ describe('a batch', () => {
     expect(decoded.length).toBeGreaterThan(0);
   });
 
-  it('says what a command comes after only where that is ahead of the group, and no more than can be counted on', () => {
+  it("encodes a command's `after` only if it exceeds the group's revision, and caps it at 2^52", () => {
     const [, , , command] = commands as [LoggedCommand, LoggedCommand, LoggedCommand, LoggedCommand];
     const written = (after: number, revision: number): Batch => {
       const logged = { ...command, after } as LoggedCommand;
@@ -92,7 +92,7 @@ describe('a batch', () => {
     expect(written(Number.MAX_SAFE_INTEGER, 8).commands).toEqual([{ ...command, after: 2 ** 52 }]);
   });
 
-  it('weighs about what its commands do', () => {
+  it('has an estimated size at most 200 bytes above its encoded size, and never below it', () => {
     const large = {
       type: 'execute',
       session: 1,

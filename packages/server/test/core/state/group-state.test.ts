@@ -101,7 +101,7 @@ class Rig {
 }
 
 describe('reads', () => {
-  it('see what is applied, being flushed and stored, the newest first', () => {
+  it('return the newest value, whether it is only applied, being flushed or stored', () => {
     const rig = new Rig();
     rig.put('stored', '1');
     rig.put('all', '1');
@@ -215,7 +215,7 @@ describe('a flush', () => {
     expect([rig.state.hasUnflushed, rig.state.durableIndex]).toEqual([false, 2]);
   });
 
-  it('carries the sessions, in the same transaction', () => {
+  it('stores the sessions, so a retry after a restart gets its stored reply', () => {
     const rig = new Rig();
     const session = rig.open();
     rig.call(session, 1, put('a', '1'));
@@ -227,7 +227,7 @@ describe('a flush', () => {
   });
 });
 
-describe('a state that takes the place of another', () => {
+describe('an installed snapshot', () => {
   /** The records of another replica that applied 50 entries. */
   function foreign(): { readonly records: ReturnType<MemoryStateStorage['dump']> } {
     const other = new Rig();
@@ -243,7 +243,7 @@ describe('a state that takes the place of another', () => {
     rig.state.reload();
   };
 
-  it('stops the old one from being written', () => {
+  it('stops flushes of the old state once the replacement begins', () => {
     const rig = new Rig();
     rig.put('a', '1');
     rig.state.beginReplacement();
@@ -252,7 +252,7 @@ describe('a state that takes the place of another', () => {
     expect(rig.get('a')).toBe('2');
   });
 
-  it('is in force after the reload, with nothing left of the old one', () => {
+  it('replaces the old state entirely at the reload, and ignores a late flush of that state', () => {
     const rig = new Rig();
     rig.put('mine', '1');
     const late = rig.state.startFlush();
@@ -287,7 +287,7 @@ describe('a state that takes the place of another', () => {
     expect(rig.storage.dump(GROUP).some(isInstalledRecord)).toBe(false);
   });
 
-  it('keeps its installed record when it replaces a state whose installed record was about to go', () => {
+  it('keeps its installed record even if that of the previous snapshot was due for removal', () => {
     const rig = new Rig();
     install(rig, 9);
     rig.state.noteInstalled();
@@ -299,7 +299,7 @@ describe('a state that takes the place of another', () => {
   });
 });
 
-describe('what is stored', () => {
+describe('a stored record', () => {
   const kinds: [what: string, kind: string, read: (rig: Rig) => unknown][] = [
     ['the applied index', 'm', () => undefined],
     ['a session', 's', () => undefined],
@@ -330,7 +330,7 @@ describe('what is stored', () => {
     };
   }
 
-  it.each(kinds)('of %s is noticed to be damaged', (_what, kind, read) => {
+  it.each(kinds)('of %s throws CorruptRecord if a bit is flipped', (_what, kind, read) => {
     expect(startOn(kind, (record) => record, read)).not.toThrow();
     expect(startOn(kind, withFlippedBit, read)).toThrow(CorruptRecord);
   });
@@ -340,7 +340,7 @@ describe('what is stored', () => {
     expect(startOn(kind, asNewerFormat, read)).toThrow('format 2; this version of Kvorum reads format 1');
   });
 
-  it('is checked before it is handed to another replica', () => {
+  it('passes the snapshot check if it is intact, and fails it if a bit is flipped', () => {
     const rig = new Rig();
     rig.open();
     rig.put('a', '1');
@@ -352,7 +352,7 @@ describe('what is stored', () => {
     }
   });
 
-  it('is not read for the sessions: opening a state costs those, whatever else it has', () => {
+  it('of a key is not scanned when a restart loads the sessions', () => {
     const rig = new Rig();
     const session = rig.open();
     for (let key = 0; key < 100; key += 1) rig.put(`key-${key}`, '1');
@@ -373,7 +373,7 @@ describe('what is stored', () => {
     expect(rig.call(session, 0, put('a', '1'))?.type).toBe('written');
   });
 
-  it('says how far the state has come', () => {
+  it('holds the applied index, the revision, the log time and the lease time', () => {
     const rig = new Rig();
     expect(storedApplied(GROUP, rig.storage).index).toBe(0);
     rig.apply([], { elapsedMs: 90, outageMs: 20 });
@@ -387,7 +387,7 @@ describe('log time', () => {
   const { sessionIdleMs } = defaultSettings.timings;
   const time = (elapsedMs: number, outageMs = 0): Elapsed => ({ elapsedMs, outageMs });
 
-  it('is the sum of what the entries say, over a restart too', () => {
+  it("is the sum of the entries' elapsed times, also across a restart", () => {
     const rig = new Rig();
     for (const elapsedMs of [5, 0, 100]) rig.apply([], time(elapsedMs));
     rig.startFlush()();
@@ -417,7 +417,7 @@ describe('log time', () => {
   });
 
   // With wall-clock stamps one entry of a leader whose clock was an hour ahead expired every session, then time stood still.
-  it('knows no moment that an entry could be stamped with: time after a long gap goes on as ever', () => {
+  it('advances and expires sessions normally after a gap of an hour', () => {
     const rig = new Rig(settingsWith({ timings: { sessionIdleMs: 1000 } }));
     rig.apply([], time(3_600_000));
     const session = rig.open();
@@ -483,7 +483,7 @@ describe('a command that the machine refuses', () => {
     expect(rig.get('locked')).toBe('1');
   });
 
-  it('leaves it untouched over a restart, too', () => {
+  it('can be executed with the same sequence number after a restart', () => {
     const rig = new RefusingRig();
     const session = rig.open();
     rig.refused.add('locked');
@@ -503,7 +503,7 @@ describe('a command that the machine refuses', () => {
   });
 });
 
-it('refuses a command of a newer version by its number', () => {
+it('a command with an unknown tag passes the batch check, but applying it throws UnknownFormat', () => {
   const rig = new Rig();
   const entry = encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [execute(0, 0, remove('k'))] });
   // The last byte but two is the command's tag: its key has a length and a letter.

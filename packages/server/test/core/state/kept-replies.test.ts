@@ -10,7 +10,7 @@ const change = fc.record({
   ahead: fc.nat(1),
 });
 
-it('has in its ranges what a reply for each command would be, and counts as much', () => {
+it('replies that are stored as ranges match a plain map, in contents and in counted bytes', () => {
   const property = fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
     const [kept, model] = [new KeptReplies(), new Map<number, CommandResult>()];
     for (const { kind, from, count, ahead } of changes) {

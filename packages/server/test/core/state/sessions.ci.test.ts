@@ -79,7 +79,7 @@ describe('a session', () => {
     expect(replica.call(session, 1)).toEqual(written(77));
   });
 
-  it('executes the lowest command that is waited for, however many bytes of replies are kept', () => {
+  it('executes the command at its floor even if its stored replies exceed their limit', () => {
     const replica = new Replica();
     const session = replica.open();
     const value = new Uint8Array(defaultLimits.replyBytesPerSessionMax);
@@ -90,14 +90,14 @@ describe('a session', () => {
     expect(replica.call(session, 3, 3)).toBe('executed');
   });
 
-  it('that nobody opened does nothing', () => {
+  it('that was never opened counts as expired', () => {
     const replica = new Replica();
     expect(replica.call(1, 1)).toBe('expired');
     const session = replica.open();
     expect(replica.call(session + 1, 1)).toBe('expired');
   });
 
-  it('is gone when it was not used for too long, by the time that leases are measured in, and never comes back', () => {
+  it('expires after the idle timeout in lease time, and stays expired after a reload', () => {
     const replica = new Replica();
     const idle = replica.open();
     const busy = replica.open();
@@ -114,7 +114,7 @@ describe('a session', () => {
     expect(replica.sessions.size).toBe(1);
   });
 
-  it('forgets replies below the floor, for good', () => {
+  it('answers stale to a sequence number below its floor, also after a reload', () => {
     expectMark('session-stale');
     const replica = new Replica();
     const session = replica.open();
@@ -137,7 +137,7 @@ describe('a session', () => {
     expect(replica.call(session, defaultLimits.sessionWindowMax + 1, 1)).toBe('beyond-window');
   });
 
-  it('does not keep the frame of a reply in memory', () => {
+  it("copies a reply's value, so that the frame it came from can be freed", () => {
     const replica = new Replica();
     const session = replica.open();
     const frame = new Uint8Array(1000).fill(1);
@@ -160,8 +160,8 @@ function survivors(replica: Replica, ids: readonly number[]): number[] {
   return ids.filter((id) => copy.admit(id, 1, 0, 1e9, replica.timeMs).type !== 'expired');
 }
 
-describe('room', () => {
-  it.each([false, true])('is made by whoever was used least recently (after a reload: %s)', (reloaded) => {
+describe('the session limits', () => {
+  it.each([false, true])('evict the least recently used sessions (after a reload: %s)', (reloaded) => {
     const replica = new Replica();
     const ids = Array.from({ length: defaultLimits.sessionsPerGroupMax }, () => replica.open());
     const [first, second, third] = ids as [number, number, number];
@@ -176,7 +176,7 @@ describe('room', () => {
     expect([...ids, ...newer].filter((id) => !left.has(id))).toEqual([second, ids[3]]);
   });
 
-  it('is the same on a replica that restarted: the same sessions go, in the same order', () => {
+  it('evict the same sessions on a replica that restarts as on one that does not', () => {
     const run = (reloadEvery: number): { state: [number, string][]; replies: unknown[] } => {
       const replica = new Replica();
       const ids = Array.from({ length: 40 }, () => replica.open());
@@ -198,7 +198,7 @@ describe('room', () => {
     expect(straight.state.length).toBeLessThan(40);
   });
 
-  it.each([false, true])('for replies is bounded in bytes, all sessions together (after a reload: %s)', (reloaded) => {
+  it.each([false, true])('bound the reply bytes of all sessions together (after a reload: %s)', (reloaded) => {
     const replica = new Replica();
     const ids = Array.from({ length: many + 3 }, () => replica.open());
     for (const id of ids.slice(0, many)) expect(replica.call(id, 1, 0, large)).toBe('executed');
@@ -217,7 +217,7 @@ describe('room', () => {
     expect(ids.filter((id) => !left.includes(id))).toEqual([first]);
   });
 
-  it('for replies of one session is bounded, until the client took some', () => {
+  it('block a session with too many reply bytes until its client raises the floor', () => {
     const replica = new Replica();
     const session = replica.open();
     expect(replica.call(session, 1, 0, large)).toBe('executed');
@@ -227,8 +227,8 @@ describe('room', () => {
   });
 });
 
-describe('changes', () => {
-  it('are what was used, opened or dropped since the last time', () => {
+describe('a flush', () => {
+  it('writes only the sessions that were opened, used or dropped since the last flush', () => {
     const replica = new Replica();
     const [first, second] = [replica.open(), replica.open()];
     expect(replica.flush().map(({ id }) => id)).toEqual([first, second]);
@@ -244,7 +244,7 @@ describe('changes', () => {
 });
 
 // With registers a command is answered later than it is admitted. The bytes stayed counted, until no session had room.
-it('a reply to a session that went meanwhile takes no room from the others', () => {
+it('a late reply to an evicted session does not count against the reply budget', () => {
   const bytes = 200;
   const limits = { ...defaultLimits, sessionsPerGroupMax: 1, sessionReplyBytesMax: bytes };
   const sessions = new Sessions({ ...defaultSettings, limits }, new MetricsRegistry());
@@ -257,7 +257,7 @@ it('a reply to a session that went meanwhile takes no room from the others', () 
   expect(sessions.size).toBe(1);
 });
 
-it('a reply to a command that its client gave up meanwhile takes no room from the next ones', () => {
+it("a late reply below the floor does not count against the session's reply limit", () => {
   const limits = { ...defaultLimits, replyBytesPerSessionMax: 200 };
   const sessions = new Sessions({ ...defaultSettings, limits }, new MetricsRegistry());
   sessions.open(1, 0);
@@ -268,7 +268,7 @@ it('a reply to a command that its client gave up meanwhile takes no room from th
   }
 });
 
-it('evicts and expires exactly the sessions that a list in order of use would', () => {
+it('evicts and expires the same sessions as an LRU model', () => {
   const settings = settingsWith({ limits: { sessionsPerGroupMax: 5 } });
   const idleMs = settings.timings.sessionIdleMs;
   const step = fc.record({ kind: fc.constantFrom('open', 'use', 'use', 'reload'), pick: fc.nat(), fifths: fc.nat(3) });
@@ -296,7 +296,7 @@ it('evicts and expires exactly the sessions that a list in order of use would', 
   fc.assert(property, { seed: 1, numRuns: runsOf(200) });
 });
 
-it('evicts in order of use, also if the revisions of a protocol without a log do not have that order', () => {
+it('evicts in LRU order even if revisions are out of order, as in a protocol without a log', () => {
   const sessions = new Sessions(settingsWith({ limits: { sessionsPerGroupMax: 2 } }), new MetricsRegistry());
   sessions.open(1025, 0);
   sessions.open(2049, 0);

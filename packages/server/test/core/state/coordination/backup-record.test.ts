@@ -30,7 +30,7 @@ it('counts the misses of a schedule that never succeeds, however often it is ann
   expect(at(12)).toEqual({ takenMs: null, ageMs: null, everyMs: HOUR, missed: 2 });
 });
 
-it('keeps the interval at a single backup, and counts its age from its start and misses from its end', () => {
+it('a one-off backup keeps the schedule; its age counts from its start, and misses from its end', () => {
   const { record, at } = newRig();
   record(1, { everyMs: HOUR });
   record(10, { ageMs: HOUR });

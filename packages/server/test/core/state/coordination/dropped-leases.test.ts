@@ -32,11 +32,11 @@ describe.each<[string, (rig: Rig) => unknown]>([
   }
   const partsOf = (rig: Rig) => rig.state.coordination?.tables.leases.size;
 
-  it('removes all keys in its entry only before cluster version 5', () => {
+  it('removes all leases in one entry at cluster version 4, and only some at version 5', () => {
     expect([VERSION_4, VERSION_5].map(ended).map(partsOf)).toEqual([0, 5]);
   });
 
-  it.each([false, true])('ends everything at once, and reports nothing later (after a restart: %s)', (restarts) => {
+  it.each([false, true])('hides all leased keys and locks at once, with no later event (restart: %s)', (restarts) => {
     const rig = restarts ? ended().reopen() : ended();
     expect(LEASES.flatMap((id) => rig.get(`${id}000000`) ?? [])).toEqual([]);
     expect(rig.lock('l')).toMatchObject({ holders: [], waiting: 0 });

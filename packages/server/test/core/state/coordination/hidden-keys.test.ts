@@ -65,17 +65,17 @@ it('lists no hidden key that a group recorded before it learned of the finalize'
 it.each([
   [NAMED, 'failed'],
   [`${hiddenKinds.temporary}c1`, 'fenced'],
-])('counts only the saved ones as data before a restore: %j', (key, type) => {
+])('an unforced fence is blocked only by hidden keys that backups include: %j', (key, type) => {
   expect(rigWith(VERSION_4, key).run(fence(0, false))?.type).toBe(type);
 });
 
-it("lets the sweeper read the restore marker on a full disk, where a user's key cannot be written", () => {
+it('a read of the restore marker is not a growing write, but a write of the marker or of a key is', () => {
   const marker: Command = { type: 'cas-version', key: NO_KEY, expectedVersion: 0, next: NO_KEY };
   const grows = (command: Command) => [...growingCommands(execute([command]).commands)].length > 0;
   expect([marker, { ...marker, next: b('marker') }, casVersion('key', 0, '')].map(grows)).toEqual([false, true, true]);
 });
 
-describe('a watch that has fallen off the ring', () => {
+describe('a watch that has fallen behind the change ring', () => {
   it.each([
     [hiddenKinds.event, false],
     [hiddenKinds.named, true],
@@ -90,7 +90,7 @@ describe('a watch that has fallen off the ring', () => {
     expect(typeof batch === 'object').toBe(resumes);
   });
 
-  it('without a history ends only if it has missed a change of its own', () => {
+  it('ends as compacted, without a history, only if it missed a change in its own range', () => {
     const rig = new HubRig();
     const client = rig.connect();
     const watch = (prefix: string) => client.watch({ type: 'range', ...rangeOf(prefix) }, { 1: 0 });

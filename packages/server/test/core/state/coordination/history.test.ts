@@ -74,7 +74,7 @@ function resume(rig: Rig, prefix: string, from: number, bytesMax: number): strin
   return lines;
 }
 
-it('stores nothing before the first entry with a header, and keeps recording without one', () => {
+it('starts recording at the first entry with a header, and continues for entries without one', () => {
   const rig = new Rig();
   rig.run(put('before', ''));
   expect([storedOf(rig, sideKinds.historySummary), tableOf(rig).floor]).toEqual([[], Infinity]);
@@ -121,7 +121,7 @@ it('keeps the encoding of an entry with an author and a header', () => {
   );
 });
 
-it('keeps previous values under the chosen prefixes, after their own change has gone', () => {
+it('keeps previous values under the chosen prefixes, even if the changes that wrote them were purged', () => {
   const rig = recording();
   rig.runAll([
     put('app/a', 'old'),
@@ -159,7 +159,7 @@ describe('from cluster version 4', () => {
     return rig;
   }
 
-  it('lets only the plain puts of a busy entry skip what they replace', () => {
+  it("omits the previous value only for a busy entry's plain puts outside the chosen prefixes", () => {
     const rig = undoing();
     rig.runAll([put('a', '1'), putWith('b', ttl(900), '1'), put('c', '1'), setHistory({ prefixes: [b('c')] })]);
     rig.reopen().header = at(5, { isBusy: true });
@@ -191,7 +191,7 @@ describe('from cluster version 4', () => {
     ]);
   });
 
-  it('follows a clock that steps far back, and offers no moment among the changes before that', () => {
+  it('after the clock jumps far back, uses the new time and allows no revert among the earlier changes', () => {
     const rig = undoing();
     rig.header = at(1000 * HOUR_MS);
     rig.run(put('a', ''));
@@ -202,7 +202,7 @@ describe('from cluster version 4', () => {
     expect(tableOf(rig).reachOf(keysWith(b('')))).toMatchObject({ sinceMs: 9, bornMs: 9 });
   });
 
-  it('tells a permanent value from one whose TTL is not known', () => {
+  it('distinguishes a previous value without a TTL from one whose TTL is unknown', () => {
     const rig = recording();
     rig.run(putWith('upgraded', ttl(900)));
     rig.header = at(5);
@@ -213,7 +213,7 @@ describe('from cluster version 4', () => {
     expect(deletes.map(({ details }) => details?.previousExpiry)).toEqual(['unknown', 'unknown', undefined]);
   });
 
-  it('lets no number of other holds end a hold', () => {
+  it('keeps a history hold while another principal takes and releases 40 others', () => {
     const rig = undoing();
     rig.runAll([setHistory({ bytes: 100_000 }), hold(true)], 1);
     for (const isHeld of [true, false]) {
@@ -226,7 +226,7 @@ describe('from cluster version 4', () => {
     expect(bytesOf(rig)).toBeLessThanOrEqual(100_000);
   });
 
-  it('offers no moment among the changes that a slow clock has stamped', () => {
+  it('allows no revert to a time among the changes that a slow clock has stamped', () => {
     const rig = undoing();
     for (const hours of [12, 11.5, 12.75, 13]) {
       rig.header = at(hours * HOUR_MS);
@@ -257,7 +257,7 @@ describe('from cluster version 4', () => {
     ['it lapses', (rig) => rig.tick(HOUR_MS)],
     ['a disk runs short', (rig) => (rig.header = at(5, { spareBytes: 90_000 }))],
     ['a purge', (rig) => rig.run(setHistory({ purges: true }))],
-  ])('lets a hold triple the size, until %s', (_, end) => {
+  ])('lets a held history grow to three times its budget, until %s', (_, end) => {
     const rig = undoing();
     rig.runAll([setHistory({ bytes: 100_000 }), hold(true)]);
     for (let count = 0; count < 400; count += 1) rig.run(put(`${count}`, 'v'.repeat(1000)));
@@ -279,7 +279,7 @@ describe('from cluster version 5', () => {
     return rig;
   }
 
-  it('reads nothing for a put or a transaction', () => {
+  it('records the previous values of a put or a transaction without reading the storage', () => {
     const rig = deferring();
     rig.run(put('a', 'one'));
     const get = vi.spyOn(rig.reopen().storage, 'get');
@@ -288,7 +288,7 @@ describe('from cluster version 5', () => {
     expect(previousOf(rig)).toEqual([undefined, 5, 3, undefined]);
   });
 
-  it('keeps a value that was never recorded or flushed', () => {
+  it('records a previous value that was excluded from the history and never flushed', () => {
     const rig = deferring();
     rig.runAll([setHistory({ isDetailed: true, excluded: [b('a')] }), put('a', 'one')]);
     rig.run(setHistory({ isDetailed: true, excluded: [] }));
@@ -296,7 +296,7 @@ describe('from cluster version 5', () => {
     expect([previousOf(rig), previousOf(rig.reopen())]).toEqual([[3], [3]]);
   });
 
-  it('writes nothing ahead of a small flush that erases its own previous values', () => {
+  it('flushes in one write, without the previous value, if that value was purged before the flush', () => {
     const rig = deferring();
     rig.runAll([put('a', 'secret'), put('a', ''), { type: 'purge', key: b('a'), end: b('b') }]);
     rig.tick(25);
@@ -314,7 +314,7 @@ describe('from cluster version 5', () => {
     expect(previousOf(rig.reopen()).slice(0, 6)).toEqual(Array(6).fill(MIB));
   });
 
-  it('keeps a burst that replaces more than the budget, until newer changes take half of that', () => {
+  it("keeps a burst's previous values beyond the budget, until newer changes fill half of the budget", () => {
     const rig = deferring();
     rig.run(setHistory({ isEnabled: false }));
     for (const key of names(8)) rig.run(put(key, 'x'.repeat(MIB / 4)));
@@ -380,14 +380,14 @@ describe('from cluster version 5', () => {
       expect(previousAtBoth(16, restarts)).toEqual([[], []]);
     });
 
-    it('keeps the burst if it fitted until then', () => {
+    it('keeps all previous values on both replicas if they fitted under the old ceiling so far', () => {
       expect(previousAtBoth(8, [])).toEqual(Array(2).fill(Array(20).fill(SIZE / 4)));
     });
   });
 });
 
 describe('trimming', () => {
-  it('keeps a change for its age, and has an idle group tick until the history is gone', () => {
+  it('keeps a change for 24 hours, and makes an idle group tick until the history is empty', () => {
     const rig = recording();
     rig.run(put('a', ''));
     let ticks = 0;
@@ -401,7 +401,7 @@ describe('trimming', () => {
     expect([resume(rig, '', 0, 1), tableOf(rig).floor]).toEqual([undefined, 1]);
   });
 
-  it("stays within the group's share, and keeps most of it", () => {
+  it("keeps the stored history between 95% and 100% of the group's share", () => {
     const rig = recording();
     rig.header = { ...HEADER, shares: 4 };
     rig.run(setHistory({ bytes: 4_000_000 }));
@@ -411,7 +411,7 @@ describe('trimming', () => {
     expect(stored).toSatisfy((bytes: number) => bytes > 950_000 && bytes <= 1_000_000);
   });
 
-  it('gives way on a short disk, and starts again with a new floor', () => {
+  it('shrinks to the spare disk space, stops when there is none, and resumes with a new floor', () => {
     const rig = recording();
     for (let count = 0; count < 100; count += 1) rig.runAll([put('k', 'v'.repeat(1000))], 0, HOUR_MS / 10);
     const short = { ...HEADER, spareBytes: 50_000 };

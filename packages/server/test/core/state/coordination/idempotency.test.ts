@@ -45,7 +45,7 @@ it('executes once within an entry, and repeats the result after a restart', () =
   expect([rig.get('n'), rig.takeEvents()]).toEqual(['1', ['1 put n=1']]);
 });
 
-it('keeps the keys of principals apart', () => {
+it('treats the same idempotency key from different principals as different keys', () => {
   const rig = new Rig();
   rig.run(increment(1), 5);
   expect(rig.run(once(1, add('n', 1n), 7), 6)).toMatchObject({ value: 2n });
@@ -61,7 +61,7 @@ it('repeats a mismatch, although the command would now succeed', () => {
   expect([rig.run(swap), rig.get('k')]).toEqual([first, 'old']);
 });
 
-it('keeps a result for ten minutes without outages, and then leaves no record', () => {
+it('keeps a result for ten minutes, not counting outages, and then leaves no record', () => {
   const rig = new Rig();
   rig.run(increment(1));
   rig.reopen().tick(2 * IDEMPOTENCY_RETENTION_MS - 1, IDEMPOTENCY_RETENTION_MS);
@@ -72,7 +72,7 @@ it('keeps a result for ten minutes without outages, and then leaves no record', 
   expect(rig.run(increment(1))).toMatchObject({ value: 2n });
 });
 
-it('tells the next deadline without reading the storage, too early until an entry is applied', () => {
+it('after a restart, reports a due deadline without reading storage, and the exact one after an entry', () => {
   const rig = new Rig();
   rig.runAll([increment(1), atomic([step.put('k', 'v', ttl(5000))])]);
   const { state } = rig.reopen();
@@ -112,7 +112,7 @@ it('keeps results through a fence and a recovery', () => {
   expect(rig.run(increment(1))).toEqual(first);
 });
 
-it('returns the first lease, and stores a claim only once it holds the lock', () => {
+it('a repeated grant returns the first lease, and a lock result is stored only once the lock is held', () => {
   const rig = new Rig();
   expect(rig.runAll([once(1, grant(1)), once(1, grant(2))])).toMatchObject([
     { lease: leaseId(1) },

@@ -69,7 +69,7 @@ describe('an intent', () => {
   const writes = [put('k', 'v'), remove('k'), add('k', 1n), cas('k', undefined, 'v'), casVersion('k', 0, 'v')];
 
   it.each([...writes, atomic([step.put('k', 'v')]), deleteRange('j', 'l'), fence()])(
-    'keeps $type from what it has checked',
+    'makes $type busy on a key that it has checked, until it commits',
     (command) => {
       const rig = new Rig();
       const intent = plant(rig, [], [absent('k')]);
@@ -79,7 +79,7 @@ describe('an intent', () => {
     },
   );
 
-  it('shares its reads, but not its writes', () => {
+  it('lets others read the keys it read, but not write them or read the keys it wrote', () => {
     const rig = new Rig();
     plant(rig, [step.get('read'), step.put('written', 'v')]);
     const others = [step.get('read'), step.put('read', 'v'), step.get('written')];
@@ -89,7 +89,7 @@ describe('an intent', () => {
     expect(gist(rig.run(deleteRange('a', 'read')))).toBe('range-deleted');
   });
 
-  it('of a share that is rejected or has failed keeps the reason from changing', () => {
+  it('of a rejected or failed prepare still locks the keys that caused that outcome', () => {
     const rig = new Rig();
     const shares = [prepare([], [exists('a')]), prepare([step.add('b', 1n, { max: 0n })])];
     expect(rig.runAll(shares).map(gist)).toEqual(['rejected', 'out-of-range']);
@@ -107,7 +107,7 @@ describe('an intent', () => {
     expect(rig.runAll([blocked, blocked])[1]).toMatchObject(tooMuchWork);
   });
 
-  it('causes a refusal that no session stores', () => {
+  it('makes a write busy, and a retry with the same sequence number succeeds after the abort', () => {
     const rig = new Rig();
     const send = openSession(rig);
     const intent = plant(rig, [step.get('k')]);
@@ -131,7 +131,7 @@ describe('a lease', () => {
     return rig;
   }
 
-  it.each(shares)('neither ends nor hands its lock over under a %s', (_, share) => {
+  it.each(shares)('neither ends nor hands its lock over while an intent has a %s', (_, share) => {
     const rig = withLease();
     const intent = plant(rig, ...share);
     expect(rig.runAll([revoke(1), breakLease, link(1, 2, 9)]).map(gist)).toEqual(['busy', 'busy', 'busy']);
@@ -141,7 +141,7 @@ describe('a lease', () => {
     expect([rig.get('k'), rig.get('new'), rig.lock('l', 2)?.claim]).toEqual([undefined, undefined, 'held']);
   });
 
-  it('expires under a chain of overlapping guards', () => {
+  it('that is overdue rejects new guards, so overlapping intents cannot keep it alive', () => {
     const rig = withLease();
     const [first, second] = [1, 2].map(() => plant(rig, [], [guard('l', 1)])) as [number, number];
     rig.tick(1000);
@@ -153,7 +153,7 @@ describe('a lease', () => {
     expect(gist(rig.run(prepare([], [guard('l', 1)])))).toBe('lock-lost');
   });
 
-  it('lives on if it is renewed while its expiry waits', () => {
+  it('survives if it is renewed while an intent delays its expiry', () => {
     const rig = withLease();
     const intent = plant(rig, [step.get('k')]);
     rig.tick(1000);
@@ -163,7 +163,7 @@ describe('a lease', () => {
     expect(rig.get('k')).toBeUndefined();
   });
 
-  it('keeps room for the keys of an intent, but counts no key twice', () => {
+  it("counts an intent's new keys against its key limit, and no key twice", () => {
     const rig = new Rig();
     const keys = names(LEASE_KEYS_MAX - 2);
     rig.runAll([grant(1), putAll(keys, leased(1))]);
@@ -179,7 +179,7 @@ describe('a lease', () => {
 });
 
 describe('a TTL', () => {
-  it('waits for a chain of overlapping readers without ticks, and then expires', () => {
+  it('that is due waits for intents that read the key, rejects new ones, and then expires', () => {
     const rig = new Rig();
     rig.run(putWith('k', ttl(100)));
     const intents = [1, 2].map(() => plant(rig, [], [exists('k')]));
@@ -204,7 +204,7 @@ describe('a TTL', () => {
   });
 });
 
-describe('home', () => {
+describe("a transaction's home group", () => {
   const intent = { group: 2, revision: 7 };
 
   it('answers commit only for the intent that a commit record names, until it is forgotten', () => {
@@ -226,7 +226,7 @@ describe('home', () => {
     expect(rig.run(resolve(intent))).toMatchObject({ abort: [7] });
   });
 
-  it('commits no attempt that it has answered with abort, but every later one', () => {
+  it('refuses to commit an attempt that it has resolved as aborted, but commits a later attempt', () => {
     const rig = new Rig();
     rig.runAll([put('a', ''), resolve(intent, 1), resolve(intent, 0)]);
     expect(gist(rig.reopen().run(decide([], [intent], 1)))).toBe('conflict');

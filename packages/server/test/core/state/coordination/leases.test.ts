@@ -60,7 +60,7 @@ describe('a lease', () => {
     expect(rig.runAll([renew(1)], 0, 1)).toMatchObject([{ leases: [undefined] }]);
   });
 
-  it('is only ever extended by a further grant', () => {
+  it('is extended by a repeated grant, but never shortened', () => {
     expect(new Rig().runAll([grant(1, 1000, 300), grant(1, 1000, 700), grant(1, 1000, 100)])).toMatchObject(
       [300, 700, 700].map((remainingMs) => ({ grantedAt: 1, remainingMs })),
     );
@@ -81,7 +81,7 @@ describe('a lease', () => {
     expect(rig.takeEvents()).toEqual(['10 delete counter']);
   });
 
-  it('belongs to its principal', () => {
+  it('cannot be used, renewed or listed by another principal', () => {
     const rig = new Rig();
     rig.run(grant(1), 7);
     const uses = [grant(1), link(1), revoke(1), putWith('a', leased(1)), lock('l', 1)];
@@ -93,7 +93,7 @@ describe('a lease', () => {
     expect(rig.run(revoke(1), 7)).toMatchObject({ existed: true });
   });
 
-  it('lists its parts, and ends when one of them was created anew', () => {
+  it('lists its parts, and expires if a part is linked again with another grant revision', () => {
     const rig = rigWith(grant(1), putWith('a', leased(1)), link(1, 2, 50), link(1, 2, 50));
     expect(rig.run(renew(1))).toMatchObject({ leases: [{ parts: [{ group: 2, grantedAt: 50 }] }] });
     expect(rig.run(link(1, 2, 60))).toEqual(failed('lease-expired'));
@@ -138,7 +138,7 @@ describe('a lease', () => {
     expect(renewAll(126)).toEqual(failed('limit-exceeded'));
   });
 
-  it('whose record is missing makes the state unusable', () => {
+  it('whose record is missing makes a restart fail with CorruptRecord', () => {
     const rig = rigWith(grant(1), putWith('a', leased(1)));
     const lost = rig.storage.dump(GROUP).filter(({ key }) => key[0] === SIDE_RECORD && key[1] === sideKinds.lease);
     rig.storage.write(
@@ -197,7 +197,7 @@ describe('a lock', () => {
     expect(rig.runAll([revoke(1), revoke(3), lock('l', 4)])[2]).toMatchObject({ isHeld: true });
   });
 
-  it('is claimed once by a lease', () => {
+  it('returns the same token to a repeated claim, and the same lease cannot claim a second lock', () => {
     const rig = rigWith(lock('l', 1), lock('l', 2));
     expect(rig.runAll([lock('l', 1), lock('l', 2), lock('other', 1)])).toMatchObject([
       { token: 1, isHeld: true },
@@ -207,7 +207,7 @@ describe('a lock', () => {
     expect([rig.lock('l')?.waiting, rig.takeEvents()]).toEqual([1, []]);
   });
 
-  it('lets only its holder pass a guard, and a lost guard counts before other checks', () => {
+  it('lets only its holder pass a guard, and reports lock-lost in preference to other failed checks', () => {
     const rig = rigWith(lock('l', 1), lock('l', 2, { ttlMs: 5000 }));
     const guarded = [1, 2].map((token) => atomic([step.put('a', '')], [guard('l', token)]));
     expect(rig.runAll(guarded)).toMatchObject([{ type: 'committed' }, failed('lock-lost')]);
@@ -239,7 +239,7 @@ describe('a fence', () => {
     expect([rig.run(fence(0, false), 7), rig.run(fence(0, false))?.type]).toEqual([failed('forbidden'), 'fenced']);
   });
 
-  it('that is repeated neither uses up the revisions nor holds up its entry', () => {
+  it('that is repeated 100 times in one entry jumps the revision at most once, and is finally refused', () => {
     const rig = new Rig();
     const results = rig.runAll(numbers(0, 100).map(() => fence(0, false)));
     expect(rig.state.applied.revision).toBeLessThan(2 * FENCE_REVISION_JUMP);

@@ -19,7 +19,7 @@ function list(rig: Rig, start = '', end?: string, locksMax = 1000): LockListAnsw
 
 const namesIn = ({ locks, next }: LockListAnswer) => [locks.map(({ name }) => text(name)), next && text(next)];
 
-it('counts the age from the handover, and keeps it and the label across a restart', () => {
+it("counts a holder's age from the handover, and keeps its age and label across a restart", () => {
   const rig = new Rig();
   rig.runAll([labelled('l', 1, 'ann'), labelled('l', 2, 'ben')]);
   rig.tick(300);

@@ -224,7 +224,7 @@ function drawTwoPhase(noise: Noise, rig: Rig, open: readonly number[]): Command 
   return noise.below(4) === 0 ? decide(operations, [remote], base) : prepare(operations, command.checks);
 }
 
-it.each(SEEDS)('replicas agree on intents, and nothing changes what one has seen (seed %i)', (seed) => {
+it.each(SEEDS)('replicas agree on intents, and what an open intent has read never changes (seed %i)', (seed) => {
   const noise = new Noise(seed);
   const [calm, peer, nemesis] = [new Rig(), new Rig(), new Nemesis()];
   if (hasBacklog(seed)) for (const rig of [calm, peer, nemesis.rig]) rig.header = VERSION_4;

@@ -79,13 +79,13 @@ describe.each(['timed', 'leased'])('an overdue key (%s)', (key) => {
     expect(withOverdueKeys().eventsOf(command)).toEqual([`expired ${key}`, ...events]);
   });
 
-  it('counts as removed for a reader that found it absent twice', () => {
+  it('counts as removed in the answer to a removals query', () => {
     const rig = withOverdueKeys();
     const { version } = rig.state.machine.tables.keys.get(b(key));
     expect(rig.state.query({ type: 'removals', key: b(key) }).versionMax).toBeGreaterThanOrEqual(version);
   });
 
-  it('is absent in a pin, whatever happens later', () => {
+  it('stays absent in a pinned snapshot after it is written again', () => {
     const rig = withOverdueKeys();
     const pinned = new PinnedGroup(rig.state.machine, rig.storage.pin(GROUP), { revision: 0 }, 0, []);
     rig.runAll([grant(1, 9000), putWith(key, leased(1))]);
@@ -116,7 +116,7 @@ it('a scan pauses in a long run of overdue keys', () => {
   expect(rig.eventsOf(deleteRange('', 'b')).length).toBe(1000);
 });
 
-it('an entry that makes a key absent takes a revision', () => {
+it('an entry that makes a key overdue advances the revision', () => {
   const rig = new BehindRig();
   rig.run(putWith('a', ttl(100)));
   const { revision } = rig.state.applied;

@@ -50,7 +50,7 @@ class ColdRig extends Replica<ColdStorage> {
   }
 }
 
-describe('an entry waits for no record', () => {
+describe('after its probe, an entry never blocks on the disk for a record', () => {
   it.each([
     add('timed', 1n),
     remove('timed'),

@@ -59,14 +59,14 @@ it('hides a prefix at once, erases it in steps, and leaves the other changes in 
   expect(listed()).toEqual([expect.objectContaining({ value: 'kept' }), ...others]);
 });
 
-it('leaves a trace without values for reverts', () => {
+it('a purged change stays in the detailed history, marked as purged and without its values', () => {
   const rig = newRig();
   rig.runAll([put('a', SECRET), put('a', 'new'), purge('a')]);
   const trace = { value: b(''), previous: undefined, details: { isPurged: true } };
   expect(changesOf(rig, { ...historyOf('a'), isDetailed: true })).toMatchObject([trace, trace]);
 });
 
-it('ends only the catch-ups that need a purged change', () => {
+it('a watch that catches up ends as compacted only if it needs a purged change', () => {
   const rig = newRig();
   rig.runAll([put('a', SECRET), put('b', 'kept'), purge('a')]);
   const resume = (prefix: string, from: number) => {
@@ -94,7 +94,7 @@ it.each([purge('a'), setHistory({ purges: true })])(
   },
 );
 
-it('erases the replies of sessions, and executes no retry again', () => {
+it('erases values from stored session replies, and refuses their retries instead of executing them', () => {
   const rig = newRig();
   rig.apply([{ type: 'open-session' }]);
   rig.run(put('a', SECRET));
@@ -109,7 +109,7 @@ it('erases the replies of sessions, and executes no retry again', () => {
   expect([rig.get('a'), rig.get('count')]).toEqual(['other', '1']);
 });
 
-it('erases the idempotency results of the purged keys alone, and executes no repeat again', () => {
+it('erases only the idempotency results of purged keys, and refuses repeats of those requests', () => {
   const rig = newRig();
   rig.runAll([put('a', SECRET), put('b', 'kept')]);
   const commands = [
@@ -178,7 +178,7 @@ it('refuses a purge until the overdue keys are removed, and then erases their va
   expect(isStored(rig, SECRET)).toBe(false);
 });
 
-it('bounds the open purges', () => {
+it('answers busy when too many purges are open, and accepts a purge again after the sweep', () => {
   const rig = newRig();
   expect(rig.runAll(names(9).flatMap((a) => names(8, a).map(purge))).at(-1)).toMatchObject({ code: 'busy' });
   sweep(rig);

@@ -22,7 +22,7 @@ const entry = fc.record({
   commands: fc.array(fc.oneof(fc.constantFrom(...renewals), fc.constantFrom(...requests)), { maxLength: 2 }),
 });
 
-it('a foreseen renewal has the result that applying its entry gives', () => {
+it('the forecast result of a lease renewal equals the result of applying its entry', () => {
   let foreseen = 0;
   const property = fc.property(fc.array(entry, { minLength: 6 }), (entries) => {
     const rig = new Rig();

@@ -39,7 +39,7 @@ function newRig() {
   return { rig, retain, own, count, isSweeping, pagesOf: (owner: string) => count(pageKey(owner)) };
 }
 
-it('counts no retained page among the saved keys, from any start, until the head is back', () => {
+it('a scan of saved hidden keys skips retained pages, from any start, until their head is written again', () => {
   const { rig, retain, count } = newRig();
   retain('a', 3);
   const counts = () => [SAVED_HIDDEN_KEYS.start, pageKey('a', 1)].map((start) => count(start, SAVED_HIDDEN_KEYS.end));
@@ -48,7 +48,7 @@ it('counts no retained page among the saved keys, from any start, until the head
   expect(counts()).toEqual([4, 2]);
 });
 
-it('a purge frees the earlier retentions of its range across restarts, and spares pages in use', () => {
+it('a purge frees the pages retained earlier in its range, across restarts, and keeps pages in use', () => {
   const { rig, retain, pagesOf, isSweeping } = newRig();
   retain('a', 3, 600_000);
   retain('a-reverted', 2);
@@ -171,7 +171,7 @@ it('an exclusion raises the revision by which gateways notice changes of hidden 
   expect(rig.state.coordination?.keysRevision(2, 'hidden')).toBe(2);
 });
 
-it('a fence that a key forbids frees nothing', () => {
+it('a fence that is refused because the group has a key frees no retained page', () => {
   const { rig, retain, pagesOf } = newRig();
   retain('a', 2);
   rig.run(put('key', ''));

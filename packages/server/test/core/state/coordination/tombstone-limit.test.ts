@@ -20,7 +20,7 @@ it('expires keys up to the limit, and leaves the others to later entries', () =>
   expect(rig.reopen().tick(0)).toHaveLength(39);
 });
 
-it('expires a lock at any limit, a small lease above 0, and a large lease only above the small limit', () => {
+it('expires a lock at any tombstone limit, a small lease above 0, and a large lease only at a high limit', () => {
   const rig = new Rig();
   rig.runAll([lock('l', 1), grant(2), putAll(names(2, 'a'), leased(2)), grant(3), putAll(names(50), leased(3))]);
   const limits = [0, FEW_TOMBSTONE_BYTES, FEW_TOMBSTONE_BYTES, 2 * FEW_TOMBSTONE_BYTES];

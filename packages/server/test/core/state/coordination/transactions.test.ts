@@ -9,7 +9,7 @@ import { restoreMarkerOf } from '../../../../src/core/state/key-value/restore-ta
 const MIB = 'x'.repeat(1024 * 1024);
 const hasVersion = (key: string, version: number): TransactionCheck => ({ type: 'version', key: b(key), version });
 
-it('plain commands report their changes, and nothing else', () => {
+it('plain commands emit an event only when they change a key', () => {
   const rig = new Rig();
   rig.runAll([
     put('a', '1'),
@@ -94,7 +94,7 @@ describe('a transaction', () => {
     expect(rig.run(atomic([step.add('n', 3n, { max: 2n })]))).toEqual({ type: 'failed', code: 'out-of-range', breach });
   });
 
-  it('leaves values out of a rejection that has no room, and reads a bounded amount', () => {
+  it('omits values that do not fit into a rejection, and fails with too-large if its checks read too much', () => {
     const rig = new Rig();
     rig.run(put('large', MIB));
     const checks = (count: number): Command =>
@@ -116,7 +116,7 @@ describe('a transaction', () => {
     expect([rig.apply([call]), rig.reopen().apply([call]), rig.get('n')]).toEqual([first, first, '1']);
   });
 
-  it('has its reply kept as a copy, which counts by its size', () => {
+  it('has its stored reply copied, and counted by its size until it is forgotten', () => {
     const replies = new KeptReplies();
     const value = new Uint8Array(5000);
     replies.add(1, { type: 'rejected', failed: [{ index: 0, version: 1, value }] });
@@ -143,7 +143,7 @@ describe('a transaction', () => {
 });
 
 it.each([atomic([step.get('a')]), cas('a', 'other', '')])(
-  'an entry repeats a large reply only a few times: $type',
+  'an entry returns a large stored reply to a few retries, and then answers busy: $type',
   (command) => {
     const rig = new Rig();
     rig.run(put('a', MIB));

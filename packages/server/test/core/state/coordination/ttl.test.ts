@@ -49,7 +49,7 @@ describe('a key with a TTL', () => {
     }
   });
 
-  it('keeps its version and value at a touch, which is no event', () => {
+  it('keeps its version and value when it is touched, and emits no event', () => {
     const rig = withTtl().reopen();
     rig.takeEvents();
     expect(rig.run(atomic([step.touch('a', ttl(5000)), step.touch('b', ttl(5000))]))).toMatchObject({
@@ -70,7 +70,7 @@ describe('a key with a TTL', () => {
 });
 
 describe('many keys that are due', () => {
-  it('expire by deadline and key, 1,000 in an entry', () => {
+  it('expire in order of deadline and key, at most 1,000 per entry', () => {
     const rig = new Rig();
     const [late, early] = [names(900, 'a'), names(900, 'b')];
     rig.runAll([putAll(late.toReversed(), ttl(200)), putAll(early, ttl(100))]);
@@ -80,7 +80,7 @@ describe('many keys that are due', () => {
     expect(rig.tick(0)).toEqual(expected.slice(1000));
   });
 
-  it('expire 1 MiB in an entry', () => {
+  it('stop expiring in an entry once their values exceed 1 MiB', () => {
     const rig = new Rig();
     rig.runAll(names(3).map((key) => putWith(key, ttl(100), 'x'.repeat(600_000))));
     expect([rig.tick(100).length, rig.tick(0).length]).toEqual([2, 1]);

@@ -34,7 +34,7 @@ function useIn(model, prefix) {
   return use;
 }
 
-it('tallies names, databases and pages as a model does, and bounds what is unflushed', () => {
+it('quota usage matches a model after each flush, and is never underestimated before it', () => {
   const property = fc.property(fc.array(action, { maxLength: 60, size: 'max' }), (actions) => {
     const rig = new Rig();
     rig.header = VERSION_5;

@@ -21,15 +21,15 @@ describe('the record of a key', () => {
     { version: 3, value: b('v'), deadlineMs: 12_345_678 },
     { version: 3, value: b('v'), lease: 77 },
     { version: 3, value: b('v'), deadlineMs: 0, lease: 0 },
-  ])('is read as it was written: %o', (record) => {
+  ])('decodes to what was encoded: %o', (record) => {
     expect(decodeKeyRecord(encode(record))).toEqual(record);
   });
 
-  it('costs nothing for what it does not have', () => {
+  it('uses no bytes for an absent deadline or lease', () => {
     expect(encode({ version: 1, value: b('v') })).toHaveLength(4 + 1 + 1 + 1 + 1);
   });
 
-  it('with a flag that this version does not know is damage, never a value', () => {
+  it('with an unknown flag throws CorruptRecord', () => {
     for (const flags of [8, 16, 0x80, 0xff]) {
       const record = seal(1, (writer) => writer.u8(flags).uint(1).raw(b('v')));
       expect(() => decodeKeyRecord(record)).toThrow(CorruptRecord);
@@ -37,12 +37,12 @@ describe('the record of a key', () => {
     }
   });
 
-  it('that ends before what its flags say is damage', () => {
+  it('that lacks a field which its flags announce throws CorruptRecord', () => {
     const record = seal(1, (writer) => writer.u8(3).uint(1).uint(2));
     expect(() => decodeKeyRecord(record)).toThrow(CorruptRecord);
   });
 
-  it('that is damaged is not served, and one of a newer format refused', () => {
+  it('throws CorruptRecord for a flipped bit, and UnknownFormat for a newer format', () => {
     const record = encode({ version: 1, value: b('v') });
     expect(() => decodeKeyRecord(withFlippedBit(record))).toThrow(CorruptRecord);
     expect(() => decodeKeyRecord(asNewerFormat(record))).toThrow(UnknownFormat);

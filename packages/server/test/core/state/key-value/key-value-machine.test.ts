@@ -130,7 +130,7 @@ describe('commands', () => {
     expect(machine.run(put('k', 'two'))).toEqual({ type: 'written', version: 5 });
   });
 
-  it('add counts, from 0 on for an absent key, and refuses what is no number or too large', () => {
+  it('add treats an absent key as 0, and fails on a non-numeric value or an overflow', () => {
     const machine = new Machine();
     expect(machine.run(add('n', 5n))).toEqual({ type: 'added', version: 1, value: 5n });
     expect(machine.run(add('n', -7n))).toEqual({ type: 'added', version: 2, value: -2n });
@@ -142,7 +142,7 @@ describe('commands', () => {
     expect([machine.get('k'), machine.get('max')]).toEqual(['text@3', `${2n ** 63n - 1n}@5`]);
   });
 
-  it.each(['a put', 'an installed state'])('show in a range that a scan found drained: %s', (source) => {
+  it.each(['a put', 'an installed state'])('are visible in a range that an earlier scan found empty: %s', (source) => {
     const machine = new Machine();
     machine.run(put('k20', 'stored'));
     machine.flush();
@@ -156,7 +156,7 @@ describe('commands', () => {
     expect(machine.page().entries.map(({ key }) => text(key))).toEqual(['k20']);
   });
 
-  it('show in pages at once, in order, stored or not, forwards and backwards', () => {
+  it('are visible to forward and reverse scans at once, flushed or not', () => {
     const machine = new Machine();
     const noise = new Noise(11);
     const model = new Map<string, string>();
@@ -190,7 +190,7 @@ describe('commands', () => {
     }
   });
 
-  it('with large values are on pages that end soon, and a page has one at least', () => {
+  it('that write large values shorten a scan page, down to one entry', () => {
     const machine = new Machine();
     for (const name of ['a', 'b', 'c']) machine.run(put(name, 'x'.repeat(PAGE_BYTES_MAX)));
     machine.flush();
@@ -224,7 +224,7 @@ describe('commands', () => {
 });
 
 describe('sessions in the machine', () => {
-  it('execute a retry once, whatever happened in between', () => {
+  it('give a retry its first result, even after a delete of the key and a restart', () => {
     const machine = new Machine();
     const session = machine.open();
     const first = machine.call(session, 1, cas('k', undefined, 'one'));
@@ -238,7 +238,7 @@ describe('sessions in the machine', () => {
     expect(machine.get('k')).toBeUndefined();
   });
 
-  it('execute twice in one batch only once, in the same request or in two', () => {
+  it('execute a command once if a batch repeats it, in one request or in two', () => {
     const machine = new Machine();
     const session = machine.open();
     const command = { sequence: 1, command: cas('k', undefined, 'one') };
@@ -254,7 +254,7 @@ describe('sessions in the machine', () => {
     expect(replies).toEqual([1, 2].map(() => ({ type: 'results', results: [written, written] })));
   });
 
-  it('refuse what they cannot promise to execute once', () => {
+  it('refuse a sequence number below the floor or beyond the window, and an unknown session', () => {
     const machine = new Machine();
     const session = machine.open();
     machine.call(session, 5, put('k', 'one'), 5);
@@ -304,7 +304,7 @@ describe('replicas', () => {
     expect(results).toEqual(expect.arrayContaining([expect.objectContaining({ code: 'session-expired' })]));
   });
 
-  it('survive the encoding of a batch', () => {
+  it('encode a decoded batch to the same bytes', () => {
     for (const batch of randomBatches(50)) expect(encodeBatch(decodeBatch(batch))).toEqual(batch);
   });
 });
@@ -353,7 +353,7 @@ describe('a stored key that was read', () => {
     return machine;
   }
 
-  it('is not searched again', () => {
+  it('is served again without a storage read', () => {
     const machine = readOnce();
     const search = vi.spyOn(machine.storage, 'get');
     expect(machine.get('k')).toBe('one@1');
@@ -363,7 +363,7 @@ describe('a stored key that was read', () => {
   it.each([
     [put('k', 'two'), 'two@2'],
     [remove('k'), undefined],
-  ])('shows its change, before a flush and after it', (command, expected) => {
+  ])('reflects a later put or delete, before and after a flush', (command, expected) => {
     const machine = readOnce();
     machine.run(command);
     expect(machine.get('k')).toBe(expected);
@@ -371,7 +371,7 @@ describe('a stored key that was read', () => {
     expect(machine.get('k')).toBe(expected);
   });
 
-  it('is forgotten when another state takes the place of this one', () => {
+  it('is dropped from the cache when the state is reloaded', () => {
     const [machine, other] = [readOnce(), new Machine()];
     other.run(put('k', 'other'));
     machine.storage.write(1, other.state.startFlush()?.records ?? []);

@@ -8,7 +8,7 @@ import { Overlay } from '../../../../src/core/state/key-value/overlay.ts';
 const named = (name: string): Uint8Array => mapKeyToBytes(name);
 
 describe('an overlay', () => {
-  it('gives the latest changes, each by its key, and in the order of the keys from any place to any other, both ways', () => {
+  it('matches a model for gets, for range scans in both directions, and for its flushed records', () => {
     const noise = new Noise(5);
     const overlay = new Overlay();
     const model = new Map<string, number | undefined>();

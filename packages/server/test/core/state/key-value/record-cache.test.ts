@@ -5,7 +5,7 @@ import { RecordCache } from '../../../../src/core/state/key-value/record-cache.t
 
 const record = (version: number, bytes = 100) => ({ version, value: new Uint8Array(bytes).fill(version) });
 
-it('has a record for its owner only, until it is told to forget it', () => {
+it('returns a record only to its owner, and only until it is invalidated', () => {
   const cache = new RecordCache(4096);
   const [one, other] = [cache.newOwner(), cache.newOwner()];
   cache.add(one, b('k'), record(1));
@@ -24,7 +24,7 @@ it('tells keys with the same hash apart', () => {
   expect(cache.get(1, key)).toBeUndefined();
 });
 
-it('keeps no more than its bytes, and overwrites nothing that it has handed out', () => {
+it('stays within its byte limit, and never overwrites a record that it has returned', () => {
   const cache = new RecordCache(50_000);
   const keys = Array.from({ length: 2000 }, (_, place) => b(`key-${place}`));
   const handedOut = keys.map((key, place) => {
@@ -36,7 +36,7 @@ it('keeps no more than its bytes, and overwrites nothing that it has handed out'
   expect(keys.filter((key) => cache.get(1, key) !== undefined).length).toBeLessThan(500);
 });
 
-it('leaves large records to the storage', () => {
+it('does not cache a large record', () => {
   const cache = new RecordCache(2 ** 20);
   cache.add(1, b('k'), record(1, 2000));
   expect(cache.get(1, b('k'))).toBeUndefined();
